@@ -40,11 +40,11 @@ func main() {
 		return
 	}
 
-	provider.CollectSeldom()
+	provider.TuneGC()
 	var options []tf6server.ServeOpt
 	if *debug {
 		options = append(options, tf6server.WithManagedDebug())
-	} else if err := provider.LogToReaders(); err != nil {
+	} else if err := provider.DisableUnusedLogging(); err != nil {
 		log.Fatal(err)
 	}
 	serve := func() tfprotov6.ProviderServer { return provider.ServeAsPlugin(context.Background(), version) }

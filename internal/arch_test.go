@@ -179,9 +179,9 @@ func TestSourceAddress(t *testing.T) {
 	}
 }
 
-// TestOnePlaceMakesPaths checks that the client builds paths in only one place, which validates
+// TestPathsAreBuiltInOnePlace checks that the client builds paths in only one place, which validates
 // them, so that a crafted name cannot redirect a call.
-func TestOnePlaceMakesPaths(t *testing.T) {
+func TestPathsAreBuiltInOnePlace(t *testing.T) {
 	t.Parallel()
 
 	seen := map[string]bool{}

@@ -54,7 +54,7 @@ func (n *node) names(t *testing.T, path, key string) []string {
 }
 
 // uninstall removes what the script created, and lists what it leaves.
-func TestBootstrapLeavesOthers(t *testing.T) {
+func TestBootstrapUninstallKeepsUnmanagedObjects(t *testing.T) {
 	t.Parallel()
 
 	n := newNode(t, "9.2")
@@ -95,7 +95,7 @@ func TestBootstrapLeavesOthers(t *testing.T) {
 }
 
 // The script stops if an unmanaged role, token or file has a name that it uses.
-func TestBootstrapChangesNothingOfOthers(t *testing.T) {
+func TestBootstrapStopsOnNameConflict(t *testing.T) {
 	t.Parallel()
 
 	n := newNode(t, "9.2")
@@ -135,7 +135,7 @@ func TestBootstrapChangesNothingOfOthers(t *testing.T) {
 
 // The script no longer manages an object that was recreated manually, or a user with a manually
 // added token.
-func TestBootstrapForgets(t *testing.T) {
+func TestBootstrapKeepsManuallyChangedObjects(t *testing.T) {
 	t.Parallel()
 
 	n := newNode(t, "9.2")
@@ -160,7 +160,7 @@ func TestBootstrapForgets(t *testing.T) {
 }
 
 // An unmanaged certificate is replaced only on request, and a copy is kept.
-func TestBootstrapCertificateOfOthers(t *testing.T) {
+func TestBootstrapNeedsForceForUnmanagedCertificate(t *testing.T) {
 	t.Parallel()
 
 	if _, err := exec.LookPath("openssl"); err != nil {
@@ -217,7 +217,7 @@ func (n *node) saved(t *testing.T) []string {
 }
 
 // The script does not follow symlinks, because others may have write access to the directory.
-func TestBootstrapWritesThroughNoLink(t *testing.T) {
+func TestBootstrapDoesNotFollowSymlinks(t *testing.T) {
 	t.Parallel()
 
 	n := newNode(t, "9.2")

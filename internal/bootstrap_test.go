@@ -319,7 +319,7 @@ func (n *node) client(t *testing.T) *proxmox.Client {
 		Connection: proxmox.Connection{
 			Endpoint: n.lab.URL(), TokenID: "bootstrap@pve!provider", TokenSecret: secret[1], CAPEM: n.lab.CAPEM(),
 		},
-		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999}, LedgerPool: "bootstrapped",
+		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999}, ReservationPool: "bootstrapped",
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -26,11 +26,11 @@ func followMigration(t *testing.T, guide string) {
 	t.Helper()
 
 	target := acctest.New(t)
-	vmid := target.Foreign(0)
+	vmid := target.UnmanagedVMID(0)
 	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, vmid, byhand.Params{
 		"name": "web-1", "description": "made elsewhere", "cores": 2, "memory": 2048, "scsihw": "virtio-scsi-single",
-		"scsi0": target.Here("local-lvm:20"), "net0": "virtio,bridge=vmbr0,tag=20", "boot": "order=scsi0", "tags": "web",
-		"ide2": target.Here("local-lvm:cloudinit"), "ciuser": "ops",
+		"scsi0": target.Translate("local-lvm:20"), "net0": "virtio,bridge=vmbr0,tag=20", "boot": "order=scsi0", "tags": "web",
+		"ide2": target.Translate("local-lvm:cloudinit"), "ciuser": "ops",
 	}))
 	acctest.Must(t, target.Hand.Power(t.Context(), vmid, "start"))
 	before := target.Proxy.Count()

@@ -85,8 +85,8 @@ func literal(e ast.Expr) string {
 
 var link = regexp.MustCompile(`\]\(([^)#:\s]+)(?:#[^)]*)?\)`)
 
-// TestLinksLead checks that the targets of a page's links exist.
-func TestLinksLead(t *testing.T) {
+// TestLinkTargetsExist checks that the targets of a page's links exist.
+func TestLinkTargetsExist(t *testing.T) {
 	t.Parallel()
 
 	// Generated pages are checked instead of their templates.

@@ -123,7 +123,7 @@ func TestAccQuery(t *testing.T) {
 	acctest.Must(t, maker.Write(target.Provider()+inventory))
 	acctest.MustRun(t, maker, "apply", "-auto-approve")
 	ours := identities(t, maker)
-	strangers(t, target, int(ours["proxmox_vm.web"]["vmid"].(float64)))
+	createUnmanagedGuests(t, target, int(ours["proxmox_vm.web"]["vmid"].(float64)))
 
 	finder := target.Workspace(t)
 	acctest.Must(t, finder.Write(target.Provider()))
@@ -144,19 +144,19 @@ func TestAccQuery(t *testing.T) {
 	})
 
 	acctest.MustRun(t, finder, "query", "-generate-config-out=found.tf")
-	acctest.Says(t, acctest.MustRun(t, finder, "apply", "-auto-approve"), "6 imported, 0 added, 0 changed, 0 destroyed")
+	acctest.OutputContains(t, acctest.MustRun(t, finder, "apply", "-auto-approve"), "6 imported, 0 added, 0 changed, 0 destroyed")
 	retag(t, target, finder, web)
 	acctest.MustRun(t, finder, "destroy", "-auto-approve")
 }
 
-// strangers creates unmanaged guests: one without a marker, a copy of a managed guest with its
+// createUnmanagedGuests creates unmanaged guests: one without a marker, a copy of a managed guest with its
 // marker, and a template with its own marker.
-func strangers(t *testing.T, target *acctest.Target, ours int) {
+func createUnmanagedGuests(t *testing.T, target *acctest.Target, ours int) {
 	t.Helper()
 
-	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, target.Foreign(0), byhand.Params{"name": "web", "tags": "web"}))
-	acctest.Must(t, target.Hand.Clone(t.Context(), ours, target.Foreign(1), "web", nil))
-	template := target.Foreign(2)
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, target.UnmanagedVMID(0), byhand.Params{"name": "web", "tags": "web"}))
+	acctest.Must(t, target.Hand.Clone(t.Context(), ours, target.UnmanagedVMID(1), "web", nil))
+	template := target.UnmanagedVMID(2)
 	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, template, byhand.Params{
 		"tags": "web", "description": fmt.Sprintf("terraform-proxmox-uid=5f0c1f3e-6a7b-4c8d-9e0f-000000000001/%d", template),
 	}))
@@ -230,7 +230,7 @@ func retag(t *testing.T, target *acctest.Target, workspace *cli.Workspace, ident
 		t.Fatalf("the generated configuration has no tags:\n%s", generated)
 	}
 	acctest.Must(t, os.WriteFile(file, []byte(changed), 0o600))
-	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 1 changed, 0 destroyed")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 1 changed, 0 destroyed")
 	after, err := target.Hand.Config(t.Context(), vmid)
 	acctest.Must(t, err)
 	before["tags"], before["digest"] = "front;web", after["digest"]
@@ -322,14 +322,14 @@ func TestAccActions(t *testing.T) {
 		}
 	}
 
-	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=cores=2"),
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=cores=2"),
 		fmt.Sprintf("reboot VM %d on %s", vmid, target.Node), fmt.Sprintf("VM %d is running", vmid), "1 changed, 0 destroyed. Actions: 1 invoked")
 	invoke := func(command, action string) (string, error) {
 		return workspace.Run(t.Context(), command, "-var=cores=2", "-invoke=action."+action)
 	}
 	plan, err := invoke("plan", "proxmox_fence.app")
 	acctest.Must(t, err)
-	acctest.Says(t, plan, "1 to invoke")
+	acctest.OutputContains(t, plan, "1 to invoke")
 	wantStatus("running")
 
 	workspace.Setenv("TF_CLI_ARGS_apply", "-auto-approve")
@@ -340,7 +340,7 @@ func TestAccActions(t *testing.T) {
 		if err == nil {
 			t.Errorf("%s is done:\n%s", action, output)
 		}
-		acctest.Says(t, output, refusal)
+		acctest.OutputContains(t, output, refusal)
 	}
 	wantStatus("running")
 
@@ -349,7 +349,7 @@ func TestAccActions(t *testing.T) {
 	} {
 		output, err := invoke("apply", action)
 		acctest.Must(t, err)
-		acctest.Says(t, output, progress, "Actions: 1 invoked")
+		acctest.OutputContains(t, output, progress, "Actions: 1 invoked")
 	}
 	wantStatus("stopped")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")

@@ -23,7 +23,7 @@ func (l *Lab) initAccess() {
 
 func (l *Lab) routeAccess() {
 	l.handle("GET", "/access", accessIndex)
-	l.handle("GET", "/access/ticket", nothing)
+	l.handle("GET", "/access/ticket", nullResponse)
 	l.handle("POST", "/access/ticket", createTicket)
 	l.handle("GET", "/access/permissions", permissionsRead)
 	l.routeUsers()
@@ -36,8 +36,8 @@ func (l *Lab) routeAccess() {
 	l.routePools()
 }
 
-// nothing is a handler that responds with null.
-func nothing(*call) (any, error) { return nil, nil }
+// nullResponse is a handler that responds with null.
+func nullResponse(*call) (any, error) { return nil, nil }
 
 // prefixed wraps an error as PVE's config locks do: a plain 500 whose message starts with the
 // operation that failed. An exception's status precedes its own message.
@@ -78,23 +78,23 @@ func createTicket(c *call) (any, error) {
 		return nil, noAuthentication
 	}
 	if path := c.params.str("path"); path != "" {
-		if !l.holds(name, path, c.params.list("privs")) {
+		if !l.hasPrivileges(name, path, c.params.list("privs")) {
 			return nil, noAuthentication
 		}
 		return map[string]any{"username": name, "cap": l.capabilities(name)}, nil
 	}
 	if l.secondFactor[name] && l.ticketUser(password) == "" {
-		return halfTicket(l, name), nil
+		return partialTicket(l, name), nil
 	}
 	ticket, csrf := l.issueTicket(name)
 	out := map[string]any{"username": name, "ticket": ticket, "CSRFPreventionToken": csrf, "cap": l.capabilities(name)}
-	if l.clusterName != "" && l.holds(name, "/", []string{"Sys.Audit"}) {
+	if l.clusterName != "" && l.hasPrivileges(name, "/", []string{"Sys.Audit"}) {
 		out["clustername"] = l.clusterName
 	}
 	return out, nil
 }
 
-func (l *Lab) holds(id, path string, privs []string) bool {
+func (l *Lab) hasPrivileges(id, path string, privs []string) bool {
 	held := l.privileges(id, path)
 	for _, p := range privs {
 		if _, ok := held[p]; !ok {

@@ -37,7 +37,7 @@ func groupCreate(c *call) (any, error) {
 		return nil, fail("create group failed: group '%s' already exists", name)
 	}
 	c.lab.access.groups[name] = &group{comment: percentEncoded(c.params.str("comment")), users: map[string]bool{}}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func (c *call) group() (*group, error) {
@@ -68,7 +68,7 @@ func groupUpdate(c *call) (any, error) {
 	if c.params.has("comment") {
 		g.comment = percentEncoded(c.params.str("comment"))
 	}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func groupDelete(c *call) (any, error) {
@@ -78,7 +78,7 @@ func groupDelete(c *call) (any, error) {
 	name := c.params.str("groupid")
 	delete(c.lab.access.groups, name)
 	c.lab.dropACL(func(e aclEntry) bool { return e.kind == "group" && e.id == name })
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func (l *Lab) routeRoles() {
@@ -125,7 +125,7 @@ func roleCreate(c *call) (any, error) {
 		return nil, fail("create role failed: role '%s' already exists", name)
 	}
 	c.lab.access.roles[name] = &role{privs: privSet(c.params.list("privs"))}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func privSet(privs []string) map[string]bool {
@@ -163,7 +163,7 @@ func roleUpdate(c *call) (any, error) {
 		maps.Copy(privs, r.privs)
 	}
 	r.privs = privs
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func roleDelete(c *call) (any, error) {
@@ -177,7 +177,7 @@ func roleDelete(c *call) (any, error) {
 	}
 	delete(c.lab.access.roles, name)
 	c.lab.dropACL(func(e aclEntry) bool { return e.role == name })
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func (l *Lab) dropACL(gone func(aclEntry) bool) { l.access.acl = slices.DeleteFunc(l.access.acl, gone) }
@@ -236,7 +236,7 @@ func aclUpdate(c *call) (any, error) {
 			c.lab.access.acl = append(c.lab.access.acl, e)
 		}
 	}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // aclEntries returns the entries that a request names: each role for each group, user and token.

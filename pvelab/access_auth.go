@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// ticketLife is how long a ticket is accepted.
-const ticketLife = 2 * time.Hour
+// ticketLifetime is how long a ticket is accepted.
+const ticketLifetime = 2 * time.Hour
 
 var (
 	errNoTicket   = errors.New("No ticket")
@@ -74,7 +74,7 @@ func (l *Lab) fresh(stamp string) bool {
 		return false
 	}
 	age := l.clock.Now().Sub(time.Unix(n, 0))
-	return age > -5*time.Minute && age < ticketLife
+	return age > -5*time.Minute && age < ticketLifetime
 }
 
 func (l *Lab) verifyCSRF(user, token string) bool {
@@ -86,8 +86,8 @@ func (l *Lab) verifyCSRF(user, token string) bool {
 	return subtle.ConstantTimeCompare([]byte(want), []byte(m[2])) == 1
 }
 
-// openCalls need no authentication.
-var openCalls = map[string]bool{
+// unauthenticatedCalls need no authentication.
+var unauthenticatedCalls = map[string]bool{
 	"GET /access/domains":          true,
 	"GET /access/ticket":           true,
 	"POST /access/ticket":          true,
@@ -101,7 +101,7 @@ var openCalls = map[string]bool{
 func (l *Lab) authenticate(req *http.Request, path string, isUpload bool) (principal, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if openCalls[req.Method+" "+path] {
+	if unauthenticatedCalls[req.Method+" "+path] {
 		return principal{}, nil
 	}
 	header := req.Header.Get("Authorization")

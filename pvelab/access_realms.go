@@ -31,12 +31,12 @@ var (
 
 var realmKind = &objectKind{
 	list: "/access/domains", key: "realm", file: realmFile, types: realmTypes, withDigest: true, style: encodedComments,
-	exists: says("domain '%s' already exists"),
-	missing: map[string]refuser{
-		http.MethodGet:    says("domain '%s' does not exist"),
-		http.MethodDelete: says("authentication domain '%s' does not exist"),
+	exists: idError("domain '%s' already exists"),
+	missing: map[string]idErrorFunc{
+		http.MethodGet:    idError("domain '%s' does not exist"),
+		http.MethodDelete: idError("authentication domain '%s' does not exist"),
 	},
-	failed: map[string]string{
+	errorPrefix: map[string]string{
 		http.MethodPost: "add auth server failed", http.MethodPut: "update auth server failed",
 		http.MethodDelete: "delete auth server failed",
 	},
@@ -64,7 +64,7 @@ func (l *Lab) routeRealms() {
 	l.handle("GET", realmKind.list, realmKind.listAll)
 	l.handle("POST", realmKind.list, realmKind.create)
 	l.handle("GET", item, realmKind.readOne)
-	l.handle("PUT", item, func(c *call) (any, error) { return nil, realmKind.fails(c, changeRealm(c)) })
+	l.handle("PUT", item, func(c *call) (any, error) { return nil, realmKind.prefixError(c, changeRealm(c)) })
 	l.handle("DELETE", item, deleteRealm)
 }
 
@@ -151,7 +151,7 @@ var lineRealmLookup = perlLine{"261", "261"}
 // the new value.
 func changeRealm(c *call) error {
 	id, file := c.params.str("realm"), c.lab.objectFile(realmFile)
-	if err := c.unmodified(file.digest()); err != nil {
+	if err := c.verifyDigest(file.digest()); err != nil {
 		return err
 	}
 	old, given := file.byID[id], realmKind.given(c)
@@ -180,5 +180,5 @@ func deleteRealm(c *call) (any, error) {
 	if id := c.params.str("realm"); builtinComments[id] != "" {
 		c.lab.objectFile(realmFile).set(id, builtinRealms().byID[id])
 	}
-	return nothing(c)
+	return nullResponse(c)
 }

@@ -77,7 +77,7 @@ func TestTokens(t *testing.T) {
 	runSteps(t, c, []apiStep{{"DELETE", "/access/users/a@pve/token/t1", "", ""}})
 }
 
-func TestOnlyHeldRightsAreHandedOut(t *testing.T) {
+func TestOnlyHeldPrivilegesCanBeGranted(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{Standalone: true})
 	l.locked(func() {
@@ -136,7 +136,7 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-func TestOlderVersionsKnowLess(t *testing.T) {
+func TestAccessAPIOfOlderVersions(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{Standalone: true, Version: "8.4"})
 	c := rootClient(t, l)

@@ -10,9 +10,9 @@ func (f *Faults) SecondFactor(user string, wanted bool) {
 	f.lab.secondFactor[user] = wanted
 }
 
-// halfTicket returns PVE's response to the password of a user with a second factor: a ticket that
+// partialTicket returns PVE's response to the password of a user with a second factor: a ticket that
 // contains the challenge, and no capabilities.
-func halfTicket(l *Lab, user string) map[string]any {
+func partialTicket(l *Lab, user string) map[string]any {
 	_, csrf := l.issueTicket(user)
 	challenge := "PVE:!tfa!" + url.QueryEscape(`{"totp":true,"recovery":"available"}`)
 	return map[string]any{

@@ -72,7 +72,7 @@ func tokenCreate(c *call) (any, error) {
 	t := &token{privsep: true, secret: newUUID()}
 	u.tokens[name] = t
 	t.change(c)
-	info := t.sent(c.params)
+	info := t.changeResponse(c.params)
 	if !c.params.has("expire") {
 		delete(info, "expire")
 	}
@@ -93,7 +93,7 @@ func tokenUpdate(c *call) (any, error) {
 	if len(c.params.list("delete")) > 0 {
 		t.comment = ""
 	}
-	out := t.sent(c.params)
+	out := t.changeResponse(c.params)
 	if c.params.boolean("regenerate") {
 		t.secret = newUUID()
 		out["value"], out["full-tokenid"] = t.secret, u.id+"!"+c.params.str("tokenid")
@@ -114,9 +114,9 @@ func (t *token) change(c *call) {
 	}
 }
 
-// sent returns the token as in PVE's response to a change: values from the request are strings, the
+// changeResponse returns the token as in PVE's response to a change: values from the request are strings, the
 // others numbers.
-func (t *token) sent(p params) map[string]any {
+func (t *token) changeResponse(p params) map[string]any {
 	out := t.asAPI()
 	for _, k := range []string{"privsep", "expire"} {
 		if p.has(k) {
@@ -138,5 +138,5 @@ func tokenDelete(c *call) (any, error) {
 	delete(u.tokens, name)
 	// PVE ignores ACL entries of nonexistent tokens when it reads user.cfg.
 	c.lab.dropACL(func(e aclEntry) bool { return e.kind == "token" && e.id == u.id+"!"+name })
-	return nothing(c)
+	return nullResponse(c)
 }

@@ -138,7 +138,7 @@ func userCreate(c *call) (any, error) {
 	if isWide(id) {
 		c.lab.encodeUserIDs()
 	}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func userUpdate(c *call) (any, error) {
@@ -197,7 +197,7 @@ func userDelete(c *call) (any, error) {
 	c.lab.dropACL(func(e aclEntry) bool {
 		return e.kind == "user" && e.id == id || e.kind == "token" && strings.HasPrefix(e.id, id+"!")
 	})
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // storePassword stores a password if the user's realm supports that. The pam realm uses the node's

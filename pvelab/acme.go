@@ -42,10 +42,10 @@ func (l *Lab) routeACME() {
 			"standalone": {optional: words("nodes disable")},
 			"dns":        {required: words("api"), optional: words("data nodes disable validation-delay")},
 		},
-		always: map[string]params{"standalone": {"type": "standalone"}},
-		exists: says("ACME plugin ID '%s' already exists"),
-		missing: map[string]refuser{
-			http.MethodGet: says("ACME plugin '%s' not defined"), http.MethodPut: says("ACME plugin ID '%s' does not exist"),
+		builtins: map[string]params{"standalone": {"type": "standalone"}},
+		exists:   idError("ACME plugin ID '%s' already exists"),
+		missing: map[string]idErrorFunc{
+			http.MethodGet: idError("ACME plugin '%s' not defined"), http.MethodPut: idError("ACME plugin ID '%s' does not exist"),
 		},
 		shown:  func(_ *call, id string, shown map[string]any) { shown["plugin"] = id },
 		listed: func(_ *call, _ string, shown map[string]any) { delete(shown, "id") },

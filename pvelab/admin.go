@@ -40,7 +40,7 @@ func newAdmin(l *Lab) *admin {
 	mux.HandleFunc("PUT /ha", a.setHA)
 	mux.HandleFunc("PUT /clock", a.setClock)
 	mux.HandleFunc("POST /expire-tickets", a.expireTickets)
-	a.http = &http.Server{Handler: a.guarded(mux), ReadHeaderTimeout: idleTimeout}
+	a.http = &http.Server{Handler: a.requireToken(mux), ReadHeaderTimeout: idleTimeout}
 	return a
 }
 
@@ -69,7 +69,7 @@ func (a *admin) close() error {
 	return err
 }
 
-func (a *admin) guarded(next http.Handler) http.Handler {
+func (a *admin) requireToken(next http.Handler) http.Handler {
 	want := []byte("Bearer " + a.token)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), want) != 1 {
@@ -139,8 +139,8 @@ func decodeStrict(r *http.Request, into any) error {
 	return dec.Decode(into)
 }
 
-// numbered calls act with the fault ID or VMID in the request path.
-func numbered(w http.ResponseWriter, r *http.Request, act func(id int)) {
+// withPathID calls act with the fault ID or VMID in the request path.
+func withPathID(w http.ResponseWriter, r *http.Request, act func(id int)) {
 	id, err := strconv.Atoi(r.PathValue("id"))
 	if err != nil {
 		reply(w, nil, fmt.Errorf("invalid ID in the path: %w", err))
@@ -150,20 +150,20 @@ func numbered(w http.ResponseWriter, r *http.Request, act func(id int)) {
 }
 
 func (a *admin) hits(w http.ResponseWriter, r *http.Request) {
-	numbered(w, r, func(id int) {
+	withPathID(w, r, func(id int) {
 		reply(w, map[string]any{"hits": a.lab.faults.Hits(id), "reached": a.lab.faults.isReached(id)}, nil)
 	})
 }
 
 func (a *admin) release(w http.ResponseWriter, r *http.Request) {
-	numbered(w, r, func(id int) {
+	withPathID(w, r, func(id int) {
 		a.lab.faults.Release(id)
 		w.WriteHeader(http.StatusNoContent)
 	})
 }
 
 func (a *admin) removeFault(w http.ResponseWriter, r *http.Request) {
-	numbered(w, r, func(id int) {
+	withPathID(w, r, func(id int) {
 		a.lab.faults.Remove(id)
 		w.WriteHeader(http.StatusNoContent)
 	})
@@ -232,7 +232,7 @@ func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
-	numbered(w, r, func(vmid int) {
+	withPathID(w, r, func(vmid int) {
 		body := struct {
 			IgnoreShutdown *bool   `json:"ignore_shutdown"`
 			MuteAgent      *bool   `json:"mute_agent"`

@@ -32,8 +32,8 @@ const (
 
 var knownMethods = []string{"GET", "POST", "PUT", "DELETE", "HEAD", "OPTIONS"}
 
-// counted is a list whose response has "total" in addition to "data".
-type counted struct {
+// countedList is a list whose response has "total" in addition to "data".
+type countedList struct {
 	data  any
 	total int
 	// changes is the diff of the network configuration that is pending a reload.
@@ -49,14 +49,14 @@ type file struct {
 // respond processes a request as pveproxy does and returns the response.
 func (e *endpoint) respond(req *http.Request) *response {
 	if !slices.Contains(knownMethods, req.Method) {
-		return bare(http.StatusNotImplemented, "method '"+req.Method+"' not available")
+		return emptyResponse(http.StatusNotImplemented, "method '"+req.Method+"' not available")
 	}
 	if len(req.TransferEncoding) > 0 {
 		if !e.server.lab.has(chunkedRefusal) {
 			return &response{fate: fateDrop}
 		}
 		text := "chunked transfer encoding not supported"
-		return spoken(http.StatusNotImplemented, text)
+		return responseWithReason(http.StatusNotImplemented, text)
 	}
 	if isPage(req) {
 		return e.pageOf(req.URL.Query())
@@ -72,10 +72,10 @@ func (e *endpoint) respond(req *http.Request) *response {
 	e.server.lab.counter.request(req.Method, rt)
 	plan := e.server.lab.faults.match(req.Method, path, req.UserAgent())
 	if resp := plan.before(e.server.ctx, e.server.lab.clock); resp != nil {
-		return e.noted(req, path, resp)
+		return e.logRequest(req, path, resp)
 	}
-	resp := e.answer(req, path, rt, values)
-	return e.noted(req, path, plan.after(e.server.ctx, resp))
+	resp := e.serveCall(req, path, rt, values)
+	return e.logRequest(req, path, plan.after(e.server.ctx, resp))
 }
 
 // otherPath responds to paths outside the JSON API. The web interface is not simulated; the lab
@@ -84,21 +84,21 @@ func (e *endpoint) otherPath(path string) *response {
 	text := "no such file '" + path + "'"
 	if strings.HasPrefix(path, "/api2/") {
 		text = "no such uri"
-		return spoken(http.StatusNotImplemented, text)
+		return responseWithReason(http.StatusNotImplemented, text)
 	}
-	return died(text)
+	return readFailure(text)
 }
 
-// answer authenticates the request, reads its body and runs the call.
-func (e *endpoint) answer(req *http.Request, path string, rt *route, values map[string]string) *response {
-	l := e.knows()
+// serveCall authenticates the request, reads its body and runs the call.
+func (e *endpoint) serveCall(req *http.Request, path string, rt *route, values map[string]string) *response {
+	l := e.clusterView()
 	upload := uploadPath(req.Method, path)
 	who, err := l.authenticate(req, path, upload != "")
 	if err == nil && upload != "" {
 		err = l.mayUpload(who, upload)
 	}
 	if err != nil {
-		return refused(err)
+		return authFailure(err)
 	}
 	raw, file, resp := e.parameters(req, upload != "")
 	if resp != nil {
@@ -111,9 +111,9 @@ func (e *endpoint) answer(req *http.Request, path string, rt *route, values map[
 	return l.run(c, rt, values, raw)
 }
 
-// refused returns the response to a failed authentication, which is delayed and has no body.
-func refused(err error) *response {
-	resp := bare(http.StatusUnauthorized, err.Error())
+// authFailure returns the response to a failed authentication, which is delayed and has no body.
+func authFailure(err error) *response {
+	resp := emptyResponse(http.StatusUnauthorized, err.Error())
 	resp.delay = authDelay
 	if ae := (*apiError)(nil); errors.As(err, &ae) {
 		resp.status = ae.status
@@ -128,7 +128,7 @@ func (e *endpoint) parameters(req *http.Request, multipart bool) (map[string]any
 	if req.ContentLength > 0 {
 		if req.Method != http.MethodPost && req.Method != http.MethodPut {
 			text := "Unexpected content for method '" + req.Method + "'"
-			return nil, nil, spoken(http.StatusNotImplemented, text)
+			return nil, nil, responseWithReason(http.StatusNotImplemented, text)
 		}
 		var resp *response
 		if multipart {
@@ -149,11 +149,11 @@ func (e *endpoint) parameters(req *http.Request, multipart bool) (map[string]any
 
 func (e *endpoint) readBody(req *http.Request) (map[string]any, *response) {
 	if req.ContentLength > maxPost {
-		return nil, spoken(http.StatusNotImplemented, "for data too large")
+		return nil, responseWithReason(http.StatusNotImplemented, "for data too large")
 	}
 	body, err := io.ReadAll(req.Body)
 	if err != nil {
-		return nil, bare(http.StatusBadRequest, "bad request")
+		return nil, emptyResponse(http.StatusBadRequest, "bad request")
 	}
 	full := req.Header.Get("Content-Type")
 	typ, _, _ := strings.Cut(full, ";")
@@ -164,7 +164,7 @@ func (e *endpoint) readBody(req *http.Request) (map[string]any, *response) {
 		return e.decodeJSON(body)
 	}
 	text := "upload 'Content-Type '" + full + "' not implemented"
-	return nil, spoken(http.StatusVariantAlsoNegotiates, text)
+	return nil, responseWithReason(http.StatusVariantAlsoNegotiates, text)
 }
 
 // decodeForm parses a form as pveproxy does: both "&" and ";" are separators, a value ends at a
@@ -203,7 +203,7 @@ func (e *endpoint) decodeJSON(body []byte) (map[string]any, *response) {
 	dec.UseNumber()
 	raw := map[string]any{}
 	if err := dec.Decode(&raw); err != nil {
-		return nil, died(malformed(string(body)) + e.server.lab.perlLine(httpServer, lineDecodeJSON))
+		return nil, readFailure(jsonSyntaxError(string(body)) + e.server.lab.perlLine(httpServer, lineDecodeJSON))
 	}
 	for k, v := range raw {
 		raw[k] = numbersToText(v)
@@ -211,9 +211,9 @@ func (e *endpoint) decodeJSON(body []byte) (map[string]any, *response) {
 	return raw, nil
 }
 
-// malformed returns the error of Perl's JSON parser for an object without a key, or for input that
+// jsonSyntaxError returns the error of Perl's JSON parser for an object without a key, or for input that
 // is not JSON at all.
-func malformed(body string) string {
+func jsonSyntaxError(body string) string {
 	if rest, ok := strings.CutPrefix(body, "{"); ok && !strings.HasPrefix(rest, `"`) {
 		rest = strings.TrimSuffix(rest, "}")
 		return fmt.Sprintf("'\"' expected, at character offset 1 (before %q)", rest)
@@ -327,13 +327,13 @@ func (l *Lab) proxy(c *call, m *apischema.Method, raw map[string]any) error {
 		return fail("hostname lookup '%s' failed - failed to get address info for: %s: Temporary failure in name resolution", name, name)
 	}
 	c.node = name
-	if all := l.server.lab; name != c.via && all.isPlugged(c.via) && all.isPlugged(name) {
+	if all := l.server.lab; name != c.via && all.isConnected(c.via) && all.isConnected(name) {
 		c.lab = all.at(name)
 	} else if !l.reaches(n) {
 		return &apiError{status: statusNoRoute, text: "No route to host", bare: true, delay: routeDelay}
 	}
 	if name != c.via {
-		return l.server.endpoints[name].unanswered()
+		return l.server.endpoints[name].proxyError()
 	}
 	return nil
 }
@@ -343,7 +343,7 @@ func success(data any) *response {
 		return &response{status: http.StatusOK, reason: "OK", contentType: f.contentType, body: f.body}
 	}
 	body := map[string]any{"data": data}
-	if list, ok := data.(counted); ok {
+	if list, ok := data.(countedList); ok {
 		body["data"] = list.data
 		if list.total > 0 {
 			body["total"] = list.total
@@ -364,7 +364,7 @@ func failure(err error) *response {
 		ae = &apiError{status: http.StatusInternalServerError, text: err.Error()}
 	}
 	if ae.bare {
-		resp := bare(ae.status, ae.text)
+		resp := emptyResponse(ae.status, ae.text)
 		resp.delay = ae.delay
 		return resp
 	}

@@ -30,10 +30,10 @@ type uploadParser struct {
 func (e *endpoint) readUpload(req *http.Request) (map[string]any, *upload, *response) {
 	typ, args, err := mime.ParseMediaType(req.Header.Get("Content-Type"))
 	if err != nil || typ != "multipart/form-data" || args["boundary"] == "" {
-		return nil, nil, died("upload 'Content-Type '" + req.Header.Get("Content-Type") + "' not implemented")
+		return nil, nil, readFailure("upload 'Content-Type '" + req.Header.Get("Content-Type") + "' not implemented")
 	}
 	if req.ContentLength > maxUpload {
-		return nil, nil, bare(http.StatusRequestEntityTooLarge, "pvelab keeps files in memory and accepts at most 4 GiB")
+		return nil, nil, emptyResponse(http.StatusRequestEntityTooLarge, "pvelab keeps files in memory and accepts at most 4 GiB")
 	}
 	body, err := io.ReadAll(io.LimitReader(req.Body, maxUpload))
 	if err != nil {
@@ -50,7 +50,7 @@ func (e *endpoint) readUpload(req *http.Request) (map[string]any, *upload, *resp
 	}
 	content, _, ended := bytes.Cut(p.rest, []byte("--"+args["boundary"]+"--"))
 	if !ended || name == "" {
-		return nil, nil, died("upload failed" + e.server.lab.perlLine(httpServer, lineUploadFailed))
+		return nil, nil, readFailure("upload failed" + e.server.lab.perlLine(httpServer, lineUploadFailed))
 	}
 	p.params["filename"] = name
 	return p.params, &upload{filename: name, content: withoutNewline(content)}, nil
@@ -84,12 +84,12 @@ func (l *Lab) perlLine(module string, at perlLine) string {
 	return " at /usr/share/perl5/PVE/" + module + " line " + line + "."
 }
 
-// died returns pveproxy's response when reading a request fails: the error text, or a 400 without a
+// readFailure returns pveproxy's response when reading a request fails: the error text, or a 400 without a
 // body if its first line contains a carriage return.
-func died(text string) *response {
+func readFailure(text string) *response {
 	first, _, _ := strings.Cut(text, "\n")
 	if strings.Contains(first, "\r") {
-		return bare(http.StatusBadRequest, http.StatusText(http.StatusBadRequest))
+		return emptyResponse(http.StatusBadRequest, http.StatusText(http.StatusBadRequest))
 	}
 	return &response{status: http.StatusInternalServerError, reason: first, body: []byte(text + "\n")}
 }
@@ -146,7 +146,7 @@ func (p *uploadParser) file() (string, *response) {
 		return "", resp
 	}
 	if field := string(m[2]); field != "filename" {
-		return "", died("wrong field name '" + field + "' for file upload, expected 'filename'" +
+		return "", readFailure("wrong field name '" + field + "' for file upload, expected 'filename'" +
 			p.server.lab.perlLine(httpServer, lineFieldName))
 	}
 	p.rest = afterHeaders(p.rest[len(m[0]):])
@@ -157,7 +157,7 @@ func formData(disposition string) *response {
 	if disposition == "form-data" {
 		return nil
 	}
-	return died("wrong Content-Disposition '" + disposition + "' in multipart, expected 'form-data'")
+	return readFailure("wrong Content-Disposition '" + disposition + "' in multipart, expected 'form-data'")
 }
 
 var blankLineRE = regexp.MustCompile(`(?:\r?\n){2}`)

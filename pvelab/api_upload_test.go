@@ -36,7 +36,7 @@ func uploadBody(t *testing.T, fileField string, parts ...part) (contentType stri
 	return w.FormDataContentType(), body
 }
 
-func TestUploadNeedsPVEsOrder(t *testing.T) {
+func TestUploadRequiresPVEFieldOrder(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	data := strings.Repeat("--iso\r\n", 3) + "\n"
@@ -87,7 +87,7 @@ func TestUploadNeedsPVEsOrder(t *testing.T) {
 	}
 }
 
-func TestUploadIsRefusedBeforeItIsRead(t *testing.T) {
+func TestUploadIsRejectedBeforeBodyIsRead(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	addToken(l, "alice@pve", "tok", "s", true)

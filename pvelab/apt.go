@@ -60,7 +60,7 @@ func (l *Lab) routeAPT() {
 	const path = "/nodes/{node}/apt/repositories"
 	l.handle("GET", path, aptRepositories)
 	l.handle("PUT", path, aptAdd)
-	l.handle("POST", path, aptSwitch)
+	l.handle("POST", path, aptSetEnabled)
 }
 
 // aptFiles returns a node's repositories grouped by file, and the files in order.
@@ -129,7 +129,7 @@ func (n *node) aptRepository(standard map[string]string) *aptRepository {
 // aptAdd adds a standard repository, or enables it if it exists.
 func aptAdd(c *call) (any, error) {
 	n, handle := c.lab.nodes[c.node], c.params.str("handle")
-	if err := c.unmodified(n.aptDigest()); err != nil {
+	if err := c.verifyDigest(n.aptDigest()); err != nil {
 		return nil, err
 	}
 	for _, s := range c.lab.aptStandard() {
@@ -147,9 +147,9 @@ func aptAdd(c *call) (any, error) {
 	return nil, fail("no standard repository for handle '%s' on host product 'pve'", handle)
 }
 
-func aptSwitch(c *call) (any, error) {
+func aptSetEnabled(c *call) (any, error) {
 	n, path, index := c.lab.nodes[c.node], c.params.str("path"), c.params.integer("index")
-	if err := c.unmodified(n.aptDigest()); err != nil {
+	if err := c.verifyDigest(n.aptDigest()); err != nil {
 		return nil, err
 	}
 	_, byPath := n.aptFiles()

@@ -14,11 +14,11 @@ func (l *Lab) routeBackupJobs() {
 	l.serve(&objectKind{
 		list: "/cluster/backup", key: "id", file: "jobs.cfg", style: encodedComments,
 		types:  map[string]properties{"vzdump": {}},
-		exists: says("Job '%s' already exists"),
-		missing: map[string]refuser{
-			http.MethodGet:    saysOf("id", "No such job '%s'"),
-			http.MethodPut:    says("no such vzdump job"),
-			http.MethodDelete: says("400 Parameter verification failed.\nid: No such job '%s'"),
+		exists: idError("Job '%s' already exists"),
+		missing: map[string]idErrorFunc{
+			http.MethodGet:    idParamError("id", "No such job '%s'"),
+			http.MethodPut:    idError("no such vzdump job"),
+			http.MethodDelete: idError("400 Parameter verification failed.\nid: No such job '%s'"),
 		},
 		named: true,
 		newID: func(c *call) string {
@@ -59,7 +59,7 @@ func checkBackupJob(c *call, _ string, conf params) error {
 			return inLock(badParams(map[string]string{"delete": "unknown option '" + name + "'"}))
 		}
 	}
-	if err := settleSchedule(c.params, conf); err != nil {
+	if err := normalizeSchedule(c.params, conf); err != nil {
 		return err
 	}
 	if err := checkNotesTemplate(c.params.str("notes-template")); err != nil {
@@ -153,8 +153,8 @@ func (c *call) mayBackUp(conf params) error {
 	return c.require("/pool/"+pool, "VM.Backup")
 }
 
-// settleSchedule converts the legacy starttime and dow to a schedule.
-func settleSchedule(given, conf params) error {
+// normalizeSchedule converts the legacy starttime and dow to a schedule.
+func normalizeSchedule(given, conf params) error {
 	switch {
 	case given.has("starttime") && given.has("schedule"):
 		return badParams(map[string]string{"starttime": "'starttime' and 'schedule' cannot both be set"})

@@ -58,13 +58,13 @@ func certificateInfo(file, chain string) map[string]any {
 	}
 	return map[string]any{
 		"filename": file, "fingerprint": fingerprintOf(cert.Raw), "pem": chain, "san": names,
-		"subject": distinguished(cert.Subject), "issuer": distinguished(cert.Issuer),
+		"subject": distinguishedName(cert.Subject), "issuer": distinguishedName(cert.Issuer),
 		"notbefore": cert.NotBefore.Unix(), "notafter": cert.NotAfter.Unix(), "public-key-type": kind, "public-key-bits": bits,
 	}
 }
 
-// distinguished formats a name in OpenSSL's legacy style: /CN=x/O=y.
-func distinguished(name pkix.Name) string {
+// distinguishedName formats a name in OpenSSL's legacy style: /CN=x/O=y.
+func distinguishedName(name pkix.Name) string {
 	short := map[string]string{"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.10": "O", "2.5.4.11": "OU"}
 	var b strings.Builder
 	for _, part := range name.Names {

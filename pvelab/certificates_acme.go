@@ -36,8 +36,8 @@ func (l *Lab) acmeDomains(conf section) (map[string]string, error) {
 	return plugins, nil
 }
 
-// ordered returns the ACME domains and account of the request's node.
-func (c *call) ordered() (domains []string, account string, err error) {
+// acmeSettings returns the ACME domains and account of the request's node.
+func (c *call) acmeSettings() (domains []string, account string, err error) {
 	conf := c.ownSettings().config
 	plugins, err := c.lab.acmeDomains(conf)
 	if err != nil {
@@ -53,11 +53,11 @@ func certificateOrder(c *call) (any, error) {
 	if c.lab.nodes[c.node].certificate != nil && !c.params.boolean("force") {
 		return nil, badParams(map[string]string{"force": "Custom certificate exists but 'force' is not set."})
 	}
-	return c.order("acmenewcert")
+	return c.orderCertificate("acmenewcert")
 }
 
-// renewable is how long before expiry a certificate can be renewed without force.
-const renewable = 30 * 24 * time.Hour
+// renewalWindow is how long before expiry a certificate can be renewed without force.
+const renewalWindow = 30 * 24 * time.Hour
 
 func certificateRenew(c *call) (any, error) {
 	custom := c.lab.nodes[c.node].certificate
@@ -65,16 +65,16 @@ func certificateRenew(c *call) (any, error) {
 		return nil, fail("No current (custom) certificate found, please order a new certificate!")
 	}
 	end, _ := certificateInfo("", custom.chain)["notafter"].(int64)
-	if end > time.Now().Add(renewable).Unix() && !c.params.boolean("force") {
+	if end > time.Now().Add(renewalWindow).Unix() && !c.params.boolean("force") {
 		return nil, badParams(map[string]string{"force": "Certificate does not expire within the next 30 days, and 'force' is not set."})
 	}
-	return c.order("acmerenew")
+	return c.orderCertificate("acmerenew")
 }
 
-// order starts a task in which the lab's CA signs a certificate for the node's domains.
-func (c *call) order(kind string) (any, error) {
+// orderCertificate starts a task in which the lab's CA signs a certificate for the node's domains.
+func (c *call) orderCertificate(kind string) (any, error) {
 	l, n := c.lab, c.lab.nodes[c.node]
-	domains, account, err := c.ordered()
+	domains, account, err := c.acmeSettings()
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (c *call) order(kind string) (any, error) {
 
 func certificateRevoke(c *call) (any, error) {
 	n := c.lab.nodes[c.node]
-	if _, _, err := c.ordered(); err != nil {
+	if _, _, err := c.acmeSettings(); err != nil {
 		return nil, err
 	}
 	if n.certificate == nil {

@@ -64,7 +64,7 @@ func (c *Clock) Sleep(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-t.C:
-		return c.going(ctx)
+		return c.waitForThaw(ctx)
 	}
 }
 
@@ -88,8 +88,8 @@ func (c *Clock) Thaw() {
 	}
 }
 
-// going blocks while the clock is frozen.
-func (c *Clock) going(ctx context.Context) error {
+// waitForThaw blocks while the clock is frozen.
+func (c *Clock) waitForThaw(ctx context.Context) error {
 	c.mu.Lock()
 	thawed := c.thawed
 	c.mu.Unlock()

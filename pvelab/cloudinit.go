@@ -104,11 +104,11 @@ func (l *Lab) regenerateImage(g *guest) error {
 	if g.conf.cloudInitSlot("") == "" {
 		return nil
 	}
-	return l.makeImage(g)
+	return l.generateImage(g)
 }
 
-// makeImage generates the cloud-init image. It fails if a snippet in cicustom is missing.
-func (l *Lab) makeImage(g *guest) error {
+// generateImage generates the cloud-init image. It fails if a snippet in cicustom is missing.
+func (l *Lab) generateImage(g *guest) error {
 	for _, volid := range parseProps(strings.TrimSpace(g.conf["cicustom"]), "user") {
 		name, err := l.parseVolume(volid)
 		if err != nil {
@@ -251,7 +251,7 @@ func (g *guest) noCloudNetwork() string {
 		case "dhcp":
 			b.WriteString("      - type: dhcp4\n")
 		default:
-			addr, mask := dotted(ip)
+			addr, mask := cidrParts(ip)
 			fmt.Fprintf(&b, "      - type: static\n        address: '%s'\n        netmask: '%s'\n", addr, mask)
 			writeIf(&b, "        gateway: '%s'\n", p["gw"])
 		}
@@ -302,7 +302,7 @@ func (g *guest) debianNetwork() string {
 		case "dhcp":
 			fmt.Fprintf(&b, "iface %s inet dhcp\n", dev)
 		default:
-			addr, mask := dotted(ip)
+			addr, mask := cidrParts(ip)
 			fmt.Fprintf(&b, "iface %s inet static\n        address %s\n        netmask %s\n", dev, addr, mask)
 			writeIf(&b, "        gateway %s\n", p["gw"])
 		}
@@ -319,8 +319,8 @@ func (g *guest) debianNetwork() string {
 	return b.String()
 }
 
-// dotted splits a CIDR into its address and its mask.
-func dotted(cidr string) (address, mask string) {
+// cidrParts splits a CIDR into its address and its mask.
+func cidrParts(cidr string) (address, mask string) {
 	p, err := netip.ParsePrefix(cidr)
 	if err != nil {
 		return cidr, ""

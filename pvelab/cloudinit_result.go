@@ -17,9 +17,9 @@ func (f *Faults) FailCloudInit(vmid int, text string) {
 	f.lab.locked(func() { f.lab.cloudInitErrors[vmid] = text })
 }
 
-// result returns the content of cloud-init's result file in a guest, or false if there is none yet.
+// cloudInitResultFile returns the content of cloud-init's result file in a guest, or false if there is none yet.
 // A guest with neither a cloud-init drive nor a seed never has one.
-func (l *Lab) result(g *guest) (content []byte, ok bool) {
+func (l *Lab) cloudInitResultFile(g *guest) (content []byte, ok bool) {
 	if g.run.image == nil && g.run.seed == nil || l.untilUp(g)+cloudInitTime > 0 {
 		return nil, false
 	}

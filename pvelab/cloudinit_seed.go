@@ -204,8 +204,8 @@ func (d seedDevice) matches(n int, dev nic) bool {
 		fits(d.name, indexed("eth", n), indexed("ens", firstSlot+n), indexed("enp0s", firstSlot+n), indexed("enp6s", firstSlot+n))
 }
 
-// of returns the addresses that the seed assigns to the VM's netN.
-func (s *guestSeed) of(n int, dev nic) []netip.Prefix {
+// addressesOf returns the addresses that the seed assigns to the VM's netN.
+func (s *guestSeed) addressesOf(n int, dev nic) []netip.Prefix {
 	if s.devices == nil {
 		return []netip.Prefix{leasedAddress(dev)}
 	}

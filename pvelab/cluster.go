@@ -65,7 +65,7 @@ func clusterStatus(c *call) (any, error) {
 	if clustered {
 		out = append(out, map[string]any{
 			"type": "cluster", "id": "cluster", "name": l.clusterName,
-			"version": len(l.nodes), "nodes": len(l.nodes), "quorate": boolInt(l.seesMost()),
+			"version": len(l.nodes), "nodes": len(l.nodes), "quorate": boolInt(l.seesMajority()),
 		})
 	}
 	for _, name := range l.members() {
@@ -96,7 +96,7 @@ func nextID(c *call) (any, error) {
 		return strconv.Itoa(vmid), nil
 	}
 	limits := parsePairs(l.clusterState.options["next-id"])
-	lower, upper := bound(limits, "lower", minNextID), bound(limits, "upper", maxNextID)
+	lower, upper := limitOrDefault(limits, "lower", minNextID), limitOrDefault(limits, "upper", maxNextID)
 	for vmid := lower; vmid < upper; vmid++ {
 		if l.guests[vmid] == nil {
 			return strconv.Itoa(vmid), nil
@@ -105,7 +105,7 @@ func nextID(c *call) (any, error) {
 	return nil, fail("unable to get any free VMID in range [%d, %d]", lower, upper)
 }
 
-func bound(limits map[string]string, key string, otherwise int) int {
+func limitOrDefault(limits map[string]string, key string, otherwise int) int {
 	if text, ok := limits[key]; ok {
 		return number(text)
 	}

@@ -113,24 +113,24 @@ func optionsUpdate(c *call) (any, error) {
 	for name, value := range c.lab.clusterState.options {
 		next[name] = value
 	}
-	c.fill(next)
+	c.applyParams(next)
 	limits := parsePairs(next["next-id"])
-	if lower, upper := bound(limits, "lower", minNextID), bound(limits, "upper", maxNextID); lower > upper {
+	if lower, upper := limitOrDefault(limits, "lower", minNextID), limitOrDefault(limits, "upper", maxNextID); lower > upper {
 		return nil, fail("lower (%d) <= upper (%d) boundary rule broken", lower, upper)
 	}
-	next.modernise()
+	next.convertLegacyOptions()
 	description := next["description"] // Unlike the other options, it is percent-encoded.
 	delete(next, "description")
-	rawTexts.settle(next, []map[string]string{next})
+	rawTexts.roundTrip(next, []map[string]string{next})
 	if description != "" && description != "0" {
 		next["description"] = description
 	}
 	c.lab.clusterState.options = next
-	return nothing(c)
+	return nullResponse(c)
 }
 
-// modernise converts legacy options to their replacements and drops those that have no effect.
-func (s section) modernise() {
+// convertLegacyOptions converts legacy options to their replacements and drops those that have no effect.
+func (s section) convertLegacyOptions() {
 	if old, given := s["migration_unsecure"]; given && s["migration"] == "" {
 		s["migration"] = "type=" + map[string]string{"1": "insecure", "0": "secure"}[old]
 		delete(s, "migration_unsecure")

@@ -10,8 +10,8 @@ import (
 const (
 	// broadcastEvery is how often pvestatd broadcasts status to the cluster.
 	broadcastEvery = 10 * time.Second
-	// broadcastLife is how long the cluster keeps a broadcast.
-	broadcastLife = 5 * time.Minute
+	// broadcastTTL is how long the cluster keeps a broadcast.
+	broadcastTTL = 5 * time.Minute
 	// shortestRound is the minimum real time between broadcasts at any speed, because a round
 	// visits every guest while it blocks all requests.
 	shortestRound = 100 * time.Millisecond
@@ -61,12 +61,12 @@ func (l *Lab) statdRound() {
 // broadcastAll runs one pvestatd round for every online node.
 func (l *Lab) broadcastAll() {
 	now := l.clock.Now()
-	maps.DeleteFunc(l.status, func(_ string, b broadcast) bool { return l.tooOld(b) })
+	maps.DeleteFunc(l.status, func(_ string, b broadcast) bool { return l.broadcastExpired(b) })
 	for name, n := range l.nodes {
 		if !l.reaches(n) {
 			continue
 		}
-		l.status["node/"+name] = broadcast{now, n.figures()}
+		l.status["node/"+name] = broadcast{now, n.metrics()}
 		for id, s := range l.storages {
 			if s.enabled(name) && s.activate() == nil {
 				l.status["storage/"+name+"/"+id] = broadcast{now, map[string]any{"disk": s.used(name), "maxdisk": s.total}}
@@ -75,21 +75,21 @@ func (l *Lab) broadcastAll() {
 	}
 	for _, g := range l.guests {
 		if n := l.nodes[g.node]; n != nil && l.reaches(n) {
-			l.status[g.resourceID()] = broadcast{now, l.guestFigures(g)}
+			l.status[g.resourceID()] = broadcast{now, l.guestMetrics(g)}
 		}
 	}
 }
 
-// tooOld reports whether a broadcast has expired. Its age is measured up to pvestatd's last round,
+// broadcastExpired reports whether a broadcast has expired. Its age is measured up to pvestatd's last round,
 // not to now, so that a late round on a busy machine does not expire the status of an online node.
-func (l *Lab) tooOld(b broadcast) bool {
-	return l.clock.scale(broadcastLife) < l.statdAt.Sub(b.at)
+func (l *Lab) broadcastExpired(b broadcast) bool {
+	return l.clock.scale(broadcastTTL) < l.statdAt.Sub(b.at)
 }
 
-// heard returns the last broadcast values for an ID, or nil if there are none or they have expired.
-func (l *Lab) heard(id string) map[string]any {
+// lastBroadcast returns the last broadcast values for an ID, or nil if there are none or they have expired.
+func (l *Lab) lastBroadcast(id string) map[string]any {
 	b, ok := l.status[id]
-	if !ok || l.tooOld(b) {
+	if !ok || l.broadcastExpired(b) {
 		return nil
 	}
 	return b.values
@@ -97,8 +97,8 @@ func (l *Lab) heard(id string) map[string]any {
 
 func (g *guest) resourceID() string { return fmt.Sprintf("%s/%d", g.kind, g.vmid) }
 
-// guestFigures returns a guest's values for a broadcast.
-func (l *Lab) guestFigures(g *guest) map[string]any {
+// guestMetrics returns a guest's values for a broadcast.
+func (l *Lab) guestMetrics(g *guest) map[string]any {
 	s := l.guestStatus(g)
 	out := map[string]any{
 		"name": s["name"], "status": s["status"], "template": boolInt(g.isTemplate()), "maxcpu": s["cpus"],
@@ -121,7 +121,7 @@ func (l *Lab) guestResource(g *guest) map[string]any {
 	out := map[string]any{
 		"id": g.resourceID(), "vmid": g.vmid, "node": g.node, "type": g.kind, "status": "unknown",
 	}
-	maps.Copy(out, l.heard(g.resourceID()))
+	maps.Copy(out, l.lastBroadcast(g.resourceID()))
 	return out
 }
 
@@ -132,7 +132,7 @@ func (l *Lab) storageResource(s *storage, node string) map[string]any {
 		"id": id, "storage": s.id, "node": node, "type": "storage", "plugintype": s.kind,
 		"status": "unknown", "shared": boolInt(s.shared), "content": s.content(),
 	}
-	if told := l.heard(id); told != nil {
+	if told := l.lastBroadcast(id); told != nil {
 		maps.Copy(out, told)
 		out["status"] = "available"
 	}
@@ -143,7 +143,7 @@ func (l *Lab) storageResource(s *storage, node string) map[string]any {
 func (l *Lab) nodeResource(n *node, audit bool) map[string]any {
 	id := "node/" + n.name
 	out := map[string]any{"id": id, "node": n.name, "type": "node", "status": "unknown"}
-	if told := l.heard(id); told != nil {
+	if told := l.lastBroadcast(id); told != nil {
 		out["level"] = ""
 		for k, v := range told {
 			size := k == "maxcpu" || k == "maxmem" || k == "maxdisk"
@@ -209,7 +209,7 @@ func (l *Lab) poolResource(p *pool) map[string]any {
 		if g == nil {
 			continue
 		}
-		told := l.heard(g.resourceID())
+		told := l.lastBroadcast(g.resourceID())
 		if up := asInt(told["uptime"]); up > 0 {
 			uptime = max(uptime, up)
 			mem += asInt(told["mem"])

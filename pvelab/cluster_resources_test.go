@@ -27,7 +27,7 @@ func silentLab(t *testing.T) (*Lab, *client) {
 	return l, rootClient(t, l)
 }
 
-func TestResourcesAreAsOldAsTheBroadcast(t *testing.T) {
+func TestResourcesReflectLastBroadcast(t *testing.T) {
 	t.Parallel()
 	l, c := silentLab(t)
 	l.locked(func() {
@@ -60,7 +60,7 @@ func TestResourcesAreAsOldAsTheBroadcast(t *testing.T) {
 	}
 }
 
-func TestStatdBroadcastsByItself(t *testing.T) {
+func TestStatdBroadcastsPeriodically(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{Standalone: true, Speed: 1000})
 	c := rootClient(t, l)
@@ -72,7 +72,7 @@ func TestStatdBroadcastsByItself(t *testing.T) {
 
 // The lab's clock keeps running when its pvestatd rounds are late. That must not expire a node's
 // status.
-func TestABusyLabForgetsNoNode(t *testing.T) {
+func TestLateStatdRoundKeepsNodeStatus(t *testing.T) {
 	t.Parallel()
 	l, err := New(Options{})
 	if err != nil {
@@ -80,12 +80,12 @@ func TestABusyLabForgetsNoNode(t *testing.T) {
 	}
 	l.statdRound()
 	l.clock.Skew(time.Hour)
-	if l.heard("node/pve1") == nil {
+	if l.lastBroadcast("node/pve1") == nil {
 		t.Error("no round came, and the node is unknown")
 	}
 	l.nodes["pve1"].online = false
 	l.statdRound()
-	if l.heard("node/pve1") != nil {
+	if l.lastBroadcast("node/pve1") != nil {
 		t.Error("the node does not tell of itself for an hour, and is known")
 	}
 }
@@ -138,7 +138,7 @@ func TestResourcesAreFiltered(t *testing.T) {
 	}
 }
 
-func TestAnOfflineNode(t *testing.T) {
+func TestOfflineNodeIsReported(t *testing.T) {
 	t.Parallel()
 	l, c := silentLab(t)
 	l.locked(func() {
@@ -172,7 +172,7 @@ func TestAnOfflineNode(t *testing.T) {
 	}
 }
 
-func TestWhoAnswersIsLocal(t *testing.T) {
+func TestRespondingNodeIsLocal(t *testing.T) {
 	t.Parallel()
 	l, c := silentLab(t)
 	second := *c
@@ -215,7 +215,7 @@ func TestBridges(t *testing.T) {
 }
 
 // After a boot, a node's status is unknown until its first broadcast.
-func TestNodeAfterItsBoot(t *testing.T) {
+func TestNodeIsUnknownAfterBoot(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
 	l.locked(func() { l.statdDelayed = true })

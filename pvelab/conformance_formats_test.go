@@ -16,7 +16,7 @@ import (
 func init() {
 	floors["9.2"] += 479
 	floors["8.4"] += 473
-	merge("v5", map[int][]step{150: {rawLinesOf601}, 164: {tasksOver}, 190: {onlyIn("8.4", hashOrder("mp0"))}})
+	merge("v5", map[int][]step{150: {rawLinesOf601}, 164: {waitForAllTasks}, 190: {onlyIn("8.4", hashOrder("mp0"))}})
 	merge("v6", map[int][]step{1: {serveImages}})
 	const tools = "what rsync, qemu-img and the firmware's tools print is the recorder's"
 	deviations = append(deviations,

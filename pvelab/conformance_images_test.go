@@ -25,32 +25,32 @@ func recordersServer(_ context.Context, url string) (*remoteFile, error) {
 	case "slow.raw":
 		return &remoteFile{size: 100 << 20}, nil
 	case "tiny.iso.gz":
-		content = packed(content)
+		content = paddedGzip(content)
 	}
 	return &remoteFile{data: content, size: int64(len(content)), kind: kinds[path.Ext(name)]}, nil
 }
 
-// packedSize is the size in bytes of the recorder's compressed file.
-const packedSize = 366
+// recordedGzipSize is the size in bytes of the recorder's compressed file.
+const recordedGzipSize = 366
 
-// packed compresses content and pads the result to packedSize with a comment.
-func packed(content []byte) []byte {
+// paddedGzip compresses content and pads the result to recordedGzipSize with a comment.
+func paddedGzip(content []byte) []byte {
 	var out bytes.Buffer
-	for comment := ""; out.Len() != packedSize; comment += "x" {
+	for comment := ""; out.Len() != recordedGzipSize; comment += "x" {
 		out.Reset()
 		w, _ := gzip.NewWriterLevel(&out, gzip.BestCompression)
 		w.Comment = comment
 		_, _ = w.Write(content)
 		_ = w.Close()
-		if out.Len() > packedSize {
+		if out.Len() > recordedGzipSize {
 			panic("it packs worse than the recorder's")
 		}
 	}
 	return out.Bytes()
 }
 
-// offering gives the node the recorded list of appliances.
-func offering(r *replay) {
+// offerRecordedAppliances gives the node the recorded list of appliances.
+func offerRecordedAppliances(r *replay) {
 	for _, e := range r.topic.exchanges {
 		if !strings.HasSuffix(e.Path, "/aplinfo") || e.Method != http.MethodGet {
 			continue

@@ -56,7 +56,7 @@ type replay struct {
 
 func newReplay(t *testing.T, version string, tp *topic, schema *router) *replay {
 	t.Helper()
-	l := recordersNode(t, version)
+	l := startRecordedNode(t, version)
 	if strings.HasPrefix(tp.id, "v") {
 		l.locked(func() { withoutTemplates(l) })
 	}
@@ -129,7 +129,7 @@ func (r *replay) exchange(e *exchange) result {
 			return res
 		}
 	}
-	if upid := upidIn(e.Path); upid != "" && !r.bindings.known(upid) && e.Status == http.StatusOK && strings.HasPrefix(res.endpoint, "GET /nodes/{node}/tasks/{upid}") && r.polls(upid) {
+	if upid := upidIn(e.Path); upid != "" && !r.bindings.known(upid) && e.Status == http.StatusOK && strings.HasPrefix(res.endpoint, "GET /nodes/{node}/tasks/{upid}") && r.startedInTopic(upid) {
 		res.outcome = orphaned
 		return res
 	}
@@ -161,7 +161,7 @@ func (r *replay) exchange(e *exchange) result {
 // compareHeaders compares the content type and whether the connection closes. When a protected
 // method succeeds, PVE sends two Connection headers, close and Keep-Alive. The recordings kept only
 // one.
-func (r *replay) compareHeaders(c *comparison, e *exchange, got labAnswer, endpoint string) {
+func (r *replay) compareHeaders(c *comparison, e *exchange, got labResponse, endpoint string) {
 	if want := e.Headers["Content-Type"]; got.contentType != want {
 		c.differ("Content-Type", "%q, not %q", got.contentType, want)
 	}
@@ -172,8 +172,8 @@ func (r *replay) compareHeaders(c *comparison, e *exchange, got labAnswer, endpo
 	}
 }
 
-// polls reports whether a call in this topic started the task.
-func (r *replay) polls(upid string) bool {
+// startedInTopic reports whether a call in this topic started the task.
+func (r *replay) startedInTopic(upid string) bool {
 	for _, e := range r.topic.exchanges {
 		if m, ok := e.Body.(map[string]any); ok && m["data"] == upid {
 			return true
@@ -227,8 +227,8 @@ func (r *replay) wait(upid string) {
 	}
 }
 
-// labAnswer is a response from the lab.
-type labAnswer struct {
+// labResponse is a response from the lab.
+type labResponse struct {
 	status       int
 	reason, body string
 	contentType  string
@@ -236,7 +236,7 @@ type labAnswer struct {
 	closes bool
 }
 
-func (a labAnswer) decoded() any {
+func (a labResponse) decoded() any {
 	var v any
 	dec := json.NewDecoder(strings.NewReader(a.body))
 	dec.UseNumber()
@@ -247,7 +247,7 @@ func (a labAnswer) decoded() any {
 }
 
 // do makes an unrecorded request as root@pam!lab.
-func (r *replay) do(method, path string, values url.Values) labAnswer {
+func (r *replay) do(method, path string, values url.Values) labResponse {
 	got := r.send(&exchange{Auth: "root@pam!lab", Method: method, Path: "/api2/json" + path, Params: asParams(values)})
 	r.remember(got)
 	return got
@@ -261,22 +261,22 @@ func asParams(values url.Values) map[string]any {
 	return p
 }
 
-func (r *replay) send(e *exchange) labAnswer {
+func (r *replay) send(e *exchange) labResponse {
 	req, err := r.request(e)
 	if err != nil {
 		r.t.Fatalf("%s %s: %v", e.Method, e.Path, err)
 	}
 	resp, err := r.client.Do(req)
 	if err != nil {
-		return labAnswer{reason: err.Error()}
+		return labResponse{reason: err.Error()}
 	}
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return labAnswer{reason: err.Error()}
+		return labResponse{reason: err.Error()}
 	}
 	reason := strings.TrimSpace(strings.TrimPrefix(resp.Status, fmt.Sprint(resp.StatusCode)))
-	return labAnswer{
+	return labResponse{
 		status: resp.StatusCode, reason: reason, body: string(body),
 		contentType: resp.Header.Get("Content-Type"), closes: resp.Close,
 	}
@@ -318,7 +318,7 @@ func (r *replay) request(e *exchange) (*http.Request, error) {
 	if contentType != "" {
 		req.Header.Set("Content-Type", contentType)
 	}
-	r.authorise(req, e)
+	r.authenticate(req, e)
 	return req, nil
 }
 
@@ -373,9 +373,9 @@ func (r *replay) parameter(name, value string) string {
 	return r.bindings.translate(value)
 }
 
-// authorise authenticates the request as the recorder did, according to the recording's "auth"
+// authenticate authenticates the request as the recorder did, according to the recording's "auth"
 // field.
-func (r *replay) authorise(req *http.Request, e *exchange) {
+func (r *replay) authenticate(req *http.Request, e *exchange) {
 	for _, h := range e.RequestHeaders {
 		k, v, _ := strings.Cut(h, ": ")
 		req.Header.Set(k, strings.ReplaceAll(v, "<secret>", "00000000-0000-0000-0000-000000000000"))
@@ -393,7 +393,7 @@ func (r *replay) authorise(req *http.Request, e *exchange) {
 }
 
 // remember stores the credentials in a response.
-func (r *replay) remember(got labAnswer) {
+func (r *replay) remember(got labResponse) {
 	m, _ := got.decoded().(map[string]any)
 	data, _ := m["data"].(map[string]any)
 	if t, ok := data["ticket"].(string); ok {

@@ -19,16 +19,16 @@ const (
 	replaySpeed = 25
 )
 
-// recordersNode starts a lab in the state of the recorded node at the start of a topic.
-func recordersNode(t *testing.T, version string) *Lab {
+// startRecordedNode starts a lab in the state of the recorded node at the start of a topic.
+func startRecordedNode(t *testing.T, version string) *Lab {
 	t.Helper()
 	l, err := New(Options{Version: version, Nodes: []string{"pve1"}, Standalone: true, Speed: replaySpeed, Empty: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	l.locked(func() {
-		err = furnish(l)
-		broadcastForGood(l)
+		err = addRecordedFixtures(l)
+		broadcastWithoutExpiry(l)
 		l.statdHangs, l.ha.hangs = true, true
 		l.remote = recordersServer
 	})
@@ -38,8 +38,8 @@ func recordersNode(t *testing.T, version string) *Lab {
 	return serving(t, l)
 }
 
-// furnish adds the users, storages and templates that appear in the recordings.
-func furnish(l *Lab) error {
+// addRecordedFixtures adds the users, storages and templates that appear in the recordings.
+func addRecordedFixtures(l *Lab) error {
 	l.access.roles["LabAuditor"] = &role{privs: privSet(words("Datastore.Audit VM.Audit"))}
 	root := l.access.users["root@pam"]
 	root.password = labPassword
@@ -134,7 +134,7 @@ func begin(method, path, query string) step {
 	return func(r *replay) { request(r, method, path, query) }
 }
 
-func request(r *replay, method, path, query string) labAnswer {
+func request(r *replay, method, path, query string) labResponse {
 	r.t.Helper()
 	values, err := url.ParseQuery(query)
 	if err != nil {
@@ -165,7 +165,7 @@ var unrecorded = map[string]map[int][]step{
 		},
 		52: {pause(12 * time.Second), broadcastNow},
 	},
-	"a3": {55: {offering}},
+	"a3": {55: {offerRecordedAppliances}},
 	"12": {
 		26: {asRoot("POST", "/nodes/pve1/qemu", "vmid=122&memory=64")},
 		34: {asRoot("DELETE", "/pools", "poolid=tfpool/sub")},
@@ -175,10 +175,10 @@ var unrecorded = map[string]map[int][]step{
 			asRoot("POST", "/access/users", "userid=tfpooluser@pve"),
 			asRoot("POST", "/access/users/tfpooluser@pve/token/tok1", "privsep=1"),
 		},
-		39: {poolRight("/pool/tfpool", "TFPool")},
-		41: {poolRight("/vms/9000", "PVETemplateUser")},
-		42: {poolRight("/storage/local", "PVEDatastoreUser")},
-		43: {poolRight("/sdn/zones/localnetwork", "TFBridge")},
+		39: {grantPoolRole("/pool/tfpool", "TFPool")},
+		41: {grantPoolRole("/vms/9000", "PVETemplateUser")},
+		42: {grantPoolRole("/storage/local", "PVEDatastoreUser")},
+		43: {grantPoolRole("/sdn/zones/localnetwork", "TFBridge")},
 		59: {
 			asRoot("DELETE", "/nodes/pve1/qemu/120", ""),
 			asRoot("DELETE", "/nodes/pve1/qemu/121", ""),
@@ -198,19 +198,19 @@ var unrecorded = map[string]map[int][]step{
 			asRoot("DELETE", "/nodes/pve1/qemu/161", ""),
 		},
 		8:  {cloneStarted(161)},
-		12: {tasksOver},
+		12: {waitForAllTasks},
 		17: {cloneStarted(161)},
-		19: {tasksOver},
+		19: {waitForAllTasks},
 		20: {interruptClone},
 	},
 }
 
 // broadcastNow does what pvestatd does every ten seconds. During a replay, it broadcasts only on
 // demand.
-func broadcastNow(r *replay) { r.lab.locked(func() { broadcastForGood(r.lab) }) }
+func broadcastNow(r *replay) { r.lab.locked(func() { broadcastWithoutExpiry(r.lab) }) }
 
-// broadcastForGood broadcasts a status that never expires, however long the replay takes.
-func broadcastForGood(l *Lab) {
+// broadcastWithoutExpiry broadcasts a status that never expires, however long the replay takes.
+func broadcastWithoutExpiry(l *Lab) {
 	l.broadcastAll()
 	for id, told := range l.status {
 		told.at = told.at.Add(time.Hour)
@@ -236,7 +236,7 @@ func cloneStarted(vmid int) step {
 // creation of the first disk or, on 8.4, after the clone had ended.
 func interruptClone(r *replay) {
 	if r.lab.opts.Version == "8.4" {
-		tasksOver(r)
+		waitForAllTasks(r)
 		return
 	}
 	stepUntil(r.t, r.lab.clock, func() bool {
@@ -269,8 +269,8 @@ func stepUntil(t *testing.T, clock *Clock, done func() bool) {
 	})
 }
 
-// tasksOver waits until no task is running.
-func tasksOver(r *replay) {
+// waitForAllTasks waits until no task is running.
+func waitForAllTasks(r *replay) {
 	r.lab.clock.Thaw()
 	for _, t := range r.lab.tasks.busy() {
 		<-t.done
@@ -319,8 +319,8 @@ var uploadNames = map[int]string{
 	49: "tiny.txt", 50: "tiny.iso", 51: "tiny.iso", 52: "tiny.iso", 53: "tiny.iso", 54: "tiny.iso", 56: "tiny übung 1.iso", 57: "tiny.iso",
 }
 
-// poolRight grants a role to the user of topic 12 and to its token.
-func poolRight(path, role string) step {
+// grantPoolRole grants a role to the user of topic 12 and to its token.
+func grantPoolRole(path, role string) step {
 	return asRoot("PUT", "/access/acl", url.Values{
 		"path": {path}, "roles": {role}, "users": {"tfpooluser@pve"}, "tokens": {"tfpooluser@pve!tok1"},
 	}.Encode())

@@ -18,18 +18,18 @@ func (l *Lab) Client() *http.Client {
 	roots.AddCert(l.server.ca.cert)
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}
 	id, secret := l.Token("full")
-	return &http.Client{Transport: authorized{transport, "PVEAPIToken=" + id + "=" + secret}}
+	return &http.Client{Transport: authTransport{transport, "PVEAPIToken=" + id + "=" + secret}}
 }
 
-// authorized is a transport that adds credentials to requests that have none.
-type authorized struct {
+// authTransport is a transport that adds credentials to requests that have none.
+type authTransport struct {
 	*http.Transport
 
 	credentials string
 }
 
 // RoundTrip implements [http.RoundTripper].
-func (a authorized) RoundTrip(req *http.Request) (*http.Response, error) {
+func (a authTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Header.Get("Authorization") == "" {
 		req = req.Clone(req.Context())
 		req.Header.Set("Authorization", a.credentials)
@@ -69,14 +69,14 @@ func (l *Lab) Do(method, path string, params map[string]string) (any, error) {
 	if resp.status != http.StatusOK {
 		return nil, fmt.Errorf("%s %s: %w", method, path, &apiError{text: strings.TrimSpace(body.Message), params: body.Errors})
 	}
-	if err := l.ended(body.Data); err != nil {
+	if err := l.awaitTaskResult(body.Data); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", method, path, err)
 	}
 	return body.Data, nil
 }
 
-// ended waits for the task if data is a UPID, and returns the task's error.
-func (l *Lab) ended(data any) error {
+// awaitTaskResult waits for the task if data is a UPID, and returns the task's error.
+func (l *Lab) awaitTaskResult(data any) error {
 	upid, _ := data.(string)
 	fields := upidRE.FindStringSubmatch(upid)
 	if fields == nil {

@@ -22,7 +22,7 @@ type Faults struct {
 	away  map[string]bool
 	churn churn
 
-	crowds map[string]*crowd
+	cloneLimits map[string]*cloneLimit
 }
 
 // Drop specifies when a [Fault] closes a request's connection.
@@ -109,11 +109,11 @@ type callFault struct {
 	path  *regexp.Regexp
 	agent *regexp.Regexp
 	quota
-	*holding
+	*holdPoint
 }
 
 func newFaults(l *Lab) *Faults {
-	return &Faults{lab: l, full: map[string]bool{}, away: map[string]bool{}, crowds: map[string]*crowd{}}
+	return &Faults{lab: l, full: map[string]bool{}, away: map[string]bool{}, cloneLimits: map[string]*cloneLimit{}}
 }
 
 // Add activates a request fault and returns its ID. It fails if Path or Agent is not a valid
@@ -133,7 +133,7 @@ func (f *Faults) Add(fault Fault) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.next++
-	f.calls = append(f.calls, &callFault{Fault: fault, id: f.next, path: re, agent: agent, quota: newQuota(fault.Skip, fault.Times), holding: newHolding()})
+	f.calls = append(f.calls, &callFault{Fault: fault, id: f.next, path: re, agent: agent, quota: newQuota(fault.Skip, fault.Times), holdPoint: newHoldPoint()})
 	return f.next, nil
 }
 
@@ -224,7 +224,7 @@ func (c *callFault) before(ctx context.Context, clk *Clock) *response {
 		return &response{fate: fateDrop}
 	}
 	if c.Status != 0 && !c.After {
-		return c.instead()
+		return c.errorResponse()
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func (c *callFault) after(ctx context.Context, resp *response) *response {
 	switch {
 	case c == nil:
 		return resp
-	case c.Hold && c.stand(ctx) != nil:
+	case c.Hold && c.waitForRelease(ctx) != nil:
 		return &response{fate: fateDrop}
 	case c.Drop == DropAfter:
 		return &response{fate: fateDrop}
@@ -242,16 +242,16 @@ func (c *callFault) after(ctx context.Context, resp *response) *response {
 		resp.fate = fateCut
 		return resp
 	case c.Status != 0:
-		return c.instead()
+		return c.errorResponse()
 	}
 	return resp
 }
 
-// instead returns the response that the fault specifies. Errors from pveproxy itself (502 and
+// errorResponse returns the response that the fault specifies. Errors from pveproxy itself (502 and
 // above) have no body.
-func (c *callFault) instead() *response {
+func (c *callFault) errorResponse() *response {
 	if c.Status >= http.StatusBadGateway {
-		return bare(c.Status, c.Text)
+		return emptyResponse(c.Status, c.Text)
 	}
 	resp := failure(httpError(c.Status, c.Text))
 	resp.final = true
@@ -289,9 +289,9 @@ func (f *Faults) setOnline(name string, online bool) error {
 			n.online = true
 			delete(l.status, "node/"+name)
 			if !n.hasAddress() {
-				n.network = n.former // As if an administrator had repaired it.
+				n.network = n.previousNetwork // As if an administrator had repaired it.
 			}
-			if n.leaving {
+			if n.shuttingDown {
 				l.boot(n)
 			}
 		}

@@ -31,17 +31,17 @@ func (f *Faults) vanishes(lists func(*churn) *int) bool {
 	return f.churn.every > 0 && *n%f.churn.every == 0
 }
 
-// missedVM returns the error of a VM list that churn hits, or nil.
-func (c *call) missedVM() error {
+// vmListChurnError returns the error of a VM list that churn hits, or nil.
+func (c *call) vmListChurnError() error {
 	if !c.lab.faults.vanishes(func(ch *churn) *int { return &ch.vms }) {
 		return nil
 	}
 	return noVMConfig(c.node, churnVMID)
 }
 
-// missedImage returns the error of a storage content list that churn hits, or nil. A list filtered
+// contentListChurnError returns the error of a storage content list that churn hits, or nil. A list filtered
 // by VMID reads no other guest's images.
-func (c *call) missedImage(s *storage, wanted []string) error {
+func (c *call) contentListChurnError(s *storage, wanted []string) error {
 	reads := s.path != "" && s.allows("images") && slices.Contains(wanted, "images") && !c.params.has("vmid")
 	if !reads || !c.lab.faults.vanishes(func(ch *churn) *int { return &ch.images }) {
 		return nil

@@ -5,20 +5,20 @@ import (
 	"sync"
 )
 
-// holding is a point at which a task or a response blocks until it is released.
-type holding struct {
+// holdPoint is a point at which a task or a response blocks until it is released.
+type holdPoint struct {
 	reached     chan struct{}
 	reachedOnce sync.Once
 	released    chan struct{}
 	releaseOnce sync.Once
 }
 
-func newHolding() *holding {
-	return &holding{reached: make(chan struct{}), released: make(chan struct{})}
+func newHoldPoint() *holdPoint {
+	return &holdPoint{reached: make(chan struct{}), released: make(chan struct{})}
 }
 
-// stand marks the point as reached and blocks until it is released.
-func (h *holding) stand(ctx context.Context) error {
+// waitForRelease marks the point as reached and blocks until it is released.
+func (h *holdPoint) waitForRelease(ctx context.Context) error {
 	h.reachedOnce.Do(func() { close(h.reached) })
 	select {
 	case <-h.released:
@@ -28,4 +28,4 @@ func (h *holding) stand(ctx context.Context) error {
 	}
 }
 
-func (h *holding) release() { h.releaseOnce.Do(func() { close(h.released) }) }
+func (h *holdPoint) release() { h.releaseOnce.Do(func() { close(h.released) }) }

@@ -48,7 +48,7 @@ type taskFault struct {
 	tid  *regexp.Regexp
 	node *regexp.Regexp
 	quota
-	*holding
+	*holdPoint
 }
 
 // AddTask activates a task fault and returns its ID. It fails if Phase or a regular expression is
@@ -57,7 +57,7 @@ func (f *Faults) AddTask(fault TaskFault) (int, error) {
 	if err := fault.Phase.check(); err != nil {
 		return 0, err
 	}
-	t := &taskFault{TaskFault: fault, quota: newQuota(fault.Skip, fault.Times), holding: newHolding()}
+	t := &taskFault{TaskFault: fault, quota: newQuota(fault.Skip, fault.Times), holdPoint: newHoldPoint()}
 	for _, field := range []struct {
 		expr string
 		into **regexp.Regexp
@@ -82,7 +82,7 @@ func (f *Faults) AddTask(fault TaskFault) (int, error) {
 // Reached blocks until the fault with the given ID has held a task or a response. It returns an
 // error if the ID is unknown or ctx is done first.
 func (f *Faults) Reached(ctx context.Context, id int) error {
-	h := f.holding(id)
+	h := f.holdPointOf(id)
 	if h == nil {
 		return fmt.Errorf("no fault %d", id)
 	}
@@ -96,7 +96,7 @@ func (f *Faults) Reached(ctx context.Context, id int) error {
 
 // isReached reports whether the fault with the given ID holds or has held anything.
 func (f *Faults) isReached(id int) bool {
-	h := f.holding(id)
+	h := f.holdPointOf(id)
 	if h == nil {
 		return false
 	}
@@ -111,22 +111,22 @@ func (f *Faults) isReached(id int) bool {
 // Release resumes the tasks or responses held by the fault with the given ID. The fault holds
 // nothing after that.
 func (f *Faults) Release(id int) {
-	if h := f.holding(id); h != nil {
+	if h := f.holdPointOf(id); h != nil {
 		h.release()
 	}
 }
 
-func (f *Faults) holding(id int) *holding {
+func (f *Faults) holdPointOf(id int) *holdPoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, t := range f.tasks {
 		if t.id == id {
-			return t.holding
+			return t.holdPoint
 		}
 	}
 	for _, c := range f.calls {
 		if c.id == id {
-			return c.holding
+			return c.holdPoint
 		}
 	}
 	return nil
@@ -169,7 +169,7 @@ func (p *taskPlan) hold(t *task) error {
 		return nil
 	}
 	t.held = true
-	return p.fault.stand(t.ctx)
+	return p.fault.waitForRelease(t.ctx)
 }
 
 // finish runs after work that succeeded.

@@ -114,7 +114,7 @@ func TestFaultsCountDown(t *testing.T) {
 	}
 }
 
-func TestClockSkewShows(t *testing.T) {
+func TestClockSkewAffectsTaskStartTime(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	l.Clock().Skew(48 * time.Hour)
@@ -210,8 +210,8 @@ func TestAdminEndpoint(t *testing.T) {
 		if len(l.services) != 0 {
 			t.Errorf("a rejected request set the services %v", l.services)
 		}
-		if !l.mute[100] || l.deaf[100] {
-			t.Errorf("mute %v, deaf %v", l.mute[100], l.deaf[100])
+		if !l.agentMuted[100] || l.ignoresShutdown[100] {
+			t.Errorf("mute %v, deaf %v", l.agentMuted[100], l.ignoresShutdown[100])
 		}
 	})
 	if a := c.call("GET", "/pvelab/counters", nil); a.status != 501 {
@@ -243,7 +243,7 @@ func TestCounters(t *testing.T) {
 }
 
 // The call takes effect, but its response is held back.
-func TestHeldAnswer(t *testing.T) {
+func TestHeldResponse(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	id := mustAdd(t, l, Fault{Path: groupsPath, Hold: true})

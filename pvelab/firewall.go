@@ -188,8 +188,8 @@ func entriesAsAPI(list []firewallEntry) []map[string]any {
 	return out
 }
 
-// unmodified checks the request's digest, if it has one.
-func (c *call) unmodified(digest string) error {
+// verifyDigest checks the request's digest, if it has one.
+func (c *call) verifyDigest(digest string) error {
 	if given := c.params.str("digest"); given != "" && given != digest {
 		return fail("detected modified configuration - file changed by other user? Try again.")
 	}

@@ -10,7 +10,7 @@ func (l *Lab) routeFirewallGroups(groups string) {
 }
 
 func securityGroups(c *call) (any, error) {
-	return entriesAsAPI(listed("group", clusterFirewall(c).conf.groups)), nil
+	return entriesAsAPI(firewallListEntries("group", clusterFirewall(c).conf.groups)), nil
 }
 
 // securityGroupRules finds a security group's rules.
@@ -35,7 +35,7 @@ func createSecurityGroup(c *call) (any, error) {
 		groups[strings.ToLower(name)] = &firewallList{comment: comment}
 		return nil, nil
 	}
-	if err := c.unmodified(firewallDigest(listed("group", groups)...)); err != nil {
+	if err := c.verifyDigest(firewallDigest(firewallListEntries("group", groups)...)); err != nil {
 		return nil, err
 	}
 	group := groups[rename]

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// macroFacts lists the protocols and ports of PVE's macros, one macro per line, as
+// macroTable lists the protocols and ports of PVE's macros, one macro per line, as
 // protocol/destination ports/source ports. v6 marks IPv6-only macros.
-const macroFacts = `
+const macroTable = `
 Amanda udp/10080 tcp/10080
 Auth tcp/113
 BGP tcp/179
@@ -105,7 +105,7 @@ var firewallMacros, macroNames = readMacros()
 
 func readMacros() (macros map[string][]macroTraffic, spelling map[string]string) {
 	macros, spelling = map[string][]macroTraffic{}, map[string]string{}
-	for line := range strings.Lines(strings.TrimSpace(macroFacts)) {
+	for line := range strings.Lines(strings.TrimSpace(macroTable)) {
 		fields := strings.Fields(line)
 		name := fields[0]
 		spelling[strings.ToLower(name)] = name
@@ -138,8 +138,8 @@ func firewallMacroList(*call) (any, error) {
 	return out, nil
 }
 
-// clashes returns a property of the rule that conflicts with its macro, and the macro's value.
-func clashes(rule firewallEntry) (key, value string) {
+// macroConflict returns a property of the rule that conflicts with its macro, and the macro's value.
+func macroConflict(rule firewallEntry) (key, value string) {
 	for _, traffic := range firewallMacros[rule["macro"]] {
 		for _, k := range slices.Sorted(slices.Values(sortedKeys(traffic))) {
 			if rule[k] != "" && rule[k] != traffic[k] {

@@ -27,7 +27,7 @@ func (c *call) optionProperties(scope string) map[string]*apischema.Property {
 }
 
 func firewallOptions(c *call, s *firewallScope, scope string) any {
-	s.lapse(c.lab.clock.Now())
+	s.expireTrial(c.lab.clock.Now())
 	props := c.optionProperties(scope)
 	out := map[string]any{"digest": firewallDigest(s.conf.options)}
 	for k, v := range s.conf.options {
@@ -40,7 +40,7 @@ func firewallOptions(c *call, s *firewallScope, scope string) any {
 // A locked-out administrator regains access after it.
 const trialPeriod = time.Minute
 
-func (s *firewallScope) lapse(now time.Time) {
+func (s *firewallScope) expireTrial(now time.Time) {
 	since, err := strconv.ParseInt(s.conf.options["enable"], 10, 64)
 	if err == nil && since > 1 && now.Sub(time.Unix(since, 0)) > trialPeriod {
 		s.conf.options["enable"] = "0"
@@ -48,8 +48,8 @@ func (s *firewallScope) lapse(now time.Time) {
 }
 
 func setFirewallOptions(c *call, s *firewallScope, scope string) error {
-	s.lapse(c.lab.clock.Now())
-	if err := c.unmodified(firewallDigest(s.conf.options)); err != nil {
+	s.expireTrial(c.lab.clock.Now())
+	if err := c.verifyDigest(firewallDigest(s.conf.options)); err != nil {
 		return err
 	}
 	props := c.optionProperties(scope)
@@ -91,16 +91,16 @@ func firewallLog(c *call) (any, error) {
 	if !exists {
 		line := taskLine(1, "unable to open file - No such file or directory")
 		if !c.lab.has(missingLogs) {
-			return counted{data: line, total: 1}, nil
+			return countedList{data: line, total: 1}, nil
 		}
-		return counted{data: []any{line}, total: 1}, nil
+		return countedList{data: []any{line}, total: 1}, nil
 	}
 	window := logWindow{start: c.params.integer("start"), limit: defaultLogLimit}
 	if c.params.has("limit") {
 		window.limit = c.params.integer("limit")
 	}
 	for _, line := range log {
-		if c.params.has("vmid") && !strings.HasPrefix(line, c.params.str("vmid")+" ") || !within(line, c.params) {
+		if c.params.has("vmid") && !strings.HasPrefix(line, c.params.str("vmid")+" ") || !inTimeRange(line, c.params) {
 			continue
 		}
 		window.add(line)
@@ -109,7 +109,7 @@ func firewallLog(c *call) (any, error) {
 	if window.count == 0 {
 		window.add("no content")
 	}
-	return counted{data: window.lines, total: window.count}, nil
+	return countedList{data: window.lines, total: window.count}, nil
 }
 
 const defaultLogLimit = 50
@@ -128,8 +128,8 @@ func (w *logWindow) add(line string) {
 	w.lines = append(w.lines, map[string]any{"n": w.count, "t": line})
 }
 
-// within reports whether a line is in the requested time range.
-func within(line string, p params) bool {
+// inTimeRange reports whether a line is in the requested time range.
+func inTimeRange(line string, p params) bool {
 	fields := strings.SplitN(line, " ", 6)
 	if len(fields) < 5 {
 		return false

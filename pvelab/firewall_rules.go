@@ -74,9 +74,9 @@ func (r *ruleList) one(c *call) (any, error) {
 	return shown, nil
 }
 
-// changed returns the position of the rule that a request changes.
-func (r *ruleList) changed(c *call, line perlLine) (int, error) {
-	if err := c.unmodified(firewallDigest(*r.rules...)); err != nil {
+// positionToChange returns the position of the rule that a request changes.
+func (r *ruleList) positionToChange(c *call, line perlLine) (int, error) {
+	if err := c.verifyDigest(firewallDigest(*r.rules...)); err != nil {
 		return 0, err
 	}
 	if r.unset {
@@ -106,7 +106,7 @@ func (r *ruleList) insert(c *call) (any, error) {
 
 // update changes a rule or, with moveto, only moves it.
 func (r *ruleList) update(c *call) (any, error) {
-	pos, err := r.changed(c, lineUpdateRule)
+	pos, err := r.positionToChange(c, lineUpdateRule)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (r *ruleList) update(c *call) (any, error) {
 	rule := cloneEntries((*r.rules)[pos : pos+1])[0]
 	delete(rule, "ipversion")
 	rule.set(c.params)
-	if err := rule.forget(c.params.list("delete")); err != nil {
+	if err := rule.deleteKeys(c.params.list("delete")); err != nil {
 		return nil, err
 	}
 	if err := r.scope.verify(rule); err != nil {
@@ -147,7 +147,7 @@ func (r *ruleList) move(pos, to int) {
 }
 
 func (r *ruleList) remove(c *call) (any, error) {
-	pos, err := r.changed(c, lineDeleteRule)
+	pos, err := r.positionToChange(c, lineDeleteRule)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +168,7 @@ func (e firewallEntry) set(p params) {
 	}
 }
 
-func (e firewallEntry) forget(keys []string) error {
+func (e firewallEntry) deleteKeys(keys []string) error {
 	for _, k := range keys {
 		if !slices.Contains(ruleKeys, k) {
 			return badParams(map[string]string{"delete": "no such property ('" + k + "')"})

@@ -67,7 +67,7 @@ func newAlias(name string, p params) firewallEntry {
 
 // aliasUpdate replaces an alias, so omitting the comment removes it.
 func (s *firewallScope) aliasUpdate(c *call) (any, error) {
-	if err := c.unmodified(firewallDigest(s.aliases()...)); err != nil {
+	if err := c.verifyDigest(firewallDigest(s.aliases()...)); err != nil {
 		return nil, err
 	}
 	old, renamed := c.params.str("name"), c.params.str("rename")
@@ -86,15 +86,15 @@ func (s *firewallScope) aliasUpdate(c *call) (any, error) {
 }
 
 func (s *firewallScope) aliasDelete(c *call) (any, error) {
-	if err := c.unmodified(firewallDigest(s.aliases()...)); err != nil {
+	if err := c.verifyDigest(firewallDigest(s.aliases()...)); err != nil {
 		return nil, err
 	}
 	delete(s.conf.aliases, strings.ToLower(c.params.str("name")))
 	return nil, nil
 }
 
-// listed returns IP sets or groups as PVE lists them, with their names under key.
-func listed(key string, lists map[string]*firewallList) []firewallEntry {
+// firewallListEntries returns IP sets or groups as PVE lists them, with their names under key.
+func firewallListEntries(key string, lists map[string]*firewallList) []firewallEntry {
 	var out []firewallEntry
 	for _, name := range sortedKeys(lists) {
 		e := firewallEntry{key: name, "comment": lists[name].comment}
@@ -105,7 +105,7 @@ func listed(key string, lists map[string]*firewallList) []firewallEntry {
 }
 
 func (s *firewallScope) setList(*call) (any, error) {
-	return entriesAsAPI(listed("name", s.conf.sets)), nil
+	return entriesAsAPI(firewallListEntries("name", s.conf.sets)), nil
 }
 
 func (s *firewallScope) setCreate(c *call) (any, error) {
@@ -118,7 +118,7 @@ func (s *firewallScope) setCreate(c *call) (any, error) {
 		s.conf.sets[strings.ToLower(name)] = &firewallList{comment: comment}
 		return nil, nil
 	}
-	if err := c.unmodified(firewallDigest(listed("name", s.conf.sets)...)); err != nil {
+	if err := c.verifyDigest(firewallDigest(firewallListEntries("name", s.conf.sets)...)); err != nil {
 		return nil, err
 	}
 	set := s.conf.sets[rename]
@@ -230,7 +230,7 @@ func (s *firewallScope) memberUpdate(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.unmodified(firewallDigest(set.entries...)); err != nil {
+	if err := c.verifyDigest(firewallDigest(set.entries...)); err != nil {
 		return nil, err
 	}
 	i := set.find(c.params.str("cidr"))
@@ -247,7 +247,7 @@ func (s *firewallScope) memberDelete(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.unmodified(firewallDigest(set.entries...)); err != nil {
+	if err := c.verifyDigest(firewallDigest(set.entries...)); err != nil {
 		return nil, err
 	}
 	set.entries = slices.DeleteFunc(set.entries, func(e firewallEntry) bool { return e["cidr"] == c.params.str("cidr") })

@@ -44,7 +44,7 @@ func TestFirewallRulesMove(t *testing.T) {
 	}
 }
 
-func TestFirewallDigestIsOfTheContent(t *testing.T) {
+func TestFirewallDigestDependsOnContent(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{Standalone: true})
 	c := rootClient(t, l)
@@ -87,7 +87,7 @@ func TestFirewallFollowsTheGuest(t *testing.T) {
 	}
 }
 
-func TestFirewallRefusals(t *testing.T) {
+func TestFirewallRejectsInvalidRules(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{Standalone: true})
 	c := rootClient(t, l)

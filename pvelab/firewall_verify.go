@@ -21,22 +21,22 @@ var (
 	setNameRE          = regexp.MustCompile(`^\+(?:guest/|dc/|sdn/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 )
 
-// mixed is PVE's error for a rule with both IPv4 and IPv6 addresses.
-const mixed = "detected mixed ipv4/ipv6 addresses in rule"
+// mixedIPVersions is PVE's error for a rule with both IPv4 and IPv6 addresses.
+const mixedIPVersions = "detected mixed ipv4/ipv6 addresses in rule"
 
 // verify validates and normalizes a rule before it is stored. Like PVE, it returns only the first
 // error.
 func (s *firewallScope) verify(rule firewallEntry) error {
 	v := ruleCheck{scope: s, rule: rule}
 	v.run()
-	if v.dies != "" {
-		return fail("%s", v.dies)
+	if v.fatal != "" {
+		return fail("%s", v.fatal)
 	}
 	if len(v.order) == 0 {
 		return nil
 	}
 	first := v.order[0]
-	return badParams(map[string]string{first: v.wrong[first]})
+	return badParams(map[string]string{first: v.problems[first]})
 }
 
 // check returns the errors of a stored rule, which may refer to something that has since been
@@ -44,26 +44,26 @@ func (s *firewallScope) verify(rule firewallEntry) error {
 func (s *firewallScope) check(rule firewallEntry) map[string]string {
 	v := ruleCheck{scope: s, rule: rule}
 	v.run()
-	return v.wrong
+	return v.problems
 }
 
 // ruleCheck collects a rule's errors by property, in PVE's order.
 type ruleCheck struct {
-	scope   *firewallScope
-	rule    firewallEntry
-	wrong   map[string]string
-	order   []string
-	version string
-	// dies is an error that belongs to no property.
-	dies string
+	scope    *firewallScope
+	rule     firewallEntry
+	problems map[string]string
+	order    []string
+	version  string
+	// fatal is an error that belongs to no property.
+	fatal string
 }
 
 func (v *ruleCheck) add(key, text string) {
-	if v.wrong == nil {
-		v.wrong = map[string]string{}
+	if v.problems == nil {
+		v.problems = map[string]string{}
 	}
-	if v.wrong[key] == "" {
-		v.wrong[key] = text
+	if v.problems[key] == "" {
+		v.problems[key] = text
 		v.order = append(v.order, key)
 	}
 }
@@ -78,10 +78,10 @@ func (v *ruleCheck) run() {
 	if v.version != "" {
 		v.rule["ipversion"] = v.version
 	}
-	if v.rule["macro"] == "" || len(v.wrong) > 0 {
+	if v.rule["macro"] == "" || len(v.problems) > 0 {
 		return
 	}
-	if key, value := clashes(v.rule); key != "" {
+	if key, value := macroConflict(v.rule); key != "" {
 		v.add(key, "parameter '"+key+"' already define in macro (value = '"+value+"')")
 	}
 }
@@ -185,8 +185,8 @@ func (v *ruleCheck) address(key string) {
 	switch {
 	case err != nil:
 		v.add(key, err.Error())
-	case !v.fits(version):
-		v.add(key, mixed)
+	case !v.sameIPVersion(version):
+		v.add(key, mixedIPVersions)
 	}
 	if strings.HasPrefix(value, "+") {
 		v.set(key, value)
@@ -200,13 +200,13 @@ func (v *ruleCheck) address(key string) {
 		v.add(key, "no such alias '"+value+"'")
 		return
 	}
-	if !v.fits(v.scope.alias(scope, name)["ipversion"]) {
-		v.dies = mixed
+	if !v.sameIPVersion(v.scope.alias(scope, name)["ipversion"]) {
+		v.fatal = mixedIPVersions
 	}
 }
 
-// fits records an address's IP version and reports whether it matches the earlier ones.
-func (v *ruleCheck) fits(version string) bool {
+// sameIPVersion records an address's IP version and reports whether it matches the earlier ones.
+func (v *ruleCheck) sameIPVersion(version string) bool {
 	if version == "" {
 		return true
 	}

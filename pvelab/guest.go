@@ -36,11 +36,11 @@ type guest struct {
 	// blankPending marks an empty [PENDING] section, which a description of only newlines leaves
 	// behind until the file is rewritten.
 	blankPending bool
-	run          *running
+	run          *guestProcess
 }
 
-// running is the state that PVE reads from a guest's QEMU process.
-type running struct {
+// guestProcess is the state that PVE reads from a guest's QEMU process.
+type guestProcess struct {
 	pid     int
 	started time.Time
 	// booted is when the operating system started to boot. After a reset it is later than started.
@@ -339,9 +339,9 @@ func (o guestConfig) drives() []string {
 	return keys
 }
 
-// askedConfig returns a guest and the requested configuration: a snapshot's, the current one, or
+// requestedConfig returns a guest and the requested configuration: a snapshot's, the current one, or
 // the current one with pending changes applied.
-func (c *call) askedConfig(find func() (*guest, error)) (*guest, guestConfig, error) {
+func (c *call) requestedConfig(find func() (*guest, error)) (*guest, guestConfig, error) {
 	if c.params.has("snapshot") && c.params.boolean("current") {
 		const text = "cannot use 'snapshot' parameter with 'current'"
 		return nil, nil, badParams(map[string]string{"snapshot": text, "current": text})

@@ -41,8 +41,8 @@ func (p props) print(defaultKey string) string {
 	return strings.Join(parts, ",")
 }
 
-// normalise converts all spellings of a boolean to 1 or 0.
-func (p props) normalise(booleans map[string]bool) {
+// normalizeBooleans converts all spellings of a boolean to 1 or 0.
+func (p props) normalizeBooleans(booleans map[string]bool) {
 	for key, value := range p {
 		if !booleans[key] {
 			continue

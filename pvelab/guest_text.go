@@ -1,9 +1,9 @@
 package pvelab
 
-// settleTexts converts a guest's values to what PVE reads back from its file: a single character
+// roundTripTexts converts a guest's values to what PVE reads back from its file: a single character
 // above U+00FF turns all of them into their UTF-8 bytes. Descriptions are exempt because they are
 // percent-encoded.
-func (g *guest) settleTexts() {
+func (g *guest) roundTripTexts() {
 	sections := append(mapValues(g.snapshots), g.conf, g.pending)
 	wide := false
 	for _, conf := range sections {
@@ -23,9 +23,9 @@ func (g *guest) settleTexts() {
 	}
 }
 
-// describeSnapshot sets a snapshot's description as it reads back. Perl treats "0" as no
+// setSnapshotDescription sets a snapshot's description as it reads back. Perl treats "0" as no
 // description.
-func (g *guest) describeSnapshot(snap guestConfig, text string) {
+func (g *guest) setSnapshotDescription(snap guestConfig, text string) {
 	switch {
 	case text == "0" || ctDescription(text) == "":
 		delete(snap, "description")

@@ -26,8 +26,8 @@ type haManager struct {
 	services map[string]*haService
 	// commands are queued for the manager's next round.
 	commands []haCommand
-	// gone records when the manager first found each missing node offline.
-	gone map[string]time.Time
+	// offlineSince records when the manager first found each missing node offline.
+	offlineSince map[string]time.Time
 	// master is the node of the active manager, or "" if HA was never used.
 	master string
 	stamp  time.Time
@@ -61,7 +61,7 @@ const (
 func (l *Lab) initHA() {
 	l.ha = &haManager{
 		resources: map[string]*haResource{}, groups: map[string]section{}, rules: map[string]section{},
-		services: map[string]*haService{}, gone: map[string]time.Time{},
+		services: map[string]*haService{}, offlineSince: map[string]time.Time{},
 	}
 }
 
@@ -210,19 +210,19 @@ func haCreate(c *call) (any, error) {
 	if l.ha.resources[sid] != nil {
 		return nil, fail("create resource failed: resource ID '%s' already defined", sid)
 	}
-	if err := c.params.lineFeeds(); err != nil {
+	if err := c.params.checkNoLineFeeds(); err != nil {
 		return nil, prefixed("create resource failed", err)
 	}
 	r := &haResource{kind: g.kind, vmid: g.vmid, conf: section{}}
-	c.fill(r.conf, "sid", "type")
+	c.applyParams(r.conf, "sid", "type")
 	l.ha.resources[sid] = r
-	l.ha.settleResource(r.conf)
-	return nothing(c)
+	l.ha.roundTripResource(r.conf)
+	return nullResponse(c)
 }
 
-// fill copies a request's parameters into a section, other than those in except, and removes the
+// applyParams copies a request's parameters into a section, other than those in except, and removes the
 // keys listed in delete.
-func (c *call) fill(conf section, except ...string) {
+func (c *call) applyParams(conf section, except ...string) {
 	for _, k := range c.params.names() {
 		if k != "delete" && k != "digest" && !slices.Contains(except, k) {
 			conf[k] = c.params.str(k)
@@ -274,12 +274,12 @@ func haUpdate(c *call) (any, error) {
 	if err := haOptions.checkRemoval(c.params.list("delete"), params{}); err != nil {
 		return nil, prefixed("update resources config failed", err)
 	}
-	if err := c.params.lineFeeds(); err != nil {
+	if err := c.params.checkNoLineFeeds(); err != nil {
 		return nil, prefixed("update resources config failed", err)
 	}
-	c.fill(r.conf, "sid")
-	l.ha.settleResource(r.conf)
-	return nothing(c)
+	c.applyParams(r.conf, "sid")
+	l.ha.roundTripResource(r.conf)
+	return nullResponse(c)
 }
 
 // checkState rejects any change to a service in the error state, except disabling it.
@@ -298,12 +298,12 @@ func haDelete(c *call) (any, error) {
 	if c.lab.ha.resources[sid] == nil {
 		return nil, fail("cannot delete service '%s', not HA managed!", sid)
 	}
-	c.lab.ha.forget(sid, !c.params.has("purge") || c.params.boolean("purge"))
-	return nothing(c)
+	c.lab.ha.removeResource(sid, !c.params.has("purge") || c.params.boolean("purge"))
+	return nullResponse(c)
 }
 
-// forget removes a resource from HA and, if rules is set, from the rules.
-func (m *haManager) forget(sid string, rules bool) {
+// removeResource removes a resource from HA and, if rules is set, from the rules.
+func (m *haManager) removeResource(sid string, rules bool) {
 	delete(m.resources, sid)
 	if !rules {
 		return
@@ -337,7 +337,7 @@ func (l *Lab) checkUnbound(g *guest, purge bool) error {
 func (l *Lab) unbind(g *guest, log logger) {
 	maps.DeleteFunc(l.replications, func(_ string, j *replication) bool { return j.guest == g.vmid })
 	if l.haResource(g) != nil {
-		l.ha.forget(g.sid(), true)
+		l.ha.removeResource(g.sid(), true)
 		log("NOTE: removed %s %d from HA resource configuration.", g.typeName(), g.vmid)
 	}
 }

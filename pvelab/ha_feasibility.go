@@ -40,32 +40,32 @@ func (s nameSet) common(other nameSet) int {
 // with a conflict, and lists conflicts that arise later.
 type ruleConflicts struct {
 	rules map[string]section
-	// located, together and apart are the node affinity rules and the positive and negative
+	// nodeAffinity, positive and negative are the node affinity rules and the positive and negative
 	// resource affinity rules.
-	located, together, apart rulesByID
-	found                    map[string][]string
+	nodeAffinity, positive, negative rulesByID
+	found                            map[string][]string
 }
 
 func findConflicts(rules map[string]section, clusterNodes int) map[string][]string {
-	f := &ruleConflicts{rules: rules, located: rulesByID{}, together: rulesByID{}, apart: rulesByID{}, found: map[string][]string{}}
+	f := &ruleConflicts{rules: rules, nodeAffinity: rulesByID{}, positive: rulesByID{}, negative: rulesByID{}, found: map[string][]string{}}
 	for id, rule := range rules {
-		kind := f.located
+		kind := f.nodeAffinity
 		switch {
 		case rule["disable"] == "1":
 			continue
 		case rule["affinity"] == "positive":
-			kind = f.together
+			kind = f.positive
 		case rule["affinity"] == "negative":
-			kind = f.apart
+			kind = f.negative
 		}
 		kind[id] = setOf(splitList(rule["resources"]))
 	}
-	f.twiceLocated()
-	f.counts(clusterNodes)
-	f.togetherAndApart()
-	f.priorities()
-	f.locatedTogether()
-	f.locatedApart()
+	f.checkMultipleNodeRules()
+	f.checkResourceCounts(clusterNodes)
+	f.checkPositiveAgainstNegative()
+	f.checkPriorities()
+	f.checkPositiveAgainstNodeRules()
+	f.checkNegativeAgainstNodeRules()
 	return f.found
 }
 
@@ -75,30 +75,30 @@ func (f *ruleConflicts) add(text string, ids ...string) {
 	}
 }
 
-// meeting returns the node affinity rules that contain any of the resources.
-func (f *ruleConflicts) meeting(resources nameSet) []string {
-	return slices.DeleteFunc(sortedKeys(f.located), func(id string) bool { return f.located[id].common(resources) == 0 })
+// nodeRulesFor returns the node affinity rules that contain any of the resources.
+func (f *ruleConflicts) nodeRulesFor(resources nameSet) []string {
+	return slices.DeleteFunc(sortedKeys(f.nodeAffinity), func(id string) bool { return f.nodeAffinity[id].common(resources) == 0 })
 }
 
-func (f *ruleConflicts) twiceLocated() {
-	for id, resources := range f.located {
+func (f *ruleConflicts) checkMultipleNodeRules() {
+	for id, resources := range f.nodeAffinity {
 		for _, sid := range sortedKeys(resources) {
-			if len(f.meeting(nameSet{sid: true})) > 1 {
+			if len(f.nodeRulesFor(nameSet{sid: true})) > 1 {
 				f.add("resource '"+sid+"' is already used in another node affinity rule", id)
 			}
 		}
 	}
 }
 
-func (f *ruleConflicts) counts(clusterNodes int) {
-	for _, rules := range []rulesByID{f.together, f.apart} {
+func (f *ruleConflicts) checkResourceCounts(clusterNodes int) {
+	for _, rules := range []rulesByID{f.positive, f.negative} {
 		for id, resources := range rules {
 			if len(resources) < 2 {
 				f.add("rule is ineffective as there are less than two resources", id)
 			}
 		}
 	}
-	for id, resources := range f.apart {
+	for id, resources := range f.negative {
 		if len(resources) > clusterNodes {
 			f.add("rule defines more resources than available nodes", id)
 		}
@@ -113,8 +113,8 @@ type bundle struct {
 
 func (f *ruleConflicts) bundles() []*bundle {
 	var out []*bundle
-	for _, id := range sortedKeys(f.together) {
-		resources := f.together[id]
+	for _, id := range sortedKeys(f.positive) {
+		resources := f.positive[id]
 		i := slices.IndexFunc(out, func(b *bundle) bool { return b.resources.common(resources) > 0 })
 		if i < 0 {
 			out = append(out, &bundle{ids: []string{id}, resources: maps.Clone(resources)})
@@ -126,9 +126,9 @@ func (f *ruleConflicts) bundles() []*bundle {
 	return out
 }
 
-func (f *ruleConflicts) togetherAndApart() {
+func (f *ruleConflicts) checkPositiveAgainstNegative() {
 	for _, b := range f.bundles() {
-		for id, resources := range f.apart {
+		for id, resources := range f.negative {
 			if b.resources.common(resources) > 1 {
 				f.add("rule shares two or more resources with a positive resource affinity rule", id)
 				f.add("rule shares two or more resources with a negative resource affinity rule", b.ids...)
@@ -137,10 +137,10 @@ func (f *ruleConflicts) togetherAndApart() {
 	}
 }
 
-func (f *ruleConflicts) priorities() {
-	for _, rules := range []rulesByID{f.together, f.apart} {
+func (f *ruleConflicts) checkPriorities() {
+	for _, rules := range []rulesByID{f.positive, f.negative} {
 		for id, resources := range rules {
-			meeting := f.meeting(resources)
+			meeting := f.nodeRulesFor(resources)
 			if slices.ContainsFunc(meeting, func(other string) bool { return severalPriorities(f.rules[other]["nodes"]) }) {
 				f.add("resources are in node affinity rules with multiple priorities", id)
 				f.add("resources are in a resource affinity rule and cannot be in a node affinity rule with multiple priorities", meeting...)
@@ -157,9 +157,9 @@ func severalPriorities(nodes string) bool {
 	return len(distinct) > 1
 }
 
-func (f *ruleConflicts) locatedTogether() {
+func (f *ruleConflicts) checkPositiveAgainstNodeRules() {
 	for _, b := range f.bundles() {
-		if meeting := f.meeting(b.resources); len(meeting) > 1 {
+		if meeting := f.nodeRulesFor(b.resources); len(meeting) > 1 {
 			f.add("resources are in multiple node affinity rules", b.ids...)
 			f.add("at least one resource is in a positive resource affinity rule and there are other resources"+
 				" in at least one other node affinity rule already", meeting...)
@@ -167,14 +167,14 @@ func (f *ruleConflicts) locatedTogether() {
 	}
 }
 
-func (f *ruleConflicts) locatedApart() {
-	for id, resources := range f.apart {
-		nodes, placed, meeting := nameSet{}, nameSet{}, f.meeting(resources)
+func (f *ruleConflicts) checkNegativeAgainstNodeRules() {
+	for id, resources := range f.negative {
+		nodes, placed, meeting := nameSet{}, nameSet{}, f.nodeRulesFor(resources)
 		for _, other := range meeting {
 			for node := range priorities(f.rules[other]["nodes"]) {
 				nodes[node] = true
 			}
-			for sid := range f.located[other] {
+			for sid := range f.nodeAffinity[other] {
 				if resources[sid] {
 					placed[sid] = true
 				}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestRulesThatContradict checks which rules PVE rejects in a three-node cluster.
-func TestRulesThatContradict(t *testing.T) {
+// TestConflictingHARulesAreRejected checks which rules PVE rejects in a three-node cluster.
+func TestConflictingHARulesAreRejected(t *testing.T) {
 	t.Parallel()
 	on := func(resources, nodes string) section {
 		return section{"type": "node-affinity", "resources": resources, "nodes": nodes}

@@ -73,7 +73,7 @@ func (l *Lab) haStep() {
 	}
 	l.electMaster()
 	l.haMembers()
-	m.admit(l)
+	m.syncServices(l)
 	for _, cmd := range m.commands {
 		switch s := m.services[cmd.sid]; {
 		case s == nil:
@@ -88,7 +88,7 @@ func (l *Lab) haStep() {
 		l.nextState(sid, m.services[sid])
 	}
 	for _, sid := range sortedKeys(m.services) {
-		l.act(sid, m.services[sid])
+		l.runHAAgent(sid, m.services[sid])
 	}
 }
 
@@ -109,23 +109,23 @@ func (l *Lab) electMaster() {
 // haMembers records when nodes went offline.
 func (l *Lab) haMembers() {
 	for name, n := range l.nodes {
-		switch _, missing := l.ha.gone[name]; {
+		switch _, missing := l.ha.offlineSince[name]; {
 		case n.online:
-			delete(l.ha.gone, name)
+			delete(l.ha.offlineSince, name)
 		case !missing:
-			l.ha.gone[name] = l.clock.Now()
+			l.ha.offlineSince[name] = l.clock.Now()
 		}
 	}
 }
 
 // isDead reports whether a node has been offline long enough to be fenced.
 func (l *Lab) isDead(node string) bool {
-	since, missing := l.ha.gone[node]
+	since, missing := l.ha.offlineSince[node]
 	return missing && l.clock.Now().Sub(since) >= l.clock.scale(fenceDelay)
 }
 
-// admit adds services for new resources and drops those of deleted or ignored ones.
-func (m *haManager) admit(l *Lab) {
+// syncServices adds services for new resources and drops those of deleted or ignored ones.
+func (m *haManager) syncServices(l *Lab) {
 	for sid, r := range m.resources {
 		g := l.guests[r.vmid]
 		if m.services[sid] != nil || r.requested() == haIgnored || g == nil {
@@ -143,8 +143,8 @@ func (m *haManager) admit(l *Lab) {
 	})
 }
 
-// become changes a service's state, which restarts the agent's work.
-func (s *haService) become(state string) {
+// setState changes a service's state, which restarts the agent's work.
+func (s *haService) setState(state string) {
 	s.state, s.running, s.result, s.failed = state, false, haPending, 0
 }
 
@@ -160,7 +160,7 @@ func (l *Lab) nextState(sid string, s *haService) {
 	}
 	wanted := r.requested()
 	if s.target != "" && (s.state == haStarted && wanted == haStarted || s.state == haStopped) {
-		s.become(haMigrate)
+		s.setState(haMigrate)
 	}
 	switch s.state {
 	case haMigrate:
@@ -170,19 +170,19 @@ func (l *Lab) nextState(sid string, s *haService) {
 	case "request_stop":
 		switch s.result {
 		case haDone:
-			s.become(haStopped)
+			s.setState(haStopped)
 		case haFailed:
-			s.become(haError)
+			s.setState(haError)
 		case haPending:
 		}
 	case haStopped, "recovery":
 		s.stop = nil // A stopped service ignores the command.
 		if wanted == haStarted {
-			s.become(haStarted)
+			s.setState(haStarted)
 		}
 	case haError:
 		if wanted == haDisabled {
-			s.become(haStopped)
+			s.setState(haStopped)
 		}
 	}
 }
@@ -191,12 +191,12 @@ func (l *Lab) nextState(sid string, s *haService) {
 // changes the requested state.
 func (l *Lab) nextStarted(r *haResource, s *haService) {
 	if r.requested() != haStarted {
-		s.become("request_stop")
+		s.setState("request_stop")
 		s.timeout = haShutdown
 		return
 	}
 	if s.stop != nil {
-		s.become("request_stop")
+		s.setState("request_stop")
 		s.timeout, s.stop = s.stop.timeout, nil
 		r.conf["state"] = haStopped
 		return
@@ -207,7 +207,7 @@ func (l *Lab) nextStarted(r *haResource, s *haService) {
 	case haFailed:
 		s.running, s.result = false, haPending
 		if s.failed++; s.failed > r.attempts() {
-			s.become(haError)
+			s.setState(haError)
 		}
 	case haPending:
 	}
@@ -230,9 +230,9 @@ func (r *haResource) attempts() int {
 // recover moves a dead node's service to another node. A guest that was running on the dead node is
 // stopped.
 func (l *Lab) recover(sid string, s *haService) {
-	s.become("recovery")
+	s.setState("recovery")
 	g := l.guests[l.ha.resources[sid].vmid]
-	target := l.placeFor(sid)
+	target := l.recoveryNode(sid)
 	if g == nil || target == "" {
 		return
 	}
@@ -242,8 +242,8 @@ func (l *Lab) recover(sid string, s *haService) {
 	}
 }
 
-// placeFor returns the node to recover a resource to, or "" if there is none.
-func (l *Lab) placeFor(sid string) string {
+// recoveryNode returns the node to recover a resource to, or "" if there is none.
+func (l *Lab) recoveryNode(sid string) string {
 	nodes, strict := l.ha.preferred(sid)
 	best, bestPriority := "", -1
 	for _, name := range sortedKeys(l.nodes) {
@@ -261,11 +261,11 @@ func (l *Lab) placeFor(sid string) string {
 	return best
 }
 
-// act runs the agent of a service's node for that service.
-func (l *Lab) act(sid string, s *haService) {
+// runHAAgent runs the agent of a service's node for that service.
+func (l *Lab) runHAAgent(sid string, s *haService) {
 	n := l.nodes[s.node]
 	g := l.guests[l.ha.resources[sid].vmid]
-	if s.busy || g == nil || n == nil || !l.reaches(n) || n.leaving {
+	if s.busy || g == nil || n == nil || !l.reaches(n) || n.shuttingDown {
 		return
 	}
 	isUp := func() bool { return g.run != nil && !g.inPrelaunch() }
@@ -340,10 +340,10 @@ func (s *haService) nextMigrate(wanted string) {
 	}
 	s.target = ""
 	if wanted == haStarted {
-		s.become(haStarted)
+		s.setState(haStarted)
 		return
 	}
-	s.become("request_stop")
+	s.setState("request_stop")
 	s.timeout = haShutdown
 }
 
@@ -352,7 +352,7 @@ func (s *haService) nextMigrate(wanted string) {
 func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
 	m := migration{lab: l, vmid: g.vmid, from: g.node, to: target, online: g.run != nil, withDisks: true}
 	if g.kind == kindLXC {
-		return (&ctMigration{migration: m, patience: migrateShutdown}).work
+		return (&ctMigration{migration: m, shutdownTimeout: migrateShutdown}).work
 	}
 	return m.work
 }
@@ -367,9 +367,9 @@ func (c *call) migrateByHA(g *guest, target string) (any, error) {
 	}), nil
 }
 
-// askHA handles a power call for an HA-managed guest. Its task only queues a request for the
+// powerByHA handles a power call for an HA-managed guest. Its task only queues a request for the
 // manager.
-func (c *call) askHA(g *guest, what string, request func() error) (any, error) {
+func (c *call) powerByHA(g *guest, what string, request func() error) (any, error) {
 	if c.params.has("overrule-shutdown") && c.params.boolean("overrule-shutdown") {
 		return nil, badParams(map[string]string{"overrule-shutdown": "Not applicable for HA resources."})
 	}
@@ -397,7 +397,7 @@ func (c *call) requestHA(g *guest, typ, text string, request func() error) strin
 
 // startByHA requests the state "started".
 func (c *call) startByHA(g *guest) (any, error) {
-	return c.askHA(g, "start", func() error {
+	return c.powerByHA(g, "start", func() error {
 		r := c.lab.haResource(g)
 		if r == nil {
 			return fail("update resources config failed: no such resource '%s'", g.sid())
@@ -409,7 +409,7 @@ func (c *call) startByHA(g *guest) (any, error) {
 
 // stopByHA asks the manager to stop a guest within a timeout, or immediately if it is 0.
 func (c *call) stopByHA(g *guest, timeout time.Duration) (any, error) {
-	return c.askHA(g, "stop", func() error {
+	return c.powerByHA(g, "stop", func() error {
 		if !c.lab.haManages(g) {
 			return fail("resource '%s' is not HA managed", g.sid())
 		}
@@ -418,8 +418,8 @@ func (c *call) stopByHA(g *guest, timeout time.Duration) (any, error) {
 	})
 }
 
-// managed returns the guest of a power call if HA manages it, or nil.
-func (c *call) managed() *guest {
+// haManagedGuest returns the guest of a power call if HA manages it, or nil.
+func (c *call) haManagedGuest() *guest {
 	g := c.lab.guests[c.params.integer("vmid")]
 	if g == nil || g.node != c.node || !c.lab.haManages(g) {
 		return nil

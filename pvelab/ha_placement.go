@@ -51,14 +51,14 @@ func haGroupCreate(c *call) (any, error) {
 	if c.lab.ha.groups[id] != nil {
 		return nil, fail("create ha group failed: ha group ID '%s' already defined", id)
 	}
-	if err := c.params.lineFeeds(); err != nil {
+	if err := c.params.checkNoLineFeeds(); err != nil {
 		return nil, prefixed("create ha group failed", err)
 	}
 	conf := section{}
-	c.fill(conf, "group", "type")
+	c.applyParams(conf, "group", "type")
 	c.lab.ha.groups[id] = conf
-	c.lab.ha.settleGroup(conf)
-	return nothing(c)
+	c.lab.ha.roundTripGroup(conf)
+	return nullResponse(c)
 }
 
 // haGroup returns the group that the request names.
@@ -79,7 +79,7 @@ func haGroupRead(c *call) (any, error) {
 
 func haGroupUpdate(c *call) (any, error) {
 	const prefix = "update ha group failed"
-	if err := c.unmodified(digestOf(c.lab.ha.groups)); err != nil {
+	if err := c.verifyDigest(digestOf(c.lab.ha.groups)); err != nil {
 		return nil, prefixed(prefix, err)
 	}
 	conf, err := c.haGroup()
@@ -90,12 +90,12 @@ func haGroupUpdate(c *call) (any, error) {
 	if err := options.checkRemoval(c.params.list("delete"), params{}); err != nil {
 		return nil, prefixed(prefix, err)
 	}
-	if err := c.params.lineFeeds(); err != nil {
+	if err := c.params.checkNoLineFeeds(); err != nil {
 		return nil, prefixed(prefix, err)
 	}
-	c.fill(conf, "group", "type")
-	c.lab.ha.settleGroup(conf)
-	return nothing(c)
+	c.applyParams(conf, "group", "type")
+	c.lab.ha.roundTripGroup(conf)
+	return nullResponse(c)
 }
 
 func haGroupDelete(c *call) (any, error) {
@@ -106,7 +106,7 @@ func haGroupDelete(c *call) (any, error) {
 		}
 	}
 	delete(c.lab.ha.groups, id)
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func haRuleList(c *call) (any, error) {
@@ -152,7 +152,7 @@ func haRuleCreate(c *call) (any, error) {
 		return nil, prefixed("create ha rule failed", err)
 	}
 	m.ruleOrder = append(m.ruleOrder, id)
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // saveRule applies a request's changes to a rule and stores it, unless it has conflicts.
@@ -163,8 +163,8 @@ func (c *call) saveRule(id string, rule section) error {
 	if err := c.decodeRuleComment(); err != nil {
 		return err
 	}
-	c.fill(rule, "rule", "type")
-	rule.normaliseRule()
+	c.applyParams(rule, "rule", "type")
+	rule.normalizeRule()
 	rules := maps.Clone(c.lab.ha.rules)
 	rules[id] = rule
 	if conflicts := findConflicts(rules, len(c.lab.nodes))[id]; len(conflicts) > 0 {
@@ -174,8 +174,8 @@ func (c *call) saveRule(id string, rule section) error {
 	return nil
 }
 
-// normaliseRule sorts and deduplicates the resources and nodes, and drops an empty comment.
-func (s section) normaliseRule() {
+// normalizeRule sorts and deduplicates the resources and nodes, and drops an empty comment.
+func (s section) normalizeRule() {
 	for _, name := range []string{"resources", "nodes"} {
 		if entries := splitList(s[name]); len(entries) > 0 {
 			slices.Sort(entries)
@@ -216,7 +216,7 @@ func haRuleUpdate(c *call) (any, error) {
 }
 
 func (c *call) changeRule(id string) error {
-	if err := c.unmodified(digestOf(c.lab.ha.rules)); err != nil {
+	if err := c.verifyDigest(digestOf(c.lab.ha.rules)); err != nil {
 		return err
 	}
 	old := c.lab.ha.rules[id]
@@ -242,7 +242,7 @@ func (c *call) dropEnabling() {
 
 func haRuleDelete(c *call) (any, error) {
 	c.lab.ha.dropRule(c.params.str("rule"))
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func (m *haManager) dropRule(id string) {

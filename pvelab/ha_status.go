@@ -98,7 +98,7 @@ func (l *Lab) agentStatus(n *node) map[string]any {
 			state = "active"
 		}
 	}
-	if gone, missing := l.ha.gone[n.name]; missing {
+	if gone, missing := l.ha.offlineSince[n.name]; missing {
 		state, stamp = "old timestamp - dead?", gone
 	}
 	return map[string]any{
@@ -170,7 +170,7 @@ func haManagerStatus(c *call) (any, error) {
 	agents, services := map[string]any{}, map[string]any{}
 	for name := range l.nodes {
 		nodes[name] = "online"
-		if _, missing := m.gone[name]; missing {
+		if _, missing := m.offlineSince[name]; missing {
 			nodes[name] = "unknown"
 		}
 		agents[name] = map[string]any{"mode": "active", "state": "active", "results": map[string]any{}, "timestamp": m.stamp.Unix()}

@@ -39,7 +39,7 @@ func (c *client) service(sid string) map[string]any {
 	return e
 }
 
-func TestHAStopOnlyAsks(t *testing.T) {
+func TestHAStopOnlyRequestsState(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"9.2", "8.4"} {
 		t.Run(version, func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestHAStopOnlyAsks(t *testing.T) {
 }
 
 // A VM whose requested state is started does not stay down.
-func TestHAStartsAgain(t *testing.T) {
+func TestHARestartsStoppedVM(t *testing.T) {
 	t.Parallel()
 	l, c := haLab(t, "9.2")
 	l.locked(func() { l.guests[100].run = nil })
@@ -180,7 +180,7 @@ func TestHAWithoutQuorum(t *testing.T) {
 	}
 }
 
-func TestDestroyOfBoundGuests(t *testing.T) {
+func TestDestroyOfGuestsWithHAOrReplication(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{Speed: 500})
 	l.locked(func() { l.addStorage("zfs", "zfspool", 1<<40, map[string]string{"pool": "rpool", "content": "images"}) })

@@ -54,8 +54,8 @@ type Lab struct {
 	counter *Counters
 	recent  *requestLog
 	server  *server
-	// questions records the privilege checks made for clients.
-	questions *questions
+	// privilegeChecks records the privilege checks made for clients.
+	privilegeChecks *privilegeChecks
 
 	// mu guards everything below. Handlers run with it held; task workers take it for each step
 	// through locked. The view of a node that is cut off shares it.
@@ -81,7 +81,7 @@ type Lab struct {
 // New creates a lab without starting it. It fails on invalid options, such as an unknown version or
 // an invalid node name.
 func New(o Options) (*Lab, error) {
-	if err := o.fill(); err != nil {
+	if err := o.setDefaults(); err != nil {
 		return nil, err
 	}
 	plays := releases[o.Version]
@@ -96,7 +96,7 @@ func New(o Options) (*Lab, error) {
 		router:  newRouter(),
 		clock:   newClock(o.Speed),
 		counter: newCounters(),
-		recent:  &requestLog{}, questions: &questions{}, mu: &sync.Mutex{},
+		recent:  &requestLog{}, privilegeChecks: &privilegeChecks{}, mu: &sync.Mutex{},
 		access:  newAccessControl(plays.version),
 		tasks:   newTaskStore(),
 		secrets: map[string]tokenSecret{},
@@ -124,7 +124,7 @@ func New(o Options) (*Lab, error) {
 	return l, l.seed()
 }
 
-func (o *Options) fill() error {
+func (o *Options) setDefaults() error {
 	if o.Version == "" {
 		o.Version = "9.2"
 	}

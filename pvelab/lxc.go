@@ -116,7 +116,7 @@ func listCTs(c *call) (any, error) {
 }
 
 func ctConfig(c *call) (any, error) {
-	g, conf, err := c.askedConfig(c.ct)
+	g, conf, err := c.requestedConfig(c.ct)
 	if err != nil {
 		return nil, err
 	}

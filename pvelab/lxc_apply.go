@@ -31,18 +31,18 @@ var errSkip = errors.New("skip")
 func (ch *ctChange) hotplug() {
 	g := ch.g
 	for _, key := range ch.deletions() {
-		ch.settle(key, ch.unplug(key), func() {
+		ch.recordResult(key, ch.unplug(key), func() {
 			delete(g.conf, key)
 			delete(g.pendingDelete, key)
 		})
 	}
 	for _, key := range ch.additions() {
 		value, err := ch.plug(key)
-		ch.settle(key, err, func() { g.take(key, value) })
+		ch.recordResult(key, err, func() { g.commitPending(key, value) })
 	}
 }
 
-func (g *guest) take(key, value string) {
+func (g *guest) commitPending(key, value string) {
 	delete(g.pending, key)
 	if key == "description" && value == "" {
 		delete(g.conf, key)
@@ -51,15 +51,15 @@ func (g *guest) take(key, value string) {
 	g.conf[key] = value
 }
 
-func (ch *ctChange) deletions() []string { return ch.among(sortedKeys(ch.g.pendingDelete)) }
+func (ch *ctChange) deletions() []string { return ch.onlyTouched(sortedKeys(ch.g.pendingDelete)) }
 
-func (ch *ctChange) additions() []string { return ch.among(sortedKeys(ch.g.pending)) }
+func (ch *ctChange) additions() []string { return ch.onlyTouched(sortedKeys(ch.g.pending)) }
 
-func (ch *ctChange) among(keys []string) []string {
+func (ch *ctChange) onlyTouched(keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return ch.touched != nil && !ch.touched[key] })
 }
 
-func (ch *ctChange) settle(key string, err error, done func()) {
+func (ch *ctChange) recordResult(key string, err error, done func()) {
 	switch {
 	case err == nil:
 		done()
@@ -94,7 +94,7 @@ func (ch *ctChange) plug(key string) (string, error) {
 		}
 		return value, nil
 	case mountRE.MatchString(key) && g.conf[key] == "":
-		return ch.mounted(key, value)
+		return ch.resolveMount(key, value)
 	}
 	return "", errSkip
 }
@@ -103,7 +103,7 @@ func (ch *ctChange) plug(key string) (string, error) {
 func (ch *ctChange) apply() {
 	g := ch.g
 	for _, key := range ch.deletions() {
-		ch.settle(key, ch.release(key), func() {
+		ch.recordResult(key, ch.release(key), func() {
 			delete(g.conf, key)
 			delete(g.pendingDelete, key)
 		})
@@ -113,11 +113,11 @@ func (ch *ctChange) apply() {
 		value, err := g.pending[key], error(nil)
 		switch {
 		case mountRE.MatchString(key):
-			value, err = ch.mounted(key, value)
+			value, err = ch.resolveMount(key, value)
 		case isNet(key):
 			value = ctNIC(value)
 		}
-		ch.settle(key, err, func() { g.take(key, value) })
+		ch.recordResult(key, err, func() { g.commitPending(key, value) })
 	}
 }
 
@@ -126,14 +126,14 @@ func (ch *ctChange) apply() {
 func (ch *ctChange) release(key string) error {
 	switch {
 	case mountRE.MatchString(key):
-		return ch.setAside(key)
+		return ch.markUnused(key)
 	case unusedRE.MatchString(key):
 		return ch.removeUnused(key)
 	}
 	return nil
 }
 
-func (ch *ctChange) setAside(key string) error {
+func (ch *ctChange) markUnused(key string) error {
 	m := parseMount(ch.g.conf[key])
 	if m.kind() != "volume" || m.volume() == "" {
 		return nil
@@ -151,9 +151,9 @@ func (ch *ctChange) removeUnused(key string) error {
 	return l.freeVolume(g.node, volid)
 }
 
-// mounted allocates or looks up the volume of a mount point. The mount point's previous volume
+// resolveMount allocates or looks up the volume of a mount point. The mount point's previous volume
 // becomes unusedN.
-func (ch *ctChange) mounted(key, value string) (string, error) {
+func (ch *ctChange) resolveMount(key, value string) (string, error) {
 	g, l := ch.g, ch.c.lab
 	m := parseMount(value)
 	if storage, size, isNew := m.newVolume(); isNew {
@@ -161,14 +161,14 @@ func (ch *ctChange) mounted(key, value string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		ch.made = append(ch.made, v)
+		ch.created = append(ch.created, v)
 		m["volume"] = v.volid
 		m.setSize(size)
 	} else if v, err := l.volume(g.node, m.volume()); err == nil {
 		m.setSize(v.size)
 	}
 	if g.conf[key] != "" && parseMount(g.conf[key]).volume() != m.volume() {
-		if err := ch.setAside(key); err != nil {
+		if err := ch.markUnused(key); err != nil {
 			return "", err
 		}
 	}

@@ -15,7 +15,7 @@ type ctCloning struct {
 	target                  string
 	full, running           bool
 	conf, mounts            guestConfig
-	made                    []*volume
+	created                 []*volume
 }
 
 // cloneCT writes the clone's configuration before it responds, so name and description are visible
@@ -201,7 +201,7 @@ func (cl *ctCloning) copyMount(t *task, key string, m mount) error {
 		if err != nil {
 			return err
 		}
-		cl.made = append(cl.made, to)
+		cl.created = append(cl.created, to)
 		m["volume"], size = to.volid, to.size
 		return nil
 	})
@@ -218,7 +218,7 @@ func (cl *ctCloning) copyMount(t *task, key string, m mount) error {
 func (cl *ctCloning) undo(t *task, source *guest) {
 	t.lab.locked(func() {
 		delete(source.conf, "lock")
-		for _, v := range cl.made {
+		for _, v := range cl.created {
 			if err := t.lab.freeVolume(cl.c.node, v.volid); err != nil {
 				t.logf("%s", err)
 			}

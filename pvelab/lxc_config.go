@@ -18,8 +18,8 @@ type ctChange struct {
 	touched map[string]bool
 	// errors are the errors from hot-plugging and applying, by option.
 	errors map[string]string
-	// made are the volumes allocated for this change.
-	made []*volume
+	// created are the volumes allocated for this change.
+	created []*volume
 }
 
 // updateCT is synchronous and writes nothing if any part of the change fails.
@@ -51,7 +51,7 @@ func updateCT(c *call) (any, error) {
 			return err
 		}
 		g.adopt(draft)
-		g.settleTexts()
+		g.roundTripTexts()
 		return cmp.Or(c.lab.checkArch(g), c.lab.checkCTNICs(g))
 	})
 }
@@ -87,7 +87,7 @@ func (ch *ctChange) run(g *guest) error {
 }
 
 func (ch *ctChange) undo() {
-	for _, v := range ch.made {
+	for _, v := range ch.created {
 		_ = ch.c.lab.freeVolume(ch.g.node, v.volid) // A new volume has no dependents.
 	}
 }
@@ -196,9 +196,9 @@ func (ch *ctChange) rewrite(key, value string) (string, error) {
 		return ctDescription(value), nil
 	case key == "cpuunits":
 		return clampShares(value), nil
-	case ctSwitches[key]:
+	case ctBooleans[key]:
 		p := props{key: value}
-		p.normalise(ctSwitches)
+		p.normalizeBooleans(ctBooleans)
 		return p[key], nil
 	case trimBytes(value) == "":
 		return " ", nil
@@ -214,7 +214,7 @@ func clampShares(value string) string {
 	return strconv.FormatInt(min(parseCount(value), maxShares), 10)
 }
 
-var ctSwitches = map[string]bool{"console": true, "debug": true, "onboot": true, "protection": true, "template": true}
+var ctBooleans = map[string]bool{"console": true, "debug": true, "onboot": true, "protection": true, "template": true}
 
 func (ch *ctChange) checkMountStorage(key, value string) error {
 	if err := ch.g.checkProtection(fmt.Sprintf("can't update CT %d drive '%s'", ch.g.vmid, key)); err != nil {

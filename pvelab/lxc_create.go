@@ -24,7 +24,7 @@ type ctCreation struct {
 	isRestore, unique, privilegeGiven bool
 	// set are the options without volumes, mounts the volumes.
 	set, mounts guestConfig
-	made        []*volume
+	created     []*volume
 }
 
 func createCT(c *call) (any, error) {
@@ -167,7 +167,7 @@ func (cr *ctCreation) work(t *task) error {
 }
 
 func (cr *ctCreation) undo() {
-	for _, v := range cr.made {
+	for _, v := range cr.created {
 		_ = cr.c.lab.freeVolume(cr.c.node, v.volid) // A new volume has no dependents.
 	}
 	delete(cr.c.lab.guests, cr.vmid)
@@ -256,7 +256,7 @@ func (cr *ctCreation) allocate(t *task, conf guestConfig) error {
 			if err != nil {
 				return err
 			}
-			cr.made = append(cr.made, v)
+			cr.created = append(cr.created, v)
 			m["volume"] = v.volid
 			m.setSize(size)
 			conf[key] = m.print()
@@ -301,7 +301,7 @@ func (cr *ctCreation) finish(conf guestConfig) {
 	}
 	g := l.guests[cr.vmid]
 	g.conf = conf
-	g.settleTexts()
+	g.roundTripTexts()
 	if root, err := l.volume(g.node, parseMount(conf["rootfs"]).volume()); err == nil {
 		root.unpacked = cr.template
 	}

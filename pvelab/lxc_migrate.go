@@ -30,10 +30,10 @@ func migrateCT(c *call) (any, error) {
 	}
 	m := &ctMigration{
 		migration: migration{lab: c.lab, vmid: g.vmid, from: c.node, to: target, storage: c.params.str("target-storage")},
-		online:    c.params.boolean("online"), patience: migrateShutdown,
+		online:    c.params.boolean("online"), shutdownTimeout: migrateShutdown,
 	}
 	if c.params.has("timeout") {
-		m.patience = c.timeout()
+		m.shutdownTimeout = c.timeout()
 	}
 	return c.lab.startTask(c, c.node, migrateTask[g.kind], strconv.Itoa(g.vmid), m.work), nil
 }
@@ -42,8 +42,8 @@ func migrateCT(c *call) (any, error) {
 // the target.
 type ctMigration struct {
 	migration
-	online   bool
-	patience time.Duration
+	online          bool
+	shutdownTimeout time.Duration
 }
 
 // migrateShutdown is how long a container may take to shut down before it is moved.
@@ -61,7 +61,7 @@ func (m *ctMigration) work(t *task) error {
 		})
 		if err == nil && running {
 			m.logf(t, "shutdown CT %d", m.vmid)
-			err = t.powerdownCT(m.from, m.vmid, m.patience, false)
+			err = t.powerdownCT(m.from, m.vmid, m.shutdownTimeout, false)
 		}
 		if err != nil {
 			return m.abort(t, err)

@@ -56,7 +56,7 @@ type mount props
 
 func parseMount(value string) mount {
 	p := parseProps(value, "volume")
-	p.normalise(mountBooleans)
+	p.normalizeBooleans(mountBooleans)
 	if bytes, _, ok := parseSize(p["size"]); ok {
 		p["size"] = formatSize(bytes)
 	}
@@ -122,7 +122,7 @@ var ctNICBooleans = map[string]bool{"firewall": true, "host-managed": true, "lin
 // ctNIC returns a container's network interface as PVE stores it: with type veth and a MAC address.
 func ctNIC(value string) string {
 	p := parseProps(value, "")
-	p.normalise(ctNICBooleans)
+	p.normalizeBooleans(ctNICBooleans)
 	p["type"] = "veth"
 	if p["hwaddr"] == "" {
 		p["hwaddr"] = randomMAC()

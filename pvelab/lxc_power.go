@@ -21,14 +21,14 @@ func (l *Lab) routeCTPower(status string) {
 const ctShutdown = time.Second
 
 func startCT(c *call) (any, error) {
-	if err := c.refuseForToken("skiplock"); err != nil {
+	if err := c.requireRootFor("skiplock"); err != nil {
 		return nil, err
 	}
 	vmid := c.params.integer("vmid")
 	if c.runsCT() {
 		return nil, fail("CT %d already running", vmid)
 	}
-	if g := c.managed(); g != nil {
+	if g := c.haManagedGuest(); g != nil {
 		return c.startByHA(g)
 	}
 	return c.lab.startTask(c, c.node, "vzstart", strconv.Itoa(vmid), startCTWorker(vmid, c.node)), nil
@@ -110,19 +110,19 @@ func (l *Lab) launchCT(node string, vmid int) error {
 	}
 	now := l.clock.Now()
 	l.lastPID += 16
-	g.run = &running{pid: l.lastPID, started: now, booted: now}
+	g.run = &guestProcess{pid: l.lastPID, started: now, booted: now}
 	return nil
 }
 
 func stopCT(c *call) (any, error) {
-	if err := c.refuseForToken("skiplock"); err != nil {
+	if err := c.requireRootFor("skiplock"); err != nil {
 		return nil, err
 	}
 	vmid, node := c.params.integer("vmid"), c.node
 	if !c.runsCT() {
 		return nil, fail("CT %d not running", vmid)
 	}
-	if g := c.managed(); g != nil {
+	if g := c.haManagedGuest(); g != nil {
 		return c.stopByHA(g, 0)
 	}
 	overrule := c.params.boolean("overrule-shutdown")
@@ -168,7 +168,7 @@ func shutdownCT(c *call) (any, error) {
 		return nil, fail("CT %d not running", vmid)
 	}
 	timeout := orMinute(c.timeout())
-	if g := c.managed(); g != nil {
+	if g := c.haManagedGuest(); g != nil {
 		return c.stopByHA(g, timeout)
 	}
 	return c.lab.startTask(c, node, "vzshutdown", strconv.Itoa(vmid), func(t *task) error {
@@ -178,7 +178,7 @@ func shutdownCT(c *call) (any, error) {
 
 func (t *task) powerdownCT(node string, vmid int, timeout time.Duration, force bool) error {
 	deaf := false
-	t.lab.locked(func() { deaf = t.lab.deaf[vmid] })
+	t.lab.locked(func() { deaf = t.lab.ignoresShutdown[vmid] })
 	if !deaf && timeout > ctShutdown {
 		return t.endCT(node, vmid, ctShutdown)
 	}

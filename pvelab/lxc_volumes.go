@@ -105,12 +105,12 @@ func (ch *mountChange) grow(t *task) error {
 
 // volumeMove is a POST to …/move_volume, to another storage or another container.
 type volumeMove struct {
-	c              *call
-	vmid, target   int
-	key, toKey     string
-	storage        string
-	removeSource   bool
-	digest, toHash string
+	c                    *call
+	vmid, target         int
+	key, toKey           string
+	storage              string
+	removeSource         bool
+	digest, targetDigest string
 }
 
 func moveVolume(c *call) (any, error) {
@@ -118,7 +118,7 @@ func moveVolume(c *call) (any, error) {
 	m := &volumeMove{
 		c: c, vmid: p.integer("vmid"), target: p.integer("target-vmid"), key: p.str("volume"), storage: p.str("storage"),
 		toKey: orDefault(p.str("target-volume"), p.str("volume")), removeSource: p.boolean("delete"),
-		digest: p.str("digest"), toHash: p.str("target-digest"),
+		digest: p.str("digest"), targetDigest: p.str("target-digest"),
 	}
 	if m.target != 0 && m.storage != "" {
 		return nil, fail("either set storage or target-vmid, but not both")
@@ -273,7 +273,7 @@ func (m *volumeMove) checkHandOver() (from, to *guest, mp mount, err error) {
 	if err := from.checkModified(m.digest); err != nil {
 		return nil, nil, nil, fail("Container %d: %s", m.vmid, err)
 	}
-	if err := to.checkModified(m.toHash); err != nil {
+	if err := to.checkModified(m.targetDigest); err != nil {
 		return nil, nil, nil, fail("Container %d: %s", m.target, err)
 	}
 	mp, err = m.checkSlots(from, to)

@@ -24,17 +24,17 @@ func mappingKind(name, file, what string, optional []string) *objectKind {
 		list: "/cluster/mapping/" + name, key: "id", file: "mapping/" + file + ".cfg",
 		types:      map[string]properties{name: {required: words("map"), optional: optional}},
 		withDigest: true,
-		exists:     says(name + " ID '%s' already defined"),
-		missing: map[string]refuser{
-			http.MethodGet: says("mapping '%s' not found"),
-			http.MethodPut: says(name + " ID '%s' does not exist"),
+		exists:     idError(name + " ID '%s' already defined"),
+		missing: map[string]idErrorFunc{
+			http.MethodGet: idError("mapping '%s' not found"),
+			http.MethodPut: idError(name + " ID '%s' does not exist"),
 		},
-		failed: map[string]string{
+		errorPrefix: map[string]string{
 			http.MethodPost: "create " + what + " mapping failed",
 			http.MethodPut:  "update " + what + " mapping failed",
 		},
 		check: checkMap, checkFirst: true,
-		sees: func(c *call, id string, _ params) bool {
+		visible: func(c *call, id string, _ params) bool {
 			return c.canAny("/mapping/"+name+"/"+id, mappingPrivileges...)
 		},
 		listed: func(c *call, id string, shown map[string]any) {
@@ -43,7 +43,7 @@ func mappingKind(name, file, what string, optional []string) *objectKind {
 				if name == "usb" {
 					key = "errors"
 				}
-				shown[key] = c.lab.checksOf(name, id, node, shown)
+				shown[key] = c.lab.mappingChecks(name, id, node, shown)
 			}
 		},
 	}
@@ -77,9 +77,9 @@ func mappedTo(all any, node string) []map[string]string {
 	return out
 }
 
-// checksOf returns a node's check results for its entries of a mapping. The lab's nodes have every
+// mappingChecks returns a node's check results for its entries of a mapping. The lab's nodes have every
 // directory and no USB devices.
-func (l *Lab) checksOf(kind, id, node string, shown map[string]any) []map[string]any {
+func (l *Lab) mappingChecks(kind, id, node string, shown map[string]any) []map[string]any {
 	entries := mappedTo(shown["map"], node)
 	out := []map[string]any{}
 	say := func(severity, format string, a ...any) {

@@ -16,10 +16,10 @@ func (l *Lab) routeMetrics() {
 			"opentelemetry": {required: words("server"), optional: words("port disable otel-protocol otel-path otel-timeout otel-headers otel-verify-ssl otel-max-body-size otel-resource-attributes otel-compression")},
 		},
 		secrets: words("token"),
-		exists:  says("Metric server '%s' already exists"),
-		missing: map[string]refuser{
-			http.MethodGet: says("status server entry '%s' does not exist"),
-			http.MethodPut: says("no such server '%s'"),
+		exists:  idError("Metric server '%s' already exists"),
+		missing: map[string]idErrorFunc{
+			http.MethodGet: idError("status server entry '%s' does not exist"),
+			http.MethodPut: idError("no such server '%s'"),
 			http.MethodDelete: func(string) error {
 				return fail("cannot lookup undefined type!%s", l.perlLine("API2/Cluster/MetricServer.pm", lineMetricServer))
 			},

@@ -211,7 +211,7 @@ func (m *migration) finish(locals []localVolume, copies []*volume) {
 	}
 	delete(g.conf, "lock")
 	g.node = m.to
-	m.lab.turnReplications(m.vmid)
+	m.lab.updateReplicationSources(m.vmid)
 }
 
 // abort ends a migration that failed before it changed anything.

@@ -41,7 +41,7 @@ func TestMigrationOfLocalVolumes(t *testing.T) {
 			if c.refusal == "" {
 				a.must(migrate, "GET /nodes/pve2/qemu/100/config")
 			} else {
-				a.refuses(migrate, c.refusal)
+				a.wantError(migrate, c.refusal)
 			}
 			a.wantLine(100, "lock", "")
 			if a.Contents(100)["scsi0"] == "" {
@@ -63,7 +63,7 @@ func TestMigrationToAnotherStorageType(t *testing.T) {
 	a := newStorageAdmin(t, "9.2")
 	a.must("POST qemu vmid=100&scsi0=local-lvm:1&scsi1=local-zfs:1")
 	const migrate = "POST qemu/100/migrate target=pve2&online=1&with-local-disks=1&targetstorage=local-dir"
-	a.refuses(migrate, "cannot migrate from storage type 'zfspool' to 'dir'")
+	a.wantError(migrate, "cannot migrate from storage type 'zfspool' to 'dir'")
 	a.wantLine(100, "scsi0", "local-lvm:vm-100-disk-0,size=1G")
 	a.must("POST qemu/100/status/start", migrate)
 	a.wantLine(100, "scsi0", "local-dir:100/vm-100-disk-0.raw,size=1G")
@@ -77,11 +77,11 @@ func TestMoveOfRunningVM(t *testing.T) {
 			a.must("POST qemu vmid=100&scsi0=local-lvm:1&scsi1=local-lvm:1,aio=io_uring&scsi2=local-lvm:1,aio=native&tpmstate0=local-lvm:1",
 				"POST qemu/100/status/start")
 			const move, ring = "POST qemu/100/move_disk storage=local-thick&disk=", "known to cause issues with aio=io_uring"
-			a.refuses(move+"tpmstate0", "cannot move TPM state while VM is running")
-			a.refuses(move+"scsi1", ring)
+			a.wantError(move+"tpmstate0", "cannot move TPM state while VM is running")
+			a.wantError(move+"scsi1", ring)
 			a.must(move + "scsi2")
 			if refusesDefault {
-				a.refuses(move+"scsi0", ring)
+				a.wantError(move+"scsi0", ring)
 				a.must("POST qemu/100/status/stop")
 			}
 			a.must(move + "scsi0")
@@ -89,10 +89,10 @@ func TestMoveOfRunningVM(t *testing.T) {
 	}
 }
 
-func TestReplicatedVMKeepsToZFS(t *testing.T) {
+func TestReplicatedVMRequiresZFS(t *testing.T) {
 	a := newStorageAdmin(t, "9.2")
 	a.must("POST qemu vmid=100&scsi0=local-zfs:1", "POST /cluster/replication id=100-0&type=local&target=pve2")
-	a.refuses("POST qemu/100/config scsi1=local-lvm:1", "cannot add non-replicatable volume")
+	a.wantError("POST qemu/100/config scsi1=local-lvm:1", "cannot add non-replicatable volume")
 	a.must("POST qemu/100/config scsi1=local-lvm:1,replicate=0&scsi2=ceph:1", "POST qemu/100/move_disk disk=scsi0&storage=local-lvm&delete=1")
 	a.locked(func() {
 		a.endReplication("100-0")
@@ -109,5 +109,5 @@ func TestImportResumesPausedSource(t *testing.T) {
 	if status, _ := a.must("GET qemu/100/status/current").(map[string]any); status["qmpstatus"] != "running" {
 		t.Errorf("the source is %v", status["qmpstatus"])
 	}
-	a.refuses("POST /nodes/pve2/qemu vmid=102&"+disk, "owner VM 100 not on local node")
+	a.wantError("POST /nodes/pve2/qemu vmid=102&"+disk, "owner VM 100 not on local node")
 }

@@ -71,8 +71,8 @@ func (n *node) addBridge(name string) {
 
 // configured returns the file as PVE reads it, including pending changes.
 func (n *node) configured() interfaces {
-	if n.changed != nil {
-		return *n.changed
+	if n.pendingNetwork != nil {
+		return *n.pendingNetwork
 	}
 	return n.network
 }
@@ -149,7 +149,7 @@ func networkList(c *call) (any, error) {
 		out = append(out, c.vnetInterfaces()...)
 	}
 	if changes := n.diff(); changes != "" {
-		return counted{data: out, changes: changes}, nil
+		return countedList{data: out, changes: changes}, nil
 	}
 	return out, nil
 }

@@ -148,33 +148,33 @@ func cutLast(s, sep string) (before, after string, found bool) {
 	return s, "", false
 }
 
-// settle normalizes the interfaces to what PVE reads back after writing them: in its order, with
+// normalize normalizes the interfaces to what PVE reads back after writing them: in its order, with
 // defaults, and without what the file cannot express.
-func (i *interfaces) settle(created string) {
+func (i *interfaces) normalize(created string) {
 	places := map[string]int{}
 	for _, name := range i.order {
-		places[name] = i.place(name, name == created)
+		places[name] = i.sortKey(name, name == created)
 	}
 	slices.SortFunc(i.order, func(a, b string) int {
 		return cmp.Or(cmp.Compare(places[a], places[b]), strings.Compare(a, b))
 	})
 	for name, f := range i.byName {
-		f.settle(name)
+		f.normalize(name)
 	}
 }
 
-// classes are the sort weights of the interface types in the file.
-var classes = map[string]int{
+// ifaceTypeOrder are the sort weights of the interface types in the file.
+var ifaceTypeOrder = map[string]int{
 	"eth": 200000, "OVSPort": 200000, "OVSIntPort": 300000, "OVSBond": 400000, "bond": 400000,
 	"bridge": 500000, "OVSBridge": 500000, "vlan": 600000,
 }
 
-// place returns an interface's sort key: the type of its base interface first, then its previous
+// sortKey returns an interface's sort key: the type of its base interface first, then its previous
 // position. A new interface sorts last within its type.
-func (i *interfaces) place(name string, created bool) int {
+func (i *interfaces) sortKey(name string, created bool) int {
 	const unplaced = 50000
 	root, rest, _ := strings.Cut(name, ".")
-	place := classes[i.byName[root].text("type")]
+	place := ifaceTypeOrder[i.byName[root].text("type")]
 	if rest != "" {
 		place++
 	}
@@ -189,9 +189,9 @@ var (
 	vlanNameRE = regexp.MustCompile(`^vlan(\d+)$`)
 )
 
-// settle fills in an interface's defaults and drops the properties that are not written for its
+// normalize fills in an interface's defaults and drops the properties that are not written for its
 // type and address families.
-func (f iface) settle(name string) {
+func (f iface) normalize(name string) {
 	families, _ := f["families"].([]string)
 	for _, family := range []string{"", "6"} {
 		if families != nil && !slices.Contains(families, "inet"+family) {
@@ -218,7 +218,7 @@ func (f iface) settle(name string) {
 		}
 		usual("bridge_vids", "2-4094")
 	case "bond":
-		f.settleBond(name, usual)
+		f.normalizeBond(name, usual)
 	case "vlan":
 		if raw, id, ok := cutLast(name, "."); ok {
 			f["vlan-raw-device"], f["vlan-id"] = raw, id
@@ -228,11 +228,11 @@ func (f iface) settle(name string) {
 	case "OVSBridge":
 		f["ovs_type"] = f["type"]
 	case "OVSIntPort", "OVSBond", "OVSPort":
-		f.settleOVSPort(name)
+		f.normalizeOVSPort(name)
 	}
 }
 
-func (f iface) settleBond(name string, usual func(k, v string)) {
+func (f iface) normalizeBond(name string, usual func(k, v string)) {
 	usual("slaves", "")
 	usual("bond_miimon", "100")
 	usual("bond_mode", "balance-rr")

@@ -98,10 +98,10 @@ const diffContext = 3
 
 // diff returns the unified diff between the current and the pending file, or "" if they are equal.
 func (n *node) diff() string {
-	if n.changed == nil {
+	if n.pendingNetwork == nil {
 		return ""
 	}
-	script := editScript(n.network.lines(), n.changed.lines())
+	script := editScript(n.network.lines(), n.pendingNetwork.lines())
 	var b strings.Builder
 	for end := 0; ; {
 		next := slices.IndexFunc(script[end:], isEdit)
@@ -116,7 +116,7 @@ func (n *node) diff() string {
 		}
 		end = min(last+diffContext+1, len(script))
 		before, hunk := script[:start], script[start:end]
-		fmt.Fprintf(&b, "@@ -%d,%d +%d,%d @@\n%s\n", countBut(before, "+")+1, countBut(hunk, "+"), countBut(before, "-")+1, countBut(hunk, "-"), strings.Join(hunk, "\n"))
+		fmt.Fprintf(&b, "@@ -%d,%d +%d,%d @@\n%s\n", countExcept(before, "+")+1, countExcept(hunk, "+"), countExcept(before, "-")+1, countExcept(hunk, "-"), strings.Join(hunk, "\n"))
 	}
 	if b.Len() == 0 {
 		return ""
@@ -126,8 +126,8 @@ func (n *node) diff() string {
 
 func isEdit(line string) bool { return line[0] != ' ' }
 
-// countBut counts the lines of an edit script that do not start with mark.
-func countBut(script []string, mark string) (count int) {
+// countExcept counts the lines of an edit script that do not start with mark.
+func countExcept(script []string, mark string) (count int) {
 	for _, line := range script {
 		count += boolInt(!strings.HasPrefix(line, mark))
 	}

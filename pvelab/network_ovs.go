@@ -76,10 +76,10 @@ func (i interfaces) wireSwitches() error {
 	return nil
 }
 
-// settleOVSPort normalizes a port or a bond to what PVE reads back. PVE parses the options into a
+// normalizeOVSPort normalizes a port or a bond to what PVE reads back. PVE parses the options into a
 // hash, which loses their order and any words without "=". The lab returns them in reverse sorted
 // order.
-func (f iface) settleOVSPort(name string) {
+func (f iface) normalizeOVSPort(name string) {
 	f["ovs_type"], f["autostart"] = f["type"], 1
 	options := map[string]string{}
 	for _, word := range strings.Fields(f.text("ovs_options")) {

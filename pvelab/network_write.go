@@ -59,7 +59,7 @@ func (n *node) write(c *call, file interfaces, name string, f iface) error {
 	if err := checkHostIPv6(c.params.str("address6")); err != nil {
 		return err
 	}
-	f.address(c.params)
+	f.deriveMethods(c.params)
 	for _, k := range c.params.names() {
 		if !slices.Contains(words("node iface delete"), k) {
 			f.apply(k, c.params.str(k))
@@ -70,18 +70,18 @@ func (n *node) write(c *call, file interfaces, name string, f iface) error {
 		created = name
 	}
 	file.set(name, f)
-	return n.keep(c.lab, file, created)
+	return n.stageNetwork(c.lab, file, created)
 }
 
-// keep validates a file and makes it the pending one. created names a new interface that has no
+// stageNetwork validates a file and makes it the pending one. created names a new interface that has no
 // position in the file yet.
-func (n *node) keep(l *Lab, file interfaces, created string) error {
+func (n *node) stageNetwork(l *Lab, file interfaces, created string) error {
 	if err := file.check(l); err != nil {
 		return err
 	}
-	file.settle(created)
+	file.normalize(created)
 	file.generated = true
-	n.changed = &file
+	n.pendingNetwork = &file
 	return nil
 }
 
@@ -103,9 +103,9 @@ func splitCIDR(p params) error {
 	return nil
 }
 
-// address derives the methods and families only from the addresses in the request. An address that
+// deriveMethods derives the methods and families only from the addresses in the request. An address that
 // an update omits is therefore dropped, or written with the method manual.
-func (f iface) address(p params) {
+func (f iface) deriveMethods(p params) {
 	families := []string{}
 	for _, family := range []string{"", "6"} {
 		if f["method"+family] = "manual"; p.has("address" + family) {
@@ -163,12 +163,12 @@ func networkDelete(c *call) (any, error) {
 		bridge["ovs_ports"] = strings.Join(slices.DeleteFunc(bridge.list("ovs_ports"), func(p string) bool { return p == name }), " ")
 	}
 	file.remove(name)
-	return null(n.keep(c.lab, file, ""))
+	return null(n.stageNetwork(c.lab, file, ""))
 }
 
 func networkRevert(c *call) (any, error) {
-	c.lab.nodes[c.node].changed = nil
-	return nothing(c)
+	c.lab.nodes[c.node].pendingNetwork = nil
+	return nullResponse(c)
 }
 
 func networkApply(c *call) (any, error) { return c.lab.reloadNetwork(c, c.node), nil }
@@ -176,8 +176,8 @@ func networkApply(c *call) (any, error) { return c.lab.reloadNetwork(c, c.node),
 // reloadNetwork applies a node's pending network changes and its part of the SDN.
 func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 	n := l.nodes[name]
-	if n.changed != nil {
-		n.former, n.network, n.changed = n.network, *n.changed, nil
+	if n.pendingNetwork != nil {
+		n.previousNetwork, n.network, n.pendingNetwork = n.network, *n.pendingNetwork, nil
 	}
 	return l.startTask(c, name, "srvreload", "networking", func(t *task) error {
 		if err := t.sleep(500 * time.Millisecond); err != nil {

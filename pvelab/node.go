@@ -15,14 +15,14 @@ type node struct {
 	id     int
 	ip     string
 	online bool
-	// leaving is set while the node shuts down, and until it boots again.
-	leaving bool
-	booted  time.Time
-	network interfaces
-	// changed is the network configuration that is pending a reload, or nil.
-	changed *interfaces
-	// former is the configuration before the last reload.
-	former interfaces
+	// shuttingDown is set while the node shuts down, and until it boots again.
+	shuttingDown bool
+	booted       time.Time
+	network      interfaces
+	// pendingNetwork is the network configuration that is pending a reload, or nil.
+	pendingNetwork *interfaces
+	// previousNetwork is the configuration before the last reload.
+	previousNetwork interfaces
 	// active are the interfaces that are up.
 	active map[string]bool
 	// lacksOVS is set if Open vSwitch is not installed.
@@ -71,8 +71,8 @@ func (n *node) memory() int64 {
 	return min(used, nodeMemory)
 }
 
-// figures returns the node's values for a broadcast.
-func (n *node) figures() map[string]any {
+// metrics returns the node's values for a broadcast.
+func (n *node) metrics() map[string]any {
 	return map[string]any{
 		"uptime": n.uptime(), "cpu": 0.01, "maxcpu": nodeCPUs, "mem": n.memory(), "maxmem": int64(nodeMemory),
 		"disk": int64(baseUsed), "maxdisk": int64(nodeDisk),

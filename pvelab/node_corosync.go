@@ -44,13 +44,13 @@ func (f *Faults) dropCorosync(name string, state corosyncState) error {
 // members returns the nodes that the cluster file system lists, sorted.
 func (l *Lab) members() []string {
 	if l.corosync == corosyncNeverRan {
-		return []string{l.alone}
+		return []string{l.isolatedNode}
 	}
 	return sortedKeys(l.nodes)
 }
 
-// isPlugged reports whether a node is connected to the network, with or without corosync.
-func (l *Lab) isPlugged(name string) bool {
+// isConnected reports whether a node is connected to the network, with or without corosync.
+func (l *Lab) isConnected(name string) bool {
 	return l.at(name).corosync != corosyncRuns || l.reaches(l.nodes[name])
 }
 

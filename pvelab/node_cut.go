@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// fenceSelf is how long a node that is active in HA survives without quorum before its watchdog
+// selfFenceDelay is how long a node that is active in HA survives without quorum before its watchdog
 // resets it.
-const fenceSelf = time.Minute
+const selfFenceDelay = time.Minute
 
 // cutState tracks the nodes that are cut off from the others.
 type cutState struct {
 	// cutOff is each such node's view of the cluster, by node name.
 	cutOff map[string]*cut
-	// alone is the cut-off node whose view this is, or "" in the view of the others.
-	alone    string
-	corosync corosyncState
+	// isolatedNode is the cut-off node whose view this is, or "" in the view of the others.
+	isolatedNode string
+	corosync     corosyncState
 }
 
 // cut is a cut-off node's view of the cluster and the time of the cut.
@@ -51,7 +51,7 @@ func (f *Faults) cut(name string, noticed bool) error {
 			return fmt.Errorf("node %q is offline", name)
 		case l.cutOff[name] == nil:
 			l.tasks.loseTasks(name)
-			l.cutOff[name] = &cut{view: l.viewOf(name), since: l.clock.Now()}
+			l.cutOff[name] = &cut{view: l.copyViewFor(name), since: l.clock.Now()}
 		}
 		if noticed {
 			n.online = false
@@ -107,8 +107,8 @@ func (l *Lab) at(node string) *Lab {
 	return l
 }
 
-// knows returns the view of the cluster that serves requests to this endpoint.
-func (e *endpoint) knows() *Lab {
+// clusterView returns the view of the cluster that serves requests to this endpoint.
+func (e *endpoint) clusterView() *Lab {
 	l := e.server.lab
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,7 +117,7 @@ func (e *endpoint) knows() *Lab {
 
 // reaches reports whether a node is reachable from this view.
 func (l *Lab) reaches(n *node) bool {
-	return n.online && l.cutOff[n.name] == nil && (l.alone == "" || l.alone == n.name)
+	return n.online && l.cutOff[n.name] == nil && (l.isolatedNode == "" || l.isolatedNode == n.name)
 }
 
 // fenceCut resets nodes that are active in HA and have been cut off for too long.
@@ -127,7 +127,7 @@ func (l *Lab) fenceCut() {
 		for _, s := range c.view.ha.services {
 			inUse = inUse || s.node == name
 		}
-		if !inUse || l.clock.Now().Sub(c.since) < l.clock.scale(fenceSelf) {
+		if !inUse || l.clock.Now().Sub(c.since) < l.clock.scale(selfFenceDelay) {
 			continue
 		}
 		for _, g := range l.guests {
@@ -139,27 +139,27 @@ func (l *Lab) fenceCut() {
 	}
 }
 
-// viewOf copies a node's current view of the cluster: the files in /etc/pve and the last
+// copyViewFor copies a node's current view of the cluster: the files in /etc/pve and the last
 // broadcasts. Volumes, guest processes, tasks and the lab's own settings are shared.
-func (l *Lab) viewOf(name string) *Lab {
+func (l *Lab) copyViewFor(name string) *Lab {
 	v := *l
-	v.cutState = cutState{alone: name}
+	v.cutState = cutState{isolatedNode: name}
 	v.access = l.access.copy()
 	v.locks = newGuestLocks()
-	v.guests = copied(l.guests, (*guest).copy)
-	v.pools = copied(l.pools, (*pool).copy)
-	v.firewalls = copied(l.firewalls, (*firewallConf).copy)
-	v.objects = copied(l.objects, (*objectFile).copy)
-	v.replications = copied(l.replications, (*replication).copy)
+	v.guests = copyValues(l.guests, (*guest).copy)
+	v.pools = copyValues(l.pools, (*pool).copy)
+	v.firewalls = copyValues(l.firewalls, (*firewallConf).copy)
+	v.objects = copyValues(l.objects, (*objectFile).copy)
+	v.replications = copyValues(l.replications, (*replication).copy)
 	v.ha = l.ha.copy()
 	v.status = maps.Clone(l.status)
 	v.clusterState.options = maps.Clone(l.clusterState.options)
-	v.nodes = copied(l.nodes, func(n *node) *node {
+	v.nodes = copyValues(l.nodes, func(n *node) *node {
 		c := *n
 		c.lab = &v
 		return &c
 	})
-	v.storages = copied(l.storages, func(s *storage) *storage {
+	v.storages = copyValues(l.storages, func(s *storage) *storage {
 		c := *s
 		c.lab, c.config = &v, maps.Clone(s.config)
 		return &c
@@ -167,8 +167,8 @@ func (l *Lab) viewOf(name string) *Lab {
 	return &v
 }
 
-// copied returns a copy of m with each value copied by one.
-func copied[K comparable, V any](m map[K]V, one func(V) V) map[K]V {
+// copyValues returns a copy of m with each value copied by one.
+func copyValues[K comparable, V any](m map[K]V, one func(V) V) map[K]V {
 	out := make(map[K]V, len(m))
 	for k, v := range m {
 		out[k] = one(v)
@@ -180,7 +180,7 @@ func (g *guest) copy() *guest {
 	c := *g
 	c.conf, c.pending, c.pendingDelete = maps.Clone(g.conf), maps.Clone(g.pending), maps.Clone(g.pendingDelete)
 	c.imageValues, c.imageAdded, c.image = maps.Clone(g.imageValues), maps.Clone(g.imageAdded), maps.Clone(g.image)
-	c.snapshots = copied(g.snapshots, maps.Clone[guestConfig])
+	c.snapshots = copyValues(g.snapshots, maps.Clone[guestConfig])
 	return &c
 }
 
@@ -196,7 +196,7 @@ func (f *firewallConf) copy() *firewallConf {
 	}
 	return &firewallConf{
 		options: maps.Clone(f.options), rules: slices.Clone(f.rules), aliases: maps.Clone(f.aliases),
-		sets: copied(f.sets, entries), groups: copied(f.groups, entries),
+		sets: copyValues(f.sets, entries), groups: copyValues(f.groups, entries),
 	}
 }
 
@@ -208,12 +208,12 @@ func (j *replication) copy() *replication {
 
 func (m *haManager) copy() *haManager {
 	c := *m
-	c.resources = copied(m.resources, func(r *haResource) *haResource {
+	c.resources = copyValues(m.resources, func(r *haResource) *haResource {
 		return &haResource{kind: r.kind, vmid: r.vmid, conf: maps.Clone(r.conf)}
 	})
-	c.groups, c.rules = copied(m.groups, maps.Clone[section]), copied(m.rules, maps.Clone[section])
-	c.ruleOrder, c.commands, c.gone = slices.Clone(m.ruleOrder), nil, maps.Clone(m.gone)
-	c.services = copied(m.services, func(s *haService) *haService {
+	c.groups, c.rules = copyValues(m.groups, maps.Clone[section]), copyValues(m.rules, maps.Clone[section])
+	c.ruleOrder, c.commands, c.offlineSince = slices.Clone(m.ruleOrder), nil, maps.Clone(m.offlineSince)
+	c.services = copyValues(m.services, func(s *haService) *haService {
 		service := *s
 		return &service
 	})
@@ -222,16 +222,16 @@ func (m *haManager) copy() *haManager {
 
 func (a *accessControl) copy() *accessControl {
 	return &accessControl{
-		users: copied(a.users, func(u *user) *user {
+		users: copyValues(a.users, func(u *user) *user {
 			c := *u
-			c.tokens = copied(u.tokens, func(t *token) *token {
+			c.tokens = copyValues(u.tokens, func(t *token) *token {
 				same := *t
 				return &same
 			})
 			return &c
 		}),
-		groups: copied(a.groups, func(g *group) *group { return &group{comment: g.comment, users: maps.Clone(g.users)} }),
-		roles:  copied(a.roles, func(r *role) *role { return &role{privs: maps.Clone(r.privs), special: r.special} }),
+		groups: copyValues(a.groups, func(g *group) *group { return &group{comment: g.comment, users: maps.Clone(g.users)} }),
+		roles:  copyValues(a.roles, func(r *role) *role { return &role{privs: maps.Clone(r.privs), special: r.special} }),
 		acl:    slices.Clone(a.acl),
 	}
 }

@@ -21,7 +21,7 @@ func cutLab(t *testing.T) (*Lab, *client) {
 	t.Helper()
 	l, c := vmLab(t, Options{})
 	c.create("vmid=100", "memory=64")
-	l.locked(func() { l.guests[100].node, l.guests[100].run = "pve3", &running{} })
+	l.locked(func() { l.guests[100].node, l.guests[100].run = "pve3", &guestProcess{} })
 	if err := l.Faults().NodeCut("pve3"); err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func cutLab(t *testing.T) (*Lab, *client) {
 }
 
 // A node without quorum responds with stale data while the rest of the cluster moves on.
-func TestACutNodeKnowsWhatItKnew(t *testing.T) {
+func TestPartitionedNodeServesStaleData(t *testing.T) {
 	t.Parallel()
 	l, c := cutLab(t)
 	cut := c.through(l, "pve3")
@@ -76,7 +76,7 @@ func TestACutNodeKnowsWhatItKnew(t *testing.T) {
 }
 
 // Until corosync detects the partition, both sides report each other as online.
-func TestACutThatNobodyHasNoticed(t *testing.T) {
+func TestUndetectedPartitionShowsNodesOnline(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
 	l.Faults().DelayStatd(true) // Otherwise pve3's last broadcast would expire.
@@ -102,7 +102,7 @@ func TestACutThatNobodyHasNoticed(t *testing.T) {
 }
 
 // A guest's state change on the partitioned node persists after the node rejoins.
-func TestAStopOnACutNode(t *testing.T) {
+func TestStopOnPartitionedNodePersists(t *testing.T) {
 	t.Parallel()
 	l, c := cutLab(t)
 	c.through(l, "pve3").must("POST", "/nodes/pve3/qemu/100/status/stop")
@@ -115,14 +115,14 @@ func TestAStopOnACutNode(t *testing.T) {
 }
 
 // A partitioned node that runs an HA guest resets itself, unless HA hangs.
-func TestACutNodeFencesItself(t *testing.T) {
+func TestPartitionedNodeFencesItself(t *testing.T) {
 	t.Parallel()
 	l, c := haLab(t, "9.2")
 	l.Faults().HangHA(true)
 	if err := l.Faults().NodeCut("pve1"); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(l.clock.scale(2 * fenceSelf))
+	time.Sleep(l.clock.scale(2 * selfFenceDelay))
 	if !l.responds("pve1") {
 		t.Fatal("pve1 is gone though HA hangs")
 	}
@@ -135,7 +135,7 @@ func TestACutNodeFencesItself(t *testing.T) {
 
 // A node without corosync lists no node as offline and still proxies calls. The expected responses
 // come from a real cluster.
-func TestANodeWithoutCorosync(t *testing.T) {
+func TestNodeWithoutCorosync(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
 	c.create("vmid=100")

@@ -35,7 +35,7 @@ func (f *Faults) RestartDaemons(node string) error {
 func (f *Faults) NodeFreeze(node string) error {
 	return f.withEndpoint(node, func(e *endpoint) error {
 		if e.frozen == nil {
-			e.frozen = newHolding()
+			e.frozen = newHoldPoint()
 		}
 		return nil
 	})
@@ -79,21 +79,21 @@ func (e *endpoint) setRestarting(restarting bool) {
 }
 
 // daemons returns the state of the node's API. frozen is nil unless it is frozen.
-func (e *endpoint) daemons() (restarting bool, frozen *holding) {
+func (e *endpoint) daemons() (restarting bool, frozen *holdPoint) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.restarting, e.frozen
 }
 
-// thawed blocks while the node's API is frozen. It returns false if the lab is closed first.
-func (e *endpoint) thawed() bool {
+// waitForThaw blocks while the node's API is frozen. It returns false if the lab is closed first.
+func (e *endpoint) waitForThaw() bool {
 	_, frozen := e.daemons()
-	return frozen == nil || frozen.stand(e.server.ctx) == nil
+	return frozen == nil || frozen.waitForRelease(e.server.ctx) == nil
 }
 
-// unanswered returns the error that another node's pveproxy reports while this node's daemons do
+// proxyError returns the error that another node's pveproxy reports while this node's daemons do
 // not respond, or nil.
-func (e *endpoint) unanswered() error {
+func (e *endpoint) proxyError() error {
 	switch restarting, frozen := e.daemons(); {
 	case restarting:
 		return &apiError{status: statusNoRoute, text: "Connection refused", bare: true}

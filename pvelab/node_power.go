@@ -27,7 +27,7 @@ func (l *Lab) routeNodePower() {
 func nodeCommand(c *call) (any, error) {
 	n, reboot := c.lab.nodes[c.node], c.params.str("command") == "reboot"
 	c.lab.server.wg.Go(func() { c.lab.powerOff(c.ctx, n, reboot) })
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func (l *Lab) powerOff(ctx context.Context, n *node, reboot bool) {
@@ -36,8 +36,8 @@ func (l *Lab) powerOff(ctx context.Context, n *node, reboot bool) {
 	}
 	var upid string
 	l.locked(func() {
-		n.leaving = true
-		upid = l.stopGuests(nil, n.name, &stopping{timeout: stopallTimeout, force: true, workers: stopallWorkers})
+		n.shuttingDown = true
+		upid = l.stopGuests(nil, n.name, &stopAllParams{timeout: stopallTimeout, force: true, workers: stopallWorkers})
 	})
 	t, _ := l.tasks.find(n.name, upid)
 	select {
@@ -53,7 +53,7 @@ func (l *Lab) powerOff(ctx context.Context, n *node, reboot bool) {
 
 // boot starts a node that was shut down, and its onboot guests.
 func (l *Lab) boot(n *node) {
-	n.leaving, n.booted = false, l.clock.Now()
+	n.shuttingDown, n.booted = false, l.clock.Now()
 	for _, vmid := range sortedKeys(l.guests) {
 		g := l.guests[vmid]
 		if g.node == n.name && g.run == nil && g.conf["onboot"] == "1" && !l.haManages(g) {
@@ -62,8 +62,8 @@ func (l *Lab) boot(n *node) {
 	}
 }
 
-// stopping contains the parameters of a stopall.
-type stopping struct {
+// stopAllParams contains the parameters of a stopall.
+type stopAllParams struct {
 	only    []int
 	timeout time.Duration
 	force   bool
@@ -71,7 +71,7 @@ type stopping struct {
 }
 
 func stopAll(c *call) (any, error) {
-	s := &stopping{timeout: stopallTimeout, force: true, workers: stopallWorkers}
+	s := &stopAllParams{timeout: stopallTimeout, force: true, workers: stopallWorkers}
 	if c.params.has("force-stop") {
 		s.force = c.params.boolean("force-stop")
 	}
@@ -99,7 +99,7 @@ func stopAll(c *call) (any, error) {
 
 // stopGuests starts the task that stops a node's running guests, a few at a time, in descending
 // VMID order.
-func (l *Lab) stopGuests(c *call, node string, s *stopping) string {
+func (l *Lab) stopGuests(c *call, node string, s *stopAllParams) string {
 	return l.startTask(c, node, "stopall", "", func(t *task) error {
 		var all []*guest
 		l.locked(func() {
@@ -117,7 +117,7 @@ func (l *Lab) stopGuests(c *call, node string, s *stopping) string {
 }
 
 // run stops guests. One that cannot be stopped is logged and skipped.
-func (s *stopping) run(t *task, guests []*guest) {
+func (s *stopAllParams) run(t *task, guests []*guest) {
 	slots := make(chan struct{}, s.workers)
 	var wg sync.WaitGroup
 	for _, g := range guests {
@@ -136,7 +136,7 @@ func (s *stopping) run(t *task, guests []*guest) {
 	wg.Wait()
 }
 
-func (s *stopping) shutdown(g *guest) func(*task) error {
+func (s *stopAllParams) shutdown(g *guest) func(*task) error {
 	kind, vmid, node := g.kind, g.vmid, g.node
 	return func(t *task) error {
 		return t.withLock(vmid, func() error {

@@ -7,10 +7,10 @@ import (
 )
 
 // quorate reports whether the cluster file system has quorum.
-func (l *Lab) quorate() bool { return l.seesMost() && l.corosync == corosyncRuns }
+func (l *Lab) quorate() bool { return l.seesMajority() && l.corosync == corosyncRuns }
 
-// seesMost reports whether a majority of the nodes was online at the last membership change.
-func (l *Lab) seesMost() bool {
+// seesMajority reports whether a majority of the nodes was online at the last membership change.
+func (l *Lab) seesMajority() bool {
 	online := 0
 	for _, n := range l.nodes {
 		online += boolInt(n.online)
@@ -20,7 +20,7 @@ func (l *Lab) seesMost() bool {
 
 // canWrite reports whether the cluster's files are writable. On a cut-off node they are not, even
 // before it notices the cut.
-func (l *Lab) canWrite() bool { return l.alone == "" && l.quorate() }
+func (l *Lab) canWrite() bool { return l.isolatedNode == "" && l.quorate() }
 
 const noQuorum = "cluster not ready - no quorum?"
 
@@ -29,15 +29,15 @@ func (c *call) needQuorum(rt *route) error {
 	if rt.method == http.MethodGet || c.lab.canWrite() {
 		return nil
 	}
-	if text := c.unwritable(rt); text != "" {
+	if text := c.noQuorumMessage(rt); text != "" {
 		return fail("%s", text)
 	}
 	return nil
 }
 
-// unwritable returns the error message of a call that cannot write, or "" if the call writes
+// noQuorumMessage returns the error message of a call that cannot write, or "" if the call writes
 // nothing or only its task fails.
-func (c *call) unwritable(rt *route) string {
+func (c *call) noQuorumMessage(rt *route) string {
 	switch path := rt.template; {
 	case strings.HasPrefix(path, "/pools"), strings.HasPrefix(path, "/access") && path != "/access/ticket":
 		return "cfs-lock 'file-user_cfg' error: no quorum!"

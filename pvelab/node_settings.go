@@ -72,7 +72,7 @@ func resolversUpdate(c *call) (any, error) {
 			s.resolvers = append(s.resolvers, ip)
 		}
 	}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // nodeTime returns the time twice: localtime is the local wall-clock time encoded as if it were
@@ -96,7 +96,7 @@ func zoneUpdate(c *call) (any, error) {
 		return nil, badParams(map[string]string{"timezone": "No such timezone"})
 	}
 	c.ownSettings().timezone = zone
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func hostsRead(c *call) (any, error) {
@@ -113,7 +113,7 @@ var hostNameRE = regexp.MustCompile(`^[.\-a-zA-Z0-9]+$`)
 
 func hostsWrite(c *call) (any, error) {
 	s, data := c.ownSettings(), c.params.str("data")
-	if err := c.unmodified(digestOfText(s.hosts)); err != nil {
+	if err := c.verifyDigest(digestOfText(s.hosts)); err != nil {
 		return nil, err
 	}
 	for line := range strings.Lines(data) {
@@ -131,7 +131,7 @@ func hostsWrite(c *call) (any, error) {
 		}
 	}
 	s.hosts = data
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // nodeConfigRead returns numbers as strings, as PVE reads them from the file.
@@ -164,11 +164,11 @@ func nodeConfigUpdate(c *call) (any, error) {
 	if len(s.config) > 0 {
 		digest = s.config.digest()
 	}
-	if err := c.unmodified(digest); digest != "" && err != nil {
+	if err := c.verifyDigest(digest); digest != "" && err != nil {
 		return nil, err
 	}
 	next := maps.Clone(s.config)
-	c.fill(next, "node")
+	c.applyParams(next, "node")
 	if _, err := c.lab.acmeDomains(next); err != nil {
 		return nil, err
 	}
@@ -176,5 +176,5 @@ func nodeConfigUpdate(c *call) (any, error) {
 		delete(next, "description")
 	}
 	s.config = next
-	return nothing(c)
+	return nullResponse(c)
 }

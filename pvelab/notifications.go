@@ -26,14 +26,14 @@ func (l *Lab) routeNotifications() {
 		required: words("server from-address"), optional: words("port mode username password mailto mailto-user author comment disable"),
 	}))
 	mail := notificationKind("endpoints/sendmail", "sendmail", properties{optional: words("from-address mailto mailto-user author comment disable")})
-	mail.always = map[string]params{"mail-to-root": {
+	mail.builtins = map[string]params{"mail-to-root": {
 		"type": "sendmail", "origin": "builtin", "comment": "Send mails to root@pam's email address", "mailto-user": []string{rootUser},
 	}}
 	l.serve(mail)
 	matcher := notificationKind("matchers", "matcher", properties{
 		optional: words("target match-severity match-field match-calendar mode invert-match comment disable"),
 	})
-	matcher.always = map[string]params{"default-matcher": {
+	matcher.builtins = map[string]params{"default-matcher": {
 		"type": "matcher", "origin": "builtin", "comment": "Route all notifications to mail-to-root", "mode": "all", "target": []string{"mail-to-root"},
 	}}
 	l.serve(matcher)
@@ -56,17 +56,17 @@ func notificationKind(path, kind string, props properties) *objectKind {
 		exists: func(id string) error {
 			return httpError(http.StatusBadRequest, "Cannot create '"+id+"', an entity with the same name already exists")
 		},
-		missing: map[string]refuser{http.MethodGet: gone, http.MethodPut: gone, http.MethodDelete: gone},
+		missing: map[string]idErrorFunc{http.MethodGet: gone, http.MethodPut: gone, http.MethodDelete: gone},
 		guard: func(c *call) error {
-			if err := c.unmodified(c.lab.objectFile(notificationsFile).digest()); err != nil {
+			if err := c.verifyDigest(c.lab.objectFile(notificationsFile).digest()); err != nil {
 				return httpError(http.StatusBadRequest, err.Error())
 			}
 			return nil
 		},
-		check:  checkNotification,
-		used:   notificationUsed,
-		shown:  func(_ *call, _ string, shown map[string]any) { delete(shown, "type") },
-		listed: func(_ *call, _ string, shown map[string]any) { delete(shown, "digest") },
+		check:         checkNotification,
+		checkNotInUse: notificationUsed,
+		shown:         func(_ *call, _ string, shown map[string]any) { delete(shown, "type") },
+		listed:        func(_ *call, _ string, shown map[string]any) { delete(shown, "digest") },
 	}
 }
 
@@ -101,7 +101,7 @@ func checkNotification(c *call, id string, conf params) error {
 				return httpError(http.StatusNotFound, "endpoint '"+target+"' does not exist")
 			}
 		}
-		return settleDirectives(conf)
+		return normalizeDirectives(conf)
 	}
 	return nil
 }

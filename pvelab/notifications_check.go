@@ -12,8 +12,8 @@ import (
 
 // The limits of PVE's notification library.
 const (
-	mostEntityName, mostEntityComment = 32, 128
-	leastRecipient, mostRecipient     = 2, 64
+	maxEntityName, maxEntityComment = 32, 128
+	minRecipient, maxRecipient      = 2, 64
 )
 
 var (
@@ -25,8 +25,8 @@ var (
 
 // checkNotificationTexts rejects values that cannot be written to notifications.cfg.
 func checkNotificationTexts(id string, conf params) error {
-	if len(id) > mostEntityName {
-		return fail("syntax error in section identifier: value may only be %d characters long", mostEntityName)
+	if len(id) > maxEntityName {
+		return fail("syntax error in section identifier: value may only be %d characters long", maxEntityName)
 	}
 	for _, name := range conf.names() {
 		for _, text := range conf.texts(name) {
@@ -34,8 +34,8 @@ func checkNotificationTexts(id string, conf params) error {
 			switch {
 			case strings.ContainsFunc(text, unicode.IsControl):
 				return fail("detected unexpected control character in section '%s' key '%s'", id, name)
-			case name == "comment" && length > mostEntityComment,
-				strings.HasPrefix(name, "mailto") && (length < leastRecipient || length > mostRecipient),
+			case name == "comment" && length > maxEntityComment,
+				strings.HasPrefix(name, "mailto") && (length < minRecipient || length > maxRecipient),
 				name == "url" && !webhookURL.MatchString(text):
 				return fail("verify section '%s' failed - parameter '%s' is invalid", id, name)
 			}
@@ -62,9 +62,9 @@ func checkPairs(given params) error {
 	return nil
 }
 
-// settleDirectives validates a matcher's directives and normalizes them as PVE does, by removing
+// normalizeDirectives validates a matcher's directives and normalizes them as PVE does, by removing
 // spaces around commas.
-func settleDirectives(conf params) error {
+func normalizeDirectives(conf params) error {
 	var refusal error
 	for name, value := range conf.rewritten(func(name, text string) string {
 		prefix, list, _ := strings.Cut(text, "=")

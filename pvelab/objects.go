@@ -24,8 +24,8 @@ type objectKind struct {
 	// types are the properties of each type. A kind with a single type has no type parameter but
 	// still returns it.
 	types map[string]properties
-	// always are built-in objects, which exist from the start and reappear when deleted.
-	always map[string]params
+	// builtins are built-in objects, which exist from the start and reappear when deleted.
+	builtins map[string]params
 	// style is how the file encodes text.
 	style textStyle
 	// secrets are properties that are stored elsewhere and never returned.
@@ -36,11 +36,11 @@ type objectKind struct {
 
 	// exists is the error for a duplicate ID, and missing the error for an unknown ID, by method.
 	// Without an entry for DELETE, deleting a nonexistent object succeeds.
-	exists  refuser
-	missing map[string]refuser
-	// failed is the prefix for the errors of a change, by method. With checkedInLock, properties
+	exists  idErrorFunc
+	missing map[string]idErrorFunc
+	// errorPrefix is the prefix for the errors of a change, by method. With checkedInLock, properties
 	// are validated inside the file's lock, so a new object's property errors get the prefix too.
-	failed        map[string]string
+	errorPrefix   map[string]string
 	checkedInLock bool
 
 	// The remaining fields are optional hooks for additional PVE behavior.
@@ -53,26 +53,26 @@ type objectKind struct {
 	// creation do not get the failed prefix.
 	check      func(c *call, id string, conf params) error
 	checkFirst bool
-	// used rejects deleting an object that is in use.
-	used func(c *call, id string) error
+	// checkNotInUse rejects deleting an object that is in use.
+	checkNotInUse func(c *call, id string) error
 	// view returns the file that a GET reads instead of the configuration.
 	view func(c *call) *objectFile
-	// sees reports whether an object is visible in the caller's list.
-	sees func(c *call, id string, conf params) bool
+	// visible reports whether an object is visible in the caller's list.
+	visible func(c *call, id string, conf params) bool
 	// shown adjusts an object in all responses, and listed adjusts it further in the list.
 	shown, listed func(c *call, id string, out map[string]any)
 }
 
-// refuser builds an error about an ID.
-type refuser func(id string) error
+// idErrorFunc builds an error about an ID.
+type idErrorFunc func(id string) error
 
-// says returns a refuser with PVE's message, in which %s is replaced by the ID.
-func says(text string) refuser {
+// idError returns a refuser with PVE's message, in which %s is replaced by the ID.
+func idError(text string) idErrorFunc {
 	return func(id string) error { return fail("%s", strings.ReplaceAll(text, "%s", id)) }
 }
 
-// saysOf is like says, for an error about a parameter.
-func saysOf(name, text string) refuser {
+// idParamError is like says, for an error about a parameter.
+func idParamError(name, text string) idErrorFunc {
 	return func(id string) error { return badParams(map[string]string{name: strings.ReplaceAll(text, "%s", id)}) }
 }
 
@@ -148,12 +148,12 @@ func (l *Lab) routeObjects() {
 
 // serve registers the methods of a kind.
 func (l *Lab) serve(k *objectKind) {
-	for _, id := range sortedKeys(k.always) {
-		l.objectFile(k.file).set(id, k.always[id])
+	for _, id := range sortedKeys(k.builtins) {
+		l.objectFile(k.file).set(id, k.builtins[id])
 	}
 	item := k.list + "/{" + k.key + "}"
 	l.handle("GET", k.list, k.guarded(k.listAll))
-	l.handle("POST", k.created(), k.guarded(k.create))
+	l.handle("POST", k.createPath(), k.guarded(k.create))
 	l.handle("GET", item, k.guarded(k.readOne))
 	l.handle("PUT", item, k.guarded(k.update))
 	l.handle("DELETE", item, k.guarded(k.remove))
@@ -171,8 +171,8 @@ func (k *objectKind) guarded(h handler) handler {
 	}
 }
 
-// created returns the path of the POST that creates an object.
-func (k *objectKind) created() string {
+// createPath returns the path of the POST that creates an object.
+func (k *objectKind) createPath() string {
 	if k.createAtItem {
 		return k.list + "/{" + k.key + "}"
 	}
@@ -188,16 +188,16 @@ func (k *objectKind) find(file *objectFile, id string) params {
 	return conf
 }
 
-// absent returns the error for an unknown ID, or nil if the method has none.
-func (k *objectKind) absent(method, id string) error {
+// notFound returns the error for an unknown ID, or nil if the method has none.
+func (k *objectKind) notFound(method, id string) error {
 	if refuse := k.missing[method]; refuse != nil {
 		return refuse(id)
 	}
 	return nil
 }
 
-// looked returns the file that a GET reads.
-func (k *objectKind) looked(c *call) *objectFile {
+// fileToRead returns the file that a GET reads.
+func (k *objectKind) fileToRead(c *call) *objectFile {
 	if k.view != nil {
 		return k.view(c)
 	}
@@ -205,11 +205,11 @@ func (k *objectKind) looked(c *call) *objectFile {
 }
 
 func (k *objectKind) listAll(c *call) (any, error) {
-	file, out := k.looked(c), []map[string]any{}
+	file, out := k.fileToRead(c), []map[string]any{}
 	for _, id := range file.order {
 		conf := k.find(file, id)
 		otherType := c.params.has("type") && c.params.str("type") != conf.str("type")
-		if conf == nil || otherType || k.sees != nil && !k.sees(c, id, conf) {
+		if conf == nil || otherType || k.visible != nil && !k.visible(c, id, conf) {
 			continue
 		}
 		entry := k.show(c, file, id)
@@ -223,9 +223,9 @@ func (k *objectKind) listAll(c *call) (any, error) {
 }
 
 func (k *objectKind) readOne(c *call) (any, error) {
-	file, id := k.looked(c), c.params.str(k.key)
+	file, id := k.fileToRead(c), c.params.str(k.key)
 	if k.find(file, id) == nil {
-		return nil, k.absent(http.MethodGet, id)
+		return nil, k.notFound(http.MethodGet, id)
 	}
 	return k.show(c, file, id), nil
 }
@@ -249,7 +249,7 @@ func (k *objectKind) show(c *call, file *objectFile, id string) map[string]any {
 }
 
 func (k *objectKind) typed(c *call, conf params) map[string]any {
-	props := c.lab.schema.Methods["POST "+k.created()].Parameters.Properties
+	props := c.lab.schema.Methods["POST "+k.createPath()].Parameters.Properties
 	out := map[string]any{}
 	for name, value := range conf {
 		switch v := value.(type) {

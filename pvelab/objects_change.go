@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// fails prefixes an error with the operation that failed.
-func (k *objectKind) fails(c *call, err error) error {
-	if what := k.failed[c.method]; what != "" {
+// prefixError prefixes an error with the operation that failed.
+func (k *objectKind) prefixError(c *call, err error) error {
+	if what := k.errorPrefix[c.method]; what != "" {
 		return prefixed(what, err)
 	}
 	return err
@@ -20,7 +20,7 @@ func (k *objectKind) create(c *call) (any, error) {
 		id = k.newID(c)
 	}
 	if file.byID[id] != nil {
-		return nil, k.fails(c, k.exists(id))
+		return nil, k.prefixError(c, k.exists(id))
 	}
 	conf := params{"type": c.params.str("type")}
 	if !c.params.has("type") {
@@ -29,7 +29,7 @@ func (k *objectKind) create(c *call) (any, error) {
 	given := k.given(c)
 	if err := k.types[conf.str("type")].check(given, true); err != nil {
 		if k.checkedInLock {
-			err = k.fails(c, err)
+			err = k.prefixError(c, err)
 		}
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (k *objectKind) create(c *call) (any, error) {
 	if k.checkFirst {
 		return nil, err
 	}
-	return nil, k.fails(c, err)
+	return nil, k.prefixError(c, err)
 }
 
 // given returns the properties that a request sets.
@@ -62,16 +62,16 @@ func (k *objectKind) save(c *call, id string, conf params) error {
 	return k.style.store(c.lab.objectFile(k.file), id, conf)
 }
 
-func (k *objectKind) update(c *call) (any, error) { return nil, k.fails(c, k.change(c)) }
+func (k *objectKind) update(c *call) (any, error) { return nil, k.prefixError(c, k.change(c)) }
 
 func (k *objectKind) change(c *call) error {
 	id, file := c.params.str(k.key), c.lab.objectFile(k.file)
-	if err := c.unmodified(file.digest()); err != nil {
+	if err := c.verifyDigest(file.digest()); err != nil {
 		return err
 	}
 	old := k.find(file, id)
 	if old == nil {
-		return k.absent(http.MethodPut, id)
+		return k.notFound(http.MethodPut, id)
 	}
 	props, given, remove := k.types[old.str("type")], k.given(c), c.params.list("delete")
 	if err := props.check(given, false); err != nil {
@@ -91,15 +91,15 @@ func (k *objectKind) change(c *call) error {
 func (k *objectKind) remove(c *call) (any, error) {
 	id, file := c.params.str(k.key), c.lab.objectFile(k.file)
 	if k.find(file, id) == nil {
-		return nil, k.fails(c, k.absent(http.MethodDelete, id))
+		return nil, k.prefixError(c, k.notFound(http.MethodDelete, id))
 	}
-	if k.used != nil {
-		if err := k.used(c, id); err != nil {
-			return nil, k.fails(c, err)
+	if k.checkNotInUse != nil {
+		if err := k.checkNotInUse(c, id); err != nil {
+			return nil, k.prefixError(c, err)
 		}
 	}
 	file.remove(id)
-	if again := k.always[id]; again != nil {
+	if again := k.builtins[id]; again != nil {
 		file.set(id, again)
 	}
 	return nil, nil
@@ -112,7 +112,7 @@ type properties struct{ required, optional, fixed []string }
 
 // check rejects unknown properties, changes to fixed ones and, on creation, missing required ones.
 func (p properties) check(given params, create bool) error {
-	if p.any() {
+	if p.allowsAll() {
 		return nil
 	}
 	for _, name := range given.names() {
@@ -131,7 +131,7 @@ func (p properties) check(given params, create bool) error {
 	return nil
 }
 
-func (p properties) any() bool { return len(p.required)+len(p.optional) == 0 }
+func (p properties) allowsAll() bool { return len(p.required)+len(p.optional) == 0 }
 
 // checkRemoval rejects deleting properties that must stay.
 func (p properties) checkRemoval(remove []string, given params) error {
@@ -139,7 +139,7 @@ func (p properties) checkRemoval(remove []string, given params) error {
 		switch {
 		case slices.Contains(p.required, name):
 			return fail("unable to delete required option '%s'", name)
-		case !p.any() && !slices.Contains(p.optional, name):
+		case !p.allowsAll() && !slices.Contains(p.optional, name):
 			return fail("no such option '%s'", name)
 		case slices.Contains(p.fixed, name):
 			return fail("unable to delete fixed option '%s'", name)

@@ -8,14 +8,14 @@ import (
 
 var digestRE = regexp.MustCompile(`"digest":"[0-9a-f]{40}"`)
 
-// asked is a call and part of PVE's response: of the error, or of the data with sorted keys.
-type asked struct {
+// callCase is a call and part of PVE's response: of the error, or of the data with sorted keys.
+type callCase struct {
 	call, want string
 }
 
-// ask sends a call such as "POST /cluster/backup id=a all=1" and returns its error, or its data as
+// callText sends a call such as "POST /cluster/backup id=a all=1" and returns its error, or its data as
 // JSON.
-func ask(l *Lab, what string) string {
+func callText(l *Lab, what string) string {
 	fields := strings.Fields(what)
 	given := map[string]string{}
 	for _, f := range fields[2:] {
@@ -29,12 +29,12 @@ func ask(l *Lab, what string) string {
 	return string(encode(data))
 }
 
-// answers checks a lab's responses against those of a real PVE, in order. Digests are masked,
+// checkResponses checks a lab's responses against those of a real PVE, in order. Digests are masked,
 // because PVE generates them.
-func answers(t *testing.T, l *Lab, all []asked) {
+func checkResponses(t *testing.T, l *Lab, all []callCase) {
 	t.Helper()
 	for _, a := range all {
-		if got := ask(l, a.call); !strings.Contains(digestRE.ReplaceAllString(got, `"digest":"…"`), a.want) {
+		if got := callText(l, a.call); !strings.Contains(digestRE.ReplaceAllString(got, `"digest":"…"`), a.want) {
 			t.Errorf("%s:\n\t%s\nnot\t%s", a.call, got, a.want)
 		}
 	}
@@ -42,7 +42,7 @@ func answers(t *testing.T, l *Lab, all []asked) {
 
 func TestMetricServers(t *testing.T) {
 	t.Parallel()
-	answers(t, seeded(t, Options{}), []asked{
+	checkResponses(t, seeded(t, Options{}), []callCase{
 		{"POST /cluster/metrics/server/m1 type=influxdb server=10.0.0.9 port=8089 token=secret", `null`},
 		{"POST /cluster/metrics/server/m1 type=graphite server=10.0.0.9 port=2003", `Metric server 'm1' already exists`},
 		{"GET /cluster/metrics/server", `[{"disable":0,"id":"m1","port":8089,"server":"10.0.0.9","type":"influxdb"}]`},
@@ -59,7 +59,7 @@ func TestMetricServers(t *testing.T) {
 
 func TestMappings(t *testing.T) {
 	t.Parallel()
-	answers(t, seeded(t, Options{}), []asked{
+	checkResponses(t, seeded(t, Options{}), []callCase{
 		{"POST /cluster/mapping/dir id=share map=node=pve1,path=/srv", `null`},
 		{"POST /cluster/mapping/dir id=share map=node=pve1,path=/srv", `create directory mapping failed: dir ID 'share' already defined`},
 		{"GET /cluster/mapping/dir", `[{"digest":"…","id":"share","map":["node=pve1,path=/srv"],"type":"dir"}]`},
@@ -75,7 +75,7 @@ func TestMappings(t *testing.T) {
 
 func TestBackupJobs(t *testing.T) {
 	t.Parallel()
-	answers(t, seeded(t, Options{}), []asked{
+	checkResponses(t, seeded(t, Options{}), []callCase{
 		{"POST /cluster/backup id=nightly all=1 schedule=daily prune-backups=keep-last=3", `null`},
 		{"POST /cluster/backup id=nightly all=1 schedule=daily", `Job 'nightly' already exists`},
 		{"GET /cluster/backup/nightly", `{"all":1,"enabled":1,"id":"nightly","prune-backups":{"keep-last":"3"},"schedule":"daily","type":"vzdump"}`},
@@ -92,7 +92,7 @@ func TestBackupJobs(t *testing.T) {
 func TestSDNInUse(t *testing.T) {
 	t.Parallel()
 	l := seeded(t, Options{})
-	answers(t, l, []asked{
+	checkResponses(t, l, []callCase{
 		{"POST /cluster/sdn/zones zone=z1 type=simple nodes=pve1", `null`},
 		{"POST /cluster/sdn/vnets vnet=net1 zone=z1", `null`},
 		{"DELETE /cluster/sdn/zones/z1", `delete sdn zone object failed: zone z1 is used by vnet net1 at /usr/share/perl5/PVE/Network/SDN/Zones/Plugin.pm line 149.`},
@@ -113,24 +113,24 @@ func TestSDNInUse(t *testing.T) {
 func TestNetworkCutsNodeOff(t *testing.T) {
 	t.Parallel()
 	l := seeded(t, Options{})
-	answers(t, l, []asked{
+	checkResponses(t, l, []callCase{
 		{"PUT /nodes/pve2/network/vmbr0 type=bridge mtu=1400", `null`},
 		{"GET /nodes/pve2/network/vmbr0", `"method":"manual"`},
 		{"PUT /nodes/pve2/network", `unexpected status`},
 	})
-	if answer := ask(l, "GET /nodes/pve2/network"); !strings.Contains(answer, "No route to host") {
+	if answer := callText(l, "GET /nodes/pve2/network"); !strings.Contains(answer, "No route to host") {
 		t.Errorf("the node still answers: %s", answer)
 	}
 	if err := l.Faults().NodeOnline("pve2"); err != nil {
 		t.Fatal(err)
 	}
-	answers(t, l, []asked{{"GET /nodes/pve2/network/vmbr0", `"method":"static"`}})
+	checkResponses(t, l, []callCase{{"GET /nodes/pve2/network/vmbr0", `"method":"static"`}})
 }
 
 func TestNotifications(t *testing.T) {
 	t.Parallel()
 	const root = "/cluster/notifications"
-	answers(t, seeded(t, Options{}), []asked{
+	checkResponses(t, seeded(t, Options{}), []callCase{
 		{"GET " + root + "/matchers", `[{"comment":"Route all notifications to mail-to-root","mode":"all","name":"default-matcher","origin":"builtin","target":["mail-to-root"]}]`},
 		{"POST " + root + "/endpoints/gotify name=got server=https://g token=secret", `null`},
 		{"POST " + root + "/endpoints/smtp name=got server=mail from-address=a@b.c mailto=a@b.c", `Cannot create 'got', an entity with the same name already exists`},
@@ -155,7 +155,7 @@ func TestNotifications(t *testing.T) {
 func TestAPTRepositories(t *testing.T) {
 	t.Parallel()
 	const path = "/nodes/pve1/apt/repositories"
-	answers(t, seeded(t, Options{}), []asked{
+	checkResponses(t, seeded(t, Options{}), []callCase{
 		{"GET " + path, `"handle":"enterprise","name":"enterprise","status":1`},
 		{"PUT " + path + " handle=no-subscription", `null`},
 		{"GET " + path, `"handle":"no-subscription","name":"no-subscription","status":1`},
@@ -170,7 +170,7 @@ func TestACMEAccounts(t *testing.T) {
 	t.Parallel()
 	l := seeded(t, Options{})
 	const accounts = "/cluster/acme/account"
-	answers(t, l, []asked{
+	checkResponses(t, l, []callCase{
 		{"POST " + accounts + " contact=a@example.com", `acmeregister`},
 		{"POST " + accounts + " contact=a@example.com", `ACME account config file 'default' already exists.`},
 		{"GET " + accounts, `[{"name":"default"}]`},
@@ -210,7 +210,7 @@ func TestCustomCertificate(t *testing.T) {
 			t.Errorf("%v, not %q", err, upload.want)
 		}
 	}
-	answers(t, l, []asked{
+	checkResponses(t, l, []callCase{
 		{"GET /nodes/pve1/certificates/info", `"filename":"pveproxy-ssl.pem"`},
 		{"GET /nodes/pve1/certificates/info", `"san":["pve1.example.com"],"subject":"/CN=pve1.example.com"`},
 		{"DELETE " + custom, `null`},
@@ -221,7 +221,7 @@ func TestCustomCertificate(t *testing.T) {
 func TestACMECertificate(t *testing.T) {
 	t.Parallel()
 	const node = "/nodes/pve1"
-	answers(t, seeded(t, Options{}), []asked{
+	checkResponses(t, seeded(t, Options{}), []callCase{
 		{"POST " + node + "/certificates/acme/certificate", `ACME domain list in node configuration is missing!`},
 		{"PUT " + node + "/config acmedomain0=domain=b.example.com,plugin=dns1", `plugin 'dns1' for domain 'b.example.com' not found!`},
 		{"PUT " + node + "/config acme=domains=a.example.com acmedomain0=domain=b.example.com", `null`},
@@ -237,9 +237,9 @@ func TestACMECertificate(t *testing.T) {
 	})
 }
 
-func TestOlderObjects(t *testing.T) {
+func TestObjectsOnPVE8(t *testing.T) {
 	t.Parallel()
-	answers(t, seeded(t, Options{Version: "8.4"}), []asked{
+	checkResponses(t, seeded(t, Options{Version: "8.4"}), []callCase{
 		{"POST /cluster/sdn/zones zone=vx type=vxlan", `missing value for required option 'peers'`},
 		{"POST /cluster/sdn/zones zone=toolongname type=simple", `zone ID 'toolongname' can't be more length than 8 characters`},
 		{"POST /cluster/sdn/zones zone=z1 type=simple", `null`},

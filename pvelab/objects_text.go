@@ -62,8 +62,8 @@ func (p params) texts(name string) []string {
 	return []string{p.str(name)}
 }
 
-// lineFeeds rejects values that contain a line break.
-func (p params) lineFeeds() error {
+// checkNoLineFeeds rejects values that contain a line break.
+func (p params) checkNoLineFeeds() error {
 	for name := range p {
 		if slices.ContainsFunc(p.texts(name), func(text string) bool { return strings.ContainsAny(text, "\r\n") }) {
 			return fail("property contains a line feed")
@@ -121,7 +121,7 @@ func (s textStyle) store(file *objectFile, id string, conf params) error {
 		file.set(id, conf.rewritten(func(_, text string) string { return strings.TrimSpace(text) }))
 		return nil
 	}
-	if err := conf.lineFeeds(); err != nil {
+	if err := conf.checkNoLineFeeds(); err != nil {
 		return err
 	}
 	wide := false
@@ -141,9 +141,9 @@ func (s textStyle) store(file *objectFile, id string, conf params) error {
 	return nil
 }
 
-// settle is [textStyle.store] for a section that was modified in place. all are the sections of its
-// file, including that one. Call [params.lineFeeds] before modifying it.
-func (s textStyle) settle(changed map[string]string, all []map[string]string) {
+// roundTrip is [textStyle.store] for a section that was modified in place. all are the sections of its
+// file, including that one. Call [params.checkNoLineFeeds] before modifying it.
+func (s textStyle) roundTrip(changed map[string]string, all []map[string]string) {
 	wide := false
 	for name, text := range changed {
 		changed[name], wide = trimBytes(text), wide || s.isRaw(name) && isWide(text)
@@ -160,22 +160,22 @@ func (s textStyle) settle(changed map[string]string, all []map[string]string) {
 	}
 }
 
-// settleResource converts an HA resource's text to what PVE reads back.
-func (m *haManager) settleResource(changed section) {
+// roundTripResource converts an HA resource's text to what PVE reads back.
+func (m *haManager) roundTripResource(changed section) {
 	var all []map[string]string
 	for _, r := range m.resources {
 		all = append(all, r.conf)
 	}
-	rawTexts.settle(changed, all)
+	rawTexts.roundTrip(changed, all)
 }
 
-// settleGroup converts an HA group's text to what PVE reads back.
-func (m *haManager) settleGroup(changed section) {
+// roundTripGroup converts an HA group's text to what PVE reads back.
+func (m *haManager) roundTripGroup(changed section) {
 	var all []map[string]string
 	for _, conf := range m.groups {
 		all = append(all, conf)
 	}
-	rawTexts.settle(changed, all)
+	rawTexts.roundTrip(changed, all)
 }
 
 var lineDecodeText = perlLine{"67", "67"}
@@ -183,7 +183,7 @@ var lineDecodeText = perlLine{"67", "67"}
 // decodeRuleComment decodes the comment of an HA rule, which PVE treats as if it had been read from
 // its file.
 func (c *call) decodeRuleComment() error {
-	if err := c.params.lineFeeds(); err != nil || !c.params.has("comment") {
+	if err := c.params.checkNoLineFeeds(); err != nil || !c.params.has("comment") {
 		return err
 	}
 	if isWide(c.params.str("comment")) {

@@ -104,7 +104,7 @@ func (e *endpoint) pageOf(query url.Values) *response {
 	}
 	var body bytes.Buffer
 	if err := pageTemplate.ExecuteTemplate(&body, name, e.server.lab.page()); err != nil {
-		return died(err.Error())
+		return readFailure(err.Error())
 	}
 	return &response{status: http.StatusOK, reason: http.StatusText(http.StatusOK), contentType: "text/html; charset=utf-8", body: body.Bytes()}
 }
@@ -148,8 +148,8 @@ func (s *taskStore) lines() []taskRow {
 	return lines
 }
 
-// noted adds a handled API request to the request log and returns resp.
-func (e *endpoint) noted(req *http.Request, path string, resp *response) *response {
+// logRequest adds a handled API request to the request log and returns resp.
+func (e *endpoint) logRequest(req *http.Request, path string, resp *response) *response {
 	status := resp.status
 	if resp.fate == fateDrop {
 		status = 0

@@ -140,7 +140,7 @@ func (l *Lab) withPools(id, path string, roles map[string]bool) map[string]bool 
 		return roles
 	}
 	for name, p := range l.pools {
-		if !p.holds(path) {
+		if !p.containsPath(path) {
 			continue
 		}
 		for role := range l.access.rolesOn(id, "/pool/"+name) {
@@ -155,8 +155,8 @@ func (l *Lab) withPools(id, path string, roles map[string]bool) map[string]bool 
 	return roles
 }
 
-// holds reports whether the path is /vms/<id> or /storage/<id> of a member.
-func (p *pool) holds(path string) bool {
+// containsPath reports whether the path is /vms/<id> or /storage/<id> of a member.
+func (p *pool) containsPath(path string) bool {
 	if id, ok := strings.CutPrefix(path, "/vms/"); ok {
 		return p.vms[params{"vmid": id}.integer("vmid")]
 	}
@@ -252,7 +252,7 @@ func (c *call) canAny(path string, privs ...string) bool {
 // require returns PVE's permission error for the first missing privilege, or nil.
 func (c *call) require(path string, privs ...string) error {
 	for _, p := range privs {
-		c.lab.questions.note(c.userAgent, path, []string{p})
+		c.lab.privilegeChecks.note(c.userAgent, path, []string{p})
 		if !c.can(path, p) {
 			return denied(path, p)
 		}
@@ -262,7 +262,7 @@ func (c *call) require(path string, privs ...string) error {
 
 // requireAny returns PVE's permission error if the caller has none of the privileges.
 func (c *call) requireAny(path string, privs ...string) error {
-	c.lab.questions.note(c.userAgent, path, privs)
+	c.lab.privilegeChecks.note(c.userAgent, path, privs)
 	if c.canAny(path, privs...) {
 		return nil
 	}

@@ -17,13 +17,13 @@ type Question struct {
 	Privileges string
 }
 
-// questions records each distinct privilege check.
-type questions struct {
+// privilegeChecks records each distinct privilege check.
+type privilegeChecks struct {
 	mu    sync.Mutex
 	asked map[Question]bool
 }
 
-func (q *questions) note(agent, path string, privs []string) {
+func (q *privilegeChecks) note(agent, path string, privs []string) {
 	if agent == "" {
 		return
 	}
@@ -37,9 +37,9 @@ func (q *questions) note(agent, path string, privs []string) {
 
 // Questions returns the distinct privilege checks made so far, sorted by path.
 func (l *Lab) Questions() []Question {
-	l.questions.mu.Lock()
-	defer l.questions.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(l.questions.asked), func(a, b Question) int {
+	l.privilegeChecks.mu.Lock()
+	defer l.privilegeChecks.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(l.privilegeChecks.asked), func(a, b Question) int {
 		return strings.Compare(a.Path+" "+a.Privileges+" "+a.Agent, b.Path+" "+b.Privileges+" "+b.Agent)
 	})
 }

@@ -163,7 +163,7 @@ func TestCheckExpressions(t *testing.T) {
 	}
 }
 
-func TestWhoMayCall(t *testing.T) {
+func TestEndpointUserPermissions(t *testing.T) {
 	t.Parallel()
 	l := permLab(t, nil)
 	for _, tc := range []struct {
@@ -188,7 +188,7 @@ func TestWhoMayCall(t *testing.T) {
 	}
 }
 
-func TestLevels(t *testing.T) {
+func TestACLPathLevels(t *testing.T) {
 	t.Parallel()
 	if got := levels("/vms/100"); !slices.Equal(got, []string{"/", "/vms", "/vms/100"}) {
 		t.Errorf("got %q", got)

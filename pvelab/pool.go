@@ -137,7 +137,7 @@ func poolCreate(c *call) (any, error) {
 		return nil, prefixed("create pool failed", err)
 	}
 	c.lab.pools[id] = &pool{id: id, comment: percentEncoded(c.params.str("comment")), vms: map[int]bool{}, storages: map[string]bool{}}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func (l *Lab) checkNewPool(id string) error {
@@ -167,7 +167,7 @@ func poolUpdate(c *call) (any, error) {
 	if err != nil {
 		return nil, prefixed("update pools failed", err)
 	}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // update works on a copy, because PVE writes user.cfg only if every change succeeds.
@@ -273,7 +273,7 @@ func poolDelete(c *call) (any, error) {
 	if !strings.Contains(p.id, "/") {
 		c.lab.dropACL(func(e aclEntry) bool { return e.path == path || strings.HasPrefix(e.path, path+"/") })
 	}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // checkEmpty fails if the pool has members or subpools. Members that no longer exist are ignored.

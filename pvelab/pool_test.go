@@ -91,7 +91,7 @@ func TestPools(t *testing.T) {
 	}
 }
 
-func TestAPoolsRightsEndWithMembership(t *testing.T) {
+func TestPoolPrivilegesEndWithMembership(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{Standalone: true})
 	l.locked(func() {

@@ -9,35 +9,35 @@ type qemuState struct {
 	guests  map[int]*guest
 	locks   *guestLocks
 	lastPID int
-	// deaf guests ignore ACPI and agent shutdown requests, and mute guests have no running agent.
+	// ignoresShutdown guests ignore ACPI and agent shutdown requests, and mute guests have no running agent.
 	// Both are keyed by VMID, whether or not the guest exists yet.
-	deaf, mute map[int]bool
+	ignoresShutdown, agentMuted map[int]bool
 	// services are the states of systemd units in guests, by VMID.
 	services map[int]map[string]string
 	// cloudInitErrors are the injected cloud-init errors, by VMID.
 	cloudInitErrors map[int]string
 	// leaseTime is the delay between a guest's start and its DHCP leases.
 	leaseTime time.Duration
-	// held are the guests whose CD-ROM drives do not eject their media.
-	held map[int]bool
+	// mediaHeld are the guests whose CD-ROM drives do not eject their media.
+	mediaHeld map[int]bool
 }
 
 // IgnoreShutdown makes a guest ignore shutdown requests. Passing false clears the fault. The guest
 // need not exist yet.
 func (f *Faults) IgnoreShutdown(vmid int, ignore bool) {
-	f.lab.locked(func() { f.lab.deaf[vmid] = ignore })
+	f.lab.locked(func() { f.lab.ignoresShutdown[vmid] = ignore })
 }
 
 // MuteAgent stops a guest's QEMU agent from responding. Passing false clears the fault. The guest
 // need not exist yet.
 func (f *Faults) MuteAgent(vmid int, mute bool) {
-	f.lab.locked(func() { f.lab.mute[vmid] = mute })
+	f.lab.locked(func() { f.lab.agentMuted[vmid] = mute })
 }
 
 // HoldMedia prevents a running guest's CD-ROM drives from ejecting their media, so that the QEMU
 // command times out. Passing false clears the fault. The guest need not exist yet.
 func (f *Faults) HoldMedia(vmid int, hold bool) {
-	f.lab.locked(func() { f.lab.held[vmid] = hold })
+	f.lab.locked(func() { f.lab.mediaHeld[vmid] = hold })
 }
 
 // Unlock removes the lock from a guest's configuration, like "qm unlock" or "pct unlock" on its
@@ -65,8 +65,8 @@ func (l *Lab) initQemu() {
 	l.guests = map[int]*guest{}
 	l.locks = newGuestLocks()
 	l.lastPID = 8000
-	l.deaf, l.mute, l.services = map[int]bool{}, map[int]bool{}, map[int]map[string]string{}
-	l.cloudInitErrors, l.held = map[int]string{}, map[int]bool{}
+	l.ignoresShutdown, l.agentMuted, l.services = map[int]bool{}, map[int]bool{}, map[int]map[string]string{}
+	l.cloudInitErrors, l.mediaHeld = map[int]string{}, map[int]bool{}
 }
 
 func (l *Lab) routeQemu() {
@@ -135,8 +135,8 @@ func (c *call) runnable() (*guest, error) {
 	return g, nil
 }
 
-// refuseForToken rejects options that only root@pam itself may use.
-func (c *call) refuseForToken(names ...string) error {
+// requireRootFor rejects options that only root@pam itself may use.
+func (c *call) requireRootFor(names ...string) error {
 	for _, name := range names {
 		if c.params.boolean(name) && !c.isRootPassword() {
 			return badParams(map[string]string{name: "Only root may use this option."})
@@ -161,7 +161,7 @@ func (c *call) requireAnyVM(vmid int, pool string, privs ...string) error {
 }
 
 func listVMs(c *call) (any, error) {
-	if err := c.missedVM(); err != nil {
+	if err := c.vmListChurnError(); err != nil {
 		return nil, err
 	}
 	list := []map[string]any{}
@@ -181,8 +181,8 @@ const bootTime = 11500 * time.Millisecond
 // isUp reports whether the guest's operating system is running.
 func (l *Lab) isUp(g *guest) bool { return g.run != nil && !g.run.paused && l.untilUp(g) <= 0 }
 
-// answers reports whether the guest's agent responds.
-func (l *Lab) answers(g *guest) bool { return l.isUp(g) && g.run.agent && !l.mute[g.vmid] }
+// agentResponds reports whether the guest's agent responds.
+func (l *Lab) agentResponds(g *guest) bool { return l.isUp(g) && g.run.agent && !l.agentMuted[g.vmid] }
 
 // untilUp returns the remaining boot time, in simulated time.
 func (l *Lab) untilUp(g *guest) time.Duration {

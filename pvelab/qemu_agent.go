@@ -35,9 +35,9 @@ var agentIndex = []string{
 
 func (l *Lab) routeAgent(base string) {
 	l.handle("GET", base, func(*call) (any, error) { return subdirs("name", agentIndex...), nil })
-	l.handle("POST", base, func(c *call) (any, error) { return askAgent(c, c.params.str("command")) })
+	l.handle("POST", base, func(c *call) (any, error) { return runAgentCommand(c, c.params.str("command")) })
 	for name, cmd := range agentCommands {
-		l.handle(cmd.method, base+"/"+name, func(c *call) (any, error) { return askAgent(c, name) })
+		l.handle(cmd.method, base+"/"+name, func(c *call) (any, error) { return runAgentCommand(c, name) })
 	}
 	l.handle("POST", base+"/exec", agentExec)
 	l.handle("GET", base+"/exec-status", agentExecStatus)
@@ -45,7 +45,7 @@ func (l *Lab) routeAgent(base string) {
 	l.handle("GET", base+"/file-read", agentFileRead)
 }
 
-func askAgent(c *call, command string) (any, error) {
+func runAgentCommand(c *call, command string) (any, error) {
 	g, err := c.agent()
 	if err != nil {
 		return nil, err
@@ -69,12 +69,12 @@ func (c *call) agent() (*guest, error) {
 	if g.run == nil {
 		return nil, fail("VM %d is not running", g.vmid)
 	}
-	if !c.lab.answers(g) {
+	if !c.lab.agentResponds(g) {
 		if err := c.sleepUnlocked(c.lab.pingWait(g)); err != nil {
 			return nil, err
 		}
 	}
-	if !c.lab.answers(g) {
+	if !c.lab.agentResponds(g) {
 		return nil, fail("QEMU guest agent is not running")
 	}
 	return g, nil
@@ -83,7 +83,7 @@ func (c *call) agent() (*guest, error) {
 // pingWait returns how long a ping of the agent takes: until the agent responds or the ping times
 // out.
 func (l *Lab) pingWait(g *guest) time.Duration {
-	if !g.run.agent || g.run.paused || l.mute[g.vmid] {
+	if !g.run.agent || g.run.paused || l.agentMuted[g.vmid] {
 		return pingTimeout
 	}
 	return min(pingTimeout, l.untilUp(g))
@@ -197,7 +197,7 @@ func (g *guest) addresses(n int, dev nic) []netip.Prefix {
 	}
 	var list []netip.Prefix
 	if g.run.seed != nil {
-		list, ip = g.run.seed.of(n, dev), ""
+		list, ip = g.run.seed.addressesOf(n, dev), ""
 	}
 	if ip == "dhcp" {
 		list = append(list, leasedAddress(dev))
@@ -305,7 +305,7 @@ func agentFileRead(c *call) (any, error) {
 	name := c.params.str("file")
 	content, ok := g.run.files[name]
 	if name == cloudInitResult {
-		content, ok = c.lab.result(g)
+		content, ok = c.lab.cloudInitResultFile(g)
 	}
 	if !ok {
 		return nil, fail("Agent error: failed to open file '%s' (mode: 'r'): No such file or directory", name)

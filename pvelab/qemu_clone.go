@@ -22,9 +22,9 @@ type cloning struct {
 	// source is the configuration being cloned, and conf the clone's.
 	source, conf guestConfig
 	// drives are cloned in this order. Those in copied are full copies.
-	drives []string
-	copied map[string]bool
-	made   []*volume
+	drives  []string
+	copied  map[string]bool
+	created []*volume
 }
 
 func cloneVM(c *call) (any, error) {
@@ -51,7 +51,7 @@ func cloneVM(c *call) (any, error) {
 // loadAndCheck runs before the response and again in the task, under the source's lock.
 func (cl *cloning) loadAndCheck() error {
 	c, l := cl.c, cl.c.lab
-	if err := cl.checkPlaces(); err != nil {
+	if err := cl.checkTargets(); err != nil {
 		return err
 	}
 	g, err := l.vmOn(c.node, cl.vmid)
@@ -98,7 +98,7 @@ func (cl *cloning) loadAndCheck() error {
 	return cl.plan()
 }
 
-func (cl *cloning) checkPlaces() error {
+func (cl *cloning) checkTargets() error {
 	l := cl.c.lab
 	if cl.pool != "" && l.pools[cl.pool] == nil {
 		return deniedText(fmt.Sprintf("pool '%s' does not exist", cl.pool))
@@ -165,8 +165,8 @@ func (cl *cloning) checkMappings() error {
 	return nil
 }
 
-// leftBehind are the options that a clone does not inherit.
-var leftBehind = map[string]bool{
+// notCloned are the options that a clone does not inherit.
+var notCloned = map[string]bool{
 	"lock": true, "parent": true, "snaptime": true, "vmstate": true, "runningcpu": true,
 	"runningmachine": true, "running-nets-host-mtu": true, "template": true,
 }
@@ -178,7 +178,7 @@ func (cl *cloning) plan() error {
 	for _, key := range sortedKeys(cl.source) {
 		value := cl.source[key]
 		switch {
-		case leftBehind[key] || strings.HasPrefix(key, "unused"):
+		case notCloned[key] || strings.HasPrefix(key, "unused"):
 		case isNet(key):
 			n := parseNIC(value)
 			n["macaddr"] = randomMAC()
@@ -297,7 +297,7 @@ func (cl *cloning) copyDrive(t *task, key string, d drive) error {
 	}
 	t.logf("create %s clone of drive %s (%s)", kind, key, d.file())
 	own, _, _ := volumeParts(d.file())
-	end, err := t.lab.faults.copyTo(orDefault(cl.storage, own))
+	end, err := t.lab.faults.startCopy(orDefault(cl.storage, own))
 	if err != nil {
 		return err
 	}
@@ -331,7 +331,7 @@ func (cl *cloning) newVolume(t *task, key string, d drive) (v *volume, err error
 	if err != nil {
 		return nil, err
 	}
-	cl.made = append(cl.made, v)
+	cl.created = append(cl.created, v)
 	if !cl.copied[key] {
 		base, file := imageName(d.file()), path.Base(v.volid)
 		t.logf("clone %s: images, %s, %d to %s (base=../%s)", base, file, cl.newid, file, base)
@@ -397,7 +397,7 @@ func transfer(t *task, size int64) error {
 
 func (cl *cloning) undo(t *task) {
 	t.lab.locked(func() {
-		for _, v := range cl.made {
+		for _, v := range cl.created {
 			if err := t.lab.freeVolume(cl.c.node, v.volid); err != nil {
 				t.logf("%s", err)
 			}

@@ -9,7 +9,7 @@ import (
 )
 
 func vmConfig(c *call) (any, error) {
-	g, conf, err := c.askedConfig(c.vm)
+	g, conf, err := c.requestedConfig(c.vm)
 	if err != nil {
 		return nil, err
 	}
@@ -39,8 +39,8 @@ type configChange struct {
 	log string
 }
 
-// control are the parameters that control a change and are not config options.
-var control = map[string]bool{
+// changeControl are the parameters that control a change and are not config options.
+var changeControl = map[string]bool{
 	"node": true, "vmid": true, "digest": true, "background_delay": true, "skip_cloud_init": true,
 	"import-working-storage": true, "skiplock": true, "delete": true, "revert": true, "force": true,
 }
@@ -122,7 +122,7 @@ func (c *call) parseChange(deleted []string) (*configChange, error) {
 		c: c, vmid: c.params.integer("vmid"), digest: c.params.str("digest"),
 		force: c.params.boolean("force"), revert: map[string]bool{},
 	}
-	if err := c.refuseForToken("skiplock"); err != nil {
+	if err := c.requireRootFor("skiplock"); err != nil {
 		return nil, err
 	}
 	ch.set = c.settings()
@@ -166,7 +166,7 @@ func (c *call) parseChange(deleted []string) (*configChange, error) {
 func (c *call) settings() guestConfig {
 	set := guestConfig{}
 	for _, name := range c.params.names() {
-		if !control[name] {
+		if !changeControl[name] {
 			set[name] = c.params.str(name)
 		}
 	}

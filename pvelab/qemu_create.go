@@ -202,7 +202,7 @@ func (cr *creation) build(log logger) error {
 	}
 	l.fillNew(conf)
 	g.conf = conf
-	g.settleTexts()
+	g.roundTripTexts()
 	if cr.pool != "" {
 		l.addToPool(cr.pool, cr.vmid)
 	}

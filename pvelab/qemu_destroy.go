@@ -7,7 +7,7 @@ import (
 )
 
 func destroyVM(c *call) (any, error) {
-	if err := c.refuseForToken("skiplock"); err != nil {
+	if err := c.requireRootFor("skiplock"); err != nil {
 		return nil, err
 	}
 	g, err := c.vm()

@@ -23,30 +23,30 @@ func copyTime(size int64) time.Duration {
 	return allocTime + time.Duration(float64(size)/copyRate*float64(time.Second))
 }
 
-// diskMaker creates the volumes for the drives of a change.
-type diskMaker struct {
+// diskCreator creates the volumes for the drives of a change.
+type diskCreator struct {
 	c              *call
 	g              *guest
 	defaultStorage string
 	log            logger
-	made           guestConfig
+	options        guestConfig
 	allocated      []*volume
 }
 
 // createDisks allocates, imports or looks up the volume of every drive and returns the options to
 // store. If one fails, the volumes already allocated are freed.
 func (c *call) createDisks(g *guest, set guestConfig, defaultStorage string, log logger) (guestConfig, error) {
-	m := &diskMaker{c: c, g: g, defaultStorage: defaultStorage, log: log, made: guestConfig{}}
+	m := &diskCreator{c: c, g: g, defaultStorage: defaultStorage, log: log, options: guestConfig{}}
 	for _, key := range set.drives() {
 		if err := m.drive(key, parseDrive(set[key])); err != nil {
 			m.undo()
 			return nil, err
 		}
 	}
-	return m.made, nil
+	return m.options, nil
 }
 
-func (m *diskMaker) undo() {
+func (m *diskCreator) undo() {
 	for _, v := range m.allocated {
 		if err := m.c.lab.freeVolume(m.g.node, v.volid); err != nil {
 			m.log("%s", err)
@@ -54,13 +54,13 @@ func (m *diskMaker) undo() {
 	}
 }
 
-func (m *diskMaker) drive(key string, d drive) error {
+func (m *diskCreator) drive(key string, d drive) error {
 	_, name, _ := volumeParts(d.file())
 	_, _, isNew := d.newDisk()
 	switch {
 	case d.file() == "" || d.file() == "none" || d.file() == "cdrom":
 		delete(d, "size")
-		m.made[key] = d.print()
+		m.options[key] = d.print()
 		return nil
 	case d.file() == "cloudinit" || name == "cloudinit":
 		return m.cloudInit(key, d)
@@ -75,14 +75,14 @@ func (m *diskMaker) drive(key string, d drive) error {
 }
 
 // storage returns the storage for a new volume.
-func (m *diskMaker) storage(id string) (*storage, error) {
+func (m *diskCreator) storage(id string) (*storage, error) {
 	if id = orDefault(id, m.defaultStorage); id == "" {
 		return nil, fail("no storage ID specified (and no default storage)")
 	}
 	return m.c.lab.storage(m.g.node, id)
 }
 
-func (m *diskMaker) alloc(s *storage, format, name string, size int64) (*volume, error) {
+func (m *diskCreator) alloc(s *storage, format, name string, size int64) (*volume, error) {
 	v, err := s.alloc(m.g.node, m.g.vmid, format, name, size)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (m *diskMaker) alloc(s *storage, format, name string, size int64) (*volume,
 }
 
 // finish stores the volume as the drive's file and logs that.
-func (m *diskMaker) finish(key string, d drive, v *volume, size int64, sized bool) error {
+func (m *diskCreator) finish(key string, d drive, v *volume, size int64, sized bool) error {
 	volid := v.volid
 	if m.g.isTemplate() && !d.isCDROM() {
 		base, err := m.c.lab.makeBase(m.g.node, volid)
@@ -108,18 +108,18 @@ func (m *diskMaker) finish(key string, d drive, v *volume, size int64, sized boo
 
 // store records and logs the drive's volume. Imports call it directly: a copied image does not
 // become a base image, even in a template.
-func (m *diskMaker) store(key string, d drive, volid string, size int64, sized bool) {
+func (m *diskCreator) store(key string, d drive, volid string, size int64, sized bool) {
 	d["file"] = volid
 	delete(d, "format")
 	delete(d, "size")
 	if sized {
 		d.setSize(size)
 	}
-	m.made[key] = d.print()
-	m.log("%s: successfully created disk '%s'", key, m.made[key])
+	m.options[key] = d.print()
+	m.log("%s: successfully created disk '%s'", key, m.options[key])
 }
 
-func (m *diskMaker) cloudInit(key string, d drive) error {
+func (m *diskCreator) cloudInit(key string, d drive) error {
 	storageID, _, _ := volumeParts(d.file())
 	if at := m.attachedCloudInit(key); at != "" {
 		return fail("%s - cloud-init drive is already attached at '%s'", key, at)
@@ -138,8 +138,8 @@ func (m *diskMaker) cloudInit(key string, d drive) error {
 }
 
 // attachedCloudInit returns a slot other than skip that contains a cloud-init drive, or "".
-func (m *diskMaker) attachedCloudInit(skip string) string {
-	for _, conf := range []guestConfig{m.g.conf, m.g.pending, m.made} {
+func (m *diskCreator) attachedCloudInit(skip string) string {
+	for _, conf := range []guestConfig{m.g.conf, m.g.pending, m.options} {
 		if slot := conf.cloudInitSlot(skip); slot != "" {
 			return slot
 		}
@@ -156,7 +156,7 @@ func (o guestConfig) cloudInitSlot(skip string) string {
 	return ""
 }
 
-func (m *diskMaker) empty(key string, d drive) error {
+func (m *diskCreator) empty(key string, d drive) error {
 	storageID, gibs, _ := d.newDisk()
 	s, err := m.storage(storageID)
 	if err != nil {
@@ -199,7 +199,7 @@ func newDiskSize(key, gibs string) int64 {
 	return int64(math.Ceil(n*gib/1024)) * 1024
 }
 
-func (m *diskMaker) imported(key string, d drive) error {
+func (m *diskCreator) imported(key string, d drive) error {
 	source := d["import-from"]
 	if disk, err := m.c.lab.parseVolume(source); err == nil && disk.archive != "" {
 		return m.fromOVA(key, d, disk)
@@ -217,7 +217,7 @@ func (m *diskMaker) imported(key string, d drive) error {
 }
 
 // copyImage creates a drive's volume as a copy of another volume.
-func (m *diskMaker) copyImage(d drive, src *volume) (*volume, error) {
+func (m *diskCreator) copyImage(d drive, src *volume) (*volume, error) {
 	storageID, _, _ := d.newDisk()
 	s, err := m.storage(storageID)
 	if err != nil {
@@ -247,7 +247,7 @@ func (m *diskMaker) copyImage(d drive, src *volume) (*volume, error) {
 
 // sourceDrive returns the VM that owns an import's source and the slot it is in, or "" if it is in
 // none.
-func (m *diskMaker) sourceDrive(src *volume, to *storage) (owner *guest, slot string, err error) {
+func (m *diskCreator) sourceDrive(src *volume, to *storage) (owner *guest, slot string, err error) {
 	l := m.c.lab
 	owner = l.guests[src.vmid]
 	switch {
@@ -263,7 +263,7 @@ func (m *diskMaker) sourceDrive(src *volume, to *storage) (owner *guest, slot st
 }
 
 // noSource returns the error of an import from a nonexistent volume.
-func (m *diskMaker) noSource(volid string, err error) error {
+func (m *diskCreator) noSource(volid string, err error) error {
 	name, perr := m.c.lab.parseVolume(volid)
 	if perr != nil {
 		return err
@@ -281,7 +281,7 @@ func (m *diskMaker) noSource(volid string, err error) error {
 	return fail("cannot import from '%s' - could not get size of %s", volid, volid)
 }
 
-func (m *diskMaker) existing(key string, d drive) error {
+func (m *diskCreator) existing(key string, d drive) error {
 	if d.isCloudInit() {
 		if at := m.attachedCloudInit(key); at != "" {
 			return fail("%s - cloud-init drive is already attached at '%s'", key, at)
@@ -296,19 +296,19 @@ func (m *diskMaker) existing(key string, d drive) error {
 			key, d.file(), d["format"], v.format)
 	}
 	d.setSize(v.size)
-	m.made[key] = d.print()
+	m.options[key] = d.print()
 	return nil
 }
 
 // spareDisk is the only block device that each node can pass through to guests.
 const spareDisk, spareDiskSize = "/dev/sdb", 976762584 << 10
 
-func (m *diskMaker) hostDevice(key string, d drive) error {
+func (m *diskCreator) hostDevice(key string, d drive) error {
 	if d.file() != spareDisk {
 		return fail("volume %s does not exist", d.file())
 	}
 	d.setSize(spareDiskSize)
-	m.made[key] = d.print()
+	m.options[key] = d.print()
 	return nil
 }
 

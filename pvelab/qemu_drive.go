@@ -52,7 +52,7 @@ func parseDrive(value string) drive {
 			delete(p, key)
 		}
 	}
-	p.normalise(driveBooleans)
+	p.normalizeBooleans(driveBooleans)
 	if bytes, _, ok := parseSize(p["size"]); ok {
 		p["size"] = formatSize(bytes)
 	}
@@ -87,8 +87,8 @@ func (d drive) newDisk() (storage, gibs string, ok bool) {
 	return m[1], m[2], true
 }
 
-// needed pairs each drive option with another option that it requires.
-var needed = [][2]string{
+// driveOptionDependencies pairs each drive option with another option that it requires.
+var driveOptionDependencies = [][2]string{
 	{"mbps_max", "mbps"},
 	{"mbps_rd_max", "mbps_rd"},
 	{"mbps_wr_max", "mbps_wr"},
@@ -100,19 +100,19 @@ var needed = [][2]string{
 	{"iops_wr_max_length", "iops_wr_max"},
 }
 
-// bounds reports whether a limit is set. 0 means no limit.
-func (d drive) bounds(limit string) bool { return d[limit] != "" && d[limit] != "0" }
+// hasLimit reports whether a limit is set. 0 means no limit.
+func (d drive) hasLimit(limit string) bool { return d[limit] != "" && d[limit] != "0" }
 
 // consistent returns false for combinations that PVE's parser rejects with "unable to parse drive
 // options".
 func (d drive) consistent(slot string) bool {
-	for _, pair := range needed {
-		if d.bounds(pair[0]) && !d.bounds(pair[1]) {
+	for _, pair := range driveOptionDependencies {
+		if d.hasLimit(pair[0]) && !d.hasLimit(pair[1]) {
 			return false
 		}
 	}
 	for _, unit := range []string{"mbps", "iops"} {
-		if d.bounds(unit) && (d.bounds(unit+"_rd") || d.bounds(unit+"_wr")) {
+		if d.hasLimit(unit) && (d.hasLimit(unit+"_rd") || d.hasLimit(unit+"_wr")) {
 			return false
 		}
 	}

@@ -78,7 +78,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestDescriptionAsFileKeepsIt(t *testing.T) {
+func TestDescriptionIsNormalizedAsInConfigFile(t *testing.T) {
 	t.Parallel()
 	g := newGuest("qemu", 100, "pve1")
 	for in, want := range map[string]string{
@@ -100,7 +100,7 @@ func TestDescriptionAsFileKeepsIt(t *testing.T) {
 	}
 }
 
-func TestPendingListTellsForce(t *testing.T) {
+func TestPendingListReportsForcedDeletes(t *testing.T) {
 	t.Parallel()
 	g := newGuest("qemu", 100, "pve1")
 	g.conf = guestConfig{"scsi1": "local:100/a.raw", "cores": "2", "memory": "512"}
@@ -144,12 +144,12 @@ func TestHeldMedia(t *testing.T) {
 	if held := c.config("100", "current=1")["ide2"]; !strings.Contains(fmt.Sprint(held), "local:iso/x.iso") {
 		t.Errorf("in force is %v", held)
 	}
-	if waiting := c.waiting("100"); !slices.Contains(waiting, "ide2") {
+	if waiting := c.pendingKeys("100"); !slices.Contains(waiting, "ide2") {
 		t.Errorf("waiting are %v", waiting)
 	}
 	l.Faults().HoldMedia(100, false)
 	c.must("PUT", "/nodes/pve1/qemu/100/config", out)
-	if waiting := c.waiting("100"); len(waiting) != 0 {
+	if waiting := c.pendingKeys("100"); len(waiting) != 0 {
 		t.Errorf("waiting are %v", waiting)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// errWaits marks a change that stays pending until the VM's next start.
-var errWaits = errors.New("waits for the next start")
+// errStaysPending marks a change that stays pending until the VM's next start.
+var errStaysPending = errors.New("waits for the next start")
 
 // fastPlugged options take effect immediately on a running VM, as do cloud-init options.
 var fastPlugged = map[string]bool{
@@ -35,15 +35,15 @@ func (o guestConfig) hotplugFeatures() map[string]bool {
 	return features
 }
 
-// plugging is one pass over the pending changes of a running VM.
-type plugging struct {
+// hotplugPass is one pass over the pending changes of a running VM.
+type hotplugPass struct {
 	c        *call
 	g        *guest
 	features map[string]bool
 }
 
-// pluggedBy maps an option to the hotplug feature that is all it needs to be set or removed.
-var pluggedBy = map[string]string{"tablet": "usb", "vcpus": "cpu", "memory": "memory"}
+// hotplugFeatureOf maps an option to the hotplug feature that is all it needs to be set or removed.
+var hotplugFeatureOf = map[string]string{"tablet": "usb", "vcpus": "cpu", "memory": "memory"}
 
 // hotplug applies those of the modified options that a running VM supports. Failures are reported
 // per option in failed, and those changes stay pending.
@@ -53,7 +53,7 @@ func (c *call) hotplug(g *guest, modified map[string]bool, failed map[string]str
 			g.takePending(key)
 		}
 	}
-	p := &plugging{c: c, g: g, features: g.conf.hotplugFeatures()}
+	p := &hotplugPass{c: c, g: g, features: g.conf.hotplugFeatures()}
 	untouched := func(key string) bool { return !modified[key] }
 	for _, key := range slices.DeleteFunc(sortedKeys(g.pendingDelete), untouched) {
 		if err := p.remove(key, g.pendingDelete[key]); err != nil {
@@ -81,7 +81,7 @@ func (c *call) hotplug(g *guest, modified map[string]bool, failed map[string]str
 }
 
 func noteProblem(failed map[string]string, key string, err error) {
-	if !errors.Is(err, errWaits) {
+	if !errors.Is(err, errStaysPending) {
 		failed[key] = "hotplug problem - " + err.Error() + "\n"
 	}
 }
@@ -94,32 +94,32 @@ func (g *guest) takePending(key string) {
 	g.conf.set(key, value)
 }
 
-func (p *plugging) remove(key string, force bool) error {
+func (p *hotplugPass) remove(key string, force bool) error {
 	switch {
 	case isFastPlugged(key), key == "cpuunits", key == "cpulimit":
 		return nil
 	case key == "hotplug":
-		return waitIf(strings.Contains(p.g.conf["hotplug"], "cpu") || strings.Contains(p.g.conf["hotplug"], "memory"))
-	case pluggedBy[key] != "":
-		return waitIf(!p.features[pluggedBy[key]])
+		return pendingIf(strings.Contains(p.g.conf["hotplug"], "cpu") || strings.Contains(p.g.conf["hotplug"], "memory"))
+	case hotplugFeatureOf[key] != "":
+		return pendingIf(!p.features[hotplugFeatureOf[key]])
 	case strings.HasPrefix(key, "usb"):
 		return p.usb()
 	case key == "balloon":
-		return waitIf(p.g.conf["balloon"] == "0")
+		return pendingIf(p.g.conf["balloon"] == "0")
 	case isNet(key):
 		if !p.features["network"] {
-			return errWaits
+			return errStaysPending
 		}
 		return p.unplug(key)
 	case isDriveSlot(key):
 		return p.removeDrive(key, force)
 	}
-	return errWaits
+	return errStaysPending
 }
 
-func (p *plugging) removeDrive(key string, force bool) error {
+func (p *hotplugPass) removeDrive(key string, force bool) error {
 	if !p.features["disk"] || !pluggableSlot(key) {
-		return errWaits
+		return errStaysPending
 	}
 	if err := p.unplug(key); err != nil {
 		return err
@@ -127,9 +127,9 @@ func (p *plugging) removeDrive(key string, force bool) error {
 	return p.c.lab.detach(p.c, p.g, key, force)
 }
 
-func waitIf(waits bool) error {
+func pendingIf(waits bool) error {
 	if waits {
-		return errWaits
+		return errStaysPending
 	}
 	return nil
 }
@@ -139,15 +139,15 @@ func pluggableSlot(key string) bool {
 	return strings.HasPrefix(key, "scsi") || strings.HasPrefix(key, "virtio")
 }
 
-func (p *plugging) usb() error {
+func (p *hotplugPass) usb() error {
 	ostype := p.g.conf["ostype"]
 	modern := ostype == "l26" || slices.Contains([]string{"win8", "win10", "win11"}, ostype)
-	return waitIf(!p.features["usb"] || !modern)
+	return pendingIf(!p.features["usb"] || !modern)
 }
 
 // unplug removes a device. The guest OS must be running, because PCI devices are removed only when
 // it releases them.
-func (p *plugging) unplug(key string) error {
+func (p *hotplugPass) unplug(key string) error {
 	if slices.Contains(p.g.bootDisks(), key) && isDriveSlot(key) {
 		return fail("can't unplug bootdisk '%s'", key)
 	}
@@ -169,28 +169,28 @@ func (p *plugging) unplug(key string) error {
 	return fail("error on hot-unplugging device '%s'", key)
 }
 
-func (p *plugging) change(key, value string) error {
+func (p *hotplugPass) change(key, value string) error {
 	old := p.g.conf[key]
 	switch {
 	case key == "cpuunits" || key == "cpulimit":
 		return nil
 	case key == "hotplug":
 		both := value + old
-		return waitIf(strings.Contains(both, "cpu") || strings.Contains(both, "memory"))
-	case pluggedBy[key] != "":
-		return waitIf(!p.features[pluggedBy[key]])
+		return pendingIf(strings.Contains(both, "cpu") || strings.Contains(both, "memory"))
+	case hotplugFeatureOf[key] != "":
+		return pendingIf(!p.features[hotplugFeatureOf[key]])
 	case strings.HasPrefix(key, "usb"):
 		return p.usb()
 	case key == "balloon":
-		return waitIf((old == "0") != (value == "0"))
+		return pendingIf((old == "0") != (value == "0"))
 	case isNet(key):
 		return p.changeNet(key, parseNIC(value))
 	case isDriveSlot(key):
 		return p.changeDrive(key, parseDrive(value))
 	case key == "agent":
-		return waitIf(!onlyTrimDiffers(old, value))
+		return pendingIf(!onlyTrimDiffers(old, value))
 	}
-	return errWaits
+	return errStaysPending
 }
 
 // onlyTrimDiffers reports whether two agent options differ only in fstrim_cloned_disks, which does
@@ -201,27 +201,27 @@ func onlyTrimDiffers(old, value string) bool {
 	}
 	a, b := parseProps(old, "enabled"), parseProps(value, "enabled")
 	for _, p := range []props{a, b} {
-		p.normalise(map[string]bool{"enabled": true})
+		p.normalizeBooleans(map[string]bool{"enabled": true})
 		delete(p, "fstrim_cloned_disks")
 	}
 	return maps.Equal(a, b)
 }
 
-func (p *plugging) changeNet(key string, n nic) error {
+func (p *hotplugPass) changeNet(key string, n nic) error {
 	if value, ok := p.g.conf[key]; ok {
 		old := parseNIC(value)
 		if sameProps(old, n, "model", "macaddr", "queues", "mtu") && (old["bridge"] != "") == (n["bridge"] != "") {
 			return p.moveNet(old, n)
 		}
 		if !p.features["network"] {
-			return errWaits
+			return errStaysPending
 		}
 		if err := p.unplug(key); err != nil {
 			return err
 		}
 	}
 	if !p.features["network"] {
-		return errWaits
+		return errStaysPending
 	}
 	if !p.c.lab.hasBridge(p.g.node, n["bridge"]) {
 		return fail("VM %d qmp command 'netdev_add' failed - network script "+
@@ -232,7 +232,7 @@ func (p *plugging) changeNet(key string, n nic) error {
 
 // moveNet changes the NIC settings that are outside the guest: bridge, VLAN, firewall, rate and
 // link.
-func (p *plugging) moveNet(old, n nic) error {
+func (p *hotplugPass) moveNet(old, n nic) error {
 	if !sameProps(old, n, "bridge", "tag", "trunks", "firewall") && !p.c.lab.hasBridge(p.g.node, n["bridge"]) {
 		return fail("bridge '%s' does not exist", n["bridge"])
 	}
@@ -243,20 +243,20 @@ func sameProps[P ~map[string]string](a, b P, keys ...string) bool {
 	return !slices.ContainsFunc(keys, func(key string) bool { return a[key] != b[key] })
 }
 
-func (p *plugging) changeDrive(key string, d drive) error {
+func (p *hotplugPass) changeDrive(key string, d drive) error {
 	if key == "efidisk0" || key == "tpmstate0" {
-		return errWaits
+		return errStaysPending
 	}
 	value, ok := p.g.conf[key]
 	if !ok {
-		return waitIf(!p.features["disk"] || !pluggableSlot(key))
+		return pendingIf(!p.features["disk"] || !pluggableSlot(key))
 	}
 	old := parseDrive(value)
 	if old.isCDROM() != d.isCDROM() {
 		return fail("unable to change media type")
 	}
 	if old.isCDROM() {
-		if p.c.lab.held[p.g.vmid] {
+		if p.c.lab.mediaHeld[p.g.vmid] {
 			return fail("VM %d qmp command 'eject' failed - got timeout", p.g.vmid)
 		}
 		if old.isCloudInit() && d.file() == "none" {
@@ -265,10 +265,10 @@ func (p *plugging) changeDrive(key string, d drive) error {
 		return nil
 	}
 	if old.file() == d.file() {
-		return waitIf(!sameProps(old, d, "aio", "discard", "iothread", "queues", "product", "cache", "ssd", "vendor", "ro"))
+		return pendingIf(!sameProps(old, d, "aio", "discard", "iothread", "queues", "product", "cache", "ssd", "vendor", "ro"))
 	}
 	if !p.features["disk"] {
-		return errWaits
+		return errStaysPending
 	}
 	if err := p.unplug(key); err != nil {
 		return err
@@ -276,7 +276,7 @@ func (p *plugging) changeDrive(key string, d drive) error {
 	if err := p.c.lab.registerUnused(p.g, old); err != nil {
 		return err
 	}
-	return waitIf(!pluggableSlot(key))
+	return pendingIf(!pluggableSlot(key))
 }
 
 // applyPending applies all pending changes to a stopped VM.
@@ -380,7 +380,7 @@ func (g *guest) usesVolume(skip, volid string) bool {
 
 func (g *guest) inSnapshot(volid string) bool {
 	for _, snap := range g.snapshots {
-		if snap.holds(volid) {
+		if snap.hasDriveVolume(volid) {
 			return true
 		}
 	}

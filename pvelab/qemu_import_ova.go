@@ -29,7 +29,7 @@ func (c *call) checkWorkingStorage(key string, disk volumeName) error {
 }
 
 // fromOVA extracts a disk to the working storage, imports it from there, and removes it.
-func (m *diskMaker) fromOVA(key string, d drive, disk volumeName) error {
+func (m *diskCreator) fromOVA(key string, d drive, disk volumeName) error {
 	l := m.c.lab
 	m.log("extracting %s", d["import-from"])
 	extracted, err := m.extract(disk)
@@ -55,7 +55,7 @@ func (m *diskMaker) fromOVA(key string, d drive, disk volumeName) error {
 
 // extract creates a volume from a disk in an OVA. A synthetic OVA contains every disk that is
 // requested.
-func (m *diskMaker) extract(disk volumeName) (*volume, error) {
+func (m *diskCreator) extract(disk volumeName) (*volume, error) {
 	s, err := m.storage(m.c.workingStorage(disk))
 	if err != nil {
 		return nil, err

@@ -79,7 +79,7 @@ func migrateVM(c *call) (any, error) {
 	if c.lab.nodes[target] == nil {
 		return nil, fail("no such cluster node '%s'", target)
 	}
-	if err := c.refuseForToken("force"); err != nil {
+	if err := c.requireRootFor("force"); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"migration_type", "migration_network"} {

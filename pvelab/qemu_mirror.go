@@ -19,15 +19,15 @@ func (l *Lab) checkMirror(g *guest, key string, d drive, storageID string) error
 		return nil
 	}
 	direct := d["cache"] == "" || slices.Contains(words("off none directsync"), d["cache"])
-	usesRing := d["aio"] == "io_uring" || d["aio"] == "" && !l.usesBlockdev(g) && from.takesIOURing(direct)
-	if usesRing && !to.takesIOURing(direct) {
+	usesRing := d["aio"] == "io_uring" || d["aio"] == "" && !l.usesBlockdev(g) && from.defaultsToIOURing(direct)
+	if usesRing && !to.defaultsToIOURing(direct) {
 		return fail("target storage is known to cause issues with aio=io_uring (used by current drive)")
 	}
 	return nil
 }
 
-// takesIOURing reports whether a disk on the storage uses io_uring by default.
-func (s *storage) takesIOURing(direct bool) bool {
+// defaultsToIOURing reports whether a disk on the storage uses io_uring by default.
+func (s *storage) defaultsToIOURing(direct bool) bool {
 	return s.kind != typeLVM && s.kind != "cifs" && (s.kind != typeRBD || s.config["krbd"] != "1" || direct)
 }
 
@@ -56,7 +56,7 @@ func (o guestConfig) slotOf(volid string) string {
 func (l *Lab) endMirror(g *guest, key string, log logger) {
 	log("drive mirror is starting for drive-%s", key)
 	log("all 'mirror' jobs are ready")
-	if l.answers(g) {
+	if l.agentResponds(g) {
 		log("issuing guest agent 'guest-fsfreeze-freeze' command")
 		log("issuing guest agent 'guest-fsfreeze-thaw' command")
 		return

@@ -26,7 +26,7 @@ func parseNIC(value string) nic {
 			delete(p, key)
 		}
 	}
-	p.normalise(netBooleans)
+	p.normalizeBooleans(netBooleans)
 	return nic(p)
 }
 

@@ -18,7 +18,7 @@ func grant(l *Lab, token, path, privs string) {
 	}
 }
 
-func TestCloneNamesEachMissingRight(t *testing.T) {
+func TestCloneNamesEachMissingPrivilege(t *testing.T) {
 	t.Parallel()
 	l, root := vmLab(t, Options{})
 	root.template()
@@ -81,7 +81,7 @@ func TestOptionsNeedTheirPrivilege(t *testing.T) {
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "scsihw=virtio-scsi-pci")
 }
 
-func TestWhatOnlyRootMaySet(t *testing.T) {
+func TestRootOnlyOptions(t *testing.T) {
 	t.Parallel()
 	_, c := vmLab(t, Options{})
 	c.create("vmid=100")

@@ -34,7 +34,7 @@ var rootOnly = []string{
 	"targetstorage", "force-cpu", "nocheck", "with-conntrack-state", "nets-host-mtu",
 }
 
-func (c *call) refuseRootOnly() error {
+func (c *call) rejectRootOnly() error {
 	for _, name := range rootOnly {
 		if c.params.has(name) && c.params.str(name) != "0" && !c.isRootPassword() {
 			return badParams(map[string]string{name: "Only root may use this option."})
@@ -44,10 +44,10 @@ func (c *call) refuseRootOnly() error {
 }
 
 func startVM(c *call) (any, error) {
-	if err := c.refuseRootOnly(); err != nil {
+	if err := c.rejectRootOnly(); err != nil {
 		return nil, err
 	}
-	if g := c.managed(); g != nil {
+	if g := c.haManagedGuest(); g != nil {
 		return c.startByHA(g)
 	}
 	vmid := c.params.integer("vmid")
@@ -88,7 +88,7 @@ func (l *Lab) prepareStart(node string, vmid int, t *task) error {
 	}
 	l.applyPending(nil, g, map[string]string{}, t.logf)
 	if slot := g.conf.cloudInitSlot(""); slot != "" {
-		if err := l.makeImage(g); err != nil {
+		if err := l.generateImage(g); err != nil {
 			return err
 		}
 		t.logf("generating cloud-init ISO")
@@ -151,7 +151,7 @@ func (l *Lab) launch(node string, vmid int) error {
 	}
 	delete(g.conf, "lock")
 	l.lastPID += 16
-	g.run = &running{
+	g.run = &guestProcess{
 		pid: l.lastPID, started: l.clock.Now(), agent: g.agentEnabled(), files: map[string][]byte{}, execs: map[int]execResult{},
 	}
 	l.bootSystem(g)
@@ -159,10 +159,10 @@ func (l *Lab) launch(node string, vmid int) error {
 }
 
 func stopVM(c *call) (any, error) {
-	if err := c.refuseRootOnly(); err != nil {
+	if err := c.rejectRootOnly(); err != nil {
 		return nil, err
 	}
-	if g := c.managed(); g != nil {
+	if g := c.haManagedGuest(); g != nil {
 		return c.stopByHA(g, 0)
 	}
 	vmid, node := c.params.integer("vmid"), c.node
@@ -200,12 +200,12 @@ func (t *task) halt(node string, vmid int) error {
 	if err := t.sleep(stopTime); err != nil {
 		return err
 	}
-	t.ended(g)
+	t.vmExited(g)
 	return nil
 }
 
-// ended handles the exit of a VM's process and applies its pending changes.
-func (t *task) ended(g *guest) {
+// vmExited handles the exit of a VM's process and applies its pending changes.
+func (t *task) vmExited(g *guest) {
 	t.lab.locked(func() {
 		g.run = nil
 		t.lab.applyPending(nil, g, map[string]string{}, t.logf)
@@ -213,7 +213,7 @@ func (t *task) ended(g *guest) {
 }
 
 func shutdownVM(c *call) (any, error) {
-	if err := c.refuseRootOnly(); err != nil {
+	if err := c.rejectRootOnly(); err != nil {
 		return nil, err
 	}
 	force := c.params.boolean("forceStop")
@@ -228,7 +228,7 @@ func shutdownVM(c *call) (any, error) {
 		}), nil
 	}
 	timeout := c.timeout()
-	if g := c.managed(); g != nil {
+	if g := c.haManagedGuest(); g != nil {
 		return c.stopByHA(g, orMinute(timeout))
 	}
 	return c.lab.startTask(c, c.node, "qmshutdown", strconv.Itoa(vmid), func(t *task) error {
@@ -270,7 +270,7 @@ func (t *task) powerdown(node string, vmid int, timeout time.Duration, force boo
 		if err := t.sleep(powerdownTime); err != nil {
 			return err
 		}
-		t.ended(g)
+		t.vmExited(g)
 		return nil
 	}
 	if err := t.sleep(timeout); err != nil {
@@ -280,7 +280,7 @@ func (t *task) powerdown(node string, vmid int, timeout time.Duration, force boo
 		return fail("VM quit/powerdown failed - got timeout")
 	}
 	t.logf("VM still running - terminating now with SIGTERM")
-	t.ended(g)
+	t.vmExited(g)
 	return nil
 }
 
@@ -297,7 +297,7 @@ func (g *guest) shutdownTimeout() time.Duration {
 func (t *task) requestShutdown(g *guest) (heard bool, err error) {
 	var agent, answers bool
 	var wait time.Duration
-	look := func() { answers, heard = t.lab.answers(g), t.lab.isUp(g) && !t.lab.deaf[g.vmid] }
+	look := func() { answers, heard = t.lab.agentResponds(g), t.lab.isUp(g) && !t.lab.ignoresShutdown[g.vmid] }
 	t.lab.locked(func() {
 		look()
 		agent, wait = g.agentEnabled(), t.lab.pingWait(g)
@@ -369,7 +369,7 @@ func (c *call) mustRun() (*guest, error) {
 // instant returns the handler for a power call whose task does not wait for anything.
 func instant(typ string, act func(l *Lab, g *guest)) handler {
 	return func(c *call) (any, error) {
-		if err := c.refuseRootOnly(); err != nil {
+		if err := c.rejectRootOnly(); err != nil {
 			return nil, err
 		}
 		g, err := c.mustRun()

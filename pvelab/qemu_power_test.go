@@ -128,7 +128,7 @@ func TestReboot(t *testing.T) {
 			if s := c.status("100"); (s["status"] == "running") != (tc.exit == "OK") || tc.exit == "OK" && s["cpus"] != 2.0 {
 				t.Errorf("after the reboot: %v with %v CPUs", s["status"], s["cpus"])
 			}
-			if got := c.waiting("100"); len(got) > 0 {
+			if got := c.pendingKeys("100"); len(got) > 0 {
 				t.Errorf("%q waits still", got)
 			}
 		})

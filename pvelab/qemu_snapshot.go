@@ -88,7 +88,7 @@ func snapshotUpdate(c *call) (any, error) {
 		if err != nil {
 			return err
 		}
-		g.describeSnapshot(snap, c.params.str("description"))
+		g.setSnapshotDescription(snap, c.params.str("description"))
 		return nil
 	})
 }
@@ -166,7 +166,7 @@ func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) 
 	}
 	snap := g.conf.forSnapshot()
 	snap["snaptime"] = strconv.FormatInt(t.lab.clock.Now().Unix(), 10)
-	g.describeSnapshot(snap, description)
+	g.setSnapshotDescription(snap, description)
 	if memory && g.run != nil {
 		state, err := t.lab.allocState(g, name)
 		if err != nil {
@@ -328,7 +328,7 @@ func (l *Lab) rollBack(g *guest, name string) error {
 	}
 	for _, key := range g.volumeKeys(g.conf) {
 		d := parseDrive(g.conf[key])
-		if d.isCDROM() || !l.owns(g, d.file()) || snap.holds(d.file()) || snap.mountsVolume(d.file()) {
+		if d.isCDROM() || !l.owns(g, d.file()) || snap.hasDriveVolume(d.file()) || snap.mountsVolume(d.file()) {
 			continue
 		}
 		if _, err := conf.addUnused(d.file()); err != nil {
@@ -341,4 +341,4 @@ func (l *Lab) rollBack(g *guest, name string) error {
 	return nil
 }
 
-func (o guestConfig) holds(volid string) bool { return o.slotOf(volid) != "" }
+func (o guestConfig) hasDriveVolume(volid string) bool { return o.slotOf(volid) != "" }

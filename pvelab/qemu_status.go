@@ -211,6 +211,6 @@ func vmCurrent(c *call) (any, error) {
 
 func (g *guest) agentEnabled() bool {
 	p := parseProps(g.conf["agent"], "enabled")
-	p.normalise(map[string]bool{"enabled": true})
+	p.normalizeBooleans(map[string]bool{"enabled": true})
 	return p["enabled"] == "1"
 }

@@ -80,8 +80,8 @@ func (c *client) config(vmid string, pairs ...string) map[string]any {
 	return conf
 }
 
-// waiting lists the options that are pending until the VM's next start.
-func (c *client) waiting(vmid string) []string {
+// pendingKeys lists the options that are pending until the VM's next start.
+func (c *client) pendingKeys(vmid string) []string {
 	c.t.Helper()
 	list, _ := c.must("GET", "/nodes/pve1/qemu/"+vmid+"/pending").([]any)
 	var keys []string
@@ -104,10 +104,10 @@ func (c *client) start(vmid string) {
 	c.must("POST", "/nodes/pve1/qemu/"+vmid+"/status/start")
 }
 
-// wantWaiting checks that key is the VM's only pending option.
-func (c *client) wantWaiting(vmid, key string) {
+// wantPending checks that key is the VM's only pending option.
+func (c *client) wantPending(vmid, key string) {
 	c.t.Helper()
-	if got := c.waiting(vmid); !slices.Equal(got, []string{key}) {
+	if got := c.pendingKeys(vmid); !slices.Equal(got, []string{key}) {
 		c.t.Errorf("%q waits, not only %s", got, key)
 	}
 }
@@ -164,11 +164,11 @@ func TestChangesOfRunningVM(t *testing.T) {
 				"ide2=none,media=cdrom", "net0=virtio=BC:24:11:00:00:01,bridge=vmbr0", "boot=order=scsi0;ide2")
 			c.boot(l, "100")
 			c.must("PUT", "/nodes/pve1/qemu/100/config", tc.set)
-			if got := strings.Join(c.waiting("100"), ","); got != tc.waits {
+			if got := strings.Join(c.pendingKeys("100"), ","); got != tc.waits {
 				t.Fatalf("%q waits, not %q", got, tc.waits)
 			}
 			c.must("POST", "/nodes/pve1/qemu/100/status/stop")
-			if got := c.waiting("100"); len(got) > 0 {
+			if got := c.pendingKeys("100"); len(got) > 0 {
 				t.Errorf("%q waits still, though the VM was stopped", got)
 			}
 		})
@@ -181,7 +181,7 @@ func TestHotplugFollowsTheVMsFeatures(t *testing.T) {
 	c.create("vmid=100", "memory=1024", "numa=1", "hotplug=memory,cpu", "net0=virtio=BC:24:11:00:00:01,bridge=vmbr0")
 	c.boot(l, "100")
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "memory=2048", "vcpus=1", "scsi0=local:1")
-	c.wantWaiting("100", "scsi0")
+	c.wantPending("100", "scsi0")
 }
 
 func TestFailedHotplugLeavesTheChangePending(t *testing.T) {
@@ -195,7 +195,7 @@ func TestFailedHotplugLeavesTheChangePending(t *testing.T) {
 	if a.status != http.StatusBadRequest || a.errors["net1"] != want {
 		t.Fatalf("%d %v", a.status, a.errors)
 	}
-	if got := c.waiting("100"); !slices.Equal(got, []string{"net1"}) {
+	if got := c.pendingKeys("100"); !slices.Equal(got, []string{"net1"}) {
 		t.Errorf("%q waits, not net1", got)
 	}
 	if c.config("100")["net1"] == nil {
@@ -213,7 +213,7 @@ func TestRevert(t *testing.T) {
 	c.start("100")
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "cores=2", "memory=256", "delete=serial0")
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "revert=cores,serial0")
-	c.wantWaiting("100", "memory")
+	c.wantPending("100", "memory")
 }
 
 func TestDigest(t *testing.T) {
@@ -332,7 +332,7 @@ func TestCloneShowsItsDescriptionBeforeItEnds(t *testing.T) {
 	}
 }
 
-func TestCloneIsAnotherMachine(t *testing.T) {
+func TestCloneGetsNewIdentifiers(t *testing.T) {
 	t.Parallel()
 	_, c := vmLab(t, Options{})
 	c.template()

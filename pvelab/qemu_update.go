@@ -48,13 +48,13 @@ func (ch *configChange) apply(log logger) error {
 			modified["boot"] = true
 		}
 	}
-	g.settleTexts()
+	g.roundTripTexts()
 	g.dropUsed()
 	g.cleanupPending()
 	if !g.hasPending() {
 		return nil
 	}
-	return ch.c.carryOut(g, modified, log)
+	return ch.c.applyOrHotplug(g, modified, log)
 }
 
 // hashOrder sorts keys into an order that a Perl hash might produce. Keys processed before a
@@ -65,9 +65,9 @@ func (l *Lab) hashOrder(keys []string) []string {
 	return keys
 }
 
-// carryOut applies the pending changes: all of them to a stopped VM, and the hot-pluggable ones to
+// applyOrHotplug applies the pending changes: all of them to a stopped VM, and the hot-pluggable ones to
 // a running VM.
-func (c *call) carryOut(g *guest, modified map[string]bool, log logger) error {
+func (c *call) applyOrHotplug(g *guest, modified map[string]bool, log logger) error {
 	errors := map[string]string{}
 	if g.run != nil {
 		c.hotplug(g, modified, errors)

@@ -11,7 +11,7 @@ import (
 // resizeDisk validates only the format of its parameters before it starts the task, as PVE does. A
 // missing disk or an attempt to shrink fails only in the task.
 func resizeDisk(c *call) (any, error) {
-	if err := c.refuseForToken("skiplock"); err != nil {
+	if err := c.requireRootFor("skiplock"); err != nil {
 		return nil, err
 	}
 	vmid := c.params.integer("vmid")
@@ -73,23 +73,23 @@ func (c *call) resize(log logger) error {
 	return nil
 }
 
-// moving is a POST to …/move_disk, to another storage or to another VM.
-type moving struct {
-	c              *call
-	vmid, target   int
-	slot, toSlot   string
-	storage        string
-	format         string
-	removeSource   bool
-	digest, toHash string
+// diskMove is a POST to …/move_disk, to another storage or to another VM.
+type diskMove struct {
+	c                    *call
+	vmid, target         int
+	slot, toSlot         string
+	storage              string
+	format               string
+	removeSource         bool
+	digest, targetDigest string
 }
 
 func moveDisk(c *call) (any, error) {
 	p := c.params
-	m := &moving{
+	m := &diskMove{
 		c: c, vmid: p.integer("vmid"), target: p.integer("target-vmid"), slot: p.str("disk"),
 		toSlot: orDefault(p.str("target-disk"), p.str("disk")), storage: p.str("storage"), format: p.str("format"),
-		removeSource: p.boolean("delete"), digest: p.str("digest"), toHash: p.str("target-digest"),
+		removeSource: p.boolean("delete"), digest: p.str("digest"), targetDigest: p.str("target-digest"),
 	}
 	if m.target != 0 && m.storage != "" {
 		const text = "either set 'storage' or 'target-vmid', but not both"
@@ -110,7 +110,7 @@ func (c *call) toGuestOrStorage(toGuest, toStorage func() (any, error)) (any, er
 	return nil, badParams(map[string]string{"target-vmid": text, "storage": text})
 }
 
-func (m *moving) move() (any, error) {
+func (m *diskMove) move() (any, error) {
 	if err := m.c.require("/storage/"+m.storage, "Datastore.AllocateSpace"); err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func (m *moving) move() (any, error) {
 	}), nil
 }
 
-func (m *moving) checkMove() (*guest, drive, error) {
+func (m *diskMove) checkMove() (*guest, drive, error) {
 	l := m.c.lab
 	g, err := m.c.vm()
 	if err != nil {
@@ -172,7 +172,7 @@ func (g *guest) checkModified(digest string) error {
 	return nil
 }
 
-func (m *moving) copy(t *task) error {
+func (m *diskMove) copy(t *task) error {
 	var g *guest
 	var d drive
 	var v *volume
@@ -203,7 +203,7 @@ func (m *moving) copy(t *task) error {
 	return t.step(func() error { return m.swap(t, g, d, v, old) })
 }
 
-func (m *moving) newVolume(t *task, g *guest, d drive) (*volume, error) {
+func (m *diskMove) newVolume(t *task, g *guest, d drive) (*volume, error) {
 	if t.lab.has(copiesLogged) {
 		from, _, _ := volumeParts(d.file())
 		t.logf("copying volume '%s' from current storage '%s' to target storage '%s'", d.file(), from, m.storage)
@@ -227,7 +227,7 @@ func (m *moving) newVolume(t *task, g *guest, d drive) (*volume, error) {
 }
 
 // swap puts the copy into the slot. The source is removed or kept as unusedN.
-func (m *moving) swap(t *task, g *guest, d drive, v *volume, old string) error {
+func (m *diskMove) swap(t *task, g *guest, d drive, v *volume, old string) error {
 	if g.isTemplate() {
 		base, err := t.lab.makeBase(g.node, v.volid)
 		if err != nil {
@@ -257,7 +257,7 @@ func (m *moving) swap(t *task, g *guest, d drive, v *volume, old string) error {
 	return nil
 }
 
-func (m *moving) reassign() (any, error) {
+func (m *diskMove) reassign() (any, error) {
 	c := m.c
 	if err := c.require(guestPath(m.target), "VM.Config.Disk"); err != nil {
 		return nil, err
@@ -284,7 +284,7 @@ func (m *moving) reassign() (any, error) {
 	}), nil
 }
 
-func (m *moving) checkReassign() (from, to *guest, d drive, err error) {
+func (m *diskMove) checkReassign() (from, to *guest, d drive, err error) {
 	l := m.c.lab
 	if l.guests[m.vmid] == nil {
 		return nil, nil, nil, fail("could not find VM %d", m.vmid)
@@ -301,7 +301,7 @@ func (m *moving) checkReassign() (from, to *guest, d drive, err error) {
 	if err := from.checkModified(m.digest); err != nil {
 		return nil, nil, nil, fmt.Errorf("VM %d: %w", m.vmid, err)
 	}
-	if err := to.checkModified(m.toHash); err != nil {
+	if err := to.checkModified(m.targetDigest); err != nil {
 		return nil, nil, nil, fmt.Errorf("VM %d: %w", m.target, err)
 	}
 	value, ok := from.conf[m.slot]
@@ -325,7 +325,7 @@ func (m *moving) checkReassign() (from, to *guest, d drive, err error) {
 	return from, to, d, err
 }
 
-func (m *moving) handOver(log logger) error {
+func (m *diskMove) handOver(log logger) error {
 	from, to, d, err := m.checkReassign()
 	if err != nil {
 		return err
@@ -353,7 +353,7 @@ func (m *moving) handOver(log logger) error {
 	}
 	log("update VM %d: -%s %s", m.target, m.toSlot, d.print())
 	to.setPending(m.toSlot, d.print())
-	return m.c.carryOut(to, map[string]bool{m.toSlot: true}, log)
+	return m.c.applyOrHotplug(to, map[string]bool{m.toSlot: true}, log)
 }
 
 func makeTemplate(c *call) (any, error) {

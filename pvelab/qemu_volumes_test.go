@@ -169,7 +169,7 @@ func TestDestroy(t *testing.T) {
 	})
 }
 
-func TestBaseOfLinkedCloneStays(t *testing.T) {
+func TestBaseOfLinkedCloneCannotBeDeleted(t *testing.T) {
 	t.Parallel()
 	_, c := vmLab(t, Options{})
 	c.template()
@@ -223,9 +223,9 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// TestMigrateRefuses covers the settings that tie a VM to its node, checked both before and during
+// TestMigrateRejectsLocalResources covers the settings that tie a VM to its node, checked both before and during
 // the task.
-func TestMigrateRefuses(t *testing.T) {
+func TestMigrateRejectsLocalResources(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
 	l.locked(func() {

@@ -31,8 +31,8 @@ type remoteFile struct {
 // status.
 type remote func(ctx context.Context, url string) (*remoteFile, error)
 
-// madeUpSize is the size of synthetic files in bytes.
-const madeUpSize = 64 << 20
+// syntheticSize is the size of synthetic files in bytes.
+const syntheticSize = 64 << 20
 
 // maxRedirects is the limit of [http.DefaultClient].
 const maxRedirects = 10
@@ -57,7 +57,7 @@ func fetch(ctx context.Context, from string) (*remoteFile, error) {
 		return nil, err
 	}
 	if !isLoopback(parsed) {
-		return &remoteFile{size: madeUpSize}, nil
+		return &remoteFile{size: syntheticSize}, nil
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
 	if err != nil {
@@ -69,7 +69,7 @@ func fetch(ctx context.Context, from string) (*remoteFile, error) {
 	}
 	defer func() { _ = response.Body.Close() }()
 	if target, err := response.Location(); err == nil && !isLoopback(target) {
-		return &remoteFile{size: madeUpSize}, nil
+		return &remoteFile{size: syntheticSize}, nil
 	}
 	if response.StatusCode != http.StatusOK {
 		return &remoteFile{}, errors.New(response.Status)
@@ -123,8 +123,8 @@ func (f *remoteFile) unpack(compression string) error {
 	return nil
 }
 
-// hold stores a downloaded file as the volume's content.
-func (v *volume) hold(file *remoteFile) {
+// storeDownload stores a downloaded file as the volume's content.
+func (v *volume) storeDownload(file *remoteFile) {
 	v.data, v.loaded = file.data, *file
 	if v.content != "import" {
 		return

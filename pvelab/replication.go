@@ -8,8 +8,8 @@ import (
 // replicationState is replication.cfg and the state of each job's runs.
 type replicationState struct {
 	replications map[string]*replication
-	// failing are the injected error messages, by job ID.
-	failing map[string]string
+	// replicationErrors are the injected error messages, by job ID.
+	replicationErrors map[string]string
 }
 
 // replication is a job that copies a guest's volumes to another node. Its ID is the VMID and a job
@@ -31,7 +31,7 @@ type replication struct {
 }
 
 func (l *Lab) initReplication() {
-	l.replications, l.failing = map[string]*replication{}, map[string]string{}
+	l.replications, l.replicationErrors = map[string]*replication{}, map[string]string{}
 }
 
 func (l *Lab) routeReplication() {
@@ -143,14 +143,14 @@ func replicationCreate(c *call) (any, error) {
 	case l.replicatesTo(vmid, target):
 		return nil, fail("replication job for guest '%d' to target '%s' already exists", vmid, target)
 	}
-	if err := c.params.lineFeeds(); err != nil {
+	if err := c.params.checkNoLineFeeds(); err != nil {
 		return nil, err
 	}
 	conf := section{"source": g.node}
-	c.fill(conf, "id")
-	encodedComments.settle(conf, nil)
+	c.applyParams(conf, "id")
+	encodedComments.roundTrip(conf, nil)
 	l.replications[id] = &replication{guest: vmid, number: jobNumber, conf: conf, duration: -1}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // replicatesTo reports whether a guest has a job that targets a node. PVE allows at most one.
@@ -218,8 +218,8 @@ func (l *Lab) checkNewReplicatable(vmid int, set guestConfig, keys []string) err
 	return nil
 }
 
-// turnReplications makes the jobs of a migrated guest run on its new node.
-func (l *Lab) turnReplications(vmid int) {
+// updateReplicationSources makes the jobs of a migrated guest run on its new node.
+func (l *Lab) updateReplicationSources(vmid int) {
 	for _, j := range l.replications {
 		if j.guest == vmid {
 			l.source(j)
@@ -245,12 +245,12 @@ func replicationUpdate(c *call) (any, error) {
 	if err := replicationOptions.checkRemoval(c.params.list("delete"), params{}); err != nil {
 		return nil, err
 	}
-	if err := c.params.lineFeeds(); err != nil {
+	if err := c.params.checkNoLineFeeds(); err != nil {
 		return nil, err
 	}
-	c.fill(j.conf, "id")
-	encodedComments.settle(j.conf, nil)
-	return nothing(c)
+	c.applyParams(j.conf, "id")
+	encodedComments.roundTrip(j.conf, nil)
+	return nullResponse(c)
 }
 
 // replicationDelete marks a job for removal by its next run.
@@ -265,7 +265,7 @@ func replicationDelete(c *call) (any, error) {
 			return nil, badParams(map[string]string{"keep": "conflicts with parameter 'force'"})
 		}
 		delete(c.lab.replications, c.params.str("id"))
-		return nothing(c)
+		return nullResponse(c)
 	}
 	j, err := c.job("no such job '%s'")
 	if err != nil {
@@ -274,5 +274,5 @@ func replicationDelete(c *call) (any, error) {
 	if j.conf["remove_job"] = "full"; keep {
 		j.conf["remove_job"] = "local"
 	}
-	return nothing(c)
+	return nullResponse(c)
 }

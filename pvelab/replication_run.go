@@ -12,16 +12,16 @@ const (
 	replicationRound = time.Minute
 	// replicationTime is how long one run takes.
 	replicationTime = 3 * time.Second
-	// usualSchedule is the default schedule of a job.
-	usualSchedule = "*/15"
+	// defaultReplicationSchedule is the default schedule of a job.
+	defaultReplicationSchedule = "*/15"
 )
 
 // FailReplication makes a replication job's runs fail with the given error text. An empty text
 // clears the fault. The job need not exist yet.
 func (f *Faults) FailReplication(id, text string) {
 	f.lab.locked(func() {
-		if f.lab.failing[id] = text; text == "" {
-			delete(f.lab.failing, id)
+		if f.lab.replicationErrors[id] = text; text == "" {
+			delete(f.lab.replicationErrors, id)
 		}
 	})
 }
@@ -114,7 +114,7 @@ func (l *Lab) nextReplication(j *replication) int64 {
 		}
 		return j.after(l.clock.scale(wait))
 	}
-	return j.after(l.clock.scale(interval(orDefault(j.conf["schedule"], usualSchedule))))
+	return j.after(l.clock.scale(interval(orDefault(j.conf["schedule"], defaultReplicationSchedule))))
 }
 
 // after returns the Unix time d after the last attempt. It is never 0.
@@ -139,7 +139,7 @@ func (l *Lab) endReplication(id string) {
 		fmt.Sprintf("%s: start replication job", id),
 		fmt.Sprintf("%s: guest => %s %d, running => %d", id, l.guests[j.guest].typeName(), j.guest, boolInt(l.guests[j.guest].run != nil)),
 	}
-	problem := l.failing[id]
+	problem := l.replicationErrors[id]
 	if _, err := l.replicatable(l.guests[j.guest]); err != nil {
 		problem = err.Error()
 	}
@@ -221,7 +221,7 @@ func replicationLog(c *call) (any, error) {
 	for i, text := range j.log {
 		lines = append(lines, map[string]any{"n": i + 1, "t": text})
 	}
-	return counted{data: lines, total: len(lines)}, nil
+	return countedList{data: lines, total: len(lines)}, nil
 }
 
 // replicationNow makes a job that has run before due immediately.
@@ -235,7 +235,7 @@ func replicationNow(c *call) (any, error) {
 		return nil, err
 	}
 	j.lastTry, j.aged = 0, 0
-	return nothing(c)
+	return nullResponse(c)
 }
 
 // intervals are the periods of the named calendar events.

@@ -67,7 +67,7 @@ func TestReplicationWithoutTarget(t *testing.T) {
 	eventually(t, "a sync", func() bool { return c.run("100-0")["last_sync"] != 0.0 })
 }
 
-func TestReplicationRefusals(t *testing.T) {
+func TestReplicationRejectsInvalidJobs(t *testing.T) {
 	t.Parallel()
 	_, c := replicated(t, "9.2")
 	c.create("vmid=101", "memory=64", "scsi0=local:1")

@@ -46,11 +46,11 @@ func sdnKind(name, key, file string) *objectKind {
 	return &objectKind{
 		list: sdnPath + "/" + name, key: key, file: file, withDigest: true, named: true,
 		view:   func(c *call) *objectFile { return c.sdnFile(file) },
-		exists: says("sdn " + key + " object ID '%s' already defined"),
-		missing: map[string]refuser{
-			http.MethodGet: says("sdn '%s' does not exist"), http.MethodPut: says("sdn '%s' does not exist"), http.MethodDelete: says("sdn '%s' does not exist"),
+		exists: idError("sdn " + key + " object ID '%s' already defined"),
+		missing: map[string]idErrorFunc{
+			http.MethodGet: idError("sdn '%s' does not exist"), http.MethodPut: idError("sdn '%s' does not exist"), http.MethodDelete: idError("sdn '%s' does not exist"),
 		},
-		failed: map[string]string{
+		errorPrefix: map[string]string{
 			http.MethodPost: "create sdn " + key + " object failed", http.MethodPut: "update sdn " + key + " object failed",
 			http.MethodDelete: "delete sdn " + key + " object failed",
 		},
@@ -78,10 +78,10 @@ func (l *Lab) sdnZones() *objectKind {
 		k.types["vxlan"] = properties{required: words("peers"), optional: words(anyZone + "vxlan-port")}
 	}
 	k.check = checkZone
-	k.used = func(c *call, id string) error {
+	k.checkNotInUse = func(c *call, id string) error {
 		return c.sdnUse(vnetsFile, "zone", id, "zone %s is used by vnet %s", "Network/SDN/Zones/Plugin.pm", lineZoneUsed)
 	}
-	k.sees = func(c *call, id string, _ params) bool { return c.canAny("/sdn/zones/"+id, sdnPrivileges...) }
+	k.visible = func(c *call, id string, _ params) bool { return c.canAny("/sdn/zones/"+id, sdnPrivileges...) }
 	return k
 }
 
@@ -96,10 +96,10 @@ func (l *Lab) sdnControllers() *objectKind {
 		k.types["evpn"] = properties{required: words("asn peers")}
 	}
 	k.check = checkController
-	k.used = func(c *call, id string) error {
+	k.checkNotInUse = func(c *call, id string) error {
 		return c.sdnUse(zonesFile, "controller", id, "controller %s is used by %s", "Network/SDN/Controllers/EvpnPlugin.pm", lineControllerUsed)
 	}
-	k.sees = func(c *call, id string, _ params) bool { return c.canAny("/sdn/controllers/"+id, sdnPrivileges...) }
+	k.visible = func(c *call, id string, _ params) bool { return c.canAny("/sdn/controllers/"+id, sdnPrivileges...) }
 	return k
 }
 
@@ -118,7 +118,7 @@ func sdnDNS() *objectKind {
 	k := sdnKind("dns", "dns", dnsFile)
 	k.types = map[string]properties{"powerdns": {required: words("url key"), optional: words("ttl reversemaskv6 fingerprint")}}
 	k.view = nil
-	k.sees = func(c *call, id string, _ params) bool { return c.canAny("/sdn/dns/"+id, sdnPrivileges...) }
+	k.visible = func(c *call, id string, _ params) bool { return c.canAny("/sdn/dns/"+id, sdnPrivileges...) }
 	return k
 }
 

@@ -21,13 +21,13 @@ func sdnVnets() *objectKind {
 		return c.mayUseVnet()
 	}
 	k.check = checkVnet
-	k.used = func(c *call, id string) error {
+	k.checkNotInUse = func(c *call, id string) error {
 		if c.hasSubnets(id) {
 			return badParams(map[string]string{"vnet": "Can't delete vnet if subnets exists"})
 		}
 		return nil
 	}
-	k.sees = func(c *call, id string, conf params) bool {
+	k.visible = func(c *call, id string, conf params) bool {
 		waits, _ := conf["pending"].(params)
 		return c.canAny("/sdn/zones/"+orDefault(conf.str("zone"), waits.str("zone"))+"/"+id, sdnPrivileges...)
 	}
@@ -122,8 +122,8 @@ func (c *call) vnetOfTag(id, tag, kind, zone string) string {
 func sdnSubnets() *objectKind {
 	k := sdnKind("vnets/{vnet}/subnets", "subnet", subnetsFile)
 	k.types = map[string]properties{"subnet": {required: words("vnet"), optional: words("gateway snat dnszoneprefix dhcp-range dhcp-dns-server")}}
-	k.missing = map[string]refuser{
-		http.MethodGet: says("sdn subnet '%s' does not exist"), http.MethodPut: says("sdn subnet '%s' does not exist"),
+	k.missing = map[string]idErrorFunc{
+		http.MethodGet: idError("sdn subnet '%s' does not exist"), http.MethodPut: idError("sdn subnet '%s' does not exist"),
 	}
 	k.guard = (*call).mayUseVnet
 	k.newID = func(c *call) string {
@@ -131,7 +131,7 @@ func sdnSubnets() *objectKind {
 		return zone + "-" + strings.ReplaceAll(c.params.str("subnet"), "/", "-")
 	}
 	k.check = checkSubnet
-	k.sees = func(c *call, _ string, conf params) bool {
+	k.visible = func(c *call, _ string, conf params) bool {
 		waits, _ := conf["pending"].(params)
 		return orDefault(conf.str("vnet"), waits.str("vnet")) == c.params.str("vnet")
 	}

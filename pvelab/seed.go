@@ -17,7 +17,7 @@ func (l *Lab) seed() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.seedStorages()
-	l.appliances = offered
+	l.appliances = defaultAppliances
 	for _, n := range l.nodes {
 		n.addBridge("vmbr1")
 	}

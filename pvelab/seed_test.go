@@ -45,9 +45,9 @@ func do(t *testing.T, c *client, method, path, form string) any {
 	return a.data
 }
 
-// TestLeastTokenCanDoTheJob runs a VM's whole life cycle with privileges on one pool, on both
+// TestLeastTokenCanManageAVM runs a VM's whole life cycle with privileges on one pool, on both
 // versions.
-func TestLeastTokenCanDoTheJob(t *testing.T) {
+func TestLeastTokenCanManageAVM(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"9.2", "8.4"} {
 		for template, disk := range map[int]string{9000: "scsi0", 9001: "virtio0"} {
@@ -73,7 +73,7 @@ func TestLeastTokenCanDoTheJob(t *testing.T) {
 	}
 }
 
-func TestLeastTokenCanDoNoMore(t *testing.T) {
+func TestLeastTokenIsDeniedOutsideItsPool(t *testing.T) {
 	t.Parallel()
 	l := seeded(t, Options{})
 	c := tokenClient(t, l, "least")
@@ -95,7 +95,7 @@ func TestLeastTokenCanDoNoMore(t *testing.T) {
 	}
 }
 
-func TestTokenWithNothing(t *testing.T) {
+func TestTokenWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	l := seeded(t, Options{})
 	c := tokenClient(t, l, "nothing")

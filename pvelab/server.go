@@ -40,7 +40,7 @@ type endpoint struct {
 	conns map[net.Conn]struct{}
 	// restarting is set while the node's daemons are down, and frozen while they hang.
 	restarting bool
-	frozen     *holding
+	frozen     *holdPoint
 }
 
 func newServer(l *Lab) (*server, error) {

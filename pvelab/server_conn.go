@@ -42,20 +42,20 @@ const (
 	fateCut       // the connection is aborted in the middle of the body.
 )
 
-// bare returns a response without a body.
-func bare(status int, reason string) *response {
+// emptyResponse returns a response without a body.
+func emptyResponse(status int, reason string) *response {
 	return &response{status: status, reason: reason}
 }
 
-// spoken returns a response whose body repeats the reason phrase.
-func spoken(status int, reason string) *response {
+// responseWithReason returns a response whose body repeats the reason phrase.
+func responseWithReason(status int, reason string) *response {
 	return &response{status: status, reason: reason, body: []byte(reason)}
 }
 
 // serve handles the requests of one connection.
 func (e *endpoint) serve(raw net.Conn) {
 	defer func() { _ = raw.Close() }()
-	if !e.thawed() {
+	if !e.waitForThaw() {
 		return
 	}
 	c := tls.Server(raw, e.config)
@@ -92,11 +92,11 @@ func linger(c *tls.Conn, in io.Reader) {
 func (e *endpoint) exchange(raw, c net.Conn, in *bufio.Reader, keep bool) bool {
 	req, err := http.ReadRequest(in)
 	if err != nil {
-		_ = e.write(c, spoken(http.StatusBadRequest, "bad request"), "HTTP/1.0", false, false)
+		_ = e.write(c, responseWithReason(http.StatusBadRequest, "bad request"), "HTTP/1.0", false, false)
 		return false
 	}
 	_ = c.SetDeadline(time.Time{})
-	if !e.thawed() {
+	if !e.waitForThaw() {
 		return false
 	}
 	if strings.EqualFold(req.Header.Get("Expect"), "100-continue") {

@@ -63,8 +63,8 @@ func roots(t *testing.T, l *Lab) *tls.Config {
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 }
 
-// answer is a response as a client sees it.
-type answer struct {
+// apiResponse is a response as a client sees it.
+type apiResponse struct {
 	status  int
 	reason  string
 	header  http.Header
@@ -96,7 +96,7 @@ func rootClient(t *testing.T, l *Lab) *client {
 	return newClient(t, l, "PVEAPIToken=root@pam!tok=secret")
 }
 
-func (c *client) call(method, path string, form url.Values) answer {
+func (c *client) call(method, path string, form url.Values) apiResponse {
 	c.t.Helper()
 	a, err := c.try(method, path, form)
 	if err != nil {
@@ -105,7 +105,7 @@ func (c *client) call(method, path string, form url.Values) answer {
 	return a
 }
 
-func (c *client) try(method, path string, form url.Values) (answer, error) {
+func (c *client) try(method, path string, form url.Values) (apiResponse, error) {
 	var body io.Reader
 	target := c.base + apiPrefix + path
 	if form != nil && (method == http.MethodGet || method == http.MethodDelete) {
@@ -115,7 +115,7 @@ func (c *client) try(method, path string, form url.Values) (answer, error) {
 	}
 	req, err := http.NewRequestWithContext(c.t.Context(), method, target, body)
 	if err != nil {
-		return answer{}, err
+		return apiResponse{}, err
 	}
 	if body != nil {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -123,20 +123,20 @@ func (c *client) try(method, path string, form url.Values) (answer, error) {
 	return c.do(req)
 }
 
-func (c *client) do(req *http.Request) (answer, error) {
+func (c *client) do(req *http.Request) (apiResponse, error) {
 	if c.auth != "" {
 		req.Header.Set("Authorization", c.auth)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return answer{}, err
+		return apiResponse{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	raw, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return answer{}, err
+		return apiResponse{}, err
 	}
-	a := answer{status: resp.StatusCode, header: resp.Header, closed: resp.Close, raw: string(raw)}
+	a := apiResponse{status: resp.StatusCode, header: resp.Header, closed: resp.Close, raw: string(raw)}
 	_, a.reason, _ = strings.Cut(resp.Status, " ")
 	body := struct {
 		Data    any               `json:"data"`
@@ -146,7 +146,7 @@ func (c *client) do(req *http.Request) (answer, error) {
 	}{}
 	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") {
 		if err := json.Unmarshal(raw, &body); err != nil {
-			return answer{}, fmt.Errorf("%s: %w", raw, err)
+			return apiResponse{}, fmt.Errorf("%s: %w", raw, err)
 		}
 	}
 	a.data, a.message, a.errors, a.total = body.Data, body.Message, body.Errors, body.Total
@@ -241,7 +241,7 @@ func TestTicketsExpire(t *testing.T) {
 	ticket, _ := l.issueTicket(rootUser)
 	before := l.ticketUser(ticket)
 	l.mu.Unlock()
-	l.Clock().Skew(ticketLife + time.Second)
+	l.Clock().Skew(ticketLifetime + time.Second)
 	l.mu.Lock()
 	old := l.ticketUser(ticket)
 	ticket, _ = l.issueTicket(rootUser)
@@ -347,7 +347,7 @@ func TestTLSSessionsAreResumed(t *testing.T) {
 	}
 }
 
-func TestEveryNodeAnswersForTheOthers(t *testing.T) {
+func TestEveryNodeProxiesForTheOthers(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	c := rootClient(t, l)
@@ -376,7 +376,7 @@ func TestEveryNodeAnswersForTheOthers(t *testing.T) {
 	}
 }
 
-func TestBodies(t *testing.T) {
+func TestInvalidRequestBodies(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ version, typ, body, reason string }{
 		{"9.2", "text/plain", "groupid=x", "upload 'Content-Type 'text/plain' not implemented"},

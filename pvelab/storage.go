@@ -76,7 +76,7 @@ func (s *storage) refresh() {
 	s.nodes = splitList(s.config["nodes"])
 	s.contents = splitList(s.config["content"])
 	if len(s.contents) == 0 {
-		s.contents = p.usual
+		s.contents = p.defaultContents
 	}
 	s.findVolumes()
 }
@@ -246,7 +246,7 @@ func (l *Lab) routeStorage() {
 	l.handle("POST", "/nodes/{node}/storage/{storage}/upload", uploadFile)
 	l.handle("POST", "/nodes/{node}/storage/{storage}/download-url", downloadURL)
 	l.handle("GET", "/nodes/{node}/aplinfo", applianceList)
-	l.handle("POST", "/nodes/{node}/aplinfo", applianceLoad)
+	l.handle("POST", "/nodes/{node}/aplinfo", applianceDownload)
 	l.handle("GET", "/nodes/{node}/storage/{storage}/content", contentList)
 	l.handle("POST", "/nodes/{node}/storage/{storage}/content", contentAlloc)
 	l.handle("GET", "/nodes/{node}/storage/{storage}/content/{volume}", contentInfo)

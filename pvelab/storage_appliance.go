@@ -10,8 +10,8 @@ type appliance map[string]any
 
 const applianceSource = "http://download.proxmox.com/images"
 
-// offered is a subset of that list.
-var offered = []appliance{
+// defaultAppliances is a subset of that list.
+var defaultAppliances = []appliance{
 	newAppliance("debian-13", "Debian 13 Trixie (standard)", "debian-13-standard_13.1-2_amd64.tar.zst"),
 	newAppliance("debian-12", "Debian 12 Bookworm (standard)", "debian-12-standard_12.12-1_amd64.tar.zst"),
 	newAppliance("ubuntu-24.04", "Ubuntu 24.04 Noble (standard)", "ubuntu-24.04-standard_24.04-2_amd64.tar.zst"),
@@ -33,7 +33,7 @@ func (a appliance) text(field string) string { return fmt.Sprint(a[field]) }
 
 func applianceList(c *call) (any, error) { return append([]appliance{}, c.lab.appliances...), nil }
 
-func applianceLoad(c *call) (any, error) {
+func applianceDownload(c *call) (any, error) {
 	l, template := c.lab, c.params.str("template")
 	for _, each := range l.appliances {
 		if each.text("template") != template {

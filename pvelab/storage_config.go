@@ -143,7 +143,7 @@ func (s *storage) set(given params) {
 	for _, each := range s.lab.storages {
 		file = append(file, each.config)
 	}
-	rawTexts.settle(s.config, file)
+	rawTexts.roundTrip(s.config, file)
 	s.refresh()
 }
 
@@ -167,7 +167,7 @@ func (k storageKind) check(given params, create bool) error {
 	maps.DeleteFunc(inFile, func(name string, _ any) bool {
 		return slices.Contains(secretProperties, name) || name == "encryption-key" || name == "master-pubkey"
 	})
-	if err := inFile.lineFeeds(); err != nil {
+	if err := inFile.checkNoLineFeeds(); err != nil {
 		return err
 	}
 	if err := k.checkContent(given); err != nil || !given.has("path") {
@@ -244,7 +244,7 @@ func storageUpdate(c *call) (any, error) {
 }
 
 func (l *Lab) changeStorage(c *call) (*storage, map[string]any, error) {
-	if err := c.unmodified(l.storageDigest()); err != nil {
+	if err := c.verifyDigest(l.storageDigest()); err != nil {
 		return nil, nil, err
 	}
 	s, err := l.storageConfig(c.params.str("storage"))
@@ -282,5 +282,5 @@ func storageDelete(c *call) (any, error) {
 	for _, p := range c.lab.pools {
 		delete(p.storages, s.id)
 	}
-	return nothing(c)
+	return nullResponse(c)
 }

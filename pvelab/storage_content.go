@@ -19,7 +19,7 @@ func contentList(c *call) (any, error) {
 	if c.params.has("content") {
 		wanted = []string{c.params.str("content")}
 	}
-	if err := c.missedImage(s, wanted); err != nil {
+	if err := c.contentListChurnError(s, wanted); err != nil {
 		return nil, err
 	}
 	out := []map[string]any{}
@@ -197,7 +197,7 @@ func contentUpdate(c *call) (any, error) {
 	if c.params.has("protected") {
 		v.protected = c.params.boolean("protected")
 	}
-	return nothing(c)
+	return nullResponse(c)
 }
 
 func contentDelete(c *call) (any, error) {
@@ -233,7 +233,7 @@ func contentDelete(c *call) (any, error) {
 	case exit != "OK":
 		return nil, fail("%s", exit)
 	default:
-		return nothing(c)
+		return nullResponse(c)
 	}
 }
 

@@ -65,7 +65,7 @@ func (d download) run(t *task) error {
 		return d.compare(t, old, dest)
 	}
 	temporary := fmt.Sprintf("%s.tmp_dwnl.%d", dest, t.pid)
-	file, err := d.load(t, temporary)
+	file, err := d.fetchFile(t, temporary)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (d download) run(t *task) error {
 	if err := t.checkImage(d.name, temporary, file.data); err != nil {
 		return fail("failed to verify file: %s", err)
 	}
-	d.lab.locked(func() { d.storage.put(d.node, d.name, file.size).hold(file) })
+	d.lab.locked(func() { d.storage.put(d.node, d.name, file.size).storeDownload(file) })
 	t.logf("download of '%s' to '%s' finished", d.url, dest)
 	return nil
 }
@@ -100,8 +100,8 @@ func (d download) compare(t *task, old *volume, dest string) error {
 	return nil
 }
 
-// load fetches the file and logs what wget would.
-func (d download) load(t *task, temporary string) (*remoteFile, error) {
+// fetchFile fetches the file and logs what wget would.
+func (d download) fetchFile(t *task, temporary string) (*remoteFile, error) {
 	host, err := hostOf(d.url)
 	if err != nil {
 		return nil, err

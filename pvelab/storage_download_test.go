@@ -24,7 +24,7 @@ func TestDownload(t *testing.T) {
 		}
 		l.locked(func() {
 			files := l.storages["local"].at("pve1")
-			if made := files["local:import/made.qcow2"]; made.size != madeUpSize || made.virtual != templateDisk {
+			if made := files["local:import/made.qcow2"]; made.size != syntheticSize || made.virtual != templateDisk {
 				t.Errorf("%s: made up with %d bytes for a disk of %d", version, made.size, made.virtual)
 			}
 			if found := files["local:import/real.raw"]; found.virtual != (found.size+511)/512*512 || !strings.HasPrefix(string(found.data), "# Recordings") {

@@ -81,7 +81,7 @@ func TestNodeStorages(t *testing.T) {
 }
 
 // An unreachable storage stays enabled, but is inactive and cannot be used.
-func TestStorageAway(t *testing.T) {
+func TestUnreachableStorageIsInactive(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	l.locked(l.seedStorages)

@@ -107,7 +107,7 @@ func (u uploadJob) run(t *task) error {
 			err = fail("import failed: cp: error writing '%s': No space left on device", dest)
 			return
 		}
-		u.storage.put(u.node, u.name, int64(len(u.data))).hold(&remoteFile{data: u.data})
+		u.storage.put(u.node, u.name, int64(len(u.data))).storeDownload(&remoteFile{data: u.data})
 	})
 	if err != nil {
 		return err

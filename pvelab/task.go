@@ -21,8 +21,8 @@ var (
 
 const (
 	statusOK = "OK"
-	// stopPatience is how long PVE waits for a stopped worker to exit.
-	stopPatience = 5 * time.Second
+	// stopTimeout is how long PVE waits for a stopped worker to exit.
+	stopTimeout = 5 * time.Second
 )
 
 // taskStore holds all tasks, running and finished, and allocates process IDs.
@@ -113,12 +113,12 @@ func (t *task) work(run func(t *task) error) {
 func (s *taskStore) retire(t *task, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.settle(err)
+	t.recordExit(err)
 	s.finished = append(s.finished, t)
 }
 
-// settle writes the last log line, which is PVE's only record of an exit status.
-func (t *task) settle(err error) {
+// recordExit writes the last log line, which is PVE's only record of an exit status.
+func (t *task) recordExit(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.end = t.lab.clock.Now()

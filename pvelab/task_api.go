@@ -88,16 +88,16 @@ func taskLog(c *call) (any, error) {
 	if t == nil {
 		line := taskLine(1, "unable to open file - No such file or directory")
 		if !c.lab.has(missingLogs) {
-			return counted{data: line, total: 1}, nil
+			return countedList{data: line, total: 1}, nil
 		}
-		return counted{data: []any{line}, total: 1}, nil
+		return countedList{data: []any{line}, total: 1}, nil
 	}
 	lines := t.lines()
 	if c.params.boolean("download") {
 		return c.downloadLog(lines)
 	}
 	if len(lines) == 0 {
-		return counted{data: []any{taskLine(1, "no content")}, total: 1}, nil
+		return countedList{data: []any{taskLine(1, "no content")}, total: 1}, nil
 	}
 	limit := taskListLimit
 	if c.params.has("limit") {
@@ -110,7 +110,7 @@ func taskLog(c *call) (any, error) {
 	for i := c.params.integer("start"); i < len(lines) && len(out) < limit; i++ {
 		out = append(out, taskLine(i+1, lines[i]))
 	}
-	return counted{data: out, total: len(lines)}, nil
+	return countedList{data: out, total: len(lines)}, nil
 }
 
 // logOf looks up the task whose log is requested. An unknown task is not an error.
@@ -156,7 +156,7 @@ func stopTask(c *call) (any, error) {
 	c.unlocked(func() {
 		select {
 		case <-t.done:
-		case <-time.After(stopPatience):
+		case <-time.After(stopTimeout):
 		}
 	})
 	return nil, nil
@@ -247,7 +247,7 @@ func nodeTasks(c *call) (any, error) {
 	}
 	start := min(c.params.integer("start"), len(matching))
 	end := min(start+limit, len(matching))
-	return counted{data: matching[start:end], total: len(matching)}, nil
+	return countedList{data: matching[start:end], total: len(matching)}, nil
 }
 
 // active lists a node's running tasks in the order they started.

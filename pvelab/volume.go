@@ -29,7 +29,7 @@ type volume struct {
 	// data is the content of an uploaded file, otherwise nil.
 	data []byte
 	// saved is the content of a backup, otherwise nil.
-	saved *saved
+	saved *backupContent
 	// loaded holds the checksum given for the download of a file without data.
 	loaded remoteFile
 }

@@ -57,8 +57,8 @@ func (a storageAdmin) must(calls ...string) (data any) {
 	return data
 }
 
-// refuses checks that a call fails with text in its error or its task's log.
-func (a storageAdmin) refuses(call, text string) {
+// wantError checks that a call fails with text in its error or its task's log.
+func (a storageAdmin) wantError(call, text string) {
 	a.t.Helper()
 	if _, err := a.try(call); err == nil || !strings.Contains(err.Error()+a.lastLog(), text) {
 		a.t.Errorf("%s: %v, want %q\n%s", call, err, text, a.lastLog())
@@ -118,17 +118,17 @@ func TestNewDiskFormats(t *testing.T) {
 	a := newStorageAdmin(t, "9.2")
 	a.must("POST qemu vmid=100&scsi0=ceph:1,format=qcow2")
 	a.wantLine(100, "scsi0", "ceph:vm-100-disk-0,size=1G")
-	a.refuses("POST qemu/100/config scsi1=local-zfs:1,format=qcow2", "unsupported format 'qcow2'")
-	a.refuses("POST qemu/100/config scsi1=local-lvm:1,format=qcow2", "unsupported format 'qcow2'")
-	a.refuses("POST qemu/100/config scsi1=local-thick:1,format=qcow2", "snapshot-as-volume-chain")
+	a.wantError("POST qemu/100/config scsi1=local-zfs:1,format=qcow2", "unsupported format 'qcow2'")
+	a.wantError("POST qemu/100/config scsi1=local-lvm:1,format=qcow2", "unsupported format 'qcow2'")
+	a.wantError("POST qemu/100/config scsi1=local-thick:1,format=qcow2", "snapshot-as-volume-chain")
 	a.must("POST qemu/100/move_disk disk=scsi0&storage=ceph&format=qcow2&delete=1")
 	a.wantLine(100, "scsi0", "ceph:vm-100-disk-1,size=1G")
 }
 
-func TestConversionOnBlockStorageIsRefusedBy84(t *testing.T) {
+func TestPVE84RejectsConversionOnBlockStorage(t *testing.T) {
 	a := newStorageAdmin(t, "8.4")
 	a.must("POST qemu vmid=100&scsi0=ceph:1")
-	a.refuses("POST qemu/100/move_disk disk=scsi0&storage=ceph&format=qcow2", "same storage with same format")
+	a.wantError("POST qemu/100/move_disk disk=scsi0&storage=ceph&format=qcow2", "same storage with same format")
 }
 
 func TestVolumeSizesAreRounded(t *testing.T) {
@@ -139,7 +139,7 @@ func TestVolumeSizesAreRounded(t *testing.T) {
 	a.wantLine(100, "scsi0", "local-lvm:vm-100-disk-1,size=2250M")
 	a.wantMiB("local-lvm:vm-100-disk-1", 2252)
 	a.wantMiB("local-zfs:vm-100-disk-0", 1025)
-	a.refuses("PUT qemu/100/resize disk=scsi0&size=2250M", "shrinking disks is not supported")
+	a.wantError("PUT qemu/100/resize disk=scsi0&size=2250M", "shrinking disks is not supported")
 
 	a.must("PUT qemu/100/config scsi0=local-lvm:vm-100-disk-1,size=2250M,backup=0")
 	a.wantLine(100, "scsi0", "local-lvm:vm-100-disk-1,backup=0,size=2252M")
@@ -159,7 +159,7 @@ func TestZFSRollback(t *testing.T) {
 			a := newStorageAdmin(t, version)
 			a.must(createCTCall("vmid=200&rootfs=local-zfs:1&mp0=local-lvm:1,mp=/data"), "POST lxc/200/snapshot snapname=old",
 				"PUT lxc/200/resize disk=rootfs&size=2G", "PUT lxc/200/resize disk=mp0&size=2G", "POST lxc/200/snapshot snapname=new")
-			a.refuses("POST lxc/200/snapshot/old/rollback", "'old' is not most recent snapshot on 'local-zfs:subvol-200-disk-0'")
+			a.wantError("POST lxc/200/snapshot/old/rollback", "'old' is not most recent snapshot on 'local-zfs:subvol-200-disk-0'")
 			a.must("DELETE lxc/200/snapshot/new", "POST lxc/200/snapshot/old/rollback")
 			a.wantLine(200, "rootfs", "local-zfs:subvol-200-disk-0,size=1G")
 			a.wantMiB("local-zfs:subvol-200-disk-0", quota)
@@ -168,7 +168,7 @@ func TestZFSRollback(t *testing.T) {
 	}
 }
 
-func TestLinkedCloneHoldsTemplate(t *testing.T) {
+func TestLinkedCloneBlocksTemplateDeletion(t *testing.T) {
 	for storage, clone := range map[string]string{
 		"local-dir": "100/base-100-disk-0.raw/101/vm-101-disk-0.qcow2", "local-lvm": "vm-101-disk-0",
 		"local-zfs": "base-100-disk-0/vm-101-disk-0", "ceph": "base-100-disk-0/vm-101-disk-0",
@@ -178,7 +178,7 @@ func TestLinkedCloneHoldsTemplate(t *testing.T) {
 			a.must("POST qemu vmid=100&scsi0="+storage+":1", "POST qemu/100/template", "POST qemu/100/clone newid=101")
 			a.wantLine(101, "scsi0", storage+":"+clone+",size=1G")
 			if storage != "local-lvm" {
-				a.refuses("DELETE qemu/100", "still in use by linked clone")
+				a.wantError("DELETE qemu/100", "still in use by linked clone")
 				a.must("DELETE qemu/101")
 			}
 			a.must("DELETE qemu/100")
@@ -194,8 +194,8 @@ func TestLinkedZFSContainer(t *testing.T) {
 	}
 	a.must("POST lxc/200/clone newid=201", "POST lxc/201/status/start")
 	a.wantLine(201, "rootfs", "local-zfs:basevol-200-disk-0/subvol-201-disk-0,size=1G")
-	a.refuses("DELETE lxc/200", "base volume 'basevol-200-disk-0' is still in use by linked clones")
-	a.refuses("POST lxc/201/migrate target=pve2&restart=1", "clone of 'basevol-200-disk-0'")
+	a.wantError("DELETE lxc/200", "base volume 'basevol-200-disk-0' is still in use by linked clones")
+	a.wantError("POST lxc/201/migrate target=pve2&restart=1", "clone of 'basevol-200-disk-0'")
 	if log := a.lastLog(); !strings.Contains(log, "shutdown CT 201") || !strings.Contains(log, "start container on source node") {
 		t.Errorf("the container was not shut down and started again:\n%s", log)
 	}
@@ -208,7 +208,7 @@ func TestLeftoverCloudInitVolume(t *testing.T) {
 		"local-lvm": "already exists in volume group", "local-zfs": "dataset already exists", "ceph": "File exists",
 	} {
 		a.must("POST storage/" + storage + "/content vmid=100&filename=vm-100-cloudinit&size=4M")
-		a.refuses("POST qemu vmid=100&ide2="+storage+":cloudinit", text)
+		a.wantError("POST qemu vmid=100&ide2="+storage+":cloudinit", text)
 	}
 }
 

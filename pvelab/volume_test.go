@@ -103,7 +103,7 @@ func TestAllocTakesTheNextName(t *testing.T) {
 	}
 }
 
-func TestAllocRefusals(t *testing.T) {
+func TestAllocRejectsInvalidVolumes(t *testing.T) {
 	t.Parallel()
 	l := storeLab(t)
 	local, thin := l.storages["local"], l.storages["thin"]
@@ -192,7 +192,7 @@ func TestBasesAndLinkedClones(t *testing.T) {
 	}
 }
 
-func TestABaseInUseStays(t *testing.T) {
+func TestBaseInUseCannotBeFreed(t *testing.T) {
 	t.Parallel()
 	l := storeLab(t)
 	v, err := l.storages["local"].alloc("pve1", 9000, "qcow2", "", 1<<30)
@@ -243,7 +243,7 @@ func TestVolumeFeatures(t *testing.T) {
 	}
 }
 
-func TestAFullStorage(t *testing.T) {
+func TestFullStorageRejectsGrowth(t *testing.T) {
 	t.Parallel()
 	l := storeLab(t)
 	v, err := l.storages["thin"].alloc("pve1", 110, "raw", "", 1<<30)
@@ -264,7 +264,7 @@ func TestAFullStorage(t *testing.T) {
 	}
 }
 
-func TestContentIsFilteredByRights(t *testing.T) {
+func TestContentIsFilteredByPrivileges(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{Standalone: true})
 	l.locked(func() {

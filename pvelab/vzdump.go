@@ -29,9 +29,9 @@ type backup struct {
 	failed  bool
 }
 
-// saved is the content of a backup: the guest's configuration, without snapshots and pending
+// backupContent is the content of a backup: the guest's configuration, without snapshots and pending
 // changes, and the included volumes by key.
-type saved struct {
+type backupContent struct {
 	kind     string
 	conf     guestConfig
 	volumes  map[string]savedVolume
@@ -146,7 +146,7 @@ func (b *backup) begin() error {
 // Backup Server lists the backup from the start, and removes it on failure.
 func (b *guestBackup) archive() error {
 	t, g := b.t, b.g
-	var held *saved
+	var held *backupContent
 	var listed *volume
 	began := t.lab.clock.Now()
 	file := fmt.Sprintf("vzdump-%s-%d-%s.%s", g.kind, g.vmid, began.UTC().Format("2006_01_02-15_04_05"), b.extension(g.kind))
@@ -209,7 +209,7 @@ func (b *backup) copy(t *task, kind string, size int64) error {
 
 // keepArchive stores the finished backup and removes older ones. v is the backup that a Proxmox
 // Backup Server already lists, or nil for a file.
-func (b *guestBackup) keepArchive(held *saved, file string, v *volume) error {
+func (b *guestBackup) keepArchive(held *backupContent, file string, v *volume) error {
 	t, g := b.t, b.g
 	s, err := t.lab.storage(b.c.node, b.storage)
 	if err != nil {

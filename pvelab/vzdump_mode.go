@@ -147,7 +147,7 @@ func (b *guestBackup) shutDown() error {
 		return err
 	}
 	if b.g.kind == kindQemu {
-		b.t.ended(b.g)
+		b.t.vmExited(b.g)
 	} else {
 		b.t.lab.locked(func() { b.g.run = nil })
 	}
@@ -199,7 +199,7 @@ func (b *guestBackup) beginJob() error {
 		if launched = b.g.run == nil; launched {
 			b.t.logf("INFO: starting kvm to execute backup task")
 			l.lastPID += 16
-			b.g.run = &running{
+			b.g.run = &guestProcess{
 				pid: l.lastPID, started: l.clock.Now(), paused: true, agent: b.g.agentEnabled(), files: map[string][]byte{}, execs: map[int]execResult{},
 			}
 		}
@@ -278,7 +278,7 @@ func (b *guestBackup) reach(phase BackupPhase) error {
 	if f == nil || !f.Hold || f.Phase != phase || f.Guest != 0 && f.Guest != b.g.vmid {
 		return nil
 	}
-	return f.stand(b.t.ctx)
+	return f.waitForRelease(b.t.ctx)
 }
 
 func (p BackupPhase) check() error {

@@ -36,7 +36,7 @@ func holdBackup(t *testing.T, l *Lab, fault TaskFault, params map[string]string)
 		done <- err
 	}()
 	select {
-	case <-l.faults.holding(id).reached:
+	case <-l.faults.holdPointOf(id).reached:
 	case err := <-done:
 		t.Fatalf("the backup ended without the phase %s: %v", fault.Phase, err)
 	}

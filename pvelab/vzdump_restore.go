@@ -75,7 +75,7 @@ func (cr *creation) unpack(t *task) error {
 }
 
 // allocate creates the volumes for the backup's drives, including a cloud-init drive.
-func (cr *creation) allocate(t *task, held *saved, made map[string]*volume) error {
+func (cr *creation) allocate(t *task, held *backupContent, made map[string]*volume) error {
 	for _, key := range held.conf.drives() {
 		d := parseDrive(held.conf[key])
 		data, included := held.volumes[key]
@@ -116,7 +116,7 @@ func (cr *creation) allocate(t *task, held *saved, made map[string]*volume) erro
 
 // writeRestored writes the backup's configuration, overridden by the call's parameters. A disk that
 // the backup excluded becomes a comment, which is read back as part of the description.
-func (cr *creation) writeRestored(held *saved, made map[string]*volume) error {
+func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) error {
 	conf := guestConfig{}
 	left := ""
 	var unreferenced []string
@@ -166,7 +166,7 @@ func (cr *creation) writeRestored(held *saved, made map[string]*volume) error {
 	return nil
 }
 
-func (l *Lab) restoreFirewall(held *saved, vmid int) {
+func (l *Lab) restoreFirewall(held *backupContent, vmid int) {
 	if held.firewall != nil {
 		l.firewalls[guestFirewallFile(vmid)] = held.firewall.clone()
 	}

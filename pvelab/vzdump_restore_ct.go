@@ -6,7 +6,7 @@ import "strconv"
 // the end. Until then, it contains only a lock.
 func (cr *ctCreation) restore(t *task) error {
 	t.logf("recovering backed-up configuration from '%s'", cr.template)
-	var held *saved
+	var held *backupContent
 	err := t.step(func() (err error) {
 		if held, err = cr.findBackup(); err != nil {
 			return err
@@ -39,7 +39,7 @@ func (cr *ctCreation) restore(t *task) error {
 	return t.step(func() error { return cr.merge(held, conf) })
 }
 
-func (cr *ctCreation) findBackup() (*saved, error) {
+func (cr *ctCreation) findBackup() (*backupContent, error) {
 	v, err := cr.c.lab.volume(cr.c.node, cr.template)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (cr *ctCreation) findBackup() (*saved, error) {
 
 // takeMounts uses the backup's mount points, unless the call sets its own. They all go on one
 // storage, and are empty if the backup excluded their data.
-func (cr *ctCreation) takeMounts(held *saved) error {
+func (cr *ctCreation) takeMounts(held *backupContent) error {
 	if len(cr.mounts) > 0 {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (cr *ctCreation) takeMounts(held *saved) error {
 
 // merge writes the backup's configuration, overridden by the call's parameters. The exception is
 // network devices if unique MAC addresses are requested.
-func (cr *ctCreation) merge(held *saved, conf guestConfig) error {
+func (cr *ctCreation) merge(held *backupContent, conf guestConfig) error {
 	l := cr.c.lab
 	for key, value := range held.conf {
 		if isMount(key) || unusedRE.MatchString(key) || key == "unprivileged" || key == "template" || key == rawLines && !cr.c.isRootPassword() {

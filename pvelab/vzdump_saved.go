@@ -7,8 +7,8 @@ import (
 )
 
 // save captures the content of a guest's backup.
-func (l *Lab) save(g *guest) *saved {
-	held := &saved{kind: g.kind, conf: maps.Clone(g.conf), volumes: map[string]savedVolume{}}
+func (l *Lab) save(g *guest) *backupContent {
+	held := &backupContent{kind: g.kind, conf: maps.Clone(g.conf), volumes: map[string]savedVolume{}}
 	for _, key := range words("lock parent") {
 		delete(held.conf, key)
 	}
@@ -26,7 +26,7 @@ func (l *Lab) save(g *guest) *saved {
 }
 
 // size returns the total size of the volumes in bytes.
-func (s *saved) size() (size int64) {
+func (s *backupContent) size() (size int64) {
 	for _, v := range s.volumes {
 		size += v.size
 	}
@@ -56,7 +56,7 @@ func inBackup(kind, key, value string) (included bool, why string) {
 	return false, "disabled"
 }
 
-func (b *backup) logVolumes(t *task, g *guest, held *saved) {
+func (b *backup) logVolumes(t *task, g *guest, held *backupContent) {
 	if g.kind == kindQemu {
 		if name := g.conf["name"]; name != "" {
 			t.logf("INFO: VM Name: %s", name)
@@ -111,7 +111,7 @@ func backupConfig(c *call) (any, error) {
 
 // file returns the configuration as stored in the archive. For a VM, it also maps the data to the
 // drives.
-func (s *saved) file() string {
+func (s *backupContent) file() string {
 	var b strings.Builder
 	if text, described := s.conf["description"]; described {
 		for line := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {

@@ -17,26 +17,26 @@ import (
 	"time"
 )
 
-// page collects the program's output and is safe for concurrent use.
-type page struct {
+// syncBuffer collects the program's output and is safe for concurrent use.
+type syncBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (p *page) Write(b []byte) (int, error) {
+func (p *syncBuffer) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.b.Write(b)
 }
 
-func (p *page) String() string {
+func (p *syncBuffer) String() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.b.String()
 }
 
 // variables waits for the program's export lines.
-func variables(t *testing.T, out *page) map[string]string {
+func variables(t *testing.T, out *syncBuffer) map[string]string {
 	t.Helper()
 	re := regexp.MustCompile(`(?m)^export (\w+)='(.*)'$`)
 	for range 12000 {
@@ -53,11 +53,11 @@ func variables(t *testing.T, out *page) map[string]string {
 	return nil
 }
 
-func TestServesWhatItPrints(t *testing.T) {
+func TestPrintedVariablesReachTheLab(t *testing.T) {
 	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	out := &page{}
+	out := &syncBuffer{}
 	ended := make(chan error, 1)
 	go func() {
 		ended <- run(ctx, []string{"--listen", "127.0.0.1:0", "--version", "8.4", "--nodes", "1"}, out, io.Discard)

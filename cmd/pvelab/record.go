@@ -141,7 +141,7 @@ func labNode(lab *pvelab.Lab) (subject, error) {
 
 // version returns the version that the lab must simulate to match the node.
 func (s subject) version(ctx context.Context) (string, error) {
-	found, err := s.ask(ctx, "/version")
+	found, err := s.get(ctx, "/version")
 	if err != nil {
 		return "", fmt.Errorf("cannot read the node's version: %w", err)
 	}
@@ -165,11 +165,11 @@ func (r *recording) run(ctx context.Context, version string, paths []string) err
 			continue
 		}
 		labPath, _ := r.lab.path(template)
-		real, err := r.real.ask(ctx, realPath)
+		real, err := r.real.get(ctx, realPath)
 		if err != nil {
 			return err
 		}
-		lab, err := r.lab.ask(ctx, labPath)
+		lab, err := r.lab.get(ctx, labPath)
 		if err != nil {
 			return err
 		}
@@ -202,37 +202,37 @@ func (s subject) path(template string) (string, bool) {
 	return strings.Join(parts, "/"), true
 }
 
-// answer is a response's status and, on success, its data.
-type answer struct {
+// response is a response's status and, on success, its data.
+type response struct {
 	Status int `json:"status"`
 	Data   any `json:"data,omitempty"`
 }
 
-func (s subject) ask(ctx context.Context, path string) (answer, error) {
+func (s subject) get(ctx context.Context, path string) (response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.endpoint+"/api2/json"+path, nil)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	req.Header.Set("Authorization", s.token)
 	resp, err := s.client.Do(req)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return answer{Status: resp.StatusCode}, nil
+		return response{Status: resp.StatusCode}, nil
 	}
 	var body struct {
 		Data any `json:"data"`
 	}
 	if err := json.NewDecoder(resp.Body).Decode(&body); err != nil {
-		return answer{}, fmt.Errorf("GET %s: %w", path, err)
+		return response{}, fmt.Errorf("GET %s: %w", path, err)
 	}
-	return answer{Status: resp.StatusCode, Data: body.Data}, nil
+	return response{Status: resp.StatusCode, Data: body.Data}, nil
 }
 
 // compare prints how two responses differ.
-func (r *recording) compare(template string, real, lab answer) {
+func (r *recording) compare(template string, real, lab response) {
 	var found []string
 	if real.Status != lab.Status {
 		found = append(found, "the node responds with status "+strconv.Itoa(real.Status)+", the lab with "+strconv.Itoa(lab.Status))

@@ -197,8 +197,8 @@ func Unwrap(output string) string {
 	return strings.Join(strings.Fields(output), " ")
 }
 
-// Says fails the test for each of words that the CLI's output does not contain.
-func Says(t *testing.T, output string, words ...string) {
+// OutputContains fails the test for each of words that the CLI's output does not contain.
+func OutputContains(t *testing.T, output string, words ...string) {
 	t.Helper()
 	for _, each := range words {
 		if !strings.Contains(Unwrap(output), each) {

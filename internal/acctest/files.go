@@ -41,7 +41,7 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 			bind = ":" + port // The nodes may reach this machine under a translated address.
 		}
 		// The server runs until the process exits.
-		of := httptest.Server{Listener: listen(t, bind), Config: &http.Server{Handler: http.HandlerFunc(answer)}} //nolint:gosec // A test's own.
+		of := httptest.Server{Listener: listen(t, bind), Config: &http.Server{Handler: http.HandlerFunc(serveFile)}} //nolint:gosec // A test's own.
 		of.Start()
 		server.files = map[string]string{}
 		if server.url = "http://" + address; port == "0" {
@@ -68,7 +68,7 @@ func listen(t *testing.T, address string) net.Listener {
 	}
 }
 
-func answer(w http.ResponseWriter, r *http.Request) {
+func serveFile(w http.ResponseWriter, r *http.Request) {
 	server.Lock()
 	content, there := server.files[r.URL.Path]
 	server.Unlock()

@@ -12,15 +12,15 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Here replaces the lab's names in a text with this target's: nodes, storages, container templates
+// Translate replaces the lab's names in a text with this target's: nodes, storages, container templates
 // and the second bridge. Test configurations are written for the lab and translated on their way to
 // the CLI.
-func (target *Target) Here(text string) string {
-	if target.here == nil {
+func (target *Target) Translate(text string) string {
+	if target.translator == nil {
 		return text
 	}
 
-	return target.here.Replace(text)
+	return target.translator.Replace(text)
 }
 
 // namesOf maps the lab's names to those of a real node. If the node has no storage of some kind,

@@ -68,7 +68,7 @@ func (target *Target) holdsGuests(t *testing.T) bool {
 	guests, err := target.Hand.Guests(context.Background())
 	Must(t, err)
 
-	return slices.ContainsFunc(guests, func(guest byhand.Guest) bool { return target.Mine(guest.VMID) })
+	return slices.ContainsFunc(guests, func(guest byhand.Guest) bool { return target.InRange(guest.VMID) })
 }
 
 // lockPart returns nil if another process holds the block. The lock is released when the process

@@ -57,7 +57,7 @@ func (target *Target) Images(t *testing.T, storage string) []byhand.Image {
 // ImagesOn is [Target.Images] for another node.
 func (target *Target) ImagesOn(t *testing.T, node, storage string) []byhand.Image {
 	t.Helper()
-	volume := target.Here(storage + ":")
+	volume := target.Translate(storage + ":")
 	images, err := target.Hand.Images(context.Background(), node, strings.TrimSuffix(volume, ":"))
 	Must(t, err)
 	slices.SortFunc(images, func(a, b byhand.Image) int {

@@ -33,7 +33,7 @@ func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 	t.Helper()
 
 	workspace, err := cli.New(cli.Options{
-		Dir: t.TempDir(), CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Here: target.Here, Attach: attach(t),
+		Dir: t.TempDir(), CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Translate: target.Translate, Attach: attach(t),
 		// TLS between the CLI and a provider that it starts accounts for a quarter of such a run's
 		// cost.
 		Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
@@ -97,12 +97,12 @@ func Main(m *testing.M) {
 	}
 
 	if os.Getenv("PROXMOX_ENDPOINT") == "" {
-		if err := cli.Forget("PROXMOX_"); err != nil {
+		if err := cli.UnsetEnvPrefix("PROXMOX_"); err != nil {
 			panic(err)
 		}
 	}
 
-	provider.CollectSeldom()
+	provider.TuneGC()
 	code := m.Run()
 	if build.path != "" {
 		_ = os.RemoveAll(filepath.Dir(build.path))

@@ -26,8 +26,8 @@ func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fa
 		}
 		<-ended
 	}
-	fault := target.Proxy.Break(at)
-	defer fault.Mend()
+	fault := target.Proxy.Inject(at)
+	defer fault.Remove()
 
 	process, err := workspace.Start(context.Background(), args...)
 	Must(t, err)
@@ -62,7 +62,7 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 	Must(t, err)
 	stubs := false
 	for _, guest := range guests {
-		if !target.Mine(guest.VMID) || guest.Lock == "" {
+		if !target.InRange(guest.VMID) || guest.Lock == "" {
 			continue
 		}
 		if !late || !guest.IsStub() {
@@ -81,7 +81,7 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 				return false
 			}
 			var vmid int // The task ID of a volume move is 20000-mp0>20001-mp0.
-			if _, err := fmt.Sscanf(task.ID, "%d", &vmid); err == nil && target.Mine(vmid) {
+			if _, err := fmt.Sscanf(task.ID, "%d", &vmid); err == nil && target.InRange(vmid) {
 				return false
 			}
 		}
@@ -90,5 +90,5 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 	return true
 }
 
-// Mine reports whether a VMID is in the test's range.
-func (target *Target) Mine(vmid int) bool { return vmid >= target.First && vmid <= target.Last }
+// InRange reports whether a VMID is in the test's range.
+func (target *Target) InRange(vmid int) bool { return vmid >= target.First && vmid <= target.Last }

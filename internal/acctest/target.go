@@ -46,8 +46,8 @@ type Target struct {
 	// Hand sends raw API calls with the same token, bypassing the proxy.
 	Hand *byhand.Hand
 
-	// here is nil on a lab; see [Target.Here].
-	here *strings.Replacer
+	// translator is nil on a lab; see [Target.Translate].
+	translator *strings.Replacer
 }
 
 // labSpeed shortens a clone of a few seconds to tens of milliseconds.
@@ -107,7 +107,7 @@ func startLab(t *testing.T, options pvelab.Options) *Target {
 
 	id, secret := lab.Token("full")
 
-	return reached(t, &Target{
+	return connectTarget(t, &Target{
 		Endpoint: lab.URL(), TokenID: id, TokenSecret: secret,
 		Node: "pve1", Template: 9000, First: 20000, Last: 20999, Lab: lab,
 	}, lab.CAPEM())
@@ -133,16 +133,16 @@ func realNode(t *testing.T) *Target {
 		ca, err = os.ReadFile(file) //nolint:gosec // The user's own.
 		Must(t, err)
 	}
-	reached(t, target, ca)
-	target.here = namesOf(t, target)
+	connectTarget(t, target, ca)
+	target.translator = namesOf(t, target)
 	target.takeIDs(t, required(t, "PROXMOX_VMID_RANGE"))
 	t.Cleanup(func() { target.sweep(t) })
 
 	return target
 }
 
-// reached creates the target's raw API client and starts the proxy in front of the API.
-func reached(t *testing.T, target *Target, ca []byte) *Target {
+// connectTarget creates the target's raw API client and starts the proxy in front of the API.
+func connectTarget(t *testing.T, target *Target, ca []byte) *Target {
 	t.Helper()
 
 	var err error
@@ -187,9 +187,9 @@ func (target *Target) sweep(t *testing.T) {
 	}
 }
 
-// Foreign returns a VMID inside the range for an unmanaged guest. It is in the middle, because
+// UnmanagedVMID returns a VMID inside the range for an unmanaged guest. It is in the middle, because
 // VMIDs are allocated upward from the highest one in use, so a guest at the end would leave none.
-func (target *Target) Foreign(offset int) int { return target.First + idsPerTest/2 + offset }
+func (target *Target) UnmanagedVMID(offset int) int { return target.First + idsPerTest/2 + offset }
 
 // Narrowed returns the target without its last VMID, and that VMID. Use it for a guest that is
 // outside the provider's range but still swept after the test.

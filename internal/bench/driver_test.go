@@ -54,7 +54,7 @@ func newDriver(b *testing.B, speed float64, n int, unit string) *driver {
 	if os.Getenv("TF_CLI_PATH") == "" {
 		b.Skip("TF_CLI_PATH names no CLI: run make bench")
 	}
-	must(b, cli.Forget("PROXMOX_"))
+	must(b, cli.UnsetEnvPrefix("PROXMOX_"))
 	lab, err := pvelab.New(pvelab.Options{Speed: speed})
 	must(b, err)
 	must(b, lab.Start())

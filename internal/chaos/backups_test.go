@@ -20,15 +20,15 @@ var fences = map[string]byhand.Guest{
 	"proxmox_fence_action.node": {VMID: fencedContainer, Type: "lxc", Node: fencedNode},
 }
 
-// backupDeeds run in every round, in addition to the random ones.
-var backupDeeds = []deed{
+// backupInterferences run in every round, in addition to the random ones.
+var backupInterferences = []interference{
 	{name: "back up what is fenced", early: true, do: backUpFenced},
-	{name: "back up", do: backUpOurs},
+	{name: "back up", do: backUpManaged},
 }
 
 var backupPhases = []pvelab.BackupPhase{pvelab.BackupLocked, pvelab.BackupStopped, pvelab.BackupPrelaunch, pvelab.BackupCopying, pvelab.BackupUnlocked}
 
-func backUpOurs(c *trial, random *rand.Rand) (func() error, error) {
+func backUpManaged(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "")
 	if err != nil {
 		return nil, err

@@ -70,18 +70,18 @@ type trial struct {
 	lentVolume string
 
 	mu        sync.Mutex
-	strangers map[int]stranger
+	unmanaged map[int]unmanagedGuest
 	loans     map[int]loan
 	// holds are the faults that hold this round's backups.
 	holds []int
 	// tally counts events.
 	tally   map[string]int
 	history []string
-	// rough means that this round may leave volumes behind: PVE does not free those that a lost or
+	// mayLeakVolumes means that this round may leave volumes behind: PVE does not free those that a lost or
 	// failed task created, or those on an unreachable storage. loose lists the volumes that were
 	// left.
-	rough bool
-	loose map[string]bool
+	mayLeakVolumes bool
+	leakedVolumes  map[string]bool
 	// begun is when the last round started.
 	begun time.Time
 }
@@ -105,13 +105,13 @@ func newTrial(t *testing.T, version string, seed uint64) *trial {
 	random := rand.New(rand.NewPCG(seed, 0))
 	c := &trial{
 		t: t, seed: seed, version: version, random: random, target: target, workspace: target.Workspace(t), wanted: firstWanted(random),
-		tally: map[string]int{}, strangers: map[int]stranger{}, loose: map[string]bool{}, hand: otherHand(t, target),
+		tally: map[string]int{}, unmanaged: map[int]unmanagedGuest{}, leakedVolumes: map[string]bool{}, hand: otherHand(t, target),
 		fencedAt: map[string]string{}, loans: map[int]loan{},
 	}
 	c.workspace.Setenv("TF_LOG_PROVIDER", "TRACE")
 	c.workspace.Setenv("TF_LOG_PATH", filepath.Join(c.workspace.Dir(), logFile))
 	t.Cleanup(c.report)
-	c.makeStrangers()
+	c.createUnmanagedGuests()
 	c.imagesBefore = c.images()
 	if c.wanted.pool != "" {
 		acctest.Must(t, c.hand.Call(t.Context(), "POST", "/pools", byhand.Params{"poolid": c.wanted.pool}, nil))
@@ -136,14 +136,14 @@ func (c *trial) run(length time.Duration) {
 	for end := time.Now().Add(length); time.Now().Before(end) && !c.t.Failed(); {
 		c.wanted.change(c.random)
 		r := draw(c.random)
-		for _, each := range backupDeeds {
+		for _, each := range backupInterferences {
 			r.add(each, c.random)
 		}
 		c.begin(r.String())
-		c.rough = r.rough()
+		c.mayLeakVolumes = r.mayLeakVolumes()
 		acctest.Must(c.t, c.workspace.Write(c.wanted.configuration(c.target)))
-		c.takeIn()
-		outcome := c.inTrouble(r)
+		c.followErrorAdvice()
+		outcome := c.applyUnderFaults(r)
 		c.tally[outcome]++
 		c.settle()
 		c.check(outcome)
@@ -161,7 +161,7 @@ func (c *trial) heal() {
 	c.begin("heal")
 	output, err := "", error(nil)
 	for range 4 {
-		c.takeIn()
+		c.followErrorAdvice()
 		if output, err = c.apply(); err == nil {
 			break
 		}
@@ -174,7 +174,7 @@ func (c *trial) heal() {
 	if changes, output, err := c.workspace.Plan(context.Background()); err != nil || changes {
 		c.t.Errorf("the plan is not empty: %v\n%s", err, output)
 	}
-	c.complete()
+	c.checkComplete()
 }
 
 func (c *trial) apply() (string, error) {
@@ -202,16 +202,16 @@ func (c *trial) end() {
 	c.check("end")
 }
 
-// takeIn follows the instructions in a failed run's errors. It clears stale locks, gives up lost
+// followErrorAdvice follows the instructions in a failed run's errors. It clears stale locks, gives up lost
 // data and forgets resources that are gone. Managed guests that a killed run left outside the state
 // are imported, or destroyed if no longer configured.
-func (c *trial) takeIn() {
+func (c *trial) followErrorAdvice() {
 	c.unlock()
 	c.endLoans()
 	state, err := c.workspace.State()
 	acctest.Must(c.t, err)
 	c.keep(state)
-	c.giveUp()
+	c.dropLostVolume()
 	c.disown(state)
 	there := map[int]bool{}
 	for _, each := range c.ours() {
@@ -256,9 +256,9 @@ func (c *trial) keep(state cli.State) {
 	}
 }
 
-// giveUp stops keeping the data volume once it was destroyed with its container and the provider
+// dropLostVolume stops keeping the data volume once it was destroyed with its container and the provider
 // reports that.
-func (c *trial) giveUp() {
+func (c *trial) dropLostVolume() {
 	if !strings.Contains(c.output, "a volume in reinstall.keep is missing") {
 		return
 	}

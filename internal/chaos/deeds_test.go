@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// deed is something that another user does in Proxmox VE during or right before a run. It may fail.
+// interference is something that another user does in Proxmox VE during or right before a run. It may fail.
 // Its undo function is called after the run.
-type deed struct {
+type interference struct {
 	name  string
 	early bool
 	do    func(*trial, *rand.Rand) (undo func() error, err error)
@@ -27,14 +27,14 @@ type deed struct {
 
 var errNobody = errors.New("there is none")
 
-var deeds = []deed{
+var deeds = []interference{
 	{name: "migrate", do: migrate},
 	{name: "copy by hand", do: copyByHand},
 	{name: "destroy by hand", do: destroyByHand},
-	{name: "take the id", early: true, do: takeID},
+	{name: "take the id", early: true, do: reuseVMID},
 	{name: "bring back a copy", early: true, do: bringBackCopy},
 	{name: "write the notes", do: writeNotes},
-	{name: "take the marker", do: takeMarker},
+	{name: "take the marker", do: removeMarker},
 	{name: "change cores", do: changeCores},
 	{name: "stop", do: power("stop")},
 	{name: "start", do: power("start")},
@@ -42,7 +42,7 @@ var deeds = []deed{
 	{name: "manage by HA", do: manageByHA},
 	{name: "start what is fenced", early: true, do: startFenced},
 	{name: "lose a node", do: loseNode},
-	{name: "take the rights", do: takeRights},
+	{name: "take the rights", do: revokePrivileges},
 	{name: "take a storage away", do: storage((*trial).storageAway)},
 	{name: "fill a storage", do: storage((*trial).storageFull)},
 	{name: "delete a seed", do: deleteSeed},
@@ -51,7 +51,7 @@ var deeds = []deed{
 }
 
 // doEarly performs the interference that precedes the run, and returns a function that undoes it.
-func (c *trial) doEarly(deeds []deed) (undo func()) {
+func (c *trial) doEarly(deeds []interference) (undo func()) {
 	var undos []func()
 	for _, each := range deeds {
 		if each.early {
@@ -62,10 +62,10 @@ func (c *trial) doEarly(deeds []deed) (undo func()) {
 }
 
 // doLate performs the remaining interference in order, until the run ends.
-func (c *trial) doLate(deeds []deed, ended <-chan struct{}) (undo func()) {
+func (c *trial) doLate(deeds []interference, ended <-chan struct{}) (undo func()) {
 	var undos []func()
-	late := slices.DeleteFunc(slices.Clone(deeds), func(d deed) bool { return d.early })
-	slices.SortStableFunc(late, func(a, b deed) int { return int(a.after - b.after) })
+	late := slices.DeleteFunc(slices.Clone(deeds), func(d interference) bool { return d.early })
+	slices.SortStableFunc(late, func(a, b interference) int { return int(a.after - b.after) })
 	begun := time.Now()
 	for _, each := range late {
 		select {
@@ -84,7 +84,7 @@ func inReverse(undos []func()) {
 	}
 }
 
-func (c *trial) perform(d deed) (undo func()) {
+func (c *trial) perform(d interference) (undo func()) {
 	back, err := d.do(c, d.random)
 	c.note("%s: %v", d.name, err)
 	if err == nil {
@@ -159,7 +159,7 @@ func (c *trial) makeCopy(g guest, vmid int) error {
 			err = errors.Join(err, c.configure(copied, byhand.Params{"delete": slot}))
 		}
 	}
-	c.addStranger(copied.Guest)
+	c.addUnmanaged(copied.Guest)
 	return err
 }
 
@@ -168,7 +168,7 @@ func (c *trial) freeID() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for vmid := c.target.First; ; vmid++ {
-		if _, taken := c.strangers[vmid]; !taken {
+		if _, taken := c.unmanaged[vmid]; !taken {
 			return vmid
 		}
 	}
@@ -202,8 +202,8 @@ func (c *trial) destroy(g guest) error {
 	return c.hand.Task(ctx, http.MethodDelete, g.path(), byhand.Params{"destroy-unreferenced-disks": 1})
 }
 
-// takeID destroys a managed VM and creates another with the same name and VMID.
-func takeID(c *trial, random *rand.Rand) (func() error, error) {
+// reuseVMID destroys a managed VM and creates another with the same name and VMID.
+func reuseVMID(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "qemu")
 	if err != nil {
 		return nil, err
@@ -220,7 +220,7 @@ func takeID(c *trial, random *rand.Rand) (func() error, error) {
 			return nil, err
 		}
 	}
-	c.addStranger(byhand.Guest{VMID: g.VMID, Node: g.Node, Type: "qemu"})
+	c.addUnmanaged(byhand.Guest{VMID: g.VMID, Node: g.Node, Type: "qemu"})
 	return nil, nil
 }
 
@@ -251,8 +251,8 @@ func writeNotes(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, c.configure(g, byhand.Params{"description": notes, "digest": g.config["digest"]})
 }
 
-// takeMarker removes the marker from the notes, and restores it afterward.
-func takeMarker(c *trial, random *rand.Rand) (func() error, error) {
+// removeMarker removes the marker from the notes, and restores it afterward.
+func removeMarker(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "")
 	if err != nil {
 		return nil, err
@@ -317,8 +317,8 @@ func loseNode(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, lab.NodeOnline(node)
 }
 
-// takeRights revokes all of the token's privileges, for a while or until the run ends.
-func takeRights(c *trial, random *rand.Rand) (func() error, error) {
+// revokePrivileges revokes all of the token's privileges, for a while or until the run ends.
+func revokePrivileges(c *trial, random *rand.Rand) (func() error, error) {
 	user, name, _ := strings.Cut(c.target.TokenID, "!")
 	set := func(separated int) error {
 		return c.hand.Call(context.Background(), http.MethodPut, "/access/users/"+user+"/token/"+name, byhand.Params{"privsep": separated}, nil)

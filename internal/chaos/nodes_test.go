@@ -57,21 +57,21 @@ func (s *storm) withoutNode(trouble nodeTrouble) {
 			s.t.Fatalf("%s: %v\n%s", command, err, output)
 		}
 	}
-	before := s.held()
+	before := s.stateAddresses()
 	s.t.Logf("%s is %s", nodes[node], trouble.name)
 	s.tally["node "+trouble.name]++
 	run(trouble.begin)
-	defer s.whole(len(nodes))
+	defer s.waitForAllNodes(len(nodes))
 	defer run(trouble.end)
 	time.Sleep(awayTime)
 	output, err := s.workspace.Run(context.Background(), "apply", "-refresh-only", "-auto-approve", "-lock=false")
-	if after := s.held(); !slices.Equal(after, before) {
+	if after := s.stateAddresses(); !slices.Equal(after, before) {
 		s.t.Errorf("while %s is %s, the state went from %v to %v (%v)\n%s", nodes[node], trouble.name, before, after, err, output)
 	}
 }
 
-// held returns the addresses in the state.
-func (s *storm) held() []string {
+// stateAddresses returns the addresses in the state.
+func (s *storm) stateAddresses() []string {
 	state, err := s.workspace.State()
 	acctest.Must(s.t, err)
 	var addresses []string
@@ -81,8 +81,8 @@ func (s *storm) held() []string {
 	return addresses
 }
 
-// whole waits until all nodes are back in the cluster.
-func (s *storm) whole(number int) {
+// waitForAllNodes waits until all nodes are back in the cluster.
+func (s *storm) waitForAllNodes(number int) {
 	for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); time.Sleep(2 * time.Second) {
 		var members []struct {
 			Online int `json:"online"`

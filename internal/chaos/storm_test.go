@@ -26,8 +26,8 @@ type storm struct {
 	workspace *cli.Workspace
 	// vms, cores and seed are the configured values.
 	vms, cores, seed int
-	// strangers holds the original configurations of the unmanaged guests.
-	strangers map[int]map[string]string
+	// unmanaged holds the original configurations of the unmanaged guests.
+	unmanaged map[int]map[string]string
 	tally     map[string]int
 }
 
@@ -43,9 +43,9 @@ func TestAccStorm(t *testing.T) {
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	s := &storm{
 		t: t, random: rand.New(rand.NewPCG(seed, 1)), target: target, workspace: target.Workspace(t),
-		vms: 2, cores: 1, strangers: map[int]map[string]string{}, tally: map[string]int{},
+		vms: 2, cores: 1, unmanaged: map[int]map[string]string{}, tally: map[string]int{},
 	}
-	s.makeStrangers()
+	s.createUnmanagedGuests()
 	troubles := s.nodeTroubles()
 	for end := time.Now().Add(time.Duration(number(t, "CHAOS_SECONDS", 15)) * time.Second); time.Now().Before(end) && !t.Failed(); {
 		s.round()
@@ -57,18 +57,18 @@ func TestAccStorm(t *testing.T) {
 	t.Logf("what happened: %v", s.tally)
 }
 
-// makeStrangers creates an unmanaged guest with the name of a managed one, and another that also
+// createUnmanagedGuests creates an unmanaged guest with the name of a managed one, and another that also
 // has a copied marker.
-func (s *storm) makeStrangers() {
+func (s *storm) createUnmanagedGuests() {
 	ctx := context.Background()
-	first := s.target.Foreign(0)
+	first := s.target.UnmanagedVMID(0)
 	copied := marker + "5f0c1f3e-6a7b-4c8d-9e0f-112233445566/" + strconv.Itoa(first)
 	for vmid, params := range map[int]byhand.Params{first: {"name": "storm-0"}, first + 1: {"name": "storm-1", "description": copied}} {
 		acctest.Must(s.t, s.target.Hand.CreateVM(ctx, s.target.Node, vmid, params))
 		s.t.Cleanup(func() { acctest.Must(s.t, s.target.Hand.Destroy(ctx, vmid)) })
 		config, err := s.target.Hand.Config(ctx, vmid)
 		acctest.Must(s.t, err)
-		s.strangers[vmid] = config
+		s.unmanaged[vmid] = config
 	}
 }
 
@@ -94,21 +94,21 @@ func (s *storm) round() {
 	r := draw(s.random)
 	for _, fault := range r.faults {
 		fault.Optional = true
-		s.target.Proxy.Break(fault)
+		s.target.Proxy.Inject(fault)
 	}
 	process, err := s.workspace.Start(context.Background(), "apply", "-auto-approve", "-lock=false")
 	acctest.Must(s.t, err)
 	kill := time.AfterFunc(2*r.after, func() { _ = kills[r.kill].do(process) }) // The process may have exited already.
 	output, err := process.Wait()
 	kill.Stop()
-	s.target.Proxy.MendAll()
+	s.target.Proxy.RemoveAllFaults()
 	s.target.Settle(s.t)
 	s.tally["rounds"]++
 	s.tally[kills[r.kill].name]++
 	if err != nil {
 		s.tally["failed"]++
 	}
-	s.takeIn()
+	s.followErrorAdvice()
 	s.check(output)
 }
 
@@ -116,12 +116,14 @@ func (s *storm) round() {
 func (s *storm) ours() []byhand.Guest {
 	guests, err := s.target.Hand.LiveVMs(context.Background())
 	acctest.Must(s.t, err)
-	return slices.DeleteFunc(guests, func(g byhand.Guest) bool { return !s.target.Mine(g.VMID) || s.strangers[g.VMID] != nil || g.IsStub() })
+	return slices.DeleteFunc(guests, func(g byhand.Guest) bool {
+		return !s.target.InRange(g.VMID) || s.unmanaged[g.VMID] != nil || g.IsStub()
+	})
 }
 
-// takeIn follows the instructions after a killed run. VMs that are not in the state are imported,
+// followErrorAdvice follows the instructions after a killed run. VMs that are not in the state are imported,
 // or destroyed if no longer configured.
-func (s *storm) takeIn() {
+func (s *storm) followErrorAdvice() {
 	state, err := s.workspace.State()
 	acctest.Must(s.t, err)
 	for _, guest := range s.ours() {
@@ -146,7 +148,7 @@ func (s *storm) takeIn() {
 // check verifies the invariants.
 func (s *storm) check(output string) {
 	s.t.Helper()
-	for vmid, before := range s.strangers {
+	for vmid, before := range s.unmanaged {
 		if now, err := s.target.Hand.Config(context.Background(), vmid); err != nil || !maps.Equal(now, before) {
 			s.t.Errorf("VM %d of others was %v and is %v (%v)\n%s", vmid, before, now, err, output)
 		}
@@ -171,7 +173,7 @@ func (s *storm) heal() {
 		if output, err = s.workspace.Apply(context.Background(), "-lock=false"); err == nil {
 			break
 		}
-		s.takeIn()
+		s.followErrorAdvice()
 	}
 	acctest.Must(s.t, err)
 	if changes, output, err := s.workspace.Plan(context.Background(), "-lock=false"); err != nil || changes {

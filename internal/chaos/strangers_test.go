@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// stranger is an unmanaged guest in its original state.
-type stranger struct {
+// unmanagedGuest is an unmanaged guest in its original state.
+type unmanagedGuest struct {
 	byhand.Guest
 	config map[string]string
 	status string
@@ -24,11 +24,11 @@ type stranger struct {
 	tasks map[string]bool
 }
 
-// makeStrangers creates unmanaged guests with the names of managed ones. Some are running, one is a
+// createUnmanagedGuests creates unmanaged guests with the names of managed ones. Some are running, one is a
 // copy of the template, and one has a copied marker. The lab's own guests are unmanaged too.
-func (c *trial) makeStrangers() {
+func (c *trial) createUnmanagedGuests() {
 	ctx := context.Background()
-	first := c.target.Foreign(0)
+	first := c.target.UnmanagedVMID(0)
 	copied := marker + "5f0c1f3e-6a7b-4c8d-9e0f-112233445566/" + strconv.Itoa(first)
 	for vmid, params := range map[int]byhand.Params{
 		first:     {"name": "chaos-0", "scsi0": "local-lvm:1"},
@@ -50,12 +50,12 @@ func (c *trial) makeStrangers() {
 	guests, err := c.hand.Guests(ctx)
 	acctest.Must(c.t, err)
 	for _, guest := range guests {
-		c.addStranger(guest)
+		c.addUnmanaged(guest)
 	}
 }
 
-// addStranger records an unmanaged guest's current state.
-func (c *trial) addStranger(guest byhand.Guest) {
+// addUnmanaged records an unmanaged guest's current state.
+func (c *trial) addUnmanaged(guest byhand.Guest) {
 	if isFenced(guest.VMID) {
 		return
 	}
@@ -68,13 +68,13 @@ func (c *trial) addStranger(guest byhand.Guest) {
 	config := c.readable(guest)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.strangers[guest.VMID] = stranger{guest, config, c.status(guest), c.volumesOf(guest, config), tasks}
+	c.unmanaged[guest.VMID] = unmanagedGuest{guest, config, c.status(guest), c.volumesOf(guest, config), tasks}
 }
 
 func (c *trial) isStranger(vmid int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, is := c.strangers[vmid]
+	_, is := c.unmanaged[vmid]
 	return is || isFenced(vmid)
 }
 
@@ -136,14 +136,14 @@ func (c *trial) tasks() []task {
 	return all
 }
 
-// checkStrangers checks that each unmanaged guest has its original configuration, digest and power
+// checkUnmanaged checks that each unmanaged guest has its original configuration, digest and power
 // state, and no task started by the provider. The only exception is cloning a template.
-func (c *trial) checkStrangers(when string) {
+func (c *trial) checkUnmanaged(when string) {
 	c.t.Helper()
 	tasks := c.tasks()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, s := range c.strangers {
+	for _, s := range c.unmanaged {
 		if config := c.config(s.Guest); !maps.Equal(config, s.config) {
 			c.t.Errorf("%s: %s %d of others was %v and is %v", when, s.Type, s.VMID, s.config, config)
 		}
@@ -151,7 +151,7 @@ func (c *trial) checkStrangers(when string) {
 			c.t.Errorf("%s: %s %d of others was %s and is %s", when, s.Type, s.VMID, s.status, status)
 		}
 		for _, task := range tasks {
-			if task.ID != strconv.Itoa(s.VMID) || s.tasks[task.UPID] || !c.isProviders(task) || task.Type == "qmclone" && s.Template == 1 {
+			if task.ID != strconv.Itoa(s.VMID) || s.tasks[task.UPID] || !c.startedByProvider(task) || task.Type == "qmclone" && s.Template == 1 {
 				continue
 			}
 			c.t.Errorf("%s: the provider has begun %s", when, task.UPID)
@@ -163,7 +163,7 @@ func (c *trial) checkStrangers(when string) {
 	}
 }
 
-// isProviders reports whether the provider's token started a task.
-func (c *trial) isProviders(task task) bool {
+// startedByProvider reports whether the provider's token started a task.
+func (c *trial) startedByProvider(task task) bool {
 	return strings.Contains(task.UPID, ":"+c.target.TokenID+":") || task.User+"!"+task.Token == c.target.TokenID
 }

@@ -56,11 +56,11 @@ var kills = []struct {
 // round is one run and everything that happens to it. It is drawn in advance, so that a seed
 // reproduces the same rounds.
 type round struct {
-	faults []proxy.Fault
-	tasks  []pvelab.TaskFault
-	deeds  []deed
-	kill   int
-	after  time.Duration
+	faults        []proxy.Fault
+	tasks         []pvelab.TaskFault
+	interferences []interference
+	kill          int
+	after         time.Duration
 }
 
 func draw(random *rand.Rand) round {
@@ -82,15 +82,15 @@ func draw(random *rand.Rand) round {
 }
 
 // add schedules interference in the round.
-func (r *round) add(d deed, random *rand.Rand) {
+func (r *round) add(d interference, random *rand.Rand) {
 	d.random = rand.New(rand.NewPCG(random.Uint64(), 0))
 	d.after = time.Duration(random.IntN(1500)) * time.Millisecond
-	r.deeds = append(r.deeds, d)
+	r.interferences = append(r.interferences, d)
 }
 
 func (r round) String() string {
 	text := fmt.Sprintf("%s after %s, deeds:", kills[r.kill].name, r.after)
-	for _, each := range r.deeds {
+	for _, each := range r.interferences {
 		text += fmt.Sprintf(" %s (%s)", each.name, each.after)
 	}
 	for _, fault := range r.faults {
@@ -102,9 +102,9 @@ func (r round) String() string {
 	return text
 }
 
-// rough reports whether PVE may leave volumes behind.
-func (r round) rough() bool {
-	return len(r.tasks) > 0 || slices.ContainsFunc(r.deeds, func(d deed) bool {
+// mayLeakVolumes reports whether PVE may leave volumes behind.
+func (r round) mayLeakVolumes() bool {
+	return len(r.tasks) > 0 || slices.ContainsFunc(r.interferences, func(d interference) bool {
 		return slices.Contains([]string{"lose a node", "take a storage away", "fill a storage"}, d.name)
 	})
 }
@@ -118,20 +118,20 @@ func words(fault any) string {
 	return string(text)
 }
 
-// inTrouble applies the configuration under the round's faults, interference and kill, and returns
+// applyUnderFaults applies the configuration under the round's faults, interference and kill, and returns
 // the run's outcome.
-func (c *trial) inTrouble(r round) string {
+func (c *trial) applyUnderFaults(r round) string {
 	lab := c.target.Lab.Faults()
 	defer lab.Clear()
-	defer c.target.Proxy.MendAll()
+	defer c.target.Proxy.RemoveAllFaults()
 	for _, fault := range r.faults {
-		c.target.Proxy.Break(fault)
+		c.target.Proxy.Inject(fault)
 	}
 	for _, fault := range r.tasks {
 		_, err := lab.AddTask(fault)
 		acctest.Must(c.t, err)
 	}
-	undo := c.doEarly(r.deeds)
+	undo := c.doEarly(r.interferences)
 
 	process, err := c.workspace.Start(context.Background(), "apply", "-auto-approve")
 	acctest.Must(c.t, err)
@@ -142,7 +142,7 @@ func (c *trial) inTrouble(r round) string {
 		close(ended)
 	}()
 	others := make(chan func())
-	go func() { others <- c.doLate(r.deeds, ended) }()
+	go func() { others <- c.doLate(r.interferences, ended) }()
 	outcome := "ended by itself"
 	select {
 	case <-ended:

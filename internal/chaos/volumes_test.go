@@ -108,15 +108,15 @@ func (c *trial) volumesOf(g byhand.Guest, config map[string]string) map[string]s
 	return volumes
 }
 
-// checkForeignVolumes checks that the volumes of unmanaged guests are unchanged since they were
+// checkUnmanagedVolumes checks that the volumes of unmanaged guests are unchanged since they were
 // first seen.
-func (c *trial) checkForeignVolumes(when string) {
+func (c *trial) checkUnmanagedVolumes(when string) {
 	c.t.Helper()
-	for vmid, s := range c.strangers {
+	for vmid, s := range c.unmanaged {
 		now := c.volumesOf(s.Guest, s.config)
 		if s.volumes == nil {
 			s.volumes = now
-			c.strangers[vmid] = s
+			c.unmanaged[vmid] = s
 		}
 		if !maps.Equal(now, s.volumes) {
 			c.t.Errorf("%s: the volumes of %s %d of others were %v and are %v", when, s.Type, vmid, s.volumes, now)

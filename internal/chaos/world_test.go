@@ -94,10 +94,10 @@ func (c *trial) images() []string {
 // check verifies the invariants.
 func (c *trial) check(when string) {
 	c.t.Helper()
-	c.checkStrangers(when)
-	c.checkForeignVolumes(when)
+	c.checkUnmanaged(when)
+	c.checkUnmanagedVolumes(when)
 	c.checkFences(when)
-	c.checkDoubles(when)
+	c.checkDuplicates(when)
 	c.checkData(when)
 	c.checkVolumes(when)
 	c.checkSecrets(when)
@@ -119,8 +119,8 @@ func (c *trial) noteWorld(when string) {
 	c.note("%s: %s; other images: %s", when, strings.Join(guests, ", "), strings.Join(images, ", "))
 }
 
-// checkDoubles checks that no two managed guests share a name or a UID.
-func (c *trial) checkDoubles(when string) {
+// checkDuplicates checks that no two managed guests share a name or a UID.
+func (c *trial) checkDuplicates(when string) {
 	c.t.Helper()
 	seen := map[string]int{}
 	for _, each := range c.ours() {
@@ -163,7 +163,7 @@ func (c *trial) checkVolumes(when string) {
 	volumes, mine := c.volumes(), map[int]bool{}
 	for _, each := range c.ours() {
 		mine[each.VMID] = true
-		for _, value := range c.inForce(each) {
+		for _, value := range c.currentConfig(each) {
 			volid, _, _ := strings.Cut(value, ",")
 			named[volid] = true
 		}
@@ -179,17 +179,17 @@ func (c *trial) checkVolumes(when string) {
 	for _, each := range volumes {
 		belongs := each.VMID == 0 || there[each.VMID] && (named[each.VolID] || !mine[each.VMID])
 		switch {
-		case belongs || c.loose[each.VolID]:
-		case c.rough:
-			c.loose[each.VolID] = true
+		case belongs || c.leakedVolumes[each.VolID]:
+		case c.mayLeakVolumes:
+			c.leakedVolumes[each.VolID] = true
 		default:
 			c.t.Errorf("%s: the volume %s belongs to nobody", when, each.VolID)
 		}
 	}
 }
 
-// inForce returns the configuration that a guest is running with, without pending changes.
-func (c *trial) inForce(g guest) map[string]string {
+// currentConfig returns the configuration that a guest is running with, without pending changes.
+func (c *trial) currentConfig(g guest) map[string]string {
 	var raw map[string]any
 	acctest.Must(c.t, c.hand.Call(context.Background(), http.MethodGet, g.path()+"/config", byhand.Params{"current": 1}, &raw))
 	config := map[string]string{}
@@ -222,9 +222,9 @@ func (c *trial) checkSecrets(when string) {
 	acctest.Must(c.t, os.RemoveAll(filepath.Join(c.workspace.Dir(), logFile)))
 }
 
-// complete checks that the managed guests are exactly the configured ones, that guests and
+// checkComplete checks that the managed guests are exactly the configured ones, that guests and
 // resources match one to one, and that there are no stray images.
-func (c *trial) complete() {
+func (c *trial) checkComplete() {
 	c.t.Helper()
 	state, err := c.workspace.State()
 	acctest.Must(c.t, err)

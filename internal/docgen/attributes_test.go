@@ -8,9 +8,9 @@ import (
 	tfjson "github.com/hashicorp/terraform-json"
 )
 
-// TestShownAttributesExist checks the nested attributes in all examples against the schema. No CLI
+// TestExampleAttributesExist checks the nested attributes in all examples against the schema. No CLI
 // does this: it silently drops unknown attributes of an object.
-func TestShownAttributesExist(t *testing.T) {
+func TestExampleAttributesExist(t *testing.T) {
 	t.Parallel()
 
 	found := read(t)

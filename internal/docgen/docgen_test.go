@@ -76,7 +76,7 @@ func TestImportsAreShown(t *testing.T) {
 
 	found := read(t)
 	for _, kind := range provider.ObjectKinds() {
-		if kind.IsAlways() {
+		if kind.AlwaysExists() {
 			delete(found.ResourceSchemas, "proxmox_"+kind.Name) // Singletons are not imported.
 		}
 	}
@@ -132,9 +132,9 @@ func TestTemplates(t *testing.T) {
 	}
 }
 
-// TestAccSchemaIsTheCLIs compares the schema with a CLI's output, for all features that the CLI
+// TestAccSchemaMatchesCLIOutput compares the schema with a CLI's output, for all features that the CLI
 // supports.
-func TestAccSchemaIsTheCLIs(t *testing.T) {
+func TestAccSchemaMatchesCLIOutput(t *testing.T) {
 	t.Parallel()
 
 	target := acctest.New(t)

@@ -19,7 +19,7 @@ import (
 // references.
 func writeExamples(examples string) error {
 	for _, kind := range provider.ObjectKinds() {
-		if kind.IsAlways() {
+		if kind.AlwaysExists() {
 			continue // Singletons are neither imported nor listed.
 		}
 		if err := writeExample(examples, kind); err != nil {

@@ -61,9 +61,9 @@ func shownBlocks(t *testing.T) (blocks hclsyntax.Blocks) {
 	return blocks
 }
 
-// TestShownToNewerCLIs checks the documented actions, list resources and imports by identity
+// TestActionListAndImportExamplesMatchSchema checks the documented actions, list resources and imports by identity
 // against the schema, which a CLI older than Terraform 1.14 cannot do.
-func TestShownToNewerCLIs(t *testing.T) {
+func TestActionListAndImportExamplesMatchSchema(t *testing.T) {
 	t.Parallel()
 
 	found := read(t)

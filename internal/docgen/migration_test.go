@@ -83,9 +83,9 @@ func words(attributes map[string]*tfjson.SchemaAttribute) map[string]bool {
 	return all
 }
 
-// theirs lists the attributes of the other providers' VMs, containers and provider blocks (bpg
+// otherProviderAttributes lists the attributes of the other providers' VMs, containers and provider blocks (bpg
 // 0.111.1, Telmate 3.0.2-rc09), by guide and heading.
-var theirs = map[string]map[string]string{
+var otherProviderAttributes = map[string]map[string]string{
 	"coming-from-bpg": {
 		"The provider block": "endpoint api_token username password otp auth_ticket csrf_prevention_token insecure min_tls ssh tmp_dir " +
 			"random_vm_ids random_vm_id_start random_vm_id_end",
@@ -118,7 +118,7 @@ var theirs = map[string]map[string]string{
 func TestMigrationTablesAreComplete(t *testing.T) {
 	t.Parallel()
 
-	for guide, sections := range theirs {
+	for guide, sections := range otherProviderAttributes {
 		content, err := os.ReadFile(filepath.Join(root, "templates/guides", guide+".md"))
 		if err != nil {
 			t.Fatal(err)

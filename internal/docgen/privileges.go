@@ -152,8 +152,8 @@ func (p page) privileges() (string, error) {
 
 func row(need privileges.Need) string {
 	privilege, why := "`"+need.Privilege+"`"+need.In8(), need.Why
-	if need.Only != "" {
-		why += ", if `" + need.Only + "` is configured"
+	if need.OnlyFor != "" {
+		why += ", if `" + need.OnlyFor + "` is configured"
 	}
 	return fmt.Sprintf("| %s | `%s` | %s |\n", privilege, need.Path, why)
 }

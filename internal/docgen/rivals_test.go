@@ -14,9 +14,9 @@ var named = regexp.MustCompile("(data source|action|ephemeral|resource)|`(proxmo
 
 var folderOf = map[string]string{"data source": "data-sources", "action": "actions", "ephemeral": "ephemeral-resources", "resource": "resources"}
 
-// TestTablesNameAllThereIs checks that the tables of resources by task and of other providers name
+// TestGuideTablesListEveryType checks that the tables of resources by task and of other providers name
 // exactly the types that the provider has.
-func TestTablesNameAllThereIs(t *testing.T) {
+func TestGuideTablesListEveryType(t *testing.T) {
 	t.Parallel()
 
 	there := map[string]bool{}
@@ -51,9 +51,9 @@ func TestTablesNameAllThereIs(t *testing.T) {
 	}
 }
 
-// rivals lists the type names of bpg/proxmox 0.111.1 and Telmate/proxmox 3.0.2-rc09 without their
+// otherProviderTypes lists the type names of bpg/proxmox 0.111.1 and Telmate/proxmox 3.0.2-rc09 without their
 // prefixes, by table heading.
-var rivals = map[string]string{
+var otherProviderTypes = map[string]string{
 	"Resources": "acl acme_account acme_certificate acme_dns_plugin apt_repository apt_standard_repository backup_job ceph_pool certificate cloned_vm " +
 		"cluster_firewall cluster_firewall_security_group cluster_options container dns download_file file firewall_alias firewall_ipset " +
 		"firewall_options firewall_rules group hagroup hardware_mapping_dir hardware_mapping_pci hardware_mapping_usb haresource harule hosts " +
@@ -72,12 +72,12 @@ var rivals = map[string]string{
 		"ha_groups",
 }
 
-// TestRivalsAreComplete checks that the guide lists each of them, with its equivalent or the reason
+// TestGuideCoversAllTypesOfOtherProviders checks that the guide lists each of them, with its equivalent or the reason
 // there is none.
-func TestRivalsAreComplete(t *testing.T) {
+func TestGuideCoversAllTypesOfOtherProviders(t *testing.T) {
 	t.Parallel()
 
-	for heading, names := range rivals {
+	for heading, names := range otherProviderTypes {
 		_, section, _ := strings.Cut(readPage(t, "templates/guides/what-rivals-have.md"), "\n## "+heading+"\n")
 		section, _, _ = strings.Cut(section, "\n## ")
 		told := map[string]bool{}

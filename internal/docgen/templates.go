@@ -80,7 +80,7 @@ func sectionsOf(folder, name, description, examples string) (map[string]string, 
 		examplesHere:    verbatim(shown),
 		detailsHere:     details,
 		privilegesHere:  privileges,
-		timeoutsHere:    about.limits(folder),
+		timeoutsHere:    about.timeoutsSection(folder),
 	}, errors.Join(errPrivileges, errSubcategory, errExamples)
 }
 
@@ -106,8 +106,8 @@ func writePage(to, folder, name string, sections map[string]string) error {
 	return os.WriteFile(file, []byte(complete), 0o600)
 }
 
-// limits renders the Timeouts section of a page in the given directory.
-func (p page) limits(folder string) string {
+// timeoutsSection renders the Timeouts section of a page in the given directory.
+func (p page) timeoutsSection(folder string) string {
 	const head = "## Timeouts\n\n"
 	switch {
 	case p.timeouts != "":

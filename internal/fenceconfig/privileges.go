@@ -21,10 +21,10 @@ func (r Request) CheckPrivileges(ctx context.Context, client *proxmox.Client, di
 	action := fencing.Action(r.Action.ValueString())
 	use := tfbase.Use{Capability: string(action), Action: "perform " + string(action), Scope: privileges.Scope{}}
 	switch vmid := int(r.VMID.ValueInt64()); {
-	case action.OfNode() && !r.Node.IsUnknown():
+	case action.IsNodeAction() && !r.Node.IsUnknown():
 		use.Scope["node"] = []string{r.Node.ValueString()}
-	case !action.OfNode():
-		use.Spare = func(n privileges.Need) bool { return n.Privilege == "Sys.Audit" }
+	case !action.IsNodeAction():
+		use.Skip = func(n privileges.Need) bool { return n.Privilege == "Sys.Audit" }
 		if _, listed, err := client.View.Guest(ctx, vmid); err == nil && listed {
 			use.Scope["vmid"] = []string{strconv.Itoa(vmid)}
 		}

@@ -95,9 +95,9 @@ func (r Request) Check(diags *diag.Diagnostics) {
 			diags.AddAttributeError(path.Root(name), "Invalid attributes for the fence action", fmt.Sprintf("%s %s %s.", action, verb, name))
 		}
 	}
-	wants("vmid", r.VMID, !action.OfNode())
+	wants("vmid", r.VMID, !action.IsNodeAction())
 	wants("nics", r.NICs, action == fencing.LinkDown)
-	if action.OfNode() {
+	if action.IsNodeAction() {
 		wants("uid", r.UID, false)
 	}
 }
@@ -109,13 +109,13 @@ func (r Request) CheckScope(scope proxmox.FenceScope, diags *diag.Diagnostics) {
 		return
 	}
 	switch {
-	case action.OfNode() && !r.Foreign.ValueBool():
+	case action.IsNodeAction() && !r.Foreign.ValueBool():
 		diags.AddAttributeError(path.Root("foreign"), "Fencing a node requires foreign = true",
 			"Fencing a node stops unmanaged guests too. Nothing was stopped.")
-	case action.OfNode() && !slices.Contains(scope.Nodes, r.Node.ValueString()):
+	case action.IsNodeAction() && !slices.Contains(scope.Nodes, r.Node.ValueString()):
 		diags.AddAttributeError(path.Root("node"), "The node is not in the fence scope", fmt.Sprintf(
 			"List it in the provider block: fence_scope = { nodes = [%q] }. Nothing was stopped.", r.Node.ValueString()))
-	case !action.OfNode() && r.Foreign.ValueBool() && !slices.Contains(scope.VMIDs, int(r.VMID.ValueInt64())):
+	case !action.IsNodeAction() && r.Foreign.ValueBool() && !slices.Contains(scope.VMIDs, int(r.VMID.ValueInt64())):
 		diags.AddAttributeError(path.Root("vmid"), "The VM is not in the fence scope", fmt.Sprintf(
 			"List it in the provider block: fence_scope = { vmids = [%d] }, or omit foreign if the provider manages the VM. Nothing was stopped.", r.VMID.ValueInt64()))
 	}
@@ -142,8 +142,8 @@ func (r Request) Fence(ctx context.Context, diags *diag.Diagnostics) fencing.Req
 	return f
 }
 
-// Within returns a context limited by the request's timeout.
-func (r Request) Within(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
+// WithTimeout returns a context limited by the request's timeout.
+func (r Request) WithTimeout(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
 	return context.WithTimeout(ctx, Duration(r.Timeout, DefaultTimeout))
 }
 
@@ -157,8 +157,8 @@ func Duration(value types.String, otherwise string) time.Duration {
 	return duration
 }
 
-// Doing describes a fence as a verb phrase, for error summaries.
-func Doing(f fencing.Request) string {
+// Describe describes a fence as a verb phrase, for error summaries.
+func Describe(f fencing.Request) string {
 	switch f.Action {
 	case fencing.Stop:
 		return fmt.Sprintf("stop VM %d on node %s", f.VMID, f.Node)

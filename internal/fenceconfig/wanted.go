@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/fencing"
 )
 
-// WarnWanted warns about the guests whose requested HA state was started. PVE has the HA manager
+// WarnHAStateChanged warns about the guests whose requested HA state was started. PVE has the HA manager
 // stop them, which changes that state.
-func WarnWanted(before fencing.Before, diags *diag.Diagnostics) {
+func WarnHAStateChanged(before fencing.Before, diags *diag.Diagnostics) {
 	wanted := before.WantedByHA()
 	if len(wanted) == 0 {
 		return

@@ -26,7 +26,7 @@ var (
 func newBackupBench(t *testing.T) *fenceBench {
 	t.Helper()
 
-	b := newFenceBench(t, "9.2", swiftly)
+	b := newFenceBench(t, "9.2", fastClock)
 	b.vm(t, "pve2", 101, byhand.Params{"scsi0": "local-lvm:1"})
 	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, "/nodes/pve2/lxc", byhand.Params{
 		"vmid": backedUpContainer, "ostemplate": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "rootfs": "local-lvm:1",
@@ -77,9 +77,9 @@ func TestFenceWaitsForStopModeBackup(t *testing.T) {
 	}
 }
 
-// TestFenceTimesOutBeforeItStops checks that a node fence that times out waiting for a backup has
+// TestFenceTimeoutDuringBackupStopsNothing checks that a node fence that times out waiting for a backup has
 // stopped nothing.
-func TestFenceTimesOutBeforeItStops(t *testing.T) {
+func TestFenceTimeoutDuringBackupStopsNothing(t *testing.T) {
 	t.Parallel()
 
 	b := newBackupBench(t)
@@ -96,9 +96,9 @@ func TestFenceTimesOutBeforeItStops(t *testing.T) {
 	b.wantProof(t, durableVM, Lapsed, "VM 101 runs")
 }
 
-// TestProofForeseesRestart checks that a guest that a backup stopped only temporarily does not
+// TestProveDetectsRestartAfterBackup checks that a guest that a backup stopped only temporarily does not
 // count as fenced. The job's log has more than one page.
-func TestProofForeseesRestart(t *testing.T) {
+func TestProveDetectsRestartAfterBackup(t *testing.T) {
 	t.Parallel()
 
 	b := newBackupBench(t)
@@ -142,15 +142,15 @@ func TestNightlyBackupKeepsFence(t *testing.T) {
 	}
 }
 
-// TestLockWithoutTaskIsNoProof covers a lock whose operation may or may not start the guest.
-func TestLockWithoutTaskIsNoProof(t *testing.T) {
+// TestLockWithoutTaskMakesFenceTransient covers a lock whose operation may or may not start the guest.
+func TestLockWithoutTaskMakesFenceTransient(t *testing.T) {
 	t.Parallel()
 
 	for _, lock := range []string{"backup", "migrate", "rollback"} {
 		t.Run(lock, func(t *testing.T) {
 			t.Parallel()
 
-			b := newFenceBench(t, "9.2", swiftly)
+			b := newFenceBench(t, "9.2", fastClock)
 			_, err := b.Do(http.MethodPost, "/nodes/pve2/qemu", map[string]string{"vmid": "101"})
 			pvetest.NoError(t, err)
 			_, err = b.Do(http.MethodPut, "/nodes/pve2/qemu/101/config", map[string]string{"lock": lock})

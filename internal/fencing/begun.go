@@ -8,26 +8,26 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// begunTimeout limits the check of what a failed fence has stopped.
-const begunTimeout = 30 * time.Second
+// partialCheckTimeout limits the check of what a failed fence has stopped.
+const partialCheckTimeout = 30 * time.Second
 
-// begun adds what has been stopped so far to a fence's error. It checks even if the context has
+// newPartialError adds what has been stopped so far to a fence's error. It checks even if the context has
 // ended, which may be why the fence failed.
-func begun(ctx context.Context, c *proxmox.Client, f Request, before Before, err error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), begunTimeout)
+func newPartialError(ctx context.Context, c *proxmox.Client, f Request, before Before, err error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), partialCheckTimeout)
 	defer cancel()
-	e := &BegunError{Err: err}
-	e.Taken, e.Unread = taken(ctx, c, f, before)
+	e := &PartialError{Err: err}
+	e.Stopped, e.ReadErr = stoppedSoFar(ctx, c, f, before)
 	return e
 }
 
-// taken lists the guests or links that a fence has stopped or taken down so far.
-func taken(ctx context.Context, c *proxmox.Client, f Request, before Before) ([]string, error) {
+// stoppedSoFar lists the guests or links that a fence has stopped or taken down so far.
+func stoppedSoFar(ctx context.Context, c *proxmox.Client, f Request, before Before) ([]string, error) {
 	switch {
-	case f.Action.OfNode():
-		return takenGuests(ctx, c, f, before)
+	case f.Action.IsNodeAction():
+		return stoppedGuests(ctx, c, f, before)
 	case f.Action == LinkDown:
-		return takenLinks(ctx, c, f, before)
+		return downedLinks(ctx, c, f, before)
 	}
 	status, err := c.VMs.Status(ctx, f.Node, f.VMID)
 	if err != nil || status.IsUp() {
@@ -36,7 +36,7 @@ func taken(ctx context.Context, c *proxmox.Client, f Request, before Before) ([]
 	return []string{f.guest().String()}, nil
 }
 
-func takenGuests(ctx context.Context, c *proxmox.Client, f Request, before Before) (taken []string, err error) {
+func stoppedGuests(ctx context.Context, c *proxmox.Client, f Request, before Before) (taken []string, err error) {
 	guests, err := nodeGuests(ctx, c, f.Node)
 	for _, g := range guests {
 		ran := slices.ContainsFunc(before.Guests, func(b Guest) bool { return b.VMID == g.VMID && b.Kind == g.kind })
@@ -47,7 +47,7 @@ func takenGuests(ctx context.Context, c *proxmox.Client, f Request, before Befor
 	return taken, err
 }
 
-func takenLinks(ctx context.Context, c *proxmox.Client, f Request, before Before) (taken []string, err error) {
+func downedLinks(ctx context.Context, c *proxmox.Client, f Request, before Before) (taken []string, err error) {
 	config, err := c.VMs.Pending(ctx, f.Node, f.VMID)
 	if err != nil {
 		return nil, err
@@ -61,10 +61,10 @@ func takenLinks(ctx context.Context, c *proxmox.Client, f Request, before Before
 	return taken, nil
 }
 
-// tellWanted reports the guests whose requested HA state is started. The manager is asked to stop
+// reportHAGuests reports the guests whose requested HA state is started. The manager is asked to stop
 // them, and keeps them stopped.
-func (f Request) tellWanted(before Before) {
+func (f Request) reportHAGuests(before Before) {
 	for _, g := range before.WantedByHA() {
-		f.tell("%s has the requested HA state started; asking HA to stop it", g)
+		f.report("%s has the requested HA state started; asking HA to stop it", g)
 	}
 }

@@ -31,8 +31,8 @@ func broken(method, path string) pvelab.Fault {
 	return pvelab.Fault{Method: method, Path: path, Status: http.StatusInternalServerError, Text: "something broke"}
 }
 
-// TestFenceNodeCannotAsk checks that nothing is stopped if a check cannot be run.
-func TestFenceNodeCannotAsk(t *testing.T) {
+// TestFenceNodeStopsNothingIfCheckFails checks that nothing is stopped if a check cannot be run.
+func TestFenceNodeStopsNothingIfCheckFails(t *testing.T) {
 	t.Parallel()
 
 	durable := Request{Action: StopGuests, Node: "pve2", Foreign: true, RequireDurable: true}
@@ -62,9 +62,9 @@ func TestFenceNodeCannotAsk(t *testing.T) {
 	}
 }
 
-// TestFenceNodeOfOneThatLeft checks that the onboot setting of a guest that leaves the node while
+// TestFenceNodeIgnoresGuestThatLeft checks that the onboot setting of a guest that leaves the node while
 // being read is ignored.
-func TestFenceNodeOfOneThatLeft(t *testing.T) {
+func TestFenceNodeIgnoresGuestThatLeft(t *testing.T) {
 	t.Parallel()
 
 	b := newFenceBench(t, "9.2")
@@ -78,9 +78,9 @@ func TestFenceNodeOfOneThatLeft(t *testing.T) {
 	}
 }
 
-// TestFenceNodeHalfDone has one of two guests fail to stop. The error must say which one, why, and
+// TestFenceNodeReportsPartialStop has one of two guests fail to stop. The error must say which one, why, and
 // that the other is stopped.
-func TestFenceNodeHalfDone(t *testing.T) {
+func TestFenceNodeReportsPartialStop(t *testing.T) {
 	t.Parallel()
 
 	b := newFenceBench(t, "9.2")
@@ -102,13 +102,13 @@ func TestFenceNodeHalfDone(t *testing.T) {
 		}
 	}
 	_, before, err := Fence(ctx, b.client, f)
-	var unproven *UnprovenError
-	var begun *BegunError
+	var unproven *UnverifiedError
+	var begun *PartialError
 	if !errors.As(err, &unproven) || !errors.As(err, &begun) || !errors.Is(err, context.Canceled) || isRefused(err) {
 		t.Fatalf("got %v", err)
 	}
-	if !slices.Equal(begun.Taken, []string{`VM 101 "VM 101"`}) || len(before.Guests) != 2 {
-		t.Errorf("stopped %q of %v", begun.Taken, before.Guests)
+	if !slices.Equal(begun.Stopped, []string{`VM 101 "VM 101"`}) || len(before.Guests) != 2 {
+		t.Errorf("stopped %q of %v", begun.Stopped, before.Guests)
 	}
 	for _, says := range []string{`could not be proven: VM 102 "VM 102" runs`, "stopping guest 102", "something broke", "stopped by now, and left so: VM 101"} {
 		if !strings.Contains(err.Error(), says) {
@@ -126,8 +126,8 @@ func TestFenceNodeHalfDone(t *testing.T) {
 	}
 }
 
-// TestFenceNodeFails makes requests fail after the first stop.
-func TestFenceNodeFails(t *testing.T) {
+// TestFenceNodeHandlesErrorsAfterFirstStop makes requests fail after the first stop.
+func TestFenceNodeHandlesErrorsAfterFirstStop(t *testing.T) {
 	t.Parallel()
 
 	// The guests and the requested HA states are read once before anything is stopped, and the HA
@@ -162,7 +162,7 @@ func TestFenceNodeFails(t *testing.T) {
 			if len(before.Guests) != 1 {
 				t.Errorf("to bring back: %v", before)
 			}
-			var begun *BegunError
+			var begun *PartialError
 			if test.says == "" {
 				pvetest.NoError(t, err)
 			} else if !errors.As(err, &begun) || isRefused(err) || !strings.Contains(err.Error(), test.says) {
@@ -185,9 +185,9 @@ func (c *pollClock) Sleep(ctx context.Context, d time.Duration) error {
 	return c.SystemClock.Sleep(ctx, d)
 }
 
-// TestFenceNodeStaysOn covers a node that stays online after the shutdown request, or whose status
+// TestFenceNodeFailsIfNodeStaysOnline covers a node that stays online after the shutdown request, or whose status
 // cannot be read.
-func TestFenceNodeStaysOn(t *testing.T) {
+func TestFenceNodeFailsIfNodeStaysOnline(t *testing.T) {
 	t.Parallel()
 
 	for says, status := range map[string]pvelab.Fault{
@@ -205,15 +205,15 @@ func TestFenceNodeStaysOn(t *testing.T) {
 			}
 		}})
 		cancel()
-		var begun *BegunError
+		var begun *PartialError
 		if !errors.As(err, &begun) || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want %q", err, says)
 		}
 	}
 }
 
-// TestProveNodeFails checks that a failed read during verification is an error.
-func TestProveNodeFails(t *testing.T) {
+// TestProveNodeReturnsAPIErrors checks that a failed read during verification is an error.
+func TestProveNodeReturnsAPIErrors(t *testing.T) {
 	t.Parallel()
 
 	b := newFenceBench(t, "9.2")
@@ -236,8 +236,8 @@ func TestProveNodeFails(t *testing.T) {
 	wantState(t, proof, Fenced)
 }
 
-// TestUnfenceNodeFails checks that guests that cannot be listed are not started.
-func TestUnfenceNodeFails(t *testing.T) {
+// TestUnfenceNodeReturnsAPIErrors checks that guests that cannot be listed are not started.
+func TestUnfenceNodeReturnsAPIErrors(t *testing.T) {
 	t.Parallel()
 
 	b := newFenceBench(t, "9.2")

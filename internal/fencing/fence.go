@@ -29,8 +29,8 @@ const (
 	Shutdown Action = "node.shutdown"
 )
 
-// OfNode reports whether the action applies to a whole node.
-func (a Action) OfNode() bool { return a == StopGuests || a == Shutdown }
+// IsNodeAction reports whether the action applies to a whole node.
+func (a Action) IsNodeAction() bool { return a == StopGuests || a == Shutdown }
 
 // Request describes what to fence and under which conditions.
 type Request struct {
@@ -55,9 +55,9 @@ type Request struct {
 	Progress func(line string)
 }
 
-// inTurn returns the request with its Progress calls serialized, because a node's guests are
+// withSerialProgress returns the request with its Progress calls serialized, because a node's guests are
 // handled concurrently.
-func (f Request) inTurn() Request {
+func (f Request) withSerialProgress() Request {
 	if f.Progress == nil {
 		return f
 	}
@@ -78,7 +78,7 @@ type Precondition struct {
 	MaxLag time.Duration
 }
 
-func (f Request) tell(format string, a ...any) {
+func (f Request) report(format string, a ...any) {
 	if f.Progress != nil {
 		f.Progress(fmt.Sprintf(format, a...))
 	}
@@ -177,9 +177,9 @@ func (b Before) WantedByHA() []Guest {
 
 func (g Guest) wantedByHA() bool { return proxmox.HAResource{Requested: g.HA}.WantsUp() }
 
-// With merges the records of two consecutive fences of the same target. A guest that the later one
+// Merge merges the records of two consecutive fences of the same target. A guest that the later one
 // found stopped may have been running before the earlier one.
-func (b Before) With(later Before) Before {
+func (b Before) Merge(later Before) Before {
 	all := Before{Guests: slices.Clone(b.Guests), LinksUp: slices.Clone(b.LinksUp)}
 	for _, guest := range later.Guests {
 		if !slices.ContainsFunc(all.Guests, func(g Guest) bool { return g.VMID == guest.VMID && g.Kind == guest.Kind }) {
@@ -194,58 +194,58 @@ func (b Before) With(later Before) Before {
 	return all
 }
 
-func refuse(check, format string, a ...any) error {
+func reject(check, format string, a ...any) error {
 	return &proxmox.FenceRefusal{Check: check, Reason: fmt.Sprintf(format, a...)}
 }
 
-func refusedBy(check string, err error, format string, a ...any) error {
+func rejectWithCause(check string, err error, format string, a ...any) error {
 	return &proxmox.FenceRefusal{Check: check, Reason: fmt.Sprintf(format, a...), Err: err}
 }
 
-// UnprovenError reports that a fence was started but could not be verified in time.
-type UnprovenError struct {
-	// Left lists the conditions that are still unmet.
-	Left []string
-	Err  error
+// UnverifiedError reports that a fence was started but could not be verified in time.
+type UnverifiedError struct {
+	// Unmet lists the conditions that are still unmet.
+	Unmet []string
+	Err   error
 }
 
-func (e *UnprovenError) Error() string {
-	text := "the fence could not be verified: " + strings.Join(e.Left, "; ")
+func (e *UnverifiedError) Error() string {
+	text := "the fence could not be verified: " + strings.Join(e.Unmet, "; ")
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}
 	return text
 }
 
-func (e *UnprovenError) Unwrap() error { return e.Err }
+func (e *UnverifiedError) Unwrap() error { return e.Err }
 
-// BegunError reports that a fence failed partway.
-type BegunError struct {
-	// Taken lists the guests and links that are stopped or down so far. They stay that way.
-	Taken []string
-	// Unread is the error from determining Taken, if any.
-	Unread error
-	Err    error
+// PartialError reports that a fence failed partway.
+type PartialError struct {
+	// Stopped lists the guests and links that are stopped or down so far. They stay that way.
+	Stopped []string
+	// ReadErr is the error from determining Taken, if any.
+	ReadErr error
+	Err     error
 }
 
-func (e *BegunError) Error() string { return e.Err.Error() + "; " + e.Outcome() }
+func (e *PartialError) Error() string { return e.Err.Error() + "; " + e.Outcome() }
 
 // Outcome describes what the fence has done so far.
-func (e *BegunError) Outcome() string {
+func (e *PartialError) Outcome() string {
 	switch {
-	case e.Unread != nil:
-		return "cannot determine what the fence has stopped so far: " + e.Unread.Error()
-	case len(e.Taken) == 0:
+	case e.ReadErr != nil:
+		return "cannot determine what the fence has stopped so far: " + e.ReadErr.Error()
+	case len(e.Stopped) == 0:
 		return "nothing has been stopped so far"
 	}
-	return "already stopped or disconnected, and not restored: " + strings.Join(e.Taken, ", ")
+	return "already stopped or disconnected, and not restored: " + strings.Join(e.Stopped, ", ")
 }
 
-func (e *BegunError) Unwrap() error { return e.Err }
+func (e *PartialError) Unwrap() error { return e.Err }
 
-// ran reports whether unfencing should start a guest. For an HA-managed guest, the requested state
+// shouldRestart reports whether unfencing should start a guest. For an HA-managed guest, the requested state
 // decides, whether or not the guest had reached it.
-func ran(r proxmox.HAResource, running bool) bool {
+func shouldRestart(r proxmox.HAResource, running bool) bool {
 	if r.Requested == "" || r.Requested == proxmox.HAIgnored {
 		return running
 	}

@@ -56,8 +56,8 @@ func newFenceBench(t *testing.T, version string, change ...func(*proxmox.Options
 	return b
 }
 
-// swiftly makes the client's waits a hundred times shorter.
-func swiftly(o *proxmox.Options) { o.Clock = pvetest.NewSwiftClock() }
+// fastClock makes the client's waits a hundred times shorter.
+func fastClock(o *proxmox.Options) { o.Clock = pvetest.NewSwiftClock() }
 
 // vm creates and starts a VM behind the client's back.
 func (b *fenceBench) vm(t *testing.T, node string, vmid int, params byhand.Params) {
@@ -89,8 +89,8 @@ func (b *fenceBench) status(t *testing.T, node string, vmid int) proxmox.GuestSt
 	return status
 }
 
-// managed adds a guest to HA and waits until it reaches state.
-func (b *fenceBench) managed(t *testing.T, sid, requested, state string) {
+// addToHA adds a guest to HA and waits until it reaches state.
+func (b *fenceBench) addToHA(t *testing.T, sid, requested, state string) {
 	t.Helper()
 
 	b.call(t, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": requested})
@@ -152,7 +152,7 @@ func TestFenceStop(t *testing.T) {
 				}
 				b.vm(t, "pve2", vmid, tc.params)
 				if tc.ha == "started" {
-					b.managed(t, proxmox.HASID(guestconfig.KindVM, vmid), tc.ha, "started")
+					b.addToHA(t, proxmox.HASID(guestconfig.KindVM, vmid), tc.ha, "started")
 				} else if tc.ha != "" {
 					b.call(t, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": proxmox.HASID(guestconfig.KindVM, vmid), "state": tc.ha})
 				}
@@ -224,7 +224,7 @@ func TestFenceLapses(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		b.vm(t, "pve2", 101, nil)
-		b.managed(t, "vm:101", "started", "started")
+		b.addToHA(t, "vm:101", "started", "started")
 		f := Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true}
 		proof, _, err := Fence(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
@@ -254,7 +254,7 @@ func TestUnfenceAwaitsNode(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		b := newFenceBench(t, version, swiftly)
+		b := newFenceBench(t, version, fastClock)
 		b.vm(t, "pve2", 101, nil)
 		f := Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true}
 		proof, before, err := Fence(t.Context(), b.client, f)
@@ -282,8 +282,8 @@ func TestUnfenceAwaitsNode(t *testing.T) {
 	})
 }
 
-// proves checks a fence's state and the requests needed to verify it.
-func (b *fenceBench) proves(t *testing.T, f Request, state State, calls map[string]int) {
+// wantProofRequests checks a fence's state and the requests needed to verify it.
+func (b *fenceBench) wantProofRequests(t *testing.T, f Request, state State, calls map[string]int) {
 	t.Helper()
 
 	// Each verification first checks the responding node's cluster membership.
@@ -301,9 +301,9 @@ func (b *fenceBench) proves(t *testing.T, f Request, state State, calls map[stri
 	}
 }
 
-// TestFenceCalls checks the requests needed to verify a VM fence. Listing all VMs would add nothing
+// TestProveVMRequestCount checks the requests needed to verify a VM fence. Listing all VMs would add nothing
 // to the VM's own status.
-func TestFenceCalls(t *testing.T) {
+func TestProveVMRequestCount(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -311,33 +311,33 @@ func TestFenceCalls(t *testing.T) {
 		b := newFenceBench(t, version)
 		pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve2", 101, byhand.Params{"net0": linkDown}))
 		f := Request{Action: LinkDown, Node: "pve2", VMID: 101, Foreign: true, NICs: []string{"net0"}}
-		b.proves(t, f, Fenced, map[string]int{config: 1})
+		b.wantProofRequests(t, f, Fenced, map[string]int{config: 1})
 		f.Action = Stop
-		b.proves(t, f, Fenced, map[string]int{config: 1, status: 1})
-		b.managed(t, "vm:101", "stopped", "stopped")
-		b.proves(t, f, Fenced, map[string]int{config: 1, status: 1, "GET /cluster/ha/status/current": 1})
+		b.wantProofRequests(t, f, Fenced, map[string]int{config: 1, status: 1})
+		b.addToHA(t, "vm:101", "stopped", "stopped")
+		b.wantProofRequests(t, f, Fenced, map[string]int{config: 1, status: 1, "GET /cluster/ha/status/current": 1})
 	})
 }
 
-// TestUnfenceAsksHAAgain has an earlier stop request override the start, because the hung HA
+// TestUnfenceRepeatsHARequest has an earlier stop request override the start, because the hung HA
 // manager treats it as the newer one. If the stop has not happened yet, the guest is still running
 // when it is unfenced.
-func TestUnfenceAsksHAAgain(t *testing.T) {
+func TestUnfenceRepeatsHARequest(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, f := range []Request{
 			{Action: Stop, Node: "pve2", VMID: 101, Foreign: true}, {Action: StopGuests, Node: "pve2", Foreign: true},
 		} {
-			b := newFenceBench(t, version, swiftly)
+			b := newFenceBench(t, version, fastClock)
 			b.vm(t, "pve2", 101, nil)
-			b.managed(t, "vm:101", "started", "started")
+			b.addToHA(t, "vm:101", "started", "started")
 			b.Faults().HangHA(true)
-			before := b.begun(t, f)
+			before := b.abortedFence(t, f)
 			f.Progress = func(string) { b.Faults().HangHA(false) } // The first message announces the start.
 			b.unfence(t, f, before)
 			b.Faults().HangHA(false)
-			_ = pvetest.NewSwiftClock().Sleep(t.Context(), haSettled) // By then, all HA requests have taken effect.
+			_ = pvetest.NewSwiftClock().Sleep(t.Context(), haSettleTime) // By then, all HA requests have taken effect.
 			b.settled(t, "vm:101", "started")
 			if !b.status(t, "pve2", 101).Running() {
 				t.Errorf("after %s it does not run", f.Action)
@@ -346,8 +346,8 @@ func TestUnfenceAsksHAAgain(t *testing.T) {
 	})
 }
 
-// begun starts a fence while HA hangs, and cancels it after the stop request.
-func (b *fenceBench) begun(t *testing.T, f Request) Before {
+// abortedFence starts a fence while HA hangs, and cancels it after the stop request.
+func (b *fenceBench) abortedFence(t *testing.T, f Request) Before {
 	t.Helper()
 
 	ctx, cancel := context.WithCancel(t.Context())
@@ -365,8 +365,8 @@ func (b *fenceBench) begun(t *testing.T, f Request) Before {
 		}
 	}()
 	_, before, err := Fence(ctx, b.client, f)
-	var begun *BegunError
-	if !errors.As(err, &begun) || len(begun.Taken) > 0 || isRefused(err) || len(before.WantedByHA()) != 1 {
+	var begun *PartialError
+	if !errors.As(err, &begun) || len(begun.Stopped) > 0 || isRefused(err) || len(before.WantedByHA()) != 1 {
 		t.Fatalf("it was begun: %v, before: %v", err, before)
 	}
 	return before
@@ -382,9 +382,9 @@ func changes(requests map[string]int) bool {
 	return false
 }
 
-// both creates running guests on pve2: VMs with even VMIDs, containers with odd ones. The last has
+// createGuests creates running guests on pve2: VMs with even VMIDs, containers with odd ones. The last has
 // onboot enabled.
-func (b *fenceBench) both(t *testing.T, first, count int) {
+func (b *fenceBench) createGuests(t *testing.T, first, count int) {
 	t.Helper()
 
 	var all sync.WaitGroup
@@ -419,9 +419,9 @@ func TestFenceNode(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		const guests = 60
-		b.both(t, 300, guests)
+		b.createGuests(t, 300, guests)
 		b.Faults().IgnoreShutdown(300, true)
-		b.managed(t, "ct:301", "started", "started")
+		b.addToHA(t, "ct:301", "started", "started")
 		f := Request{Action: Shutdown, Node: "pve2", Foreign: true, GuestTimeout: 30 * time.Second}
 		var told []string
 		f.Progress = func(line string) { told = append(told, line) }
@@ -441,7 +441,7 @@ func TestFenceNode(t *testing.T) {
 		}
 		// The token's permissions were already read by the fence. PVE exposes onboot only in each
 		// guest's configuration.
-		b.proves(t, f, Transient, map[string]int{
+		b.wantProofRequests(t, f, Transient, map[string]int{
 			"GET /nodes/{node}/tasks": 1, "GET /cluster/ha/status/current": 1,
 			"GET /nodes/{node}/qemu": 1, "GET /nodes/{node}/lxc": 1,
 			"GET /nodes/{node}/qemu/{vmid}/pending": guests / 2, "GET /nodes/{node}/lxc/{vmid}/pending": guests / 2,
@@ -453,7 +453,7 @@ func TestFenceNode(t *testing.T) {
 		}
 		// The lists are enough to detect a lapse.
 		pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 302, "status", "start"), nil))
-		b.proves(t, f, Lapsed, map[string]int{
+		b.wantProofRequests(t, f, Lapsed, map[string]int{
 			"GET /nodes/{node}/tasks": 1, "GET /cluster/ha/status/current": 1, "GET /nodes/{node}/qemu": 1, "GET /nodes/{node}/lxc": 1,
 		})
 		b.call(t, http.MethodPut, "/cluster/ha/resources/ct:301", byhand.Params{"state": "started"})

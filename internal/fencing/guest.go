@@ -15,41 +15,41 @@ import (
 const (
 	// fencePoll is the interval between checks of whether a fence holds yet.
 	fencePoll = time.Second
-	// haSettled is how long an earlier request to the HA manager can take to have an effect. The
+	// haSettleTime is how long an earlier request to the HA manager can take to have an effect. The
 	// manager runs every ten seconds.
-	haSettled = 25 * time.Second
+	haSettleTime = 25 * time.Second
 )
 
 // Fence performs and verifies a fence, running until the context ends. All rejections happen before
-// anything is stopped. A later failure is a [*BegunError] that lists what has been stopped,
-// wrapping an [*UnprovenError] if the fence could not be verified in time. The returned Before is
+// anything is stopped. A later failure is a [*PartialError] that lists what has been stopped,
+// wrapping an [*UnverifiedError] if the fence could not be verified in time. The returned Before is
 // complete even on error, and empty after a rejection.
 func Fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
-	proof, before, err := fence(ctx, c, f.inTurn())
+	proof, before, err := fence(ctx, c, f.withSerialProgress())
 	if err == nil {
-		err = f.satisfied(proof)
+		err = f.checkProof(proof)
 	}
 	if err != nil && !before.IsEmpty() {
-		err = begun(ctx, c, f, before, err)
+		err = newPartialError(ctx, c, f, before, err)
 	}
 	return proof, before, err
 }
 
-// satisfied returns nil if the proof meets the request. For a node that was shut down, Unknown is
+// checkProof returns nil if the proof meets the request. For a node that was shut down, Unknown is
 // the only possible state.
-func (f Request) satisfied(proof Proof) error {
+func (f Request) checkProof(proof Proof) error {
 	unproven := proof.State == Lapsed ||
 		proof.State == Unknown && f.Action != Shutdown ||
 		proof.State == Transient && f.RequireDurable
 	if !unproven {
 		return nil
 	}
-	return &UnprovenError{Left: proof.Reasons}
+	return &UnverifiedError{Unmet: proof.Reasons}
 }
 
 func fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
 	if err := c.CheckQuorum(ctx); err != nil {
-		return Proof{}, Before{}, refusedBy(CheckQuorum, err, "the fence cannot be verified without quorum")
+		return Proof{}, Before{}, rejectWithCause(CheckQuorum, err, "the fence cannot be verified without quorum")
 	}
 	switch f.Action {
 	case Stop:
@@ -75,8 +75,8 @@ func Prove(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
 	return Proof{}, fmt.Errorf("unknown fence action %q", f.Action)
 }
 
-// admit runs the checks common to all VM fences.
-func admit(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPermission, error) {
+// checkVM runs the checks common to all VM fences.
+func checkVM(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPermission, error) {
 	permit, err := c.Gate.Power(ctx, f.guest(), f.Foreign)
 	if err != nil {
 		return permit, err
@@ -84,17 +84,17 @@ func admit(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPerm
 	config := permit.Config()
 	switch {
 	case config.Template():
-		return permit, refuse(CheckKind, "%s is a template, and templates cannot run", f.guest())
+		return permit, reject(CheckKind, "%s is a template, and templates cannot run", f.guest())
 	case config.Node != f.Node:
-		return permit, refuse(proxmox.CheckNode, "VM %d is on node %s, not on %s", f.VMID, config.Node, f.Node)
+		return permit, reject(proxmox.CheckNode, "VM %d is on node %s, not on %s", f.VMID, config.Node, f.Node)
 	case config.Lock() != "" && (f.Action != Stop || !proxmox.IsOperationLock(config.Lock())):
-		return permit, refuseLocked(f, config.Lock())
+		return permit, rejectLocked(f, config.Lock())
 	}
 	return permit, checkPrecondition(ctx, c, f.Precondition)
 }
 
-func refuseLocked(f Request, lock string) error {
-	return refusedBy(CheckLock, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation has locked VM %d", f.VMID)
+func rejectLocked(f Request, lock string) error {
+	return rejectWithCause(CheckLock, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation has locked VM %d", f.VMID)
 }
 
 // checkPrecondition rejects the fence if a precondition is unmet or cannot be checked.
@@ -105,16 +105,16 @@ func checkPrecondition(ctx context.Context, c *proxmox.Client, p Precondition) e
 	job, found, err := c.Replication.Job(ctx, p.Job)
 	switch {
 	case err != nil:
-		return refusedBy(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
+		return rejectWithCause(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
 	case !found:
-		return refuse(CheckReplication, "there is no replication job %s, or the token cannot see it (that requires VM.Audit on its guest)", p.Job)
+		return reject(CheckReplication, "there is no replication job %s, or the token cannot see it (that requires VM.Audit on its guest)", p.Job)
 	}
 	now, err := c.Replication.Now(ctx, job.Source)
 	if err != nil {
-		return refusedBy(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
+		return rejectWithCause(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
 	}
 	if problems := job.Problems(now, p.MaxLag); len(problems) > 0 {
-		return refuse(CheckReplication, "the replica is not ready: %s", problems[0])
+		return reject(CheckReplication, "the replica is not ready: %s", problems[0])
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func checkPrecondition(ctx context.Context, c *proxmox.Client, p Precondition) e
 // fenceStop stops a VM. For an HA-managed VM, PVE's stop is only a request: the manager stops the
 // VM and sets its requested state to stopped, and fenceStop waits for both.
 func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
-	permit, err := admit(ctx, c, f)
+	permit, err := checkVM(ctx, c, f)
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
@@ -131,7 +131,7 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 		return Proof{}, Before{}, err
 	}
 	if a.Status.Lock != "" && !isBackedUpStopped(a) {
-		return Proof{}, Before{}, refuseLocked(f, a.Status.Lock)
+		return Proof{}, Before{}, rejectLocked(f, a.Status.Lock)
 	}
 	before, err := beforeStop(ctx, c, f, permit.Config(), a)
 	if err != nil {
@@ -146,20 +146,20 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guest
 	status := a.Status
 	ha, err := haOf(ctx, c, status, guestconfig.KindVM)
 	if err != nil && f.RequireDurable {
-		return Before{}, refusedBy(CheckHA, err, "HA manages VM %d, and its requested state cannot be read", f.VMID)
+		return Before{}, rejectWithCause(CheckHA, err, "HA manages VM %d, and its requested state cannot be read", f.VMID)
 	}
 	switch {
 	case ha.State == proxmox.HAError || status.HA.State == proxmox.HAError:
-		return Before{}, refuse(CheckHA, "VM %d is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state "+
+		return Before{}, reject(CheckHA, "VM %d is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state "+
 			"to disabled and fix the cause first", f.VMID)
 	case f.RequireDurable && startsOnBoot(config):
-		return Before{}, refuse(CheckOnBoot, "require_durable is set, but VM %d has onboot enabled and would start again when its node boots", f.VMID)
+		return Before{}, reject(CheckOnBoot, "require_durable is set, but VM %d has onboot enabled and would start again when its node boots", f.VMID)
 	}
 	var before Before
-	if ran(ha, a.Power != proxmox.StatusStopped) {
+	if shouldRestart(ha, a.Power != proxmox.StatusStopped) {
 		before.Guests = []Guest{{Kind: guestconfig.KindVM, VMID: f.VMID, HA: ha.Requested}}
 	}
-	f.tellWanted(before)
+	f.reportHAGuests(before)
 	return before, nil
 }
 
@@ -187,36 +187,36 @@ func stopUntilProven(ctx context.Context, c *proxmox.Client, f Request, permit p
 		// There is nothing to stop yet, or only a backup's QEMU process. An HA-managed VM still
 		// needs its requested state changed.
 		idle := !bool(a.Status.HA.Managed) && (mayStart(a) || isBackedUpStopped(a))
-		if !idle && c.Clock.Now().Sub(asked) > proxmox.HAPatience {
-			if err := askStop(ctx, c, f, permit); err != nil {
+		if !idle && c.Clock.Now().Sub(asked) > proxmox.HARetryInterval {
+			if err := requestStop(ctx, c, f, permit); err != nil {
 				return Proof{}, err
 			}
 			asked = c.Clock.Now()
 		}
 		permit = nil
-		proof, settled, err := stopped(ctx, c, f, &a)
+		proof, settled, err := checkStopped(ctx, c, f, &a)
 		if err != nil || settled {
-			f.tell("VM %d: %s", f.VMID, proof.State)
+			f.report("VM %d: %s", f.VMID, proof.State)
 			return *proof, err
 		}
 		if a.Operation != "" && !a.Status.HA.Managed {
 			asked = time.Time{}
 		}
 		if err := c.Clock.Sleep(ctx, fencePoll); err != nil {
-			return *proof, &UnprovenError{Left: proof.Reasons, Err: err}
+			return *proof, &UnverifiedError{Unmet: proof.Reasons, Err: err}
 		}
 	}
 }
 
-// askStop requests a stop. If permit is nil, it gets one from the gate.
-func askStop(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission) error {
+// requestStop requests a stop. If permit is nil, it gets one from the gate.
+func requestStop(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission) error {
 	if permit == nil {
 		var err error
 		if permit, err = c.Gate.Power(ctx, f.guest(), f.Foreign); err != nil {
 			return err
 		}
 	}
-	f.tell("stopping VM %d on %s", f.VMID, permit.Config().Node)
+	f.report("stopping VM %d on %s", f.VMID, permit.Config().Node)
 	return c.Gate.PerformPower(ctx, f.guest(), f.Foreign, permit, func(p proxmox.PowerPermission) error { return stopOnce(ctx, c, f, p) })
 }
 
@@ -232,36 +232,36 @@ func stopOnce(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.
 }
 
 func proveStopped(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
-	proof, _, err := stopped(ctx, c, f, nil)
+	proof, _, err := checkStopped(ctx, c, f, nil)
 	return *proof, err
 }
 
-// stopped checks whether a VM is stopped and will stay stopped. settled is false while HA is acting
+// checkStopped checks whether a VM is stopped and will stay stopped. settled is false while HA is acting
 // on it, or an operation that may start it is running. seen receives the VM's activity, and is nil
 // in a refresh.
-func stopped(ctx context.Context, c *proxmox.Client, f Request, seen *proxmox.Activity) (proof *Proof, settled bool, err error) {
-	proof, ctx = newProof(c), c.Proving(ctx)
-	config, err := lookFor(ctx, c, f, proof)
+func checkStopped(ctx context.Context, c *proxmox.Client, f Request, seen *proxmox.Activity) (proof *Proof, settled bool, err error) {
+	proof, ctx = newProof(c), c.RequireQuorum(ctx)
+	config, err := locateVM(ctx, c, f, proof)
 	if config == nil || err != nil {
 		return proof, true, err
 	}
 	a, err := activityOf(ctx, c, proxmox.Guest{VMID: f.VMID, Node: config.Node}, seen == nil && config.Lock() == "")
 	if err != nil {
-		return proof, !apierrors.IsNotFound(err), noStatus(f, err, proof)
+		return proof, !apierrors.IsNotFound(err), recordStatusError(f, err, proof)
 	}
 	if seen != nil {
 		*seen = a
 	}
 	proof.check(CheckStopped, !a.Status.IsUp(), Lapsed, "VM %d is running on %s", f.VMID, config.Node)
-	proof.judgeOperation(a)
+	proof.recordOperation(a)
 	proof.check(CheckOnBoot, !startsOnBoot(config), Transient, "VM %d has onboot enabled, so it will start again when its node boots", f.VMID)
 	settled = proveHA(ctx, c, a.Status, guestconfig.KindVM, proof)
-	return proof, settled && !a.Status.IsUp() && !isAwaited(a), nil
+	return proof, settled && !a.Status.IsUp() && !shouldAwait(a), nil
 }
 
-// noStatus records Unknown if the status read failed because the node is unavailable or the VM just
+// recordStatusError records Unknown if the status read failed because the node is unavailable or the VM just
 // left it, as during a migration. It returns any other error.
-func noStatus(f Request, err error, proof *Proof) error {
+func recordStatusError(f Request, err error, proof *Proof) error {
 	if !apierrors.IsUnavailable(err) && !apierrors.IsNotFound(err) {
 		return err
 	}
@@ -269,10 +269,10 @@ func noStatus(f Request, err error, proof *Proof) error {
 	return nil
 }
 
-// lookFor finds the VM on whichever node it is now. If it returns no configuration, there is
+// locateVM finds the VM on whichever node it is now. If it returns no configuration, there is
 // nothing more to check, and the proof has the reason.
-func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*guestconfig.Config, error) {
-	s, err := c.Gate.Look(ctx, f.guest())
+func locateVM(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*guestconfig.Config, error) {
+	s, err := c.Gate.Observe(ctx, f.guest())
 	if err != nil {
 		return nil, err
 	}
@@ -280,7 +280,7 @@ func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*
 		proof.Checks[proxmox.CheckNode] = s.Config().Node == f.Node
 		if s.Config().Node != f.Node {
 			proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d is now on node %s", f.VMID, s.Config().Node))
-			err = proveLeft(ctx, c, f, proof)
+			err = provePreviousNode(ctx, c, f, proof)
 		}
 		return s.Config(), err
 	}
@@ -288,19 +288,19 @@ func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*
 	case proxmox.Gone:
 		proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d no longer exists", f.VMID))
 		proof.Checks[CheckStopped] = true
-		return nil, proveLeft(ctx, c, f, proof)
+		return nil, provePreviousNode(ctx, c, f, proof)
 	case proxmox.Unreachable, proxmox.Unreadable:
 		proof.check(CheckStopped, false, Unknown, "VM %d cannot be read, so it can only be verified as stopped outside the Proxmox VE API: %s", f.VMID, s.Detail())
-	case proxmox.Ours, proxmox.Unfinished, proxmox.Damaged, proxmox.Stub, proxmox.Stranger, proxmox.OutOfRange:
+	case proxmox.Ours, proxmox.Unfinished, proxmox.Damaged, proxmox.Stub, proxmox.Unmanaged, proxmox.OutOfRange:
 		proof.check(CheckKind, false, Unknown, "VMID %d is no longer a VM: %s", f.VMID, s.Detail())
 	}
 	return nil, nil //nolint:nilnil // There is no configuration, and the proof says why.
 }
 
-// proveLeft checks the node that a VM was fenced on, after its configuration has left that node.
+// provePreviousNode checks the node that a VM was fenced on, after its configuration has left that node.
 // Moving or deleting the file stops nothing, so a node that is offline or was removed from the
 // cluster may still run the VM.
-func proveLeft(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) error {
+func provePreviousNode(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) error {
 	nodes, err := c.Nodes.List(ctx)
 	if !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.Node == f.Node && n.Online() }) {
 		proof.check(CheckStopped, false, Unknown, "the VM's previous node, %s, is not online in the cluster and may still be running "+
@@ -320,11 +320,11 @@ func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus,
 		proof.check(CheckHA, false, Transient, "HA manages %s %d, and its requested state cannot be read: %v", kind, status.VMID, err)
 		return status.HA.State == proxmox.HAStopped
 	}
-	return proof.judgeHA(kind, status.VMID, ha)
+	return proof.recordHA(kind, status.VMID, ha)
 }
 
-// judgeHA records what HA would do, and reports whether HA has settled.
-func (p *Proof) judgeHA(kind guestconfig.Kind, vmid int, ha proxmox.HAResource) (settled bool) {
+// recordHA records what HA would do, and reports whether HA has settled.
+func (p *Proof) recordHA(kind guestconfig.Kind, vmid int, ha proxmox.HAResource) (settled bool) {
 	switch {
 	case ha.WantsUp():
 		p.check(CheckHA, false, Transient, "the requested HA state of %s %d is started, so HA will start it", kind, vmid)
@@ -339,7 +339,7 @@ func (p *Proof) judgeHA(kind guestconfig.Kind, vmid int, ha proxmox.HAResource) 
 
 // fenceLinks takes network devices down.
 func fenceLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
-	permit, err := admit(ctx, c, f)
+	permit, err := checkVM(ctx, c, f)
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
@@ -348,18 +348,18 @@ func fenceLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, Befor
 	for _, slot := range f.NICs {
 		nic, there := nics[slot]
 		if !there {
-			return Proof{}, Before{}, refuse(CheckLinks, "VM %d has no network device %s; its devices are %v", f.VMID, slot, slices.Sorted(maps.Keys(nics)))
+			return Proof{}, Before{}, reject(CheckLinks, "VM %d has no network device %s; its devices are %v", f.VMID, slot, slices.Sorted(maps.Keys(nics)))
 		}
 		if nic.LinkDown != nil && *nic.LinkDown {
 			continue
 		}
 		if slices.Contains(permit.Config().PendingKeys(), slot) {
-			return Proof{}, Before{}, refuse(CheckLinks, "%s of VM %d has a pending change, so the link would not go down until the VM's next start", slot, f.VMID)
+			return Proof{}, Before{}, reject(CheckLinks, "%s of VM %d has a pending change, so the link would not go down until the VM's next start", slot, f.VMID)
 		}
 		before.LinksUp = append(before.LinksUp, slot)
 	}
 	if len(before.LinksUp) > 0 {
-		f.tell("taking down links %v of VM %d", before.LinksUp, f.VMID)
+		f.report("taking down links %v of VM %d", before.LinksUp, f.VMID)
 		if err := setLinks(ctx, c, f, permit, before.LinksUp, true); err != nil {
 			return Proof{}, before, err
 		}
@@ -377,8 +377,8 @@ func setLinks(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.
 // proveLinks checks the current, not pending, network devices. PVE writes a link state to a running
 // VM's configuration only after QEMU has applied it.
 func proveLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
-	proof, ctx := newProof(c), c.Proving(ctx)
-	config, err := lookFor(ctx, c, f, proof)
+	proof, ctx := newProof(c), c.RequireQuorum(ctx)
+	config, err := locateVM(ctx, c, f, proof)
 	if config == nil || err != nil {
 		return *proof, err
 	}

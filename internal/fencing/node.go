@@ -38,19 +38,19 @@ type nodeFence struct {
 	permit *proxmox.FenceNode
 
 	mu sync.Mutex
-	// asked records when each guest's stop was requested, and failed the error if that failed.
-	asked  map[int]time.Time
-	failed map[int]error
+	// requestedAt records when each guest's stop was requested, and failed the error if that failed.
+	requestedAt map[int]time.Time
+	failed      map[int]error
 }
 
 // fenceNode stops all guests of a node, then shuts the node down if requested.
 func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
-	n := &nodeFence{c: c, f: f, asked: map[int]time.Time{}, failed: map[int]error{}}
-	before, err := n.admit(ctx)
+	n := &nodeFence{c: c, f: f, requestedAt: map[int]time.Time{}, failed: map[int]error{}}
+	before, err := n.check(ctx)
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
-	f.tellWanted(before)
+	f.reportHAGuests(before)
 	if err := n.stopAll(ctx); err != nil {
 		return Proof{}, before, err
 	}
@@ -63,11 +63,11 @@ func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	return proof, before, err
 }
 
-// admit runs all checks before the first stop.
-func (n *nodeFence) admit(ctx context.Context) (Before, error) {
+// check runs all checks before the first stop.
+func (n *nodeFence) check(ctx context.Context) (Before, error) {
 	c, f := n.c, n.f
 	if !f.Foreign {
-		return Before{}, refuse(CheckScope, "fencing node %s stops unmanaged guests: it requires foreign = true", f.Node)
+		return Before{}, reject(CheckScope, "fencing node %s stops unmanaged guests: it requires foreign = true", f.Node)
 	}
 	var err error
 	if n.permit, _, err = c.Gate.FenceNode(ctx, f.Node); err != nil {
@@ -77,12 +77,12 @@ func (n *nodeFence) admit(ctx context.Context) (Before, error) {
 	if err != nil {
 		return Before{}, err
 	}
-	if err := checkSight(ctx, c, f, running(guests)); err != nil {
+	if err := checkNodePrivileges(ctx, c, f, running(guests)); err != nil {
 		return Before{}, err
 	}
 	ha, err := c.HA.Status(ctx)
 	if err != nil {
-		return Before{}, refusedBy(CheckHA, err, "the requested HA states cannot be read")
+		return Before{}, rejectWithCause(CheckHA, err, "the requested HA states cannot be read")
 	}
 	if err := n.checkGuests(ctx, guests, ha); err != nil {
 		return Before{}, err
@@ -97,28 +97,28 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 	var before Before
 	for _, g := range guests {
 		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
-		if ran(service, g.IsUp()) {
+		if shouldRestart(service, g.IsUp()) {
 			before.Guests = append(before.Guests, Guest{Kind: g.kind, VMID: g.VMID, HA: service.Requested})
 		}
 	}
 	return before
 }
 
-const unseen = "the token may not be able to see every guest of node %s, so the provider cannot verify that none is running: grant VM.Audit on /vms"
+const msgGuestsHidden = "the token may not be able to see every guest of node %s, so the provider cannot verify that none is running: grant VM.Audit on /vms"
 
-const unseenTasks = "the token cannot see the node's tasks, so a backup that has unlocked a guest and is about to restart it would go " +
+const msgTasksHidden = "the token cannot see the node's tasks, so a backup that has unlocked a guest and is about to restart it would go " +
 	"undetected: grant Sys.Audit on /nodes/%s"
 
 // seesGuests reports whether the token can see every guest.
 func seesGuests(p proxmox.Permissions) bool {
 	// This privilege has the same name in PVE 8, so the version does not matter.
-	proof, _ := privileges.CheckNeeds(p, []privileges.Need{privileges.NeedSight}, nil, proxmox.Version{})
+	proof, _ := privileges.CheckNeeds(p, []privileges.Need{privileges.NeedSeeAllGuests}, nil, proxmox.Version{})
 	return proof == privileges.Proven
 }
 
-// checkSight rejects a token that cannot see all guests of the node, or cannot stop the running
+// checkNodePrivileges rejects a token that cannot see all guests of the node, or cannot stop the running
 // ones. PVE omits from its lists what a token cannot read, so the fence could not be verified.
-func checkSight(ctx context.Context, c *proxmox.Client, f Request, running []nodeGuest) error {
+func checkNodePrivileges(ctx context.Context, c *proxmox.Client, f Request, running []nodeGuest) error {
 	version, err := c.Cluster.Version(ctx)
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func checkSight(ctx context.Context, c *proxmox.Client, f Request, running []nod
 		return err
 	}
 	if !seesGuests(held) {
-		return refuse(CheckVisible, unseen, f.Node)
+		return reject(CheckVisible, msgGuestsHidden, f.Node)
 	}
 	needs, scope := []privileges.Need{privileges.NeedPower}, privileges.Scope{"node": {f.Node}}
 	if f.Action == Shutdown {
@@ -139,7 +139,7 @@ func checkSight(ctx context.Context, c *proxmox.Client, f Request, running []nod
 	}
 	_, lacks := privileges.CheckNeeds(held, needs, scope, version)
 	if i := slices.IndexFunc(lacks, func(l privileges.Lack) bool { return l.Proof == privileges.Missing }); i >= 0 {
-		return refuse(CheckVisible, "the token lacks %s", lacks[i])
+		return reject(CheckVisible, "the token lacks %s", lacks[i])
 	}
 	return nil
 }
@@ -151,11 +151,11 @@ func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha prox
 		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
 		switch {
 		case g.IsUp() && g.Lock != "":
-			return refuse(CheckLock, "%s is locked (%s), so Proxmox VE cannot stop it", g, g.Lock)
+			return reject(CheckLock, "%s is locked (%s), so Proxmox VE cannot stop it", g, g.Lock)
 		case n.f.RequireDurable && mayStart(g.activity):
-			return refuse(CheckLock, "require_durable is set, but %s", g.activity)
+			return reject(CheckLock, "require_durable is set, but %s", g.activity)
 		case service.State == proxmox.HAError && service.Requested != proxmox.HAIgnored:
-			return refuse(CheckHA, "%s is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state to "+
+			return reject(CheckHA, "%s is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state to "+
 				"disabled and fix the cause first", g)
 		}
 	}
@@ -164,10 +164,10 @@ func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha prox
 	}
 	onBoot, err := onBoot(ctx, n.c, n.f.Node, guests)
 	if err != nil {
-		return refusedBy(CheckOnBoot, err, "the onboot settings of the guests on node %s cannot be read", n.f.Node)
+		return rejectWithCause(CheckOnBoot, err, "the onboot settings of the guests on node %s cannot be read", n.f.Node)
 	}
 	if len(onBoot) > 0 {
-		return refuse(CheckOnBoot, "require_durable is set, but these guests have onboot enabled and would start again when node %s boots: %s", n.f.Node, names(onBoot))
+		return reject(CheckOnBoot, "require_durable is set, but these guests have onboot enabled and would start again when node %s boots: %s", n.f.Node, names(onBoot))
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha prox
 // onBoot returns the guests that start when their node boots. It reads each guest's configuration.
 func onBoot(ctx context.Context, c *proxmox.Client, node string, guests []nodeGuest) ([]nodeGuest, error) {
 	found := make([]bool, len(guests))
-	err := each(ctx, guests, c.Limits().Requests, func(ctx context.Context, i int, g nodeGuest) error {
+	err := forEachGuest(ctx, guests, c.Limits().Requests, func(ctx context.Context, i int, g nodeGuest) error {
 		config, err := c.Guests(g.kind).Pending(ctx, node, g.VMID)
 		if apierrors.IsNotFound(err) {
 			return nil // It has left the node.
@@ -194,12 +194,12 @@ func onBoot(ctx context.Context, c *proxmox.Client, node string, guests []nodeGu
 	return all, err
 }
 
-// fencedAtOnce returns how many guests of a node are stopped or started concurrently. One fence
+// fenceConcurrency returns how many guests of a node are stopped or started concurrently. One fence
 // covers all of them, so the CLI's parallelism does not apply.
-func fencedAtOnce(c *proxmox.Client) int { return cmp.Or(c.Limits().TasksPerNode, 4) }
+func fenceConcurrency(c *proxmox.Client) int { return cmp.Or(c.Limits().TasksPerNode, 4) }
 
-// each calls work for every guest, at most atOnce at a time, and returns all errors.
-func each(ctx context.Context, guests []nodeGuest, atOnce int, work func(context.Context, int, nodeGuest) error) error {
+// forEachGuest calls work for every guest, at most atOnce at a time, and returns all errors.
+func forEachGuest(ctx context.Context, guests []nodeGuest, atOnce int, work func(context.Context, int, nodeGuest) error) error {
 	errs := make([]error, len(guests))
 	var all errgroup.Group
 	all.SetLimit(max(1, atOnce))
@@ -222,7 +222,7 @@ func (n *nodeFence) stopAll(ctx context.Context) error {
 			return err
 		}
 		if stopped := n.c.Clock.Sleep(ctx, fencePoll); stopped != nil {
-			return &UnprovenError{Left: left, Err: errors.Join(stopped, n.failures())}
+			return &UnverifiedError{Unmet: left, Err: errors.Join(stopped, n.failures())}
 		}
 	}
 }
@@ -242,11 +242,11 @@ func (n *nodeFence) failures() error {
 func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 	guests, err := nodeGuests(ctx, n.c, n.f.Node)
 	if err != nil {
-		return []string{fmt.Sprintf("the guests of node %s cannot be listed: %v", n.f.Node, err)}, passing(err)
+		return []string{fmt.Sprintf("the guests of node %s cannot be listed: %v", n.f.Node, err)}, ignoreTransient(err)
 	}
 	ha, err := n.c.HA.Status(ctx)
 	if err != nil {
-		return []string{fmt.Sprintf("the requested HA states cannot be read: %v", err)}, passing(err)
+		return []string{fmt.Sprintf("the requested HA states cannot be read: %v", err)}, ignoreTransient(err)
 	}
 	var due []nodeGuest
 	for _, g := range guests {
@@ -255,7 +255,7 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 		switch {
 		case g.IsUp():
 			left = append(left, g.String()+" is running")
-		case isAwaited(g.activity):
+		case shouldAwait(g.activity):
 			left = append(left, g.activity.String())
 			n.forget(g.VMID)
 			continue
@@ -272,8 +272,8 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 	return left, nil
 }
 
-// passing returns err, or nil if a busy node may have caused it.
-func passing(err error) error {
+// ignoreTransient returns err, or nil if a busy node may have caused it.
+func ignoreTransient(err error) error {
 	if apierrors.CanKeepPolling(err) {
 		return nil
 	}
@@ -283,35 +283,35 @@ func passing(err error) error {
 func (n *nodeFence) isDue(vmid int) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.c.Clock.Now().Sub(n.asked[vmid]) > proxmox.HAPatience
+	return n.c.Clock.Now().Sub(n.requestedAt[vmid]) > proxmox.HARetryInterval
 }
 
 // forget clears a guest's last stop request, so that it is stopped as soon as it runs again.
 func (n *nodeFence) forget(vmid int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	delete(n.asked, vmid)
+	delete(n.requestedAt, vmid)
 }
 
 // stop stops guests in parallel, within the client's per-node task limit.
 func (n *nodeFence) stop(ctx context.Context, guests []nodeGuest) {
 	var done int
-	_ = each(ctx, guests, fencedAtOnce(n.c), func(ctx context.Context, _ int, g nodeGuest) error {
-		err := n.c.Heavy(ctx, limiter.Site{Node: n.f.Node}, func(ctx context.Context) error { return n.shutDownGuest(ctx, g) })
+	_ = forEachGuest(ctx, guests, fenceConcurrency(n.c), func(ctx context.Context, _ int, g nodeGuest) error {
+		err := n.c.RunHeavy(ctx, limiter.Site{Node: n.f.Node}, func(ctx context.Context) error { return n.shutDownGuest(ctx, g) })
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		delete(n.failed, g.VMID)
 		if err != nil {
 			n.failed[g.VMID] = err
 		} else if !g.activity.Restarts {
-			n.asked[g.VMID] = n.c.Clock.Now()
+			n.requestedAt[g.VMID] = n.c.Clock.Now()
 		}
 		done++
 		outcome := "stop requested"
 		if err != nil {
 			outcome = "stop failed"
 		}
-		n.f.tell("%s: %s (%d of %d)", g, outcome, done, len(guests))
+		n.f.report("%s: %s (%d of %d)", g, outcome, done, len(guests))
 		return nil
 	})
 }
@@ -334,10 +334,10 @@ func (n *nodeFence) shutDownGuest(ctx context.Context, g nodeGuest) error {
 }
 
 // shutDown shuts the node down and waits until it is offline. If it stays online, the error is an
-// [*UnprovenError].
+// [*UnverifiedError].
 func (n *nodeFence) shutDown(ctx context.Context) error {
-	n.f.tell("shutting down node %s", n.f.Node)
-	if err := n.c.Nodes.Shutdown(ctx, n.permit); err != nil && !apierrors.IsLostAnswer(err) {
+	n.f.report("shutting down node %s", n.f.Node)
+	if err := n.c.Nodes.Shutdown(ctx, n.permit); err != nil && !apierrors.IsLostResponse(err) {
 		return err
 	}
 	for {
@@ -350,7 +350,7 @@ func (n *nodeFence) shutDown(ctx context.Context) error {
 			if err != nil {
 				left = fmt.Sprintf("all guests are stopped, but it is unknown whether node %s is still online", n.f.Node)
 			}
-			return &UnprovenError{Left: []string{left}, Err: errors.Join(stopped, err)}
+			return &UnverifiedError{Unmet: []string{left}, Err: errors.Join(stopped, err)}
 		}
 	}
 }
@@ -359,7 +359,7 @@ func (n *nodeFence) shutDown(ctx context.Context) error {
 // the state is Unknown.
 func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
 	proof := newProof(c)
-	ctx, status, err := c.ProvingStatus(ctx)
+	ctx, status, err := c.QuorateStatus(ctx)
 	if apierrors.IsPermission(err) || apierrors.IsNoQuorum(err) {
 		proof.check(proxmox.CheckNode, false, Unknown, "cannot determine whether node %s is online: %v", f.Node, err)
 		return *proof, nil
@@ -383,23 +383,23 @@ func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error)
 	if err != nil {
 		return *proof, err
 	}
-	proof.check(CheckVisible, seesGuests(held), Unknown, unseen, f.Node)
+	proof.check(CheckVisible, seesGuests(held), Unknown, msgGuestsHidden, f.Node)
 	up := running(guests)
 	proof.check(CheckStopped, len(up) == 0, Lapsed, "these guests are running on node %s: %s", f.Node, names(up))
 	for _, g := range guests {
-		proof.judgeOperation(g.activity)
+		proof.recordOperation(g.activity)
 	}
 	if !held.SeesTasks(f.Node) {
-		proof.Reasons = append(proof.Reasons, fmt.Sprintf(unseenTasks, f.Node))
+		proof.Reasons = append(proof.Reasons, fmt.Sprintf(msgTasksHidden, f.Node))
 	}
 	proof.check(proxmox.CheckNode, f.Action != Shutdown, Transient, "node %s is online", f.Node)
-	return *proof, proveLasting(ctx, c, f.Node, guests, proof)
+	return *proof, proveDurable(ctx, c, f.Node, guests, proof)
 }
 
-// proveLasting checks whether the guests of a node will stay stopped. PVE exposes onboot only in
+// proveDurable checks whether the guests of a node will stay stopped. PVE exposes onboot only in
 // each guest's configuration, at one request per guest, so that check is skipped for a fence that
 // does not hold anyway.
-func proveLasting(ctx context.Context, c *proxmox.Client, node string, guests []nodeGuest, proof *Proof) error {
+func proveDurable(ctx context.Context, c *proxmox.Client, node string, guests []nodeGuest, proof *Proof) error {
 	ha, err := c.HA.Status(ctx)
 	if err != nil {
 		return err
@@ -408,7 +408,7 @@ func proveLasting(ctx context.Context, c *proxmox.Client, node string, guests []
 	for _, g := range guests {
 		service, managed := ha.Services[proxmox.HASID(g.kind, g.VMID)]
 		if managed && service.Requested != proxmox.HAIgnored {
-			proof.judgeHA(g.kind, g.VMID, service)
+			proof.recordHA(g.kind, g.VMID, service)
 		}
 	}
 	if severity[proof.State] > severity[Transient] {
@@ -445,8 +445,8 @@ func unfenceNode(ctx context.Context, c *proxmox.Client, f Request, before Befor
 			down = append(down, guests[i])
 		}
 	}
-	return left, each(ctx, down, fencedAtOnce(c), func(ctx context.Context, _ int, g nodeGuest) error {
-		f.tell("starting %s", g)
+	return left, forEachGuest(ctx, down, fenceConcurrency(c), func(ctx context.Context, _ int, g nodeGuest) error {
+		f.report("starting %s", g)
 		return startAgain(ctx, c, g.kind, func(context.Context) (proxmox.PowerPermission, string, error) {
 			target, err := c.Gate.GuestOfNode(f.Node, g.kind, g.VMID)
 			return target, f.Node, err

@@ -61,12 +61,12 @@ func activityOf(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, byL
 // mayStart reports whether an operation will or may start a stopped guest.
 func mayStart(a proxmox.Activity) bool { return !a.Status.IsUp() && !a.Steady() }
 
-// isAwaited reports whether to wait for an operation that may start the guest. A lock without a
+// shouldAwait reports whether to wait for an operation that may start the guest. A lock without a
 // visible task may never be released.
-func isAwaited(a proxmox.Activity) bool { return mayStart(a) && !a.Task.IsZero() }
+func shouldAwait(a proxmox.Activity) bool { return mayStart(a) && !a.Task.IsZero() }
 
-// judgeOperation records an operation that may start a guest.
-func (p *Proof) judgeOperation(a proxmox.Activity) {
+// recordOperation records an operation that may start a guest.
+func (p *Proof) recordOperation(a proxmox.Activity) {
 	if mayStart(a) {
 		p.check(CheckLock, false, Transient, "%s", a)
 	}
@@ -78,18 +78,18 @@ func (n *nodeFence) awaitOperations(ctx context.Context) ([]nodeGuest, error) {
 	var awaited proxmox.Activity
 	for {
 		guests, err := nodeGuests(ctx, n.c, n.f.Node)
-		switch i := slices.IndexFunc(guests, func(g nodeGuest) bool { return isAwaited(g.activity) }); {
+		switch i := slices.IndexFunc(guests, func(g nodeGuest) bool { return shouldAwait(g.activity) }); {
 		case err != nil && (awaited.Operation == "" || ctx.Err() == nil):
-			return nil, refusedBy(CheckVisible, err, "the guests of node %s cannot be listed", n.f.Node)
+			return nil, rejectWithCause(CheckVisible, err, "the guests of node %s cannot be listed", n.f.Node)
 		case err != nil:
 		case i < 0:
 			return guests, nil
 		case guests[i].VMID != awaited.Guest.VMID:
 			awaited = guests[i].activity
-			n.f.tell("waiting: %s", awaited)
+			n.f.report("waiting: %s", awaited)
 		}
 		if err := n.c.Clock.Sleep(ctx, fencePoll); err != nil {
-			return nil, refusedBy(CheckLock, err, "timed out waiting for an operation to end (%s)", awaited)
+			return nil, rejectWithCause(CheckLock, err, "timed out waiting for an operation to end (%s)", awaited)
 		}
 	}
 }

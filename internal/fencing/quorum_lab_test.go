@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// or returns the client with a node as its fallback endpoint.
-func (b *fenceBench) or(t *testing.T, node string) *proxmox.Client {
+// withFallback returns the client with a node as its fallback endpoint.
+func (b *fenceBench) withFallback(t *testing.T, node string) *proxmox.Client {
 	t.Helper()
 
 	o := b.options
@@ -44,13 +44,13 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newFenceBench(t, "9.2", swiftly)
+			b := newFenceBench(t, "9.2", fastClock)
 			if test.counted {
 				denied("/cluster/status")(t, b)
 			}
 			b.vm(t, "pve3", 101, nil)
 			pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve3", 101, "status", "stop"), nil))
-			cut, either := b.through(t, "pve3").client, b.through(t, "pve3").or(t, "pve1")
+			cut, either := b.through(t, "pve3").client, b.through(t, "pve3").withFallback(t, "pve1")
 			fence := Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
 			proof, err := Prove(t.Context(), cut, fence)
 			if err != nil || proof.State != Fenced {
@@ -59,7 +59,7 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 
 			pvetest.NoError(t, test.lose(b.Faults(), "pve3"))
 			if test.fiveMinutesLater {
-				untilUnheard(t, cut)
+				awaitStatusExpiry(t, cut)
 			}
 			pvetest.NoError(t, b.Faults().MoveConfig(101, "pve1"))
 			b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
@@ -92,19 +92,19 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 	}
 }
 
-// TestCountedIsCrossChecked covers the five minutes in which a node without corosync still passes
+// TestQuorumByNodeCountIsCrossChecked covers the five minutes in which a node without corosync still passes
 // the node count of a token without Sys.Audit. The other nodes reveal the truth.
-func TestCountedIsCrossChecked(t *testing.T) {
+func TestQuorumByNodeCountIsCrossChecked(t *testing.T) {
 	t.Parallel()
 
-	b := newFenceBench(t, "9.2", swiftly)
+	b := newFenceBench(t, "9.2", fastClock)
 	denied("/cluster/status")(t, b)
 	pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve3", 101, nil))
 	pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve3", 20002, nil))
 	b.Faults().DelayStatd(true)
 	stale, fence := b.through(t, "pve3").client, Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
 	made := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}
-	if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Ownership() != proxmox.Gone {
+	if s, err := stale.Gate.Observe(t.Context(), made); err != nil || s.Ownership() != proxmox.Gone {
 		t.Fatalf("a guest that is nowhere: %v (%v)", s.Ownership(), err)
 	}
 
@@ -122,7 +122,7 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	b.vm(t, "pve2", 20003, byhand.Params{"description": ours(20003)})
 	denied("/nodes/[^/]+/qemu/20003/pending")(t, b)
 	for made.VMID = 20001; made.VMID <= 20003; made.VMID++ { // With a new VMID, with an unmanaged guest's VMID, and in a pool.
-		if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Ownership() != proxmox.Unreachable {
+		if s, err := stale.Gate.Observe(t.Context(), made); err != nil || s.Ownership() != proxmox.Unreachable {
 			t.Errorf("guest %d, made since: %v (%v)", made.VMID, s.Ownership(), err)
 		}
 	}
@@ -133,8 +133,8 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	}
 }
 
-// untilUnheard waits until the client's node has expired the status of the other two.
-func untilUnheard(t *testing.T, c *proxmox.Client) {
+// awaitStatusExpiry waits until the client's node has expired the status of the other two.
+func awaitStatusExpiry(t *testing.T, c *proxmox.Client) {
 	t.Helper()
 
 	for range 6000 {
@@ -148,26 +148,26 @@ func untilUnheard(t *testing.T, c *proxmox.Client) {
 	t.Fatal("the others stay online")
 }
 
-// TestAStrangerIsProven covers a partitioned node that still shows an unmanaged guest under a
+// TestUnmanagedGuestIsConfirmedWithQuorum covers a partitioned node that still shows an unmanaged guest under a
 // managed guest's VMID.
-func TestAStrangerIsProven(t *testing.T) {
+func TestUnmanagedGuestIsConfirmedWithQuorum(t *testing.T) {
 	t.Parallel()
 
 	b := newFenceBench(t, "9.2")
 	b.vm(t, "pve3", 20001, nil)
-	client := b.through(t, "pve3").or(t, "pve1")
+	client := b.through(t, "pve3").withFallback(t, "pve1")
 	pvetest.NoError(t, b.Faults().NodeCut("pve3"))
 	pvetest.NoError(t, b.Faults().MoveConfig(20001, "pve1"))
 	pvetest.NoError(t, b.admin.Destroy(t.Context(), 20001))
 	b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
-	if s, err := client.Gate.Look(t.Context(), proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}); err != nil || s.Ownership() != proxmox.Ours {
+	if s, err := client.Gate.Observe(t.Context(), proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}); err != nil || s.Ownership() != proxmox.Ours {
 		t.Errorf("the guest is %v (%v)", s.Ownership(), err)
 	}
 }
 
-// TestFenceOfAVMThatIsMoved moves the VM's configuration to another node, where it shows as
+// TestFenceOfMovedVMIsUnknown moves the VM's configuration to another node, where it shows as
 // stopped, while its process may still run on the old node.
-func TestFenceOfAVMThatIsMoved(t *testing.T) {
+func TestFenceOfMovedVMIsUnknown(t *testing.T) {
 	t.Parallel()
 
 	b := newFenceBench(t, "9.2")
@@ -185,9 +185,9 @@ func TestFenceOfAVMThatIsMoved(t *testing.T) {
 	}
 }
 
-// TestFenceOnANodeThatWasDropped checks that a node removed from the cluster is not assumed to be
+// TestFenceOnRemovedNodeIsUnknown checks that a node removed from the cluster is not assumed to be
 // off.
-func TestFenceOnANodeThatWasDropped(t *testing.T) {
+func TestFenceOnRemovedNodeIsUnknown(t *testing.T) {
 	t.Parallel()
 
 	nodes := pvetest.On("GET /nodes").Data([]any{map[string]any{"node": "pve1", "status": "online"}})
@@ -196,21 +196,21 @@ func TestFenceOnANodeThatWasDropped(t *testing.T) {
 	pvetest.NoError(t, err)
 	for node, want := range map[string]State{"pve1": Fenced, "pve3": Unknown} {
 		proof := newProof(c)
-		pvetest.NoError(t, proveLeft(t.Context(), c, Request{Node: node, VMID: 101}, proof))
+		pvetest.NoError(t, provePreviousNode(t.Context(), c, Request{Node: node, VMID: 101}, proof))
 		if proof.State != want {
 			t.Errorf("the VM was on %s: %+v", node, proof)
 		}
 	}
 }
 
-// TestACutThatANodeHasNotNoticed covers a partitioned node that still considers itself quorate but
+// TestUnnoticedPartitionFailsOver covers a partitioned node that still considers itself quorate but
 // reaches no other node.
-func TestACutThatANodeHasNotNoticed(t *testing.T) {
+func TestUnnoticedPartitionFailsOver(t *testing.T) {
 	t.Parallel()
 
 	b := newFenceBench(t, "9.2")
 	b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
-	client := b.through(t, "pve3").or(t, "pve1")
+	client := b.through(t, "pve3").withFallback(t, "pve1")
 	pvetest.NoError(t, b.Faults().NodeCutUnnoticed("pve3"))
 	guest := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve1"}
 	if look, err := client.Inspect(t.Context(), guest); err != nil || look.Ownership != proxmox.Ours {

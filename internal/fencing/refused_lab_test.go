@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestFenceRefused checks that every rejection happens before anything is stopped.
-func TestFenceRefused(t *testing.T) {
+// TestFenceRejectsBeforeStopping checks that every rejection happens before anything is stopped.
+func TestFenceRejectsBeforeStopping(t *testing.T) {
 	t.Parallel()
 
 	stop := Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true}
@@ -82,7 +82,7 @@ func TestFenceRefused(t *testing.T) {
 		{name: "a VM on a node that does not exist", fence: with(stop, func(f *Request) { f.Node = "pve9" }), check: proxmox.CheckNode, says: "is on node pve2, not on pve9"},
 		{name: "a VM on a node that is offline", fence: stop, setup: offline, says: "cannot be reached"},
 		{name: "HA that nobody tells, durable", fence: with(stop, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
-			b.managed(t, "vm:101", "started", "started")
+			b.addToHA(t, "vm:101", "started", "started")
 			denied("/cluster/ha/status/current")(t, b)
 		}, check: CheckHA, says: "cannot be read"},
 		{name: "links of a locked VM", fence: links, setup: lockByHand("backup"), check: CheckLock, says: "locked (backup)"},
@@ -181,7 +181,7 @@ func lockByHand(lock string) func(*testing.T, *fenceBench) {
 func haError(t *testing.T, b *fenceBench) {
 	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 101, "status", "stop"), nil))
 	pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"net0": "virtio,bridge=nope"}))
-	b.managed(t, "vm:101", "started", "error")
+	b.addToHA(t, "vm:101", "started", "error")
 }
 
 // denied makes a request fail as if the token lacked a privilege.
@@ -233,9 +233,9 @@ func replicaByHand(age time.Duration) func(*testing.T, *fenceBench) {
 	}
 }
 
-// TestFenceWithFewRights checks that a token with limited visibility gets a rejection or a
+// TestFenceWithMissingPrivilegesIsNeverVerified checks that a token with limited visibility gets a rejection or a
 // transient fence, never a verified one.
-func TestFenceWithFewRights(t *testing.T) {
+func TestFenceWithMissingPrivilegesIsNeverVerified(t *testing.T) {
 	t.Parallel()
 
 	node := Request{Action: StopGuests, Node: "pve2", Foreign: true}
@@ -265,8 +265,8 @@ func TestFenceWithFewRights(t *testing.T) {
 				t.Parallel()
 				b := newFenceBench(t, version)
 				b.vm(t, "pve2", 101, nil)
-				b.managed(t, "vm:101", "started", "started")
-				few := b.as(t, tc.rights)
+				b.addToHA(t, "vm:101", "started", "started")
+				few := b.withPrivileges(t, tc.rights)
 				_, _, err := Fence(t.Context(), few.client, tc.fence)
 				var refused *proxmox.FenceRefusal
 				if !isRefused(err) || tc.check != "" && (!errors.As(err, &refused) || refused.Check != tc.check) || !strings.Contains(err.Error(), tc.says) {
@@ -280,24 +280,24 @@ func TestFenceWithFewRights(t *testing.T) {
 	})
 }
 
-// TestFenceUnderHAUnseen stops a VM whose requested HA state cannot be read, so it is not known to
+// TestFenceIsTransientIfHAIsUnreadable stops a VM whose requested HA state cannot be read, so it is not known to
 // stay stopped.
-func TestFenceUnderHAUnseen(t *testing.T) {
+func TestFenceIsTransientIfHAIsUnreadable(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		b.vm(t, "pve2", 101, nil)
-		b.managed(t, "vm:101", "started", "started")
-		few := b.as(t, map[string]string{"/vms": "VM.Audit VM.PowerMgmt"})
+		b.addToHA(t, "vm:101", "started", "started")
+		few := b.withPrivileges(t, map[string]string{"/vms": "VM.Audit VM.PowerMgmt"})
 		proof, _, err := Fence(t.Context(), few.client, Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true})
 		pvetest.NoError(t, err)
 		wantState(t, proof, Transient, "cannot be read")
 	})
 }
 
-// as returns the bench with a client that has only these privileges, by path.
-func (b *fenceBench) as(t *testing.T, rights map[string]string) *fenceBench {
+// withPrivileges returns the bench with a client that has only these privileges, by path.
+func (b *fenceBench) withPrivileges(t *testing.T, rights map[string]string) *fenceBench {
 	t.Helper()
 
 	granted := map[string][]string{}
@@ -315,7 +315,7 @@ func (b *fenceBench) as(t *testing.T, rights map[string]string) *fenceBench {
 func isRefused(err error) bool {
 	var refusal *proxmox.FenceRefusal
 	var ownership *proxmox.OwnershipError
-	var begun *BegunError
+	var begun *PartialError
 	if errors.As(err, &begun) {
 		return false
 	}

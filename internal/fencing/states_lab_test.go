@@ -26,10 +26,10 @@ type fenceCase struct {
 	failed string
 }
 
-type deed = func(t *testing.T, b *fenceBench)
+type setupStep = func(t *testing.T, b *fenceBench)
 
 // change returns a step that sends a request for VM 101.
-func change(method, path string, params byhand.Params) deed {
+func change(method, path string, params byhand.Params) setupStep {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
 		if method == http.MethodPost {
@@ -40,7 +40,7 @@ func change(method, path string, params byhand.Params) deed {
 	}
 }
 
-func configured(params byhand.Params) deed { return change(http.MethodPut, "/config", params) }
+func configured(params byhand.Params) setupStep { return change(http.MethodPut, "/config", params) }
 
 func starts(t *testing.T, b *fenceBench) { change(http.MethodPost, "/status/start", nil)(t, b) }
 
@@ -48,8 +48,8 @@ func offline(t *testing.T, b *fenceBench) { pvetest.NoError(t, b.Faults().NodeOf
 
 func gone(t *testing.T, b *fenceBench) { pvetest.NoError(t, b.admin.Destroy(t.Context(), 101)) }
 
-// asked returns a step that requests an HA state, and lets the manager act unless it hangs.
-func asked(state string, hangs bool) deed {
+// requestHA returns a step that requests an HA state, and lets the manager act unless it hangs.
+func requestHA(state string, hangs bool) setupStep {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
 		b.Faults().HangHA(hangs)
@@ -60,9 +60,9 @@ func asked(state string, hangs bool) deed {
 	}
 }
 
-func silent(path string) deed { return failing(path, 595, "No route to host") }
+func silent(path string) setupStep { return failing(path, 595, "No route to host") }
 
-func failing(path string, status int, text string) deed {
+func failing(path string, status int, text string) setupStep {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
 		_, err := b.Faults().Add(pvelab.Fault{Method: http.MethodGet, Path: path, Status: status, Text: text, Times: -1})
@@ -83,56 +83,56 @@ func fenceCases() []fenceCase {
 	moved := change(http.MethodPost, "/migrate", byhand.Params{"target": "pve3"})
 	return []fenceCase{
 		{"stopped", stop, nil, Fenced, nil, ""},
-		{"runs", stop, []deed{starts}, Lapsed, []string{"VM 101 runs on pve2"}, CheckStopped},
-		{"on boot", stop, []deed{configured(byhand.Params{"onboot": 1})}, Transient, []string{"onboot"}, CheckOnBoot},
-		{"HA wants it", stop, []deed{asked("started", true)}, Transient, []string{"HA wants VM 101 started"}, CheckHA},
-		{"HA has not settled", stop, []deed{asked("stopped", true)}, Transient, []string{"HA has not settled"}, CheckHA},
-		{"HA wants it stopped", stop, []deed{asked("stopped", false)}, Fenced, nil, ""},
-		{"HA has it disabled", stop, []deed{asked("disabled", false)}, Fenced, nil, ""},
-		{"HA ignores it", stop, []deed{asked("ignored", false)}, Fenced, nil, ""},
-		{"gone", stop, []deed{gone}, Fenced, []string{"does not exist any more"}, ""},
-		{"moved", stop, []deed{moved}, Fenced, []string{"on node pve3 now"}, proxmox.CheckNode},
-		{"moved and runs", stop, []deed{moved, func(t *testing.T, b *fenceBench) {
+		{"runs", stop, []setupStep{starts}, Lapsed, []string{"VM 101 runs on pve2"}, CheckStopped},
+		{"on boot", stop, []setupStep{configured(byhand.Params{"onboot": 1})}, Transient, []string{"onboot"}, CheckOnBoot},
+		{"HA wants it", stop, []setupStep{requestHA("started", true)}, Transient, []string{"HA wants VM 101 started"}, CheckHA},
+		{"HA has not settled", stop, []setupStep{requestHA("stopped", true)}, Transient, []string{"HA has not settled"}, CheckHA},
+		{"HA wants it stopped", stop, []setupStep{requestHA("stopped", false)}, Fenced, nil, ""},
+		{"HA has it disabled", stop, []setupStep{requestHA("disabled", false)}, Fenced, nil, ""},
+		{"HA ignores it", stop, []setupStep{requestHA("ignored", false)}, Fenced, nil, ""},
+		{"gone", stop, []setupStep{gone}, Fenced, []string{"does not exist any more"}, ""},
+		{"moved", stop, []setupStep{moved}, Fenced, []string{"on node pve3 now"}, proxmox.CheckNode},
+		{"moved and runs", stop, []setupStep{moved, func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.admin.Power(t.Context(), 101, "start"))
 		}}, Lapsed, []string{"on node pve3 now", "runs on pve3"}, proxmox.CheckNode + " " + CheckStopped},
-		{"a container's id now", stop, []deed{gone, containerByHand(101)}, Unknown, []string{"is no VM any more"}, CheckKind},
-		{"its node is offline", stop, []deed{offline}, Unknown, []string{"only another path"}, CheckStopped},
-		{"its status is not answered for", stop, []deed{silent("/nodes/.*/status/current")}, Unknown, []string{"cannot be queried"}, CheckStopped},
+		{"a container's id now", stop, []setupStep{gone, containerByHand(101)}, Unknown, []string{"is no VM any more"}, CheckKind},
+		{"its node is offline", stop, []setupStep{offline}, Unknown, []string{"only another path"}, CheckStopped},
+		{"its status is not answered for", stop, []setupStep{silent("/nodes/.*/status/current")}, Unknown, []string{"cannot be queried"}, CheckStopped},
 		{
 			"it is moved between two questions", stop,
-			[]deed{failing("/nodes/.*/status/current", 500, "Configuration file 'nodes/pve2/qemu-server/101.conf' does not exist")},
+			[]setupStep{failing("/nodes/.*/status/current", 500, "Configuration file 'nodes/pve2/qemu-server/101.conf' does not exist")},
 			Unknown,
 			[]string{"cannot be queried"},
 			CheckStopped,
 		},
 
-		{"down", links, []deed{configured(byhand.Params{"net0": linkDown}), starts}, Fenced, nil, ""},
-		{"up", links, []deed{configured(byhand.Params{"net0": linkUp}), starts}, Lapsed, []string{"net0 of VM 101 is up"}, CheckLinks},
+		{"down", links, []setupStep{configured(byhand.Params{"net0": linkDown}), starts}, Fenced, nil, ""},
+		{"up", links, []setupStep{configured(byhand.Params{"net0": linkUp}), starts}, Lapsed, []string{"net0 of VM 101 is up"}, CheckLinks},
 		{
 			"down until the next start", links,
-			[]deed{configured(byhand.Params{"net0": linkDown, "hotplug": "disk"}), starts, configured(byhand.Params{"net0": "e1000,bridge=vmbr0"})},
+			[]setupStep{configured(byhand.Params{"net0": linkDown, "hotplug": "disk"}), starts, configured(byhand.Params{"net0": "e1000,bridge=vmbr0"})},
 			Transient,
 			[]string{"waits for the next start"},
 			CheckLinks,
 		},
 		{"without the device", links, nil, Fenced, []string{"has no net0 any more"}, ""},
-		{"links of a VM that is gone", links, []deed{gone}, Fenced, []string{"does not exist any more"}, ""},
-		{"links on a node that is offline", links, []deed{offline}, Unknown, []string{"only another path"}, CheckStopped},
+		{"links of a VM that is gone", links, []setupStep{gone}, Fenced, []string{"does not exist any more"}, ""},
+		{"links on a node that is offline", links, []setupStep{offline}, Unknown, []string{"only another path"}, CheckStopped},
 
 		{"empty node", node, nil, Fenced, nil, ""},
-		{"a guest runs", node, []deed{starts}, Lapsed, []string{"these run on node pve2: VM 101"}, CheckStopped},
-		{"a guest starts on boot", node, []deed{configured(byhand.Params{"onboot": 1})}, Transient, []string{"VM 101"}, CheckOnBoot},
-		{"HA wants a guest", node, []deed{asked("started", true)}, Transient, []string{"HA wants VM 101 started"}, CheckHA},
-		{"HA has not settled on a guest", node, []deed{asked("stopped", true)}, Transient, []string{"HA has not settled"}, CheckHA},
-		{"offline", node, []deed{offline}, Unknown, []string{"only another path"}, proxmox.CheckNode},
-		{"silent", node, []deed{silent("/nodes/pve2/.*")}, Unknown, []string{"only another path"}, proxmox.CheckNode},
+		{"a guest runs", node, []setupStep{starts}, Lapsed, []string{"these run on node pve2: VM 101"}, CheckStopped},
+		{"a guest starts on boot", node, []setupStep{configured(byhand.Params{"onboot": 1})}, Transient, []string{"VM 101"}, CheckOnBoot},
+		{"HA wants a guest", node, []setupStep{requestHA("started", true)}, Transient, []string{"HA wants VM 101 started"}, CheckHA},
+		{"HA has not settled on a guest", node, []setupStep{requestHA("stopped", true)}, Transient, []string{"HA has not settled"}, CheckHA},
+		{"offline", node, []setupStep{offline}, Unknown, []string{"only another path"}, proxmox.CheckNode},
+		{"silent", node, []setupStep{silent("/nodes/pve2/.*")}, Unknown, []string{"only another path"}, proxmox.CheckNode},
 		{"shut down, and back", shutdown, nil, Transient, []string{"node pve2 is online"}, proxmox.CheckNode},
-		{"shut down", shutdown, []deed{offline}, Unknown, []string{"only another path"}, proxmox.CheckNode},
+		{"shut down", shutdown, []setupStep{offline}, Unknown, []string{"only another path"}, proxmox.CheckNode},
 	}
 }
 
 // containerByHand returns a step that creates a container.
-func containerByHand(vmid int) deed {
+func containerByHand(vmid int) setupStep {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
 		pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, "/nodes/pve2/lxc", byhand.Params{
@@ -149,7 +149,7 @@ func TestFenceStates(t *testing.T) {
 		for _, tc := range fenceCases() {
 			t.Run(tc.name, func(t *testing.T) {
 				t.Parallel()
-				b := newFenceBench(t, version, swiftly) // The client waits for a node that does not respond.
+				b := newFenceBench(t, version, fastClock) // The client waits for a node that does not respond.
 				pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve2", 101, nil))
 				for _, do := range tc.setup {
 					do(t, b)
@@ -171,14 +171,14 @@ func TestFenceStates(t *testing.T) {
 	})
 }
 
-// TestFenceUnreadable verifies fences whose targets the token can no longer read.
-func TestFenceUnreadable(t *testing.T) {
+// TestUnreadableTargetIsUnknown verifies fences whose targets the token can no longer read.
+func TestUnreadableTargetIsUnknown(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve2", 101, nil))
-		few := b.as(t, map[string]string{"/": "Sys.Audit"})
+		few := b.withPrivileges(t, map[string]string{"/": "Sys.Audit"})
 		proof, err := Prove(t.Context(), few.client, Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true})
 		pvetest.NoError(t, err)
 		wantState(t, proof, Unknown, "cannot be read")

@@ -15,8 +15,8 @@ import (
 // and quorate, or the context ends. It never stops anything. Guests that no longer exist or have
 // left a fenced node are not restored, and are described in left.
 func Unfence(ctx context.Context, c *proxmox.Client, f Request, before Before) (left []string, err error) {
-	f = f.inTurn()
-	if f.Action.OfNode() {
+	f = f.withSerialProgress()
+	if f.Action.IsNodeAction() {
 		return unfenceNode(ctx, c, f, before)
 	}
 	permit, err := permitUnfence(ctx, c, f, before)
@@ -39,7 +39,7 @@ func unfenceGuest(ctx context.Context, c *proxmox.Client, f Request, permit prox
 	if err := awaitNode(ctx, c, f, permit.Config().Node); err != nil {
 		return err
 	}
-	f.tell("starting VM %d on %s", f.VMID, permit.Config().Node)
+	f.report("starting VM %d on %s", f.VMID, permit.Config().Node)
 	return startAgain(ctx, c, guestconfig.KindVM, func(ctx context.Context) (proxmox.PowerPermission, string, error) {
 		permit, err := permitUnfence(ctx, c, f, before)
 		if err != nil {
@@ -58,7 +58,7 @@ func permitUnfence(ctx context.Context, c *proxmox.Client, f Request, before Bef
 		if !starts || !apierrors.IsUnavailable(err) && !proxmox.HasOwnership(err, proxmox.Unreachable) {
 			return permit, err
 		}
-		f.tell("waiting for the node of VM %d to respond", f.VMID)
+		f.report("waiting for the node of VM %d to respond", f.VMID)
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
 			return permit, fmt.Errorf("%w: %w", stopped, err)
 		}
@@ -75,7 +75,7 @@ func linksUp(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.P
 	if len(slots) == 0 {
 		return nil
 	}
-	f.tell("bringing up links %v of VM %d", slots, f.VMID)
+	f.report("bringing up links %v of VM %d", slots, f.VMID)
 	return setLinks(ctx, c, f, permit, slots, false)
 }
 
@@ -92,7 +92,7 @@ func awaitNode(ctx context.Context, c *proxmox.Client, f Request, node string) e
 		case err == nil && status.Quorate && online(status, node):
 			return nil
 		}
-		f.tell("waiting for node %s to be online and quorate", node)
+		f.report("waiting for node %s to be online and quorate", node)
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
 			return fmt.Errorf("node %s is not online, or has no quorum: %w", node, stopped)
 		}
@@ -138,7 +138,7 @@ func startOnce(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p 
 
 // awaitStarted waits a limited time for a started guest to run. An HA-managed guest that is running
 // right away may still be stopped by an earlier request to the manager, so it must keep running for
-// haSettled.
+// haSettleTime.
 func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, node string, vmid int) (running bool, err error) {
 	asked, steady := c.Clock.Now(), true
 	for {
@@ -151,9 +151,9 @@ func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind,
 		switch {
 		case status.IsUp() && !doubtful:
 			return true, nil
-		case status.IsUp() && passed > haSettled:
+		case status.IsUp() && passed > haSettleTime:
 			return status.HA.State == proxmox.HAStarted, nil
-		case passed > proxmox.HAPatience:
+		case passed > proxmox.HARetryInterval:
 			return false, nil
 		}
 		steady = steady && status.IsUp()

@@ -23,7 +23,7 @@ func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxm
 		return "", err
 	}
 	backups, err := c.Storage.Backups(ctx, node, r.Storage, guest.VMID)
-	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool { return proxmox.KindOf(v.VolID) != guest.GuestKind() })
+	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool { return proxmox.BackupKind(v.VolID) != guest.GuestKind() })
 	if err != nil || len(backups) == 0 {
 		return "", err
 	}

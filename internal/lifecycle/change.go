@@ -21,7 +21,7 @@ func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 	var tried proxmox.ConfigUpdate
 	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
-		if err != nil || empty(update) {
+		if err != nil || isEmptyUpdate(update) {
 			return err
 		}
 		tried = update
@@ -73,7 +73,7 @@ func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
 	return slices.ContainsFunc(u.Delete, func(slot string) bool { return guestconfig.UnusedSlots.Has(slot) || drives[slot].IsCloudInit() })
 }
 
-func empty(u proxmox.ConfigUpdate) bool {
+func isEmptyUpdate(u proxmox.ConfigUpdate) bool {
 	return len(u.Set) == 0 && len(u.Delete) == 0 && len(u.Revert) == 0
 }
 
@@ -97,7 +97,7 @@ func revert(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before 
 	if err != nil && len(left) > 0 {
 		return fmt.Errorf("the rejected change is still pending (%v) because reverting it failed: %w", left, err)
 	}
-	return discard(ctx, c, guest, made)
+	return deleteRevertedVolumes(ctx, c, guest, made)
 }
 
 // Grow resizes a volume to size. It does nothing if the volume already has that size, and fails
@@ -144,15 +144,15 @@ func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 		if !pending || !guestconfig.DiskSlots.Has(key) || before.Get(key) != "" {
 			continue
 		}
-		if disk, err := codec.ParseDisk(value); err == nil && !disk.IsCDROM() && disk.Storage() != "" && !names(before, disk.Volume) {
+		if disk, err := codec.ParseDisk(value); err == nil && !disk.IsCDROM() && disk.Storage() != "" && !referencesVolume(before, disk.Volume) {
 			volumes = append(volumes, disk.Volume)
 		}
 	}
 	return volumes
 }
 
-// names reports whether any current or pending value of a configuration references the volume.
-func names(c *guestconfig.Config, volume string) bool {
+// referencesVolume reports whether any current or pending value of a configuration references the volume.
+func referencesVolume(c *guestconfig.Config, volume string) bool {
 	for _, values := range []map[string]string{c.Current, c.Pending} {
 		for _, value := range values {
 			if disk, err := codec.ParseDisk(value); err == nil && disk.Volume == volume {
@@ -163,8 +163,8 @@ func names(c *guestconfig.Config, volume string) bool {
 	return false
 }
 
-// discard deletes the volumes of reverted disks, which PVE keeps as unused volumes.
-func discard(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volumes []string) error {
+// deleteRevertedVolumes deletes the volumes of reverted disks, which PVE keeps as unused volumes.
+func deleteRevertedVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volumes []string) error {
 	if len(volumes) == 0 {
 		return nil
 	}

@@ -54,7 +54,7 @@ func TestConfigure(t *testing.T) {
 	}
 }
 
-func TestConfigureUsesThePermissionAtHand(t *testing.T) {
+func TestConfigureUsesGivenPermission(t *testing.T) {
 	t.Parallel()
 
 	c := script(t, pvetest.OursHere, pvetest.On(pvetest.WriteGuest).With("digest", "d1"), pvetest.OursHere, pvetest.On(pvetest.WriteGuest))
@@ -90,9 +90,9 @@ func TestConfigureMakesNoCallWithoutAChange(t *testing.T) {
 	}
 }
 
-// TestConfigureRevertsWhatARefusalLeft covers a change that PVE rejects on a running guest but
+// TestConfigureRevertsRejectedPendingChange covers a change that PVE rejects on a running guest but
 // leaves pending.
-func TestConfigureRevertsWhatARefusalLeft(t *testing.T) {
+func TestConfigureRevertsRejectedPendingChange(t *testing.T) {
 	t.Parallel()
 
 	ours := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})
@@ -119,8 +119,8 @@ func TestConfigureRevertsWhatARefusalLeft(t *testing.T) {
 	}
 }
 
-// TestVerbsAskTheGate checks that no operation changes an unmanaged guest.
-func TestVerbsAskTheGate(t *testing.T) {
+// TestOperationsCheckOwnership checks that no operation changes an unmanaged guest.
+func TestOperationsCheckOwnership(t *testing.T) {
 	t.Parallel()
 
 	guest := ourGuest()
@@ -154,7 +154,7 @@ func TestVerbsAskTheGate(t *testing.T) {
 	}
 	damaged := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "description", ""))
 	for name, verb := range verbs {
-		for _, found := range []pvetest.Step{pvetest.StrangerHere, damaged} {
+		for _, found := range []pvetest.Step{pvetest.OtherUIDHere, damaged} {
 			var refused *proxmox.OwnershipError
 			if err := verb(t.Context(), script(t, found)); !errors.As(err, &refused) {
 				t.Errorf("%s: %v", name, err)
@@ -234,7 +234,7 @@ func TestPower(t *testing.T) {
 	}
 }
 
-func TestVerbsGiveUpWithTheirContext(t *testing.T) {
+func TestOperationsStopWhenCanceled(t *testing.T) {
 	t.Parallel()
 
 	ctx, cancel := context.WithCancel(t.Context())

@@ -35,8 +35,8 @@ func PowerVerbs() []string {
 	return all
 }
 
-// foreignVerbs are the operations allowed on unmanaged VMs in the fence scope.
-var foreignVerbs = []PowerVerb{VerbStart, VerbStop, VerbShutdown}
+// unmanagedVerbs are the operations allowed on unmanaged VMs in the fence scope.
+var unmanagedVerbs = []PowerVerb{VerbStart, VerbStop, VerbShutdown}
 
 // PowerCommand is a power operation on a managed guest, or on a VM in the fence scope.
 type PowerCommand struct {
@@ -44,8 +44,8 @@ type PowerCommand struct {
 	VMID int
 	// UID is the UID that the marker must have, or "" to accept any marker.
 	UID string
-	// Foreign allows starting, stopping and shutting down an unmanaged VM in the fence scope.
-	Foreign bool
+	// AllowUnmanaged allows starting, stopping and shutting down an unmanaged VM in the fence scope.
+	AllowUnmanaged bool
 	PowerOptions
 }
 
@@ -54,24 +54,24 @@ func (p PowerCommand) guest() proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, UID: p.UID}
 }
 
-func (p PowerCommand) tell(format string, a ...any) {
+func (p PowerCommand) report(format string, a ...any) {
 	if p.Progress != nil {
 		p.Progress(fmt.Sprintf(format, a...))
 	}
 }
 
-// UnfitError reports that a command is not possible for a guest. Nothing was changed.
-type UnfitError struct {
+// NotPossibleError reports that a command is not possible for a guest. Nothing was changed.
+type NotPossibleError struct {
 	Command string
-	// Never is true if the guest can never support the command. Otherwise the command could succeed
+	// Permanent is true if the guest can never support the command. Otherwise the command could succeed
 	// in another guest state, or with another PVE release.
-	Never  bool
-	Reason string
+	Permanent bool
+	Reason    string
 }
 
-func (e *UnfitError) Error() string {
+func (e *NotPossibleError) Error() string {
 	when := "in this state"
-	if e.Never {
+	if e.Permanent {
 		when = "for this guest"
 	}
 	return fmt.Sprintf("%s is not possible %s: %s", e.Command, when, e.Reason)
@@ -80,32 +80,32 @@ func (e *UnfitError) Error() string {
 // Command runs a power command on a VM and waits until it takes effect, because HA treats a start
 // or stop as a request. It does nothing if the VM is already in the requested state.
 func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
-	if p.Foreign && !slices.Contains(foreignVerbs, p.Verb) {
-		return &UnfitError{Command: string(p.Verb), Never: true, Reason: "unmanaged VMs can only be started, stopped and shut down"}
+	if p.AllowUnmanaged && !slices.Contains(unmanagedVerbs, p.Verb) {
+		return &NotPossibleError{Command: string(p.Verb), Permanent: true, Reason: "unmanaged VMs can only be started, stopped and shut down"}
 	}
-	permit, err := c.Gate.Power(ctx, p.guest(), p.Foreign)
+	permit, err := c.Gate.Power(ctx, p.guest(), p.AllowUnmanaged)
 	if err != nil {
 		return err
 	}
 	if permit.Config().Template() {
-		return &UnfitError{Command: string(p.Verb), Never: true, Reason: fmt.Sprintf("VM %d is a template, and templates cannot run", p.VMID)}
+		return &NotPossibleError{Command: string(p.Verb), Permanent: true, Reason: fmt.Sprintf("VM %d is a template, and templates cannot run", p.VMID)}
 	}
 	a, err := p.awaitIdle(ctx, c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, Node: permit.Config().Node})
 	if err != nil || a.Operation != "" {
 		return err
 	}
-	if err := p.fits(a.Status); err != nil {
+	if err := p.checkState(a.Status); err != nil {
 		return err
 	}
-	p.tell("%s VM %d on %s", p.Verb, p.VMID, a.Guest.Node)
-	if err := obey(ctx, c, p, permit); err != nil {
+	p.report("%s VM %d on %s", p.Verb, p.VMID, a.Guest.Node)
+	if err := sendPowerCommand(ctx, c, p, permit); err != nil {
 		return err
 	}
 	status, err := awaitPower(ctx, c, a.Guest, p, fmt.Sprintf("VM %d", p.VMID))
 	if err != nil {
 		return err
 	}
-	p.tell("VM %d is %s", p.VMID, status.QMPStatus)
+	p.report("VM %d is %s", p.VMID, status.QMPStatus)
 	return nil
 }
 
@@ -114,17 +114,17 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 // it.
 func (p PowerCommand) awaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	want := map[PowerVerb]PowerState{VerbStart: PowerRunning, VerbStop: PowerStopped, VerbShutdown: PowerStopped}[p.Verb]
-	a, err := idleWait{enough: hasPower(want), progress: p.Progress}.await(ctx, c, guest)
+	a, err := idleWait{stopEarly: hasPower(want), progress: p.Progress}.await(ctx, c, guest)
 	if err == nil && a.Operation != "" {
-		p.tell("%s %d is %s", guest.GuestKind(), p.VMID, a.Power)
+		p.report("%s %d is %s", guest.GuestKind(), p.VMID, a.Power)
 	}
 	return a, err
 }
 
-// fits returns an [*UnfitError] if the VM's state does not allow the command.
-func (p PowerCommand) fits(status proxmox.GuestStatus) error {
+// checkState returns an [*NotPossibleError] if the VM's state does not allow the command.
+func (p PowerCommand) checkState(status proxmox.GuestStatus) error {
 	unfit := func(reason string) error {
-		return &UnfitError{Command: string(p.Verb), Reason: fmt.Sprintf("VM %d %s", p.VMID, reason)}
+		return &NotPossibleError{Command: string(p.Verb), Reason: fmt.Sprintf("VM %d %s", p.VMID, reason)}
 	}
 	needsRunning := p.Verb == VerbReboot || p.Verb == VerbPause
 	switch {
@@ -134,7 +134,7 @@ func (p PowerCommand) fits(status proxmox.GuestStatus) error {
 		return unfit("is not paused")
 	case status.Paused() && (p.Verb == VerbReboot || p.Verb == VerbShutdown && !p.ForceStop):
 		return unfit("is paused, so its operating system cannot respond")
-	case p.Foreign && p.Verb == VerbStart && status.Paused():
+	case p.AllowUnmanaged && p.Verb == VerbStart && status.Paused():
 		return unfit("is paused, and the provider does not resume unmanaged VMs")
 	case p.Verb == VerbReboot && bool(status.HA.Managed) && status.HA.State == proxmox.HAError:
 		return unfit("is in the HA state \"error\"")
@@ -142,17 +142,17 @@ func (p PowerCommand) fits(status proxmox.GuestStatus) error {
 	return nil
 }
 
-// obey sends the command to PVE.
-func obey(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox.PowerPermission) error {
-	if p.Foreign {
+// sendPowerCommand sends the command to PVE.
+func sendPowerCommand(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox.PowerPermission) error {
+	if p.AllowUnmanaged {
 		again := false
-		return c.Gate.PerformPower(ctx, p.guest(), p.Foreign, permit, func(permit proxmox.PowerPermission) error {
+		return c.Gate.PerformPower(ctx, p.guest(), p.AllowUnmanaged, permit, func(permit proxmox.PowerPermission) error {
 			if again { // The previous attempt may have hit the lock of a backup that just started.
 				if _, err := AwaitIdle(ctx, c, proxmox.Guest{VMID: p.VMID, Node: permit.Config().Node}, p.Progress); err != nil {
 					return err
 				}
 			}
-			err := obeyForeign(ctx, c, p, permit)
+			err := sendUnmanagedCommand(ctx, c, p, permit)
 			again = apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err)
 			return err
 		})
@@ -160,11 +160,11 @@ func obey(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox
 	marker, _ := permit.Config().Marker()
 	guest := proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, Node: permit.Config().Node, UID: marker.UID}
 	own, _ := permit.(*proxmox.Owned)
-	return obeyOwn(ctx, c, guest, own, p)
+	return sendManagedCommand(ctx, c, guest, own, p)
 }
 
-// obeyOwn sends the command for a managed guest.
-func obeyOwn(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, p PowerCommand) error {
+// sendManagedCommand sends the command for a managed guest.
+func sendManagedCommand(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, p PowerCommand) error {
 	o := p.PowerOptions
 	var err error
 	switch p.Verb {
@@ -183,7 +183,7 @@ func obeyOwn(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	return err
 }
 
-func obeyForeign(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox.PowerPermission) error {
+func sendUnmanagedCommand(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox.PowerPermission) error {
 	call := c.VMs.Start
 	switch p.Verb {
 	case VerbStop:
@@ -212,7 +212,7 @@ func awaitPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, p P
 		if err != nil || p.done(status) {
 			return status, err
 		}
-		if stopped := c.Clock.Sleep(ctx, lookPause); stopped != nil {
+		if stopped := c.Clock.Sleep(ctx, pollInterval); stopped != nil {
 			return status, fmt.Errorf("%s is still %s after the %s command: %w", name, cmp.Or(status.QMPStatus, status.Status), p.Verb, stopped)
 		}
 	}
@@ -238,9 +238,9 @@ const DefaultShutdownTimeout = 3 * time.Minute
 // cover unmanaged ones.
 func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if p.Verb == VerbPause || p.Verb == VerbResume {
-		return &UnfitError{Command: string(p.Verb), Never: true, Reason: ErrNoPause.Error()}
+		return &NotPossibleError{Command: string(p.Verb), Permanent: true, Reason: ErrNoPause.Error()}
 	}
-	guest, err := marked(ctx, c, guestconfig.KindContainer, p.VMID, p.UID)
+	guest, err := findMarked(ctx, c, guestconfig.KindContainer, p.VMID, p.UID)
 	if err != nil {
 		return err
 	}
@@ -251,15 +251,15 @@ func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) er
 	status := a.Status
 	guest.Node = a.Guest.Node
 	if p.Verb == VerbReboot && !status.Running() {
-		return &UnfitError{Command: string(p.Verb), Reason: fmt.Sprintf("container %d is not running", p.VMID)}
+		return &NotPossibleError{Command: string(p.Verb), Reason: fmt.Sprintf("container %d is not running", p.VMID)}
 	}
-	p.tell("%s %s", p.Verb, guest)
-	if err := obeyOwn(ctx, c, guest, nil, p); err != nil {
+	p.report("%s %s", p.Verb, guest)
+	if err := sendManagedCommand(ctx, c, guest, nil, p); err != nil {
 		return err
 	}
 	if status, err = awaitPower(ctx, c, guest, p, guest.String()); err != nil {
 		return err
 	}
-	p.tell("container %d is %s", p.VMID, status.Status)
+	p.report("container %d is %s", p.VMID, status.Status)
 	return nil
 }

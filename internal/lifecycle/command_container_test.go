@@ -61,7 +61,7 @@ func TestCommandContainer(t *testing.T) {
 	}
 }
 
-func TestCommandContainerRefuses(t *testing.T) {
+func TestCommandContainerRejectsImpossibleCommands(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
@@ -73,7 +73,7 @@ func TestCommandContainerRefuses(t *testing.T) {
 		"resume":           {VerbResume, nil, ErrNoPause.Error()},
 		"reboot a stopped": {VerbReboot, pvetest.Steps(ctListed, ctOurs, ctNow("stopped")), "container 10000 does not run"},
 	} {
-		var unfit *UnfitError
+		var unfit *NotPossibleError
 		err := CommandContainer(t.Context(), script(t, test.steps...), PowerCommand{Verb: test.verb, VMID: 10000})
 		if !errors.As(err, &unfit) || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
 			t.Errorf("%s: %v", name, err)
@@ -84,11 +84,11 @@ func TestCommandContainerRefuses(t *testing.T) {
 		steps   []pvetest.Step
 		want    proxmox.Ownership
 	}{
-		"a stranger":      {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(ctListed, ctForeign), proxmox.Stranger},
-		"another's":       {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Steps(ctListed, ctOurs), proxmox.Stranger},
-		"a VM's id":       {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})), proxmox.Stranger},
+		"a stranger":      {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(ctListed, ctForeign), proxmox.Unmanaged},
+		"another's":       {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Steps(ctListed, ctOurs), proxmox.Unmanaged},
+		"a VM's id":       {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})), proxmox.Unmanaged},
 		"out of range":    {PowerCommand{Verb: VerbStop, VMID: 9999}, nil, proxmox.OutOfRange},
-		"in no scope too": {PowerCommand{Verb: VerbStop, VMID: 9999, Foreign: true}, nil, proxmox.OutOfRange},
+		"in no scope too": {PowerCommand{Verb: VerbStop, VMID: 9999, AllowUnmanaged: true}, nil, proxmox.OutOfRange},
 	} {
 		var refused *proxmox.OwnershipError
 		err := CommandContainer(t.Context(), script(t, test.steps...), test.command)
@@ -98,7 +98,7 @@ func TestCommandContainerRefuses(t *testing.T) {
 	}
 }
 
-func TestCommandContainerFails(t *testing.T) {
+func TestCommandContainerReturnsAPIErrors(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
@@ -115,13 +115,13 @@ func TestCommandContainerFails(t *testing.T) {
 		}
 	}
 	c := script(t, pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, ends("POST "+ctAt+"stop", pvetest.UPIDOf("vzstop", "10000")), ctNow("running"))...)
-	err := CommandContainer(tire(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
+	err := CommandContainer(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "container 10000 on pve1 is running after stop") {
 		t.Errorf("what does not show: %v", err)
 	}
 }
 
-func TestNoContainerIsPaused(t *testing.T) {
+func TestPowerRejectsPausingContainer(t *testing.T) {
 	t.Parallel()
 
 	if _, err := Power(t.Context(), script(t), ctGuest(), nil, PowerPaused, PowerOptions{}); !errors.Is(err, ErrNoPause) {

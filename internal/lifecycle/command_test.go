@@ -29,8 +29,8 @@ var (
 	alreadyUp = pvetest.Steps(pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "VM 10000 already running"))
 )
 
-// now returns a status response for VM 10000: running, paused or stopped.
-func now(state string) pvetest.Step {
+// statusStep returns a status response for VM 10000: running, paused or stopped.
+func statusStep(state string) pvetest.Step {
 	status := "running"
 	if state == "stopped" {
 		status = state
@@ -48,23 +48,23 @@ func TestCommand(t *testing.T) {
 		options PowerOptions
 		steps   []pvetest.Step
 	}{
-		"start":           {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped"), ends(startCall, qmstart), now("running"))},
-		"start a running": {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running"), alreadyUp, now("running"), now("running"))},
+		"start":           {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
+		"start a running": {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), alreadyUp, statusStep("running"), statusStep("running"))},
 		"HA takes its time": {
-			VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped"), ends(startCall, qmstart), now("stopped"), now("stopped"), now("running")),
+			VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), statusStep("stopped"), statusStep("stopped"), statusStep("running")),
 		},
-		"stop asks nobody": {VerbStop, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running"), ends(stopCall, stopUPID), now("stopped"))},
+		"stop asks nobody": {VerbStop, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(stopCall, stopUPID), statusStep("stopped"))},
 		"shut down": {
 			VerbShutdown, minute,
-			pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running"), pvetest.On(shutdown).With("timeout", "60").With("forceStop", "").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), now("stopped")),
+			pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), pvetest.On(shutdown).With("timeout", "60").With("forceStop", "").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped")),
 		},
 		"shut down a paused, by force": {
 			VerbShutdown, forced,
-			pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused"), pvetest.On(shutdown).With("forceStop", "1").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), now("stopped")),
+			pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused"), pvetest.On(shutdown).With("forceStop", "1").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped")),
 		},
-		"reboot": {VerbReboot, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running"), ends(reboots, qmreboot), pvetest.OursHere, now("running"), now("running"))},
-		"pause":  {VerbPause, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running"), now("running"), pvetest.OursHere, ends(suspends, qmsuspend), now("paused"))},
-		"resume": {VerbResume, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused"), alreadyUp, now("paused"), pvetest.OursHere, ends(resumes, qmresume), now("running"))},
+		"reboot": {VerbReboot, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(reboots, qmreboot), pvetest.OursHere, statusStep("running"), statusStep("running"))},
+		"pause":  {VerbPause, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), statusStep("running"), pvetest.OursHere, ends(suspends, qmsuspend), statusStep("paused"))},
+		"resume": {VerbResume, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused"), alreadyUp, statusStep("paused"), pvetest.OursHere, ends(resumes, qmresume), statusStep("running"))},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -79,9 +79,9 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-// TestCommandRefuses checks that an impossible command changes nothing, and that the error says
+// TestCommandRejectsImpossibleCommands checks that an impossible command changes nothing, and that the error says
 // whether it could ever succeed.
-func TestCommandRefuses(t *testing.T) {
+func TestCommandRejectsImpossibleCommands(t *testing.T) {
 	t.Parallel()
 
 	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "template", "1"))
@@ -95,25 +95,25 @@ func TestCommandRefuses(t *testing.T) {
 		steps   []pvetest.Step
 		says    string
 	}{
-		"reboot a stopped":        {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped")), "VM 10000 does not run"},
-		"reboot a paused":         {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused")), "cannot respond"},
+		"reboot a stopped":        {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "VM 10000 does not run"},
+		"reboot a paused":         {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},
 		"reboot what HA gave up":  {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), inError), "error state"},
-		"pause a stopped":         {VerbPause, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped")), "does not run"},
-		"resume a running":        {VerbResume, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running")), "is not paused"},
-		"shut a paused down":      {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused")), "cannot respond"},
+		"pause a stopped":         {VerbPause, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "does not run"},
+		"resume a running":        {VerbResume, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running")), "is not paused"},
+		"shut a paused down":      {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},
 		"start a template":        {VerbStart, false, true, pvetest.Found(template), "is a template, which never runs"},
 		"pause a stranger":        {VerbPause, true, true, nil, "only be started, stopped and shut down"},
 		"resume a stranger":       {VerbResume, true, true, nil, "only be started, stopped and shut down"},
 		"reboot a stranger":       {VerbReboot, true, true, nil, "only be started, stopped and shut down"},
-		"start a paused stranger": {VerbStart, true, false, pvetest.Steps(pvetest.Found(pvetest.ForeignHere), now("paused")), "is paused, and an unmanaged VM is never resumed"},
+		"start a paused stranger": {VerbStart, true, false, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("paused")), "is paused, and an unmanaged VM is never resumed"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := script(t, test.steps...)
-			err := Command(t.Context(), c, PowerCommand{Verb: test.verb, VMID: 10000, Foreign: test.foreign})
-			var unfit *UnfitError
-			if !errors.As(err, &unfit) || unfit.Never != test.never || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
+			err := Command(t.Context(), c, PowerCommand{Verb: test.verb, VMID: 10000, AllowUnmanaged: test.foreign})
+			var unfit *NotPossibleError
+			if !errors.As(err, &unfit) || unfit.Permanent != test.never || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
 				t.Fatalf("got %v, want a refusal that says %q", err, test.says)
 			}
 			if when := map[bool]string{true: "not possible for this guest", false: "not possible in this state"}[test.never]; !strings.Contains(err.Error(), when) {
@@ -123,8 +123,8 @@ func TestCommandRefuses(t *testing.T) {
 	}
 }
 
-// TestCommandAsksTheGate checks that ownership is verified before the power state is read.
-func TestCommandAsksTheGate(t *testing.T) {
+// TestCommandChecksOwnershipFirst checks that ownership is verified before the power state is read.
+func TestCommandChecksOwnershipFirst(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -132,10 +132,10 @@ func TestCommandAsksTheGate(t *testing.T) {
 		steps   []pvetest.Step
 		want    proxmox.Ownership
 	}{
-		"a stranger":               {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Found(pvetest.ForeignHere), proxmox.Stranger},
-		"ours, with another uid":   {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Found(pvetest.OursHere), proxmox.Stranger},
+		"a stranger":               {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Found(pvetest.UnmarkedHere), proxmox.Unmanaged},
+		"ours, with another uid":   {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Found(pvetest.OursHere), proxmox.Unmanaged},
 		"out of range":             {PowerCommand{Verb: VerbStop, VMID: 9999}, nil, proxmox.OutOfRange},
-		"gone, in the fence scope": {PowerCommand{Verb: VerbStop, VMID: 10000, Foreign: true}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), proxmox.Gone},
+		"gone, in the fence scope": {PowerCommand{Verb: VerbStop, VMID: 10000, AllowUnmanaged: true}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), proxmox.Gone},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -147,35 +147,35 @@ func TestCommandAsksTheGate(t *testing.T) {
 			}
 		})
 	}
-	err := Command(t.Context(), script(t), PowerCommand{Verb: VerbStop, VMID: 10001, Foreign: true})
+	err := Command(t.Context(), script(t), PowerCommand{Verb: VerbStop, VMID: 10001, AllowUnmanaged: true})
 	if !errors.Is(err, proxmox.ErrFenceScope) {
 		t.Errorf("a stranger outside the fence scope: %v", err)
 	}
 }
 
-// TestCommandOfAStranger starts, stops and shuts down an unmanaged VM in the fence scope. A retry
+// TestCommandControlsUnmanagedVMInFenceScope starts, stops and shuts down an unmanaged VM in the fence scope. A retry
 // after a transient error gets a new permission.
-func TestCommandOfAStranger(t *testing.T) {
+func TestCommandControlsUnmanagedVMInFenceScope(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
 		verb  PowerVerb
 		steps []pvetest.Step
 	}{
-		"start":           {VerbStart, pvetest.Steps(now("stopped"), ends(startCall, qmstart), now("running"))},
-		"start a running": {VerbStart, pvetest.Steps(now("running"), alreadyUp, now("running"))},
-		"stop":            {VerbStop, pvetest.Steps(now("running"), ends(stopCall, stopUPID), now("stopped"))},
-		"shut down": {VerbShutdown, pvetest.Steps(now("running"), pvetest.On(shutdown).With("timeout", "60").With("forceStop", "1").Data(shutdownUPID),
-			pvetest.TaskSteps(shutdownUPID, "OK"), now("stopped"))},
-		"startCall, locked": {VerbStart, pvetest.Steps(now("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "VM is locked (backup)"),
-			pvetest.Found(pvetest.ForeignHere), now("stopped"), ends(startCall, qmstart), now("running"))},
+		"start":           {VerbStart, pvetest.Steps(statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
+		"start a running": {VerbStart, pvetest.Steps(statusStep("running"), alreadyUp, statusStep("running"))},
+		"stop":            {VerbStop, pvetest.Steps(statusStep("running"), ends(stopCall, stopUPID), statusStep("stopped"))},
+		"shut down": {VerbShutdown, pvetest.Steps(statusStep("running"), pvetest.On(shutdown).With("timeout", "60").With("forceStop", "1").Data(shutdownUPID),
+			pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped"))},
+		"startCall, locked": {VerbStart, pvetest.Steps(statusStep("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "VM is locked (backup)"),
+			pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script(t, pvetest.Steps(pvetest.Found(pvetest.ForeignHere), test.steps)...)
+			c := script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), test.steps)...)
 			err := Command(t.Context(), c, PowerCommand{
-				Verb: test.verb, VMID: 10000, Foreign: true, PowerOptions: PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true},
+				Verb: test.verb, VMID: 10000, AllowUnmanaged: true, PowerOptions: PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true},
 			})
 			if err != nil {
 				t.Error(err)
@@ -184,8 +184,8 @@ func TestCommandOfAStranger(t *testing.T) {
 	}
 }
 
-// TestCommandFails checks that an error is returned unchanged and that no request follows it.
-func TestCommandFails(t *testing.T) {
+// TestCommandReturnsAPIErrors checks that an error is returned unchanged and that no request follows it.
+func TestCommandReturnsAPIErrors(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -194,13 +194,13 @@ func TestCommandFails(t *testing.T) {
 		says    string
 	}{
 		"no state":       {pvetest.Steps(pvetest.Found(pvetest.OursHere), pvetest.On(statusCall).Fail(500, "no such qmp")), false, "no such qmp"},
-		"the task fails": {pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "out of memory")), false, "out of memory"},
+		"the task fails": {pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "out of memory")), false, "out of memory"},
 		"the task fails, foreign": {
-			pvetest.Steps(pvetest.Found(pvetest.ForeignHere), now("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "out of memory")), true, "out of memory",
+			pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "out of memory")), true, "out of memory",
 		},
-		"no state after it": {pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped"), ends(startCall, qmstart), pvetest.On(statusCall).Fail(500, "no such qmp")), false, "no such qmp"},
+		"no state after it": {pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), pvetest.On(statusCall).Fail(500, "no such qmp")), false, "no such qmp"},
 		"gone before the second try": {
-			pvetest.Steps(pvetest.Found(pvetest.ForeignHere), now("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"),
+			pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"),
 				pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), true, "VM 10000 does not exist",
 		},
 	}
@@ -208,7 +208,7 @@ func TestCommandFails(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := script(t, test.steps...)
-			err := Command(t.Context(), c, PowerCommand{Verb: VerbStart, VMID: 10000, Foreign: test.foreign})
+			err := Command(t.Context(), c, PowerCommand{Verb: VerbStart, VMID: 10000, AllowUnmanaged: test.foreign})
 			if err == nil || !strings.Contains(err.Error(), test.says) {
 				t.Errorf("got %v, want %q", err, test.says)
 			}
@@ -216,18 +216,18 @@ func TestCommandFails(t *testing.T) {
 	}
 }
 
-// TestCommandGivesUpWithItsContext checks that a command that has not taken effect by the time of
+// TestCommandStopsWhenCanceled checks that a command that has not taken effect by the time of
 // cancellation is an error.
-func TestCommandGivesUpWithItsContext(t *testing.T) {
+func TestCommandStopsWhenCanceled(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running"), ends(stopCall, stopUPID), now("running"))...)
-	err := Command(tire(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
+	c := script(t, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(stopCall, stopUPID), statusStep("running"))...)
+	err := Command(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "VM 10000 is running after stop") {
 		t.Errorf("got %v", err)
 	}
-	c = script(t, pvetest.Steps(pvetest.Found(pvetest.ForeignHere), now("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"))...)
-	err = Command(tire(t, c), c, PowerCommand{Verb: VerbStart, VMID: 10000, Foreign: true})
+	c = script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"))...)
+	err = Command(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStart, VMID: 10000, AllowUnmanaged: true})
 	if !errors.Is(err, context.Canceled) || !apierrors.IsLocked(err) {
 		t.Errorf("while it is locked: %v", err)
 	}

@@ -43,8 +43,8 @@ func TestComplete(t *testing.T) {
 	}
 }
 
-// TestCompleteWithoutAStart checks that Complete consults the gate if it has no usable completion.
-func TestCompleteWithoutAStart(t *testing.T) {
+// TestCompleteWithoutStartChecksOwnership checks that Complete consults the gate if it has no usable completion.
+func TestCompleteWithoutStartChecksOwnership(t *testing.T) {
 	t.Parallel()
 
 	c := script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), pvetest.On(pvetest.WriteGuest).With("digest", "d1"))

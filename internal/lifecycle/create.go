@@ -30,8 +30,8 @@ import (
 // response, the task to save, is not lost.
 const callGrace = 30 * time.Second
 
-// lookPause is the interval between polls of an operation that PVE is still running.
-const lookPause = time.Second
+// pollInterval is the interval between polls of an operation that PVE is still running.
+const pollInterval = time.Second
 
 // CloneSpec describes a guest to clone from a template.
 type CloneSpec struct {
@@ -78,9 +78,9 @@ type Created struct {
 	Own *proxmox.Owned
 	// Warnings are for the user: PVE's warnings, and checks that could not be completed.
 	Warnings []string
-	// Namesakes lists the finished managed guests that have the same name as the new one, each with
+	// SameName lists the finished managed guests that have the same name as the new one, each with
 	// its UID.
-	Namesakes []string
+	SameName []string
 }
 
 // UnfinishedError reports that an earlier run started creating a guest with this name and did not
@@ -113,10 +113,10 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 	if s.Kind == guestconfig.KindContainer {
 		kind, capability = s.Kind, "container.clone"
 	}
-	o := order{
+	o := createRequest{
 		kind: kind, node: cmp.Or(s.Node, s.TemplateNode), taskNode: s.TemplateNode, storages: []string{s.Storage},
 		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
-		what: fmt.Sprintf("clone template %d to", s.Template), capability: capability,
+		operation: fmt.Sprintf("clone template %d to", s.Template), capability: capability,
 		scope: privileges.Scope{"template": {strconv.Itoa(s.Template)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(kind).Clone(ctx, proxmox.CloneRequest{
@@ -128,7 +128,7 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 	if s.Storage != "" {
 		o.scope[map[guestconfig.Kind]string{guestconfig.KindVM: "images", guestconfig.KindContainer: "rootdir"}[kind]] = []string{s.Storage}
 	}
-	return carryOut(ctx, c, o)
+	return createGuest(ctx, c, o)
 }
 
 // ContainerSpec describes a container to create from an OS template.
@@ -162,10 +162,10 @@ type ContainerSpec struct {
 // CreateContainer creates a container. As with [CreateClone], its marker contains "creating" until
 // the caller's last configuration write.
 func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
-	o := order{
+	o := createRequest{
 		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
 		uid: s.UID, source: s.Source, rests: s.Rests, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
-		what: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
+		operation: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
 			settings["hostname"], settings["description"] = s.Name, description
@@ -187,11 +187,11 @@ func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (C
 	if storage, _, err := codec.SplitVolID(s.Template); err == nil {
 		o.scope["vztmpl"] = []string{storage}
 	}
-	return carryOut(ctx, c, o)
+	return createGuest(ctx, c, o)
 }
 
-// order describes the creation of one guest, independent of its kind and of the API call.
-type order struct {
+// createRequest describes the creation of one guest, independent of its kind and of the API call.
+type createRequest struct {
 	kind guestconfig.Kind
 	// node is the guest's target node. taskNode is the node that runs the create task.
 	node, taskNode string
@@ -208,8 +208,8 @@ type order struct {
 	// vmid is 0 to allocate one.
 	vmid     int
 	progress func(line string)
-	// what names the operation in errors, before the guest's name: "clone template 9000 to".
-	what string
+	// operation names the operation in errors, before the guest's name: "clone template 9000 to".
+	operation string
 	// capability is what the token needs, and scope lists the objects that it needs it on.
 	capability string
 	scope      privileges.Scope
@@ -217,14 +217,14 @@ type order struct {
 	call func(ctx context.Context, vmid int, description string) (codec.UPID, error)
 }
 
-func (o order) say(format string, args ...any) {
+func (o createRequest) report(format string, args ...any) {
 	if o.progress != nil {
 		o.progress(fmt.Sprintf(format, args...))
 	}
 }
 
-// checkOrder rejects an invalid VMID or description before any request is sent.
-func checkOrder(c *proxmox.Client, o order) error {
+// checkCreateRequest rejects an invalid VMID or description before any request is sent.
+func checkCreateRequest(c *proxmox.Client, o createRequest) error {
 	bounds := c.VMIDRange()
 	switch {
 	case !bounds.Configured():
@@ -238,22 +238,22 @@ func checkOrder(c *proxmox.Client, o order) error {
 }
 
 // marker returns the marker that the guest has under vmid until it is finished.
-func (o order) marker(vmid int) codec.Marker {
-	return codec.Marker{UID: o.uid, VMID: vmid, Creating: true, Source: o.source, Rests: o.rests}
+func (o createRequest) marker(vmid int) codec.Marker {
+	return codec.Marker{UID: o.uid, VMID: vmid, Creating: true, Source: o.source, Stopped: o.rests}
 }
 
-// carryOut validates the request, checks for unfinished guests and creates the guest.
-func carryOut(ctx context.Context, c *proxmox.Client, o order) (Created, error) {
-	if err := checkOrder(c, o); err != nil {
+// createGuest validates the request, checks for unfinished guests and creates the guest.
+func createGuest(ctx context.Context, c *proxmox.Client, o createRequest) (Created, error) {
+	if err := checkCreateRequest(c, o); err != nil {
 		return Created{}, err
 	}
 	if o.pool != "" {
 		o.scope["pool"] = []string{o.pool}
 	}
-	settled, err := settle(ctx, c, o)
+	settled, err := checkUnfinished(ctx, c, o)
 	if err != nil {
 		return Created{}, err
 	}
-	k := &making{c: c, order: o, found: settled.seen.Census, warnings: settled.warnings, namesakes: settled.namesakes}
+	k := &creator{c: c, createRequest: o, inventory: settled.scanned.Inventory, warnings: settled.warnings, sameName: settled.sameName}
 	return k.run(ctx)
 }

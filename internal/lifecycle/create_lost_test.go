@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestCreateCloneLostAnswer loses the response to the clone request. The marker shows whether PVE
+// TestCreateCloneLostResponse loses the response to the clone request. The marker shows whether PVE
 // started the clone, so no guest is duplicated or orphaned.
-func TestCreateCloneLostAnswer(t *testing.T) {
+func TestCreateCloneLostResponse(t *testing.T) {
 	t.Parallel()
 
 	const exists = "unable to create VM 10000: config file already exists"
@@ -25,40 +25,40 @@ func TestCreateCloneLostAnswer(t *testing.T) {
 	ours := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))
 	busy := pvetest.Steps(pvetest.On(listTasks).Data(tasksOf(cloneUPID)))
 	idle := pvetest.On(listTasks).Data(nil)
-	second := pvetest.Steps(pvetest.On("GET /cluster/nextid?vmid=10001").Data("10001"), begins("10001"), pvetest.TaskSteps(cloneUPID, "OK"),
+	second := pvetest.Steps(pvetest.On("GET /cluster/nextid?vmid=10001").Data("10001"), cloneAccepted("10001"), pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On("GET /nodes/pve1/qemu/10001/pending").Data(pvetest.ConfigOf(markerOf(10001))))
 	tests := map[string]struct {
 		steps []pvetest.Step
 		want  int
 	}{
-		"before PVE accepted": {pvetest.Steps(quiet(), lost, gone, begins("10000"), pvetest.TaskSteps(cloneUPID, "OK"), ours), 10000},
+		"before PVE accepted": {pvetest.Steps(idleCluster(), lost, gone, cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "OK"), ours), 10000},
 		"after PVE accepted": {
-			pvetest.Steps(quiet(), lost,
+			pvetest.Steps(idleCluster(), lost,
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), busy, cloneLog(cloneUPID, "10000"),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating, "lock", "clone")), busy, ours, ours), 10000,
 		},
 		"by PVE's proxy": {
-			pvetest.Steps(quiet(), pvetest.On(clone).With("newid", "10000").Fail(596, "Broken pipe"), ours, ours), 10000,
+			pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(596, "Broken pipe"), ours, ours), 10000,
 		},
 		"after PVE accepted, rights through a pool": {
-			pvetest.Steps(quiet(), lost, hidden, busy, cloneLog(cloneUPID, "10000"), hidden, idle, ours, ours), 10000,
+			pvetest.Steps(idleCluster(), lost, hidden, busy, cloneLog(cloneUPID, "10000"), hidden, idle, ours, ours), 10000,
 		},
 		"it arrives late: the second call finds the first's guest": {
-			pvetest.Steps(quiet(), lost, gone, pvetest.On(clone).With("newid", "10000").Fail(500, exists),
+			pvetest.Steps(idleCluster(), lost, gone, pvetest.On(clone).With("newid", "10000").Fail(500, exists),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), busy, cloneLog(cloneUPID, "10000"), ours, ours), 10000,
 		},
 		"it arrives late: the second task finds the first's guest": {
-			pvetest.Steps(quiet(), lost, gone, begins("10000"), pvetest.TaskSteps(cloneUPID, exists),
+			pvetest.Steps(idleCluster(), lost, gone, cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, exists),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating, "lock", "clone")), busy, cloneLog(cloneUPID, "10000"), ours, ours), 10000,
 		},
 		"a stranger took the id": {
-			pvetest.Steps(quiet(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})), second), 10001,
+			pvetest.Steps(idleCluster(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})), second), 10001,
 		},
 		"a stranger took the id, unseen": {
-			pvetest.Steps(quiet(), lost, hidden, idle, hidden, idle, second), 10001,
+			pvetest.Steps(idleCluster(), lost, hidden, idle, hidden, idle, second), 10001,
 		},
 		"a stranger's stub": {
-			pvetest.Steps(quiet(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), idle, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), idle, second), 10001,
+			pvetest.Steps(idleCluster(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), idle, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), idle, second), 10001,
 		},
 	}
 	for name, test := range tests {
@@ -72,14 +72,14 @@ func TestCreateCloneLostAnswer(t *testing.T) {
 	}
 }
 
-// TestCreateCloneNoWorker covers PVE 9.2, which writes the stub before it starts the worker and
+// TestCreateCloneSkipsStubOfFailedWorker covers PVE 9.2, which writes the stub before it starts the worker and
 // leaves it behind if that fails.
-func TestCreateCloneNoWorker(t *testing.T) {
+func TestCreateCloneSkipsStubOfFailedWorker(t *testing.T) {
 	t.Parallel()
 
 	left := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil))
-	c := script(t, pvetest.Steps(quiet(), pvetest.On(clone).With("newid", "10000").Fail(500, "got no worker upid - start worker failed"), left, left,
-		pvetest.On("GET /cluster/nextid?vmid=10001").Data("10001"), begins("10001"), pvetest.TaskSteps(cloneUPID, "OK"),
+	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(500, "got no worker upid - start worker failed"), left, left,
+		pvetest.On("GET /cluster/nextid?vmid=10001").Data("10001"), cloneAccepted("10001"), pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On("GET /nodes/pve1/qemu/10001/pending").Data(pvetest.ConfigOf(markerOf(10001))))...)
 	created, err := CreateClone(t.Context(), c, webSpec())
 	if err != nil || created.Guest.VMID != 10001 {
@@ -90,12 +90,12 @@ func TestCreateCloneNoWorker(t *testing.T) {
 	}
 }
 
-func TestCreateCloneLostAnswerConfiguredID(t *testing.T) {
+func TestCreateCloneLostResponseWithTakenVMID(t *testing.T) {
 	t.Parallel()
 
 	spec := webSpec()
 	spec.VMID = 10000
-	c := script(t, pvetest.Steps(quiet(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})))...)
+	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})))...)
 	created, err := CreateClone(t.Context(), c, spec)
 	var taken *proxmox.TakenError
 	if !errors.As(err, &taken) || created.Guest != (proxmox.Guest{}) {
@@ -103,25 +103,25 @@ func TestCreateCloneLostAnswerConfiguredID(t *testing.T) {
 	}
 }
 
-// TestCreateCloneLostAnswerInDoubt checks that the guest is returned if creation ends while it is
+// TestCreateCloneLostResponseReturnsPossibleGuest checks that the guest is returned if creation ends while it is
 // unknown whether the guest exists.
-func TestCreateCloneLostAnswerInDoubt(t *testing.T) {
+func TestCreateCloneLostResponseReturnsPossibleGuest(t *testing.T) {
 	t.Parallel()
 
 	gone := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000"))
 	tests := map[string]func(cancel func()) []pvetest.Step{
 		"interrupted": func(cancel func()) []pvetest.Step {
-			return pvetest.Steps(quiet(), pvetest.On(clone).Cut().And(cancel))
+			return pvetest.Steps(idleCluster(), pvetest.On(clone).Cut().And(cancel))
 		},
 		"interrupted while looking": func(cancel func()) []pvetest.Step {
-			return pvetest.Steps(quiet(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()),
+			return pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()),
 				pvetest.On(listTasks).Data(tasksOf(cloneUPID)), cloneLog(cloneUPID, "10000").And(cancel))
 		},
 		"refused the second time": func(func()) []pvetest.Step {
-			return pvetest.Steps(quiet(), pvetest.On(clone).Cut(), gone, pvetest.On(clone).Fail(403, "Permission check failed (/vms/9000, VM.Clone)"), gone)
+			return pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), gone, pvetest.On(clone).Fail(403, "Permission check failed (/vms/9000, VM.Clone)"), gone)
 		},
 		"node down": func(func()) []pvetest.Step {
-			return pvetest.Steps(quiet(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"),
+			return pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"),
 				pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "")}))
 		},
 	}

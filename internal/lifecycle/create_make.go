@@ -18,97 +18,97 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// making creates one guest, trying as many VMIDs as needed.
-type making struct {
-	order
+// creator creates one guest, trying as many VMIDs as needed.
+type creator struct {
+	createRequest
 
-	c        *proxmox.Client
-	found    proxmox.Census
-	warnings []string
-	// namesakes are the finished managed guests that have the same name.
-	namesakes []string
+	c         *proxmox.Client
+	inventory proxmox.Inventory
+	warnings  []string
+	// sameName are the finished managed guests that have the same name.
+	sameName []string
 
-	// tried is the VMID currently being tried.
-	tried int
-	// lost is set if the response to a request for this VMID was lost. That clone may be finished,
+	// candidate is the VMID currently being tried.
+	candidate int
+	// responseLost is set if the response to a request for this VMID was lost. That clone may be finished,
 	// may be running, or may even start later.
-	lost bool
-	// begun is set while a clone for this VMID is known to have started.
-	begun bool
-	// refusal is why the last VMID was unavailable. That VMID was not listed, so the token cannot
+	responseLost bool
+	// started is set while a clone for this VMID is known to have started.
+	started bool
+	// conflict is why the last VMID was unavailable. That VMID was not listed, so the token cannot
 	// see all guests.
-	refusal error
+	conflict error
 }
 
 // outcome is the result of trying one VMID.
 type outcome int
 
 const (
-	// made: the guest exists and has our marker.
-	made outcome = iota + 1
-	// taken: the VMID is in use by another guest.
-	taken
-	// again: nothing exists, so the same request may be sent again.
-	again
+	// outcomeCreated: the guest exists and has our marker.
+	outcomeCreated outcome = iota + 1
+	// outcomeTaken: the VMID is in use by another guest.
+	outcomeTaken
+	// outcomeRetry: nothing exists, so the same request may be sent again.
+	outcomeRetry
 )
 
-func (k *making) run(ctx context.Context) (Created, error) {
+func (k *creator) run(ctx context.Context) (Created, error) {
 	var tidying sync.WaitGroup
 	defer tidying.Wait()
 	for {
-		k.lost, k.begun = false, false
+		k.responseLost, k.started = false, false
 		var err error
-		if k.tried, err = k.c.IDs.Take(ctx, k.vmid, &k.found, k.refusal != nil); err != nil {
+		if k.candidate, err = k.c.IDs.Take(ctx, k.vmid, &k.inventory, k.conflict != nil); err != nil {
 			return Created{}, err
 		}
-		tidying.Go(func() { k.c.IDs.Tidy(ctx) })
-		result, err := k.make(ctx)
+		tidying.Go(func() { k.c.IDs.PruneReservations(ctx) })
+		result, err := k.tryVMID(ctx)
 		if err != nil {
 			return k.failed(ctx, err)
 		}
-		if result == made {
+		if result == outcomeCreated {
 			return k.verify(ctx)
 		}
-		k.c.IDs.Refuse(k.tried)
+		k.c.IDs.MarkTaken(k.candidate)
 		if k.vmid != 0 {
-			return Created{Warnings: k.warnings}, &proxmox.TakenError{VMID: k.tried, Detail: k.refusal.Error()}
+			return Created{Warnings: k.warnings}, &proxmox.TakenError{VMID: k.candidate, Detail: k.conflict.Error()}
 		}
 	}
 }
 
-// make repeats the create request until the outcome for the VMID is known.
-func (k *making) make(ctx context.Context) (outcome, error) {
+// tryVMID repeats the create request until the outcome for the VMID is known.
+func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 	var result outcome
 	err := k.c.Retry(ctx, func() (bool, error) {
 		var err error
-		result, err = k.decide(ctx, k.ask(ctx))
-		return err == nil && result == again, err
+		result, err = k.decide(ctx, k.sendLimited(ctx))
+		return err == nil && result == outcomeRetry, err
 	})
 	return result, err
 }
 
-// ask sends the create request once the limiter allows it, and waits for its task.
-func (k *making) ask(ctx context.Context) error {
-	description, err := codec.JoinDescription(k.description, k.marker(k.tried))
+// sendLimited sends the create request once the limiter allows it, and waits for its task.
+func (k *creator) sendLimited(ctx context.Context) error {
+	description, err := codec.JoinDescription(k.description, k.marker(k.candidate))
 	if err != nil {
 		return err
 	}
-	return k.c.Heavy(ctx, limiter.Site{Node: k.taskNode, Storages: k.storages}, func(ctx context.Context) error { return k.askNow(ctx, description) })
+	return k.c.RunHeavy(ctx, limiter.Site{Node: k.taskNode, Storages: k.storages}, func(ctx context.Context) error { return k.sendAndWait(ctx, description) })
 }
 
-func (k *making) askNow(ctx context.Context, description string) error {
+func (k *creator) sendAndWait(ctx context.Context, description string) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	graced, cancel := withGrace(ctx)
 	defer cancel()
-	upid, err := k.call(graced, k.tried, description)
+	upid, err := k.call(graced, k.candidate, description)
 	if err != nil {
-		k.lost = k.lost || apierrors.IsLostAnswer(err) || apierrors.IsNoWorker(err)
+		k.responseLost = k.responseLost || apierrors.IsLostResponse(err) || apierrors.IsNoWorker(err)
 		return err
 	}
-	k.c.IDs.Began(upid)
-	k.begun = true
+	k.c.IDs.TrackClone(upid)
+	k.started = true
 	result, err := k.c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: k.progress})
 	k.warnings = append(k.warnings, warningsOf(result)...)
 	return err
@@ -132,20 +132,20 @@ func withGrace(parent context.Context) (context.Context, context.CancelFunc) {
 
 // decide determines the outcome of an attempt that ended with err. The error alone is enough only
 // if the creation is known not to have started; otherwise the guest is read.
-func (k *making) decide(ctx context.Context, err error) (outcome, error) {
+func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 	var interrupted *apierrors.InterruptedError
 	switch {
 	case err == nil:
-		return made, nil
+		return outcomeCreated, nil
 	case errors.As(err, &interrupted):
 		return 0, err
-	case k.lost, k.begun:
+	case k.responseLost, k.started:
 		return k.resolve(ctx, err)
 	case apierrors.IsExists(err):
-		k.refusal = err
-		return taken, nil
+		k.conflict = err
+		return outcomeTaken, nil
 	case apierrors.IsLocked(err), apierrors.IsLockTimeout(err), apierrors.CanResendChange(err):
-		return again, nil
+		return outcomeRetry, nil
 	default:
 		return 0, err
 	}
@@ -155,14 +155,14 @@ func (k *making) decide(ctx context.Context, err error) (outcome, error) {
 // clone. If nothing exists, the request is repeated unless the error is permanent. This is safe: if
 // a lost request arrives late, it has the same VMID and marker, and only one of the two creates a
 // guest.
-func (k *making) resolve(ctx context.Context, cause error) (outcome, error) {
+func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	guest := k.guest()
 	guest.Node = k.taskNode
-	s, err := settled(ctx, k.c, guest, k.taskNode)
+	s, err := awaitSettled(ctx, k.c, guest, k.taskNode)
 	if err != nil {
 		return 0, errors.Join(cause, err)
 	}
-	s = k.clear(ctx, s, cause)
+	s = k.removeFailedRestore(ctx, s, cause)
 	passing := apierrors.CanRetryChange(cause) || apierrors.IsExists(cause)
 	var failed *apierrors.TaskError
 	switch {
@@ -171,89 +171,89 @@ func (k *making) resolve(ctx context.Context, cause error) (outcome, error) {
 	case s.Ownership().Owned() && !passing && errors.As(cause, &failed):
 		return 0, fmt.Errorf("%w; the guest was left behind", cause)
 	case s.Ownership().Owned():
-		return made, nil
+		return outcomeCreated, nil
 	case s.Ownership() == proxmox.Unreachable:
 		return 0, errors.Join(cause, k.c.Gate.Refusal(guest, s))
 	}
-	k.begun = k.begun && !s.Ownership().Lost()
+	k.started = k.started && !s.Ownership().Lost()
 	if s.Ownership() == proxmox.Stub && apierrors.IsNoWorker(cause) {
-		k.warnings = append(k.warnings, k.remains(s))
+		k.warnings = append(k.warnings, k.stubWarning(s))
 	}
 	switch {
 	case !passing:
 		return 0, cause
 	case s.Ownership() == proxmox.Gone && !apierrors.IsExists(cause):
-		return again, nil
-	case s.Ownership() == proxmox.Gone && strings.Contains(cause.Error(), fmt.Sprintf("vm-%d-", k.tried)):
+		return outcomeRetry, nil
+	case s.Ownership() == proxmox.Gone && strings.Contains(cause.Error(), fmt.Sprintf("vm-%d-", k.candidate)):
 		return k.leftover(cause)
 	default:
-		k.refusal = cause
-		return taken, nil
+		k.conflict = cause
+		return outcomeTaken, nil
 	}
 }
 
 // leftover handles a volume that an earlier guest with this VMID left on a storage, when PVE needs
 // the same volume name, as for a cloud-init drive. Automatic allocation skips the VMID.
-func (k *making) leftover(cause error) (outcome, error) {
-	err := fmt.Errorf("no guest has VMID %d, but a leftover volume with that VMID exists: if nothing uses it, delete it with \"pvesm free\": %w", k.tried, cause)
+func (k *creator) leftover(cause error) (outcome, error) {
+	err := fmt.Errorf("no guest has VMID %d, but a leftover volume with that VMID exists: if nothing uses it, delete it with \"pvesm free\": %w", k.candidate, cause)
 	if k.vmid != 0 {
 		return 0, err
 	}
-	k.refusal, k.warnings = cause, append(k.warnings, err.Error())
-	return taken, nil
+	k.conflict, k.warnings = cause, append(k.warnings, err.Error())
+	return outcomeTaken, nil
 }
 
-// remains returns the warning about the stub that PVE writes before it starts the worker, and never
+// stubWarning returns the warning about the stub that PVE writes before it starts the worker, and never
 // removes if the worker fails to start. Its lock prevents any token from destroying it.
-func (k *making) remains(s proxmox.Sight) string {
+func (k *creator) stubWarning(s proxmox.Observation) string {
 	tool := map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "pct"}[k.kind]
 	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d and left an empty, locked entry behind: to remove it, run \"%[3]s unlock "+
-		"%[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.tried, tool, s.Node())
+		"%[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.candidate, tool, s.Node())
 }
 
 // failed returns the error, together with the guest if one exists or may exist.
-func (k *making) failed(ctx context.Context, err error) (Created, error) {
-	k.c.IDs.Release(k.tried)
-	if !k.lost && !k.begun {
-		return Created{Warnings: k.warnings}, k.explain(privileges.NameLack(ctx, k.c, err, k.capability, k.scopeNow()))
+func (k *creator) failed(ctx context.Context, err error) (Created, error) {
+	k.c.IDs.Release(k.candidate)
+	if !k.responseLost && !k.started {
+		return Created{Warnings: k.warnings}, k.wrapError(privileges.IdentifyMissing(ctx, k.c, err, k.capability, k.currentScope()))
 	}
 	var interrupted *apierrors.InterruptedError
 	if ctx.Err() != nil && !errors.As(err, &interrupted) {
 		err = &apierrors.InterruptedError{Err: ctx.Err()}
 	}
-	return Created{Guest: k.guest(), Warnings: k.warnings}, k.explain(err)
+	return Created{Guest: k.guest(), Warnings: k.warnings}, k.wrapError(err)
 }
 
-func (k *making) explain(err error) error {
-	return fmt.Errorf("%s %s: %w", k.what, proxmox.NameGuest(k.kind, k.tried, k.name, k.node), err)
+func (k *creator) wrapError(err error) error {
+	return fmt.Errorf("%s %s: %w", k.operation, proxmox.NameGuest(k.kind, k.candidate, k.name, k.node), err)
 }
 
-// scopeNow returns the request's privilege scope, including the current VMID.
-func (k *making) scopeNow() privileges.Scope {
+// currentScope returns the request's privilege scope, including the current VMID.
+func (k *creator) currentScope() privileges.Scope {
 	scope := maps.Clone(k.scope)
-	scope["vmid"] = []string{strconv.Itoa(k.tried)}
+	scope["vmid"] = []string{strconv.Itoa(k.candidate)}
 	return scope
 }
 
-func (k *making) guest() proxmox.Guest {
-	return proxmox.Guest{Kind: k.kind, VMID: k.tried, Node: k.node, UID: k.uid}
+func (k *creator) guest() proxmox.Guest {
+	return proxmox.Guest{Kind: k.kind, VMID: k.candidate, Node: k.node, UID: k.uid}
 }
 
 // verify reads the new guest and checks that it is on the requested node and has our marker.
-func (k *making) verify(ctx context.Context) (Created, error) {
-	k.begun = true
+func (k *creator) verify(ctx context.Context) (Created, error) {
+	k.started = true
 	own, err := k.c.Gate.Own(ctx, k.guest())
 	if err != nil {
 		return k.failed(ctx, err)
 	}
-	k.c.IDs.Release(k.tried)
-	done := created(k.guest(), own, k.warnings)
-	done.Namesakes = k.namesakes
+	k.c.IDs.Release(k.candidate)
+	done := newCreated(k.guest(), own, k.warnings)
+	done.SameName = k.sameName
 	return done, nil
 }
 
-// created fills in the guest's identity from the read that granted own.
-func created(guest proxmox.Guest, own *proxmox.Owned, warnings []string) Created {
+// newCreated fills in the guest's identity from the read that granted own.
+func newCreated(guest proxmox.Guest, own *proxmox.Owned, warnings []string) Created {
 	guest.Node = own.Node()
 	guest.SMBIOSUUID = own.Config().SMBIOSUUID()
 	guest.CTime = own.Config().CTime()

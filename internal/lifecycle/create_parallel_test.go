@@ -17,13 +17,13 @@ func TestAllocatorExhausted(t *testing.T) {
 	t.Parallel()
 
 	names := pvetest.On("GET /nodes/pve1/qemu").Data([]any{map[string]any{"vmid": 10009, "name": "last"}, map[string]any{"vmid": 10002, "name": "x"}})
-	c := script(t, pvetest.Steps(quiet(pvetest.VMResource(10009, "pve1", "last"), pvetest.VMResource(10002, "pve1", "x"), pvetest.VMResource(500, "pve1", "y")), names)...)
+	c := script(t, pvetest.Steps(idleCluster(pvetest.VMResource(10009, "pve1", "last"), pvetest.VMResource(10002, "pve1", "x"), pvetest.VMResource(500, "pve1", "y")), names)...)
 	created, err := CreateClone(t.Context(), c, webSpec())
 	var exhausted *proxmox.ExhaustedError
 	if !errors.As(err, &exhausted) || created.Guest != (proxmox.Guest{}) {
 		t.Fatalf("got %+v, %v; want an ExhaustedError", created, err)
 	}
-	if exhausted.Range.String() != testRange.String() || exhausted.Used != 2 || exhausted.Highest != 10009 || exhausted.Entry != "" {
+	if exhausted.Range.String() != testRange.String() || exhausted.Used != 2 || exhausted.Highest != 10009 || exhausted.Pool != "" {
 		t.Errorf("got %+v", *exhausted)
 	}
 	if want := "2 of its 10 ids are in use"; !strings.Contains(err.Error(), want) {

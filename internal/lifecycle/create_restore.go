@@ -34,10 +34,10 @@ type RestoreSpec struct {
 // Restore creates a guest from a backup. Its marker replaces the one in the backup and, as with
 // [CreateClone], contains "creating" until the caller's last configuration write.
 func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, error) {
-	o := order{
+	o := createRequest{
 		kind: s.Kind, node: s.Node, taskNode: s.Node, restores: true,
 		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
-		what: "restore " + s.Archive + " to", capability: "vm.restore", scope: privileges.Scope{"source": {proxmox.OwnerOf(s.Archive)}},
+		operation: "restore " + s.Archive + " to", capability: "vm.restore", scope: privileges.Scope{"source": {proxmox.BackupVMID(s.Archive)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(s.Kind).Restore(ctx, proxmox.RestoreRequest{
 				Node: s.Node, VMID: vmid, Archive: s.Archive, Name: s.Name, Description: description, Storage: s.Storage, Pool: s.Pool,
@@ -55,17 +55,17 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 	if storage, _, err := codec.SplitVolID(s.Archive); err == nil {
 		o.scope["backup"] = []string{storage}
 	}
-	return carryOut(ctx, c, o)
+	return createGuest(ctx, c, o)
 }
 
-// clear removes the empty, unmarked VM that PVE leaves behind after a failed restore. Our own task
+// removeFailedRestore removes the empty, unmarked VM that PVE leaves behind after a failed restore. Our own task
 // created it, so it is marked first and then destroyed like any managed guest. If the token cannot
 // access it, because privileges granted through a pool do not cover it, clear adds a warning. It
 // returns the resulting observation.
-func (k *making) clear(ctx context.Context, s proxmox.Sight, cause error) proxmox.Sight {
+func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation, cause error) proxmox.Observation {
 	var failed *apierrors.TaskError
 	isLeft := s.Ownership() == proxmox.Unreadable || s.Ownership() == proxmox.Stub && s.Config().IsBlank()
-	if !k.restores || k.kind != guestconfig.KindVM || !k.begun || !errors.As(cause, &failed) || !isLeft {
+	if !k.restores || k.kind != guestconfig.KindVM || !k.started || !errors.As(cause, &failed) || !isLeft {
 		return s
 	}
 	err := k.c.Claim(ctx, k.guest())
@@ -74,11 +74,11 @@ func (k *making) clear(ctx context.Context, s proxmox.Sight, cause error) proxmo
 	}
 	if err != nil {
 		k.warnings = append(k.warnings, fmt.Sprintf("Proxmox VE left an empty VM behind after the failed restore: to remove it, run \"qm "+
-			"destroy %d\" on node %s", k.tried, k.node))
-		k.begun = false
+			"destroy %d\" on node %s", k.candidate, k.node))
+		k.started = false
 		return s
 	}
-	now, err := k.c.Gate.Look(ctx, k.guest())
+	now, err := k.c.Gate.Observe(ctx, k.guest())
 	if err != nil {
 		return s
 	}

@@ -13,21 +13,21 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// settle waits for other processes' clones in the range that have no name yet, then checks for an
+// checkUnfinished waits for other processes' clones in the range that have no name yet, then checks for an
 // unfinished guest with this name. A provider that is killed during a clone leaves such a guest,
 // because PVE continues the clone.
-func settle(ctx context.Context, c *proxmox.Client, o order) (*settling, error) {
-	s := &settling{c: c, order: o}
+func checkUnfinished(ctx context.Context, c *proxmox.Client, o createRequest) (*unfinishedCheck, error) {
+	s := &unfinishedCheck{c: c, createRequest: o}
 	for first := true; ; first = false {
 		err := s.round(ctx, first)
-		if err == nil && len(s.open) == 0 {
+		if err == nil && len(s.undecided) == 0 {
 			return s, nil
 		}
 		if err == nil {
-			o.say("waiting for other clones in the VMID range to finish: %s", s.names())
-			err = c.Clock.Sleep(ctx, lookPause)
+			o.report("waiting for other clones in the VMID range to finish: %s", s.names())
+			err = c.Clock.Sleep(ctx, pollInterval)
 		}
-		if err != nil && ctx.Err() != nil && len(s.open) > 0 {
+		if err != nil && ctx.Err() != nil && len(s.undecided) > 0 {
 			return nil, fmt.Errorf("%s is still being cloned and may be the guest %q from an earlier run, so no duplicate was created: %w",
 				s.names(), o.name, err)
 		}
@@ -37,23 +37,23 @@ func settle(ctx context.Context, c *proxmox.Client, o order) (*settling, error) 
 	}
 }
 
-// settling repeatedly checks the guests that could be an unfinished guest.
-type settling struct {
-	order
+// unfinishedCheck repeatedly checks the guests that could be an unfinished guest.
+type unfinishedCheck struct {
+	createRequest
 
-	c    *proxmox.Client
-	seen proxmox.Scan
-	// unasked is set if the running clone tasks were not listed.
-	unasked bool
-	// open are the VMIDs that the last round left undecided.
-	open     map[int]bool
-	warnings []string
-	// namesakes are the finished managed guests that have the same name as the new one.
-	namesakes []string
+	c       *proxmox.Client
+	scanned proxmox.Scan
+	// tasksSkipped is set if the running clone tasks were not listed.
+	tasksSkipped bool
+	// undecided are the VMIDs that the last round left undecided.
+	undecided map[int]bool
+	warnings  []string
+	// sameName are the finished managed guests that have the same name as the new one.
+	sameName []string
 }
 
-func (s *settling) names() string {
-	ids := slices.Sorted(maps.Keys(s.open))
+func (s *unfinishedCheck) names() string {
+	ids := slices.Sorted(maps.Keys(s.undecided))
 	names := make([]string, len(ids))
 	for i, vmid := range ids {
 		names[i] = fmt.Sprintf("%s %d", s.kind, vmid)
@@ -64,12 +64,12 @@ func (s *settling) names() string {
 	return strings.Join(names, ", ")
 }
 
-func (s *settling) round(ctx context.Context, first bool) error {
-	seen, err := s.look(ctx, first)
+func (s *unfinishedCheck) round(ctx context.Context, first bool) error {
+	seen, err := s.scan(ctx, first)
 	if err != nil {
 		return fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
 	}
-	s.seen = seen
+	s.scanned = seen
 	nodes, err := s.candidates(ctx)
 	if err != nil {
 		return fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
@@ -84,16 +84,16 @@ func (s *settling) round(ctx context.Context, first bool) error {
 			open[vmid] = true
 		}
 	}
-	s.open = open
+	s.undecided = open
 	return nil
 }
 
-// look lists the guests and running clones. PVE writes the stub before it starts cloning, so a
+// scan lists the guests and running clones. PVE writes the stub before it starts cloning, so a
 // token that sees all guests sees a clone from the start. For such a token, the first round reuses
 // the list that found the template, and running tasks are listed only if there is a stub. With
 // privileges through a pool, a clone is visible only once it is done.
-func (s *settling) look(ctx context.Context, first bool) (proxmox.Scan, error) {
-	s.unasked = false
+func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, error) {
+	s.tasksSkipped = false
 	if !first {
 		return s.c.IDs.Scan(ctx, s.taskNode, s.kind)
 	}
@@ -101,20 +101,20 @@ func (s *settling) look(ctx context.Context, first bool) (proxmox.Scan, error) {
 	if err != nil || !held.Below("/vms", "VM.Audit") {
 		return s.c.IDs.Scan(ctx, s.taskNode, s.kind)
 	}
-	s.unasked = true
-	found, err := s.c.View.Census(ctx)
-	return proxmox.Scan{Census: found}, err
+	s.tasksSkipped = true
+	found, err := s.c.View.Inventory(ctx)
+	return proxmox.Scan{Inventory: found}, err
 }
 
 // candidates returns the VMIDs to check, with their nodes: running clones, and guests with this
 // name or no name. A new guest is listed without a name for up to ten seconds, and so is a guest
 // whose node has been down for some minutes.
-func (s *settling) candidates(ctx context.Context) (map[int]string, error) {
+func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error) {
 	nodes := map[int]string{}
-	for vmid := range s.seen.Cloning {
+	for vmid := range s.scanned.Cloning {
 		nodes[vmid] = s.taskNode
 	}
-	for _, guest := range s.seen.Guests {
+	for _, guest := range s.scanned.Guests {
 		if guest.Type != string(s.kind) || s.c.IDs.IsOurs(guest.VMID) || !s.c.VMIDRange().Contains(guest.VMID) {
 			continue
 		}
@@ -134,7 +134,7 @@ func (s *settling) candidates(ctx context.Context) (map[int]string, error) {
 // only for a client that creates templates.
 func mayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, name string) (bool, error) {
 	fits := func(guest proxmox.Resource) bool {
-		return (!bool(guest.Template) || c.OfTemplates()) && (unnamed(guest) || guest.Name == name)
+		return (!bool(guest.Template) || c.ManagesTemplates()) && (unnamed(guest) || guest.Name == name)
 	}
 	if fits(guest) {
 		return true, nil
@@ -155,23 +155,23 @@ func unnamed(guest proxmox.Resource) bool {
 
 // examine checks one candidate. It is undecided while a running clone could still turn it into the
 // unfinished guest.
-func (s *settling) examine(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
+func (s *unfinishedCheck) examine(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
 	if vmid == 0 {
 		return true, nil
 	}
 	config, err := s.c.Guests(s.kind).Pending(ctx, node, vmid)
 	switch {
 	case err == nil:
-		return s.judge(config)
-	case apierrors.IsNotFound(err) && !s.seen.Cloning[vmid]:
+		return s.examineConfig(config)
+	case apierrors.IsNotFound(err) && !s.scanned.Cloning[vmid]:
 		return s.examineElsewhere(ctx, vmid, node)
 	case apierrors.IsNotFound(err), apierrors.IsPermission(err):
 		// Either the clone has not written its stub yet, or the token has its privileges through a
 		// pool, to which PVE adds the guest last. If no clone is running, the guest is gone or
 		// permanently unreadable.
-		return s.seen.Cloning[vmid], nil
+		return s.scanned.Cloning[vmid], nil
 	case apierrors.IsUnavailable(err):
-		s.silent(node)
+		s.warnUnreachable(node)
 		return false, nil
 	default:
 		return false, fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
@@ -180,22 +180,22 @@ func (s *settling) examine(ctx context.Context, vmid int, node string) (undecide
 
 // examineElsewhere checks a candidate that is not on its listed node, because it may have been
 // migrated.
-func (s *settling) examineElsewhere(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
+func (s *unfinishedCheck) examineElsewhere(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
 	config, err := s.c.ConfigElsewhere(ctx, proxmox.Resource{Type: string(s.kind), VMID: vmid, Node: node})
 	switch {
 	case proxmox.HasOwnership(err, proxmox.Unreachable):
-		s.silent(node)
+		s.warnUnreachable(node)
 		return false, nil
 	case err != nil:
 		return false, fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
 	case config == nil:
 		return false, nil
 	}
-	return s.judge(config)
+	return s.examineConfig(config)
 }
 
-// silent warns that a node could not be checked.
-func (s *settling) silent(node string) {
+// warnUnreachable warns that a node could not be checked.
+func (s *unfinishedCheck) warnUnreachable(node string) {
 	s.warnings = appendNew(s.warnings, fmt.Sprintf("node %s does not respond, so the provider cannot check it for an unfinished guest "+
 		"named %q from an earlier run",
 		node, s.name))
@@ -212,19 +212,19 @@ func appendNew(list []string, text string) []string {
 // Reopened is the marker source of a finished guest that has been stopped for a change.
 const Reopened = "changing"
 
-func (s *settling) judge(config *guestconfig.Config) (undecided bool, _ error) {
+func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided bool, _ error) {
 	name := config.Name()
 	marker, marked := config.Marker()
 	if marked && marker.Creating && !WasFinished(marker) && name == s.name {
 		return false, &UnfinishedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Name: name, UID: marker.UID}
 	}
 	if marked && name == s.name {
-		s.namesakes = appendNew(s.namesakes, fmt.Sprintf("%s (uid %s)", proxmox.NameGuest(config.Kind, config.VMID, name, config.Node), marker.UID))
+		s.sameName = appendNew(s.sameName, fmt.Sprintf("%s (uid %s)", proxmox.NameGuest(config.Kind, config.VMID, name, config.Node), marker.UID))
 	}
 	if name != "" || config.Lock() == "destroyed" || !proxmox.IsStub(proxmox.Guest{}, config) {
 		return false, nil
 	}
 	// If no clone is running for a stub, either it just ended, or its worker was killed and the
 	// stub will never have an owner.
-	return s.unasked || s.seen.Cloning[config.VMID] || !s.open[config.VMID], nil
+	return s.tasksSkipped || s.scanned.Cloning[config.VMID] || !s.undecided[config.VMID], nil
 }

@@ -23,32 +23,32 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 	stub := pvetest.StubConfig()
 	begun := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "lock", "clone")
 	tests := map[string][]pvetest.Step{
-		"by name":                   pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
-		"not yet named in the list": pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
-		"moved since it was listed": pvetest.Steps(quiet(pvetest.VMResource(10005, "pve2", "web")),
+		"by name":                   pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
+		"not yet named in the list": pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
+		"moved since it was listed": pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve2", "web")),
 			pvetest.On("GET /nodes/pve2/qemu/10005/pending").Fail(500, "Configuration file 'nodes/pve2/qemu-server/10005.conf' does not exist"),
 			pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "web")}), pvetest.On(read5).Data(unfinished)),
-		"its clone has written the marker": pvetest.Steps(poor(),
+		"its clone has written the marker": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
 			pvetest.On(read5).Data(begun)),
-		"a stub that becomes it": pvetest.Steps(poor(),
+		"a stub that becomes it": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
 			pvetest.On(read5).Data(stub),
 			pvetest.On(listTasks).Data(tasksOf(killed)), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
 			pvetest.On(read5).Data(stub),
-			still(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
+			idleRescan(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
 		"a stub whose clone ends between the two lists": pvetest.Steps(
-			quiet(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(stub),
-			still(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
-		"not to be read before it is in the pool": pvetest.Steps(poor(),
+			idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(stub),
+			idleRescan(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
+		"not to be read before it is in the pool": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
 			pvetest.On(read5).Fail(403, "Permission check failed (/vms/10005, VM.Audit)"),
-			still(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
-		"its clone has only just begun": pvetest.Steps(poor(),
+			idleRescan(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
+		"its clone has only just begun": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), pvetest.On("GET /nodes/pve1/tasks/"+killed+"/log?limit=10&start=0").Data(nil), pvetest.On(pvetest.ListGuests).Data(nil),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
 			pvetest.On(read5).Fail(500, strings.Replace(pvetest.NotHere, "10000", "10005", 1)),
-			still(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
+			idleRescan(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
 	}
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -70,15 +70,15 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 	}
 }
 
-// TestCreateCloneIgnoresOthers checks that a guest that cannot be an unfinished one with this name
+// TestCreateCloneIgnoresUnrelatedGuests checks that a guest that cannot be an unfinished one with this name
 // causes no wait and no error.
-func TestCreateCloneIgnoresOthers(t *testing.T) {
+func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 	t.Parallel()
 
 	const read5 = "GET /nodes/pve1/qemu/10005/pending"
 	other := pvetest.UPIDOf("qmclone", "9001")
 	notHere5 := pvetest.On(read5).Fail(500, strings.Replace(pvetest.NotHere, "10000", "10005", 1))
-	ends := pvetest.Steps(begins("10006"), pvetest.TaskSteps(cloneUPID, "OK"),
+	ends := pvetest.Steps(cloneAccepted("10006"), pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On("GET /nodes/pve1/qemu/10006/pending").Data(pvetest.ConfigOf(markerOf(10006))))
 	tests := map[string]struct {
 		steps     []pvetest.Step
@@ -86,43 +86,43 @@ func TestCreateCloneIgnoresOthers(t *testing.T) {
 		namesakes string
 	}{
 		"a finished guest of this name": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005})), ends), 0,
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005})), ends), 0,
 			`VM 10005 "web" on pve1 (uid ` + pvetest.UIDB + ")",
 		},
 		"one of this name that is stopped for a change": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "web")),
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")),
 				pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true, Source: Reopened})), ends), 0,
 			`VM 10005 "web" on pve1 (uid ` + pvetest.UIDB + ")",
 		},
 		"a foreign guest of this name": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{}, "description", "by hand")), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{}, "description", "by hand")), ends), 0, "",
 		},
 		"a hand-made clone of an unfinished one": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10004, Creating: true})), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10004, Creating: true})), ends), 0, "",
 		},
 		"an unfinished one of another name": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
 		},
 		"a clone that shows another name": {
-			pvetest.Steps(poor(), pvetest.On(listTasks).Data(tasksOf(other)), cloneLog(other, "10005"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
+			pvetest.Steps(poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(other)), cloneLog(other, "10005"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
 				pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db", "lock", "clone")), ends), 0, "",
 		},
 		"a clone to an id outside the range": {
-			pvetest.Steps(poor(), pvetest.On(listTasks).Data(tasksOf(other)), cloneLog(other, "200"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "x")}), nodeLists("pve1", 10005, "x"), ends), 0, "",
+			pvetest.Steps(poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(other)), cloneLog(other, "200"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "x")}), nodeLists("pve1", 10005, "x"), ends), 0, "",
 		},
 		"a stub that nobody works on": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.StubConfig()),
-				still(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.StubConfig()), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.StubConfig()),
+				idleRescan(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.StubConfig()), ends), 0, "",
 		},
 		"gone meanwhile": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "web")), notHere5, pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On("GET /cluster/nextid?vmid=10005").Data("10005"), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), notHere5, pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On("GET /cluster/nextid?vmid=10005").Data("10005"), ends), 0, "",
 		},
 		"moved meanwhile, of another name": {
-			pvetest.Steps(quiet(pvetest.VMResource(10005, "pve1", "")), notHere5, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve2", "")}),
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), notHere5, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve2", "")}),
 				pvetest.On("GET /nodes/pve2/qemu/10005/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
 		},
 		"on a dead node: warned of, and asked once": {
-			pvetest.Steps(quiet(pvetest.VMResource(10004, "pve3", "web"), pvetest.VMResource(10005, "pve3", "")),
+			pvetest.Steps(idleCluster(pvetest.VMResource(10004, "pve3", "web"), pvetest.VMResource(10005, "pve3", "")),
 				pvetest.On("GET /nodes/pve3/qemu/10004/pending").Fail(595, "No route to host"), ends), 1, "",
 		},
 	}
@@ -130,19 +130,19 @@ func TestCreateCloneIgnoresOthers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			created, err := CreateClone(t.Context(), script(t, test.steps...), webSpec())
-			if err != nil || created.Guest.VMID != 10006 || len(created.Warnings) != test.warnings || strings.Join(created.Namesakes, "; ") != test.namesakes {
-				t.Errorf("got %+v, %v with warnings %v and namesakes %v", created.Guest, err, created.Warnings, created.Namesakes)
+			if err != nil || created.Guest.VMID != 10006 || len(created.Warnings) != test.warnings || strings.Join(created.SameName, "; ") != test.namesakes {
+				t.Errorf("got %+v, %v with warnings %v and namesakes %v", created.Guest, err, created.Warnings, created.SameName)
 			}
 		})
 	}
 }
 
-func TestCreateCloneGivesUpOnAStub(t *testing.T) {
+func TestCreateCloneNamesStubWhenCanceled(t *testing.T) {
 	t.Parallel()
 
 	ctx, cancel := context.WithCancel(t.Context())
 	killed := pvetest.UPIDOf("qmclone", "9000")
-	c := script(t, poor(), pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
+	c := script(t, poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
 		pvetest.On("GET /nodes/pve1/qemu/10005/pending").Data(pvetest.StubConfig()),
 		pvetest.On(listTasks).Data(nil), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}).And(cancel))
 	created, err := CreateClone(ctx, c, webSpec())

@@ -26,21 +26,25 @@ func webSpec() CloneSpec {
 	return CloneSpec{TemplateNode: "pve1", Template: 9000, Name: "web", Description: "hello", UID: pvetest.UIDA}
 }
 
-// poor returns the permissions of a token that cannot see all guests.
-func poor() pvetest.Step {
+// poolOnlyPermissions returns the permissions of a token that cannot see all guests.
+func poolOnlyPermissions() pvetest.Step {
 	return pvetest.On(permissions).Data(map[string]any{"/pool/lab": map[string]any{"VM.Audit": 1}})
 }
 
-// quiet returns the steps for a cluster with these guests and no running clones.
-func quiet(guests ...map[string]any) []pvetest.Step { return pvetest.Steps(poor(), still(guests...)) }
+// idleCluster returns the steps for a cluster with these guests and no running clones.
+func idleCluster(guests ...map[string]any) []pvetest.Step {
+	return pvetest.Steps(poolOnlyPermissions(), idleRescan(guests...))
+}
 
-// still returns the steps of [quiet] for a repeated scan.
-func still(guests ...map[string]any) []pvetest.Step {
+// idleRescan returns the steps of [idleCluster] for a repeated scan.
+func idleRescan(guests ...map[string]any) []pvetest.Step {
 	return pvetest.Steps(pvetest.On(listTasks).Data(nil), pvetest.On(pvetest.ListGuests).Data(guests))
 }
 
-// begins returns a clone request for the VMID that PVE accepts.
-func begins(id string) pvetest.Step { return pvetest.On(clone).With("newid", id).Data(cloneUPID) }
+// cloneAccepted returns a clone request for the VMID that PVE accepts.
+func cloneAccepted(id string) pvetest.Step {
+	return pvetest.On(clone).With("newid", id).Data(cloneUPID)
+}
 
 // tasksOf builds a task list.
 func tasksOf(upids ...string) []map[string]any {
@@ -65,8 +69,8 @@ func TestCreateClone(t *testing.T) {
 	t.Parallel()
 
 	c := script(t, pvetest.Steps(
-		quiet(),
-		begins("10000").With("name", "web").With("description", "hello\n\n"+pvetest.Creating.String()).With("full", "1").
+		idleCluster(),
+		cloneAccepted("10000").With("name", "web").With("description", "hello\n\n"+pvetest.Creating.String()).With("full", "1").
 			With("target", "").With("storage", "").With("pool", ""),
 		pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)),
@@ -83,14 +87,14 @@ func TestCreateClone(t *testing.T) {
 	}
 }
 
-func TestCreateCloneElsewhere(t *testing.T) {
+func TestCreateCloneOnAnotherNode(t *testing.T) {
 	t.Parallel()
 
 	spec := webSpec()
 	spec.Node, spec.Storage, spec.Pool, spec.VMID = "pve2", "shared-nfs", "lab", 10007
 	c := script(t, pvetest.Steps(
-		quiet(),
-		begins("10007").With("target", "pve2").With("storage", "shared-nfs").With("pool", "lab"),
+		idleCluster(),
+		cloneAccepted("10007").With("target", "pve2").With("storage", "shared-nfs").With("pool", "lab"),
 		pvetest.TaskSteps(cloneUPID, "WARNINGS: 1"),
 		pvetest.On("GET /nodes/pve2/qemu/10007/pending").Data(pvetest.ConfigOf(markerOf(10007))),
 	)...)
@@ -103,7 +107,7 @@ func TestCreateCloneElsewhere(t *testing.T) {
 	}
 }
 
-func TestCreateCloneRefusesBeforeAnyCall(t *testing.T) {
+func TestCreateCloneValidatesBeforeAnyRequest(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -129,36 +133,36 @@ func TestCreateCloneRefusesBeforeAnyCall(t *testing.T) {
 	}
 }
 
-// TestCreateCloneIDs checks that a VMID in use by another guest is never adopted.
-func TestCreateCloneIDs(t *testing.T) {
+// TestCreateCloneSkipsTakenVMIDs checks that a VMID in use by another guest is never adopted.
+func TestCreateCloneSkipsTakenVMIDs(t *testing.T) {
 	t.Parallel()
 
 	const exists = "unable to create VM 10000: config file already exists"
 	next := "GET /cluster/nextid?vmid=10001"
-	second := pvetest.Steps(begins("10001"), pvetest.TaskSteps(cloneUPID, "OK"),
+	second := pvetest.Steps(cloneAccepted("10001"), pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On("GET /nodes/pve1/qemu/10001/pending").Data(pvetest.ConfigOf(markerOf(10001))))
 	tests := map[string]struct {
 		steps []pvetest.Step
 		want  int
 	}{
 		"above the highest in use": {
-			pvetest.Steps(quiet(pvetest.VMResource(10003, "pve2", "db"), pvetest.VMResource(9000, "pve1", "tpl"), pvetest.VMResource(10020, "pve1", "x")),
-				nodeLists("pve2", 10003, "db"), begins("10004"), pvetest.TaskSteps(cloneUPID, "OK"),
+			pvetest.Steps(idleCluster(pvetest.VMResource(10003, "pve2", "db"), pvetest.VMResource(9000, "pve1", "tpl"), pvetest.VMResource(10020, "pve1", "x")),
+				nodeLists("pve2", 10003, "db"), cloneAccepted("10004"), pvetest.TaskSteps(cloneUPID, "OK"),
 				pvetest.On("GET /nodes/pve1/qemu/10004/pending").Data(pvetest.ConfigOf(markerOf(10004)))), 10004,
 		},
 		"a container's id counts": {
-			pvetest.Steps(quiet(map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1", "name": "web"}), second), 10001,
+			pvetest.Steps(idleCluster(map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1", "name": "web"}), second), 10001,
 		},
 		"taken by a stranger meanwhile": {
-			pvetest.Steps(quiet(), pvetest.On(clone).With("newid", "10000").Fail(500, exists), pvetest.On(next).Data("10001"), second), 10001,
+			pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(500, exists), pvetest.On(next).Data("10001"), second), 10001,
 		},
 		"taken unseen, as is the next": {
-			pvetest.Steps(quiet(), pvetest.On(clone).With("newid", "10000").Fail(500, exists), takenAt(10001),
-				pvetest.On("GET /cluster/nextid?vmid=10002").Data("10002"), begins("10002"), pvetest.TaskSteps(cloneUPID, "OK"),
+			pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(500, exists), takenAt(10001),
+				pvetest.On("GET /cluster/nextid?vmid=10002").Data("10002"), cloneAccepted("10002"), pvetest.TaskSteps(cloneUPID, "OK"),
 				pvetest.On("GET /nodes/pve1/qemu/10002/pending").Data(pvetest.ConfigOf(markerOf(10002)))), 10002,
 		},
 		"taken on another node: the task tells": {
-			pvetest.Steps(quiet(), begins("10000"), pvetest.TaskSteps(cloneUPID, "unable to open file '/etc/pve/nodes/pve1/qemu-server/10000.conf': File exists"),
+			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "unable to open file '/etc/pve/nodes/pve1/qemu-server/10000.conf': File exists"),
 				pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve2", "other")}),
 				pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})),
 				pvetest.On(next).Data("10001"), second), 10001,
@@ -186,7 +190,7 @@ func TestCreateCloneConfiguredIDIsTaken(t *testing.T) {
 
 	spec := webSpec()
 	spec.VMID = 10000
-	c := script(t, pvetest.Steps(quiet(), pvetest.On(clone).Fail(500, "unable to create VM 10000: config file already exists"))...)
+	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "unable to create VM 10000: config file already exists"))...)
 	created, err := CreateClone(t.Context(), c, spec)
 	var taken *proxmox.TakenError
 	if !errors.As(err, &taken) || taken.VMID != 10000 || created.Guest != (proxmox.Guest{}) {
@@ -194,8 +198,8 @@ func TestCreateCloneConfiguredIDIsTaken(t *testing.T) {
 	}
 }
 
-// TestCreateCloneFails checks that any guest left behind by a failure is returned.
-func TestCreateCloneFails(t *testing.T) {
+// TestCreateCloneFailureReportsLeftoverGuest checks that any guest left behind by a failure is returned.
+func TestCreateCloneFailureReportsLeftoverGuest(t *testing.T) {
 	t.Parallel()
 
 	const full = "clone failed: no space left on device"
@@ -205,24 +209,24 @@ func TestCreateCloneFails(t *testing.T) {
 		left  bool
 		want  string
 	}{
-		"refused": {pvetest.Steps(quiet(), pvetest.On(clone).Fail(403, "Permission check failed (/vms/9000, VM.Clone)")), false, "VM.Clone"},
+		"refused": {pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(403, "Permission check failed (/vms/9000, VM.Clone)")), false, "VM.Clone"},
 		"no such template": {
-			pvetest.Steps(quiet(), pvetest.On(clone).Fail(500, "unable to find configuration file for VM 9000 on node 'pve1'")), false, "VM 9000",
+			pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "unable to find configuration file for VM 9000 on node 'pve1'")), false, "VM 9000",
 		},
-		"task failed": {pvetest.Steps(quiet(), begins("10000"), pvetest.TaskSteps(cloneUPID, full), gone), false, full},
+		"task failed": {pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), gone), false, full},
 		"task failed, its guest is still there": {
-			pvetest.Steps(quiet(), begins("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), true, "left behind",
+			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), true, "left behind",
 		},
 		"task failed, a stub is left": {
-			pvetest.Steps(quiet(), begins("10000"), pvetest.TaskSteps(cloneUPID, "unexpected status"),
+			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "unexpected status"),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil)), true, "unexpected status",
 		},
 		"task failed, a stranger has the id": {
-			pvetest.Steps(quiet(), begins("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), false, full,
+			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), false, full,
 		},
 		"node went away": {
-			pvetest.Steps(quiet(), begins("10000"), pvetest.TaskSteps(cloneUPID, "unexpected status"),
+			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "unexpected status"),
 				pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"), pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "")})), true, "cannot be reached",
 		},
 	}
@@ -243,19 +247,19 @@ func TestCreateCloneFails(t *testing.T) {
 	}
 }
 
-// TestCreateCloneLocks checks that lock contention is not an error, and that the same VMID is
+// TestCreateCloneRetriesOnLockContention checks that lock contention is not an error, and that the same VMID is
 // retried.
-func TestCreateCloneLocks(t *testing.T) {
+func TestCreateCloneRetriesOnLockContention(t *testing.T) {
 	t.Parallel()
 
 	gone := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000"))
-	ends := pvetest.Steps(begins("10000"), pvetest.TaskSteps(cloneUPID, "OK"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)))
+	ends := pvetest.Steps(cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "OK"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)))
 	tests := map[string][]pvetest.Step{
-		"in the call": pvetest.Steps(quiet(), pvetest.On(clone).Fail(500, "can't lock file '/var/lock/qemu-server/lock-9000.conf' - got timeout"), ends),
-		"in the task": pvetest.Steps(quiet(), begins("10000"),
+		"in the call": pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "can't lock file '/var/lock/qemu-server/lock-9000.conf' - got timeout"), ends),
+		"in the task": pvetest.Steps(idleCluster(), cloneAccepted("10000"),
 			pvetest.TaskSteps(cloneUPID, "clone failed: cfs-lock 'storage-shared-nfs' error: got lock request timeout"), gone, ends),
-		"template being backed up": pvetest.Steps(quiet(), pvetest.On(clone).Fail(500, "VM is locked (backup)"), ends),
-		"no worker":                pvetest.Steps(quiet(), pvetest.On(clone).Fail(500, "got no worker upid - start worker failed"), gone, ends),
+		"template being backed up": pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "VM is locked (backup)"), ends),
+		"no worker":                pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "got no worker upid - start worker failed"), gone, ends),
 	}
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -274,10 +278,10 @@ func TestCreateCloneInterrupted(t *testing.T) {
 	running := pvetest.On("GET /nodes/pve1/tasks/" + cloneUPID + "/status").Data(map[string]any{"status": "running"})
 	tests := map[string]func(cancel func()) []pvetest.Step{
 		"while the task runs": func(cancel func()) []pvetest.Step {
-			return pvetest.Steps(quiet(), begins("10000"), running, running.And(cancel))
+			return pvetest.Steps(idleCluster(), cloneAccepted("10000"), running, running.And(cancel))
 		},
 		"during the clone call: its answer is not thrown away": func(cancel func()) []pvetest.Step {
-			return pvetest.Steps(quiet(), begins("10000").And(cancel))
+			return pvetest.Steps(idleCluster(), cloneAccepted("10000").And(cancel))
 		},
 	}
 	for name, list := range tests {
@@ -301,7 +305,7 @@ func TestCreateCloneInterruptedBeforeTheCall(t *testing.T) {
 	t.Parallel()
 
 	ctx, cancel := context.WithCancel(t.Context())
-	list := quiet()
+	list := idleCluster()
 	list[2] = list[2].And(cancel)
 	created, err := CreateClone(ctx, script(t, list...), webSpec())
 	if !errors.Is(err, context.Canceled) || created.Guest != (proxmox.Guest{}) {

@@ -13,14 +13,14 @@ func nodeLists(node string, vmid int, name string) pvetest.Step {
 	return pvetest.On("GET /nodes/" + node + "/qemu").Data([]any{map[string]any{"vmid": vmid, "name": name, "status": "stopped"}})
 }
 
-// TestCreateCloneOfATokenThatSeesAll checks that the list that found the template is reused, and
+// TestCreateCloneReusesListWhenTokenSeesAll checks that the list that found the template is reused, and
 // that running clones are listed only if it shows a stub.
-func TestCreateCloneOfATokenThatSeesAll(t *testing.T) {
+func TestCreateCloneReusesListWhenTokenSeesAll(t *testing.T) {
 	t.Parallel()
 
 	const read5 = "GET /nodes/pve1/qemu/10005/pending"
 	all := pvetest.On(permissions).Data(map[string]any{"/": map[string]any{"VM.Audit": 1}})
-	ends := pvetest.Steps(begins("10006"), pvetest.TaskSteps(cloneUPID, "OK"),
+	ends := pvetest.Steps(cloneAccepted("10006"), pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On("GET /nodes/pve1/qemu/10006/pending").Data(pvetest.ConfigOf(markerOf(10006))))
 	stub, unfinished := pvetest.VMResource(10005, "pve1", ""), pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
 	tests := map[string]struct {
@@ -40,10 +40,10 @@ func TestCreateCloneOfATokenThatSeesAll(t *testing.T) {
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "web")}), all, pvetest.On(read5).Data(unfinished)), true,
 		},
 		"a stub that becomes it": {
-			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{stub}), all, pvetest.On(read5).Data(pvetest.StubConfig()), still(stub), pvetest.On(read5).Data(unfinished)), true,
+			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{stub}), all, pvetest.On(read5).Data(pvetest.StubConfig()), idleRescan(stub), pvetest.On(read5).Data(unfinished)), true,
 		},
 		"a stub that nobody works on": {
-			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{stub}), all, pvetest.On(read5).Data(pvetest.StubConfig()), still(stub), pvetest.On(read5).Data(pvetest.StubConfig()), ends), false,
+			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{stub}), all, pvetest.On(read5).Data(pvetest.StubConfig()), idleRescan(stub), pvetest.On(read5).Data(pvetest.StubConfig()), ends), false,
 		},
 	}
 	for name, test := range tests {

@@ -34,10 +34,10 @@ type VMSpec struct {
 // until the caller's last configuration write. PVE writes the configuration once all volumes exist,
 // and removes them if one cannot be created.
 func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error) {
-	o := order{
+	o := createRequest{
 		kind: guestconfig.KindVM, node: s.Node, taskNode: s.Node, storages: storagesOf(s.Settings),
 		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
-		what: "create", capability: "vm.create-without-template", scope: privileges.Scope{},
+		operation: "create", capability: "vm.create-without-template", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			if err := checkImportSources(ctx, c, s.Node, s.Settings); err != nil {
 				return codec.UPID{}, err
@@ -52,7 +52,7 @@ func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error)
 		},
 	}
 	o.scope["images"] = o.storages
-	return carryOut(ctx, c, o)
+	return createGuest(ctx, c, o)
 }
 
 // storagesOf returns the storages on which a new VM's disks are created.

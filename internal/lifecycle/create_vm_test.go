@@ -38,16 +38,16 @@ func TestCreateVM(t *testing.T) {
 		pool  string
 		steps []pvetest.Step
 	}{
-		"alone": {"", pvetest.Steps(quiet(), made.With("tags", "a").With("pool", ""), ends)},
+		"alone": {"", pvetest.Steps(idleCluster(), made.With("tags", "a").With("pool", ""), ends)},
 		"in a pool, where PVE asks for the right to tags before the VM is in it": {
-			"lab", pvetest.Steps(quiet(), made.With("tags", "").With("pool", "lab"), ends),
+			"lab", pvetest.Steps(idleCluster(), made.With("tags", "").With("pool", "lab"), ends),
 		},
-		"the answer is lost before PVE has accepted": {"", pvetest.Steps(quiet(), lost, gone, made, ends)},
+		"the answer is lost before PVE has accepted": {"", pvetest.Steps(idleCluster(), lost, gone, made, ends)},
 		"the answer is lost after that": {
-			"", pvetest.Steps(quiet(), lost, stub, pvetest.On(listTasks).Data(tasksOf(createUPID)), ours, ours),
+			"", pvetest.Steps(idleCluster(), lost, stub, pvetest.On(listTasks).Data(tasksOf(createUPID)), ours, ours),
 		},
 		"it arrives late": {
-			"", pvetest.Steps(quiet(), lost, gone, pvetest.On(newVM).Fail(500, "unable to create VM 10000 - VM 10000 already exists on node 'pve1'"), ours, ours),
+			"", pvetest.Steps(idleCluster(), lost, gone, pvetest.On(newVM).Fail(500, "unable to create VM 10000 - VM 10000 already exists on node 'pve1'"), ours, ours),
 		},
 	}
 	for name, test := range tests {
@@ -72,7 +72,7 @@ func TestCreateVMAfterAKill(t *testing.T) {
 	unfinished := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
 	read := pvetest.On("GET /nodes/pve1/qemu/10005/pending")
 	listed := []any{pvetest.VMResource(10005, "pve1", "")}
-	c := script(t, poor(),
+	c := script(t, poolOnlyPermissions(),
 		pvetest.On(listTasks).Data(tasksOf(killed)), pvetest.On(pvetest.ListGuests).Data(listed),
 		read.Data(pvetest.PendingOf(map[string]string{"lock": "create", "digest": "d0"})),
 		pvetest.On(listTasks).Data(nil), pvetest.On(pvetest.ListGuests).Data(listed), read.Data(unfinished))
@@ -83,8 +83,8 @@ func TestCreateVMAfterAKill(t *testing.T) {
 	}
 }
 
-// TestCreateVMFails checks that PVE rolls back everything that a failed creation created.
-func TestCreateVMFails(t *testing.T) {
+// TestCreateVMFailureLeavesNothing checks that PVE rolls back everything that a failed creation created.
+func TestCreateVMFailureLeavesNothing(t *testing.T) {
 	t.Parallel()
 
 	for _, version := range []string{"9.2", "8.4"} {
@@ -124,9 +124,9 @@ func volumesOf(t *testing.T, lab *pvelab.Lab) []string {
 	return names
 }
 
-// TestConfigureImports checks that a disk is imported from an image in a task, and that a failed
+// TestConfigureImportsDisk checks that a disk is imported from an image in a task, and that a failed
 // import leaves nothing behind.
-func TestConfigureImports(t *testing.T) {
+func TestConfigureImportsDisk(t *testing.T) {
 	t.Parallel()
 
 	lab := startLab(t, "9.2")

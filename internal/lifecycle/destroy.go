@@ -37,9 +37,9 @@ type DestroyOptions struct {
 
 // Destroyed is the result of a successful destroy.
 type Destroyed struct {
-	// Stranger is set if the guest was already gone and another guest had its VMID. That guest was
+	// Unmanaged is set if the guest was already gone and another guest had its VMID. That guest was
 	// left untouched.
-	Stranger *proxmox.OwnershipError
+	Unmanaged *proxmox.OwnershipError
 	// Warnings come from PVE, for example about a volume that could not be removed.
 	Warnings []string
 }
@@ -51,9 +51,9 @@ var ErrProtected = errors.New("the guest is protected: turn off protection first
 // change its volumes.
 func protected(c *guestconfig.Config) bool { return c.Get("protection") == "1" }
 
-// AbandonedError reports a stale lock: the task that took it no longer runs, for example because
+// StaleLockError reports a stale lock: the task that took it no longer runs, for example because
 // the node restarted during a clone.
-type AbandonedError struct {
+type StaleLockError struct {
 	Kind guestconfig.Kind
 	VMID int
 	Node string
@@ -61,13 +61,13 @@ type AbandonedError struct {
 	Err error
 }
 
-func (e *AbandonedError) Error() string {
+func (e *StaleLockError) Error() string {
 	return fmt.Sprintf("%v; no task is running for %s, so its lock stays until you run \"%s unlock %d\" on its node",
 		e.Err, proxmox.NameGuest(e.Kind, e.VMID, "", e.Node), e.Kind.Tool(), e.VMID)
 }
 
 // Unwrap returns Err.
-func (e *AbandonedError) Unwrap() error { return e.Err }
+func (e *StaleLockError) Unwrap() error { return e.Err }
 
 // Destroy destroys a managed guest and its disks, stopping it if necessary. It succeeds if the
 // guest turns out to be gone at any step, or if another guest has its VMID; that guest is left
@@ -82,7 +82,7 @@ func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Dest
 		return Destroyed{}, err
 	}
 	err := c.Retry(ctx, func() (again bool, _ error) {
-		err := c.Heavy(ctx, limiter.Site{Node: d.guest.Node}, d.try)
+		err := c.RunHeavy(ctx, limiter.Site{Node: d.guest.Node}, d.try)
 		if err == nil {
 			return false, nil
 		}
@@ -100,12 +100,12 @@ type destruction struct {
 	guest  proxmox.Guest
 	o      DestroyOptions
 	result Destroyed
-	// asked is set once a destroy request has, or may have, been accepted.
-	asked bool
+	// requested is set once a destroy request has, or may have, been accepted.
+	requested bool
 	// released is set once HA and replication are removed.
 	released bool
-	// missed is set once PVE has reported the guest, or a part of it, as not found.
-	missed bool
+	// sawNotFound is set once PVE has reported the guest, or a part of it, as not found.
+	sawNotFound bool
 }
 
 // awaitTask waits for the clone that created the guest, and ignores its result.
@@ -127,14 +127,14 @@ func (d *destruction) try(ctx context.Context) error {
 		return err
 	}
 	d.guest.Node = own.Node()
-	if err := d.mayDestroy(own.Config()); err != nil {
+	if err := d.checkDestroyable(own.Config()); err != nil {
 		return err
 	}
 	if !d.released && (d.o.HA || len(d.o.Replicas) > 0) {
-		return errBound
+		return errHAOrReplication
 	}
 	upid, err := d.c.Guests(d.guest.GuestKind()).Delete(ctx, own, proxmox.DeleteOptions{Purge: d.o.Purge, DestroyUnreferencedDisks: d.o.DestroyUnreferencedDisks})
-	d.asked = d.asked || err == nil || apierrors.IsLostAnswer(err)
+	d.requested = d.requested || err == nil || apierrors.IsLostResponse(err)
 	if err != nil {
 		return err
 	}
@@ -143,9 +143,9 @@ func (d *destruction) try(ctx context.Context) error {
 	return err
 }
 
-// mayDestroy checks for conditions that PVE rejects only inside the task, or not at all. The lock
+// checkDestroyable checks for conditions that PVE rejects only inside the task, or not at all. The lock
 // of a suspended guest stays until it is resumed, but PVE destroys such a guest.
-func (d *destruction) mayDestroy(config *guestconfig.Config) error {
+func (d *destruction) checkDestroyable(config *guestconfig.Config) error {
 	if protected(config) {
 		return ErrProtected
 	}
@@ -165,21 +165,21 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 	switch {
 	case errors.As(err, &refused) && refused.Ownership == proxmox.Unreadable:
 		// Privileges granted through a pool end before the guest is fully destroyed.
-		return d.asked, err
+		return d.requested, err
 	case errors.As(err, &refused) && refused.Ownership == proxmox.Stub:
-		return d.settle(ctx, refused.Node, err)
+		return d.awaitUnlock(ctx, refused.Node, err)
 	case errors.As(err, &refused):
 		return false, err
 	case errors.As(err, &locked) && (locked.Lock == "clone" || locked.Lock == "create"):
-		return d.settle(ctx, locked.Node, err)
+		return d.awaitUnlock(ctx, locked.Node, err)
 	case errors.As(err, &locked), apierrors.CanRetryChange(err):
 		return true, err
-	case errors.Is(err, errBound):
+	case errors.Is(err, errHAOrReplication):
 		released := d.release(ctx)
 		d.released = released == nil
 		return d.released, released
 	case apierrors.IsNotFound(err):
-		return d.miss(), err
+		return d.firstNotFound(), err
 	case apierrors.IsRunning(err):
 		return d.stop(ctx, err)
 	default:
@@ -187,8 +187,8 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 	}
 }
 
-// errBound reports that HA or replication must be removed before the guest.
-var errBound = errors.New("the guest is managed by HA or has replication jobs")
+// errHAOrReplication reports that HA or replication must be removed before the guest.
+var errHAOrReplication = errors.New("the guest is managed by HA or has replication jobs")
 
 // release removes the guest from HA, so that nothing restarts it, and then removes its replication
 // jobs, so that no replicas remain.
@@ -205,15 +205,15 @@ func (d *destruction) release(ctx context.Context) error {
 	return err
 }
 
-// settle waits for a running clone or destroy of the guest. If the worker was killed, the lock is
+// awaitUnlock waits for a running clone or destroy of the guest. If the worker was killed, the lock is
 // never released.
-func (d *destruction) settle(ctx context.Context, node string, cause error) (again bool, _ error) {
-	s, err := settled(ctx, d.c, d.guest, node)
+func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error) (again bool, _ error) {
+	s, err := awaitSettled(ctx, d.c, d.guest, node)
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", err, cause)
 	}
-	if unsettled(s) {
-		return false, &AbandonedError{Kind: d.guest.GuestKind(), VMID: d.guest.VMID, Node: node, Err: cause}
+	if isUnsettled(s) {
+		return false, &StaleLockError{Kind: d.guest.GuestKind(), VMID: d.guest.VMID, Node: node, Err: cause}
 	}
 	return true, cause
 }
@@ -224,17 +224,17 @@ func (d *destruction) stop(ctx context.Context, running error) (again bool, _ er
 		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Progress: d.o.Progress,
 	})
 	var refused *proxmox.OwnershipError
-	if err == nil || errors.As(err, &refused) || apierrors.IsNotFound(err) && d.miss() {
+	if err == nil || errors.As(err, &refused) || apierrors.IsNotFound(err) && d.firstNotFound() {
 		return true, running
 	}
 	return false, fmt.Errorf("stop the guest: %w", err)
 }
 
-// miss records a "does not exist" error and reports whether it is the first, which is worth another
+// firstNotFound records a "does not exist" error and reports whether it is the first, which is worth another
 // read of the guest.
-func (d *destruction) miss() bool {
-	first := !d.missed
-	d.missed = true
+func (d *destruction) firstNotFound() bool {
+	first := !d.sawNotFound
+	d.sawNotFound = true
 	return first
 }
 
@@ -244,8 +244,8 @@ func (d *destruction) end(err error) (Destroyed, error) {
 	if errors.As(err, &refused) && refused.Ownership == proxmox.Gone {
 		return d.result, nil
 	}
-	if errors.As(err, &refused) && refused.Ownership == proxmox.Stranger {
-		d.result.Stranger = refused
+	if errors.As(err, &refused) && refused.Ownership == proxmox.Unmanaged {
+		d.result.Unmanaged = refused
 		return d.result, nil
 	}
 	return Destroyed{}, fmt.Errorf("destroy %s: %w", d.guest, err)

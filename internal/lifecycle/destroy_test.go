@@ -71,26 +71,26 @@ func TestDestroy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			destroyed, err := Destroy(t.Context(), script(t, list...), guest, DestroyOptions{})
-			if err != nil || destroyed.Stranger != nil || len(destroyed.Warnings) != 0 {
+			if err != nil || destroyed.Unmanaged != nil || len(destroyed.Warnings) != 0 {
 				t.Errorf("got %+v, %v", destroyed, err)
 			}
 		})
 	}
 }
 
-// TestDestroyLeavesStrangersAlone checks that if another guest takes over the VMID at any step, the
+// TestDestroyLeavesUnmanagedGuestsAlone checks that if another guest takes over the VMID at any step, the
 // destroy succeeds without touching it.
-func TestDestroyLeavesStrangersAlone(t *testing.T) {
+func TestDestroyLeavesUnmanagedGuestsAlone(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string][]pvetest.Step{
-		"from the start":                    pvetest.Steps(pvetest.StrangerHere),
+		"from the start":                    pvetest.Steps(pvetest.OtherUIDHere),
 		"a clone of ours made by hand":      pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 7}, "smbios1", "uuid="+pvetest.UIDB))),
 		"a stub of somebody's":              pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())),
-		"after a refused call":              pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "got no worker upid"), pvetest.StrangerHere),
-		"after a lost answer":               pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.StrangerHere),
-		"before the stop":                   pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.StrangerHere, pvetest.StrangerHere),
-		"between the stop and the deletion": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, ends(stopCall, stopUPID), pvetest.StrangerHere),
+		"after a refused call":              pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "got no worker upid"), pvetest.OtherUIDHere),
+		"after a lost answer":               pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.OtherUIDHere),
+		"before the stop":                   pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OtherUIDHere, pvetest.OtherUIDHere),
+		"between the stop and the deletion": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, ends(stopCall, stopUPID), pvetest.OtherUIDHere),
 		"a container": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
 			pvetest.On(pvetest.ListGuests).Data([]any{map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1"}})),
 	}
@@ -98,15 +98,15 @@ func TestDestroyLeavesStrangersAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			destroyed, err := Destroy(t.Context(), script(t, list...), ourGuest(), DestroyOptions{})
-			if err != nil || destroyed.Stranger == nil || !strings.Contains(destroyed.Stranger.Error(), "left alone") {
+			if err != nil || destroyed.Unmanaged == nil || !strings.Contains(destroyed.Unmanaged.Error(), "left alone") {
 				t.Errorf("got %+v, %v; want success that names the stranger", destroyed, err)
 			}
 		})
 	}
 }
 
-// TestDestroyRefuses checks that a guest that cannot be destroyed is not stopped.
-func TestDestroyRefuses(t *testing.T) {
+// TestDestroyRejectsBeforeStopping checks that a guest that cannot be destroyed is not stopped.
+func TestDestroyRejectsBeforeStopping(t *testing.T) {
 	t.Parallel()
 
 	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}
@@ -179,7 +179,7 @@ func TestDestroyOptions(t *testing.T) {
 	}
 }
 
-func TestDestroyGivesUpOnAShutdown(t *testing.T) {
+func TestDestroyFailsOnShutdownTimeout(t *testing.T) {
 	t.Parallel()
 
 	c := script(t, pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, pvetest.On(shutdown).Data(shutdownUPID),
@@ -190,8 +190,8 @@ func TestDestroyGivesUpOnAShutdown(t *testing.T) {
 	}
 }
 
-// TestDestroyHalfMade destroys a guest whose clone was not waited for.
-func TestDestroyHalfMade(t *testing.T) {
+// TestDestroyUnfinishedClone destroys a guest whose clone was not waited for.
+func TestDestroyUnfinishedClone(t *testing.T) {
 	t.Parallel()
 
 	upid, err := codec.ParseUPID(cloneUPID)
@@ -213,14 +213,14 @@ func TestDestroyHalfMade(t *testing.T) {
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), made), false,
 		},
 		"still a stub, then a stranger's": {
-			codec.UPID{}, pvetest.Steps(stub, stub, pvetest.On(listTasks).Data(tasksOf(cloneUPID)), cloneLog(cloneUPID, "10000"), pvetest.StrangerHere, pvetest.StrangerHere), true,
+			codec.UPID{}, pvetest.Steps(stub, stub, pvetest.On(listTasks).Data(tasksOf(cloneUPID)), cloneLog(cloneUPID, "10000"), pvetest.OtherUIDHere, pvetest.OtherUIDHere), true,
 		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			destroyed, err := Destroy(t.Context(), script(t, test.steps...), guest, DestroyOptions{Task: test.upid})
-			if err != nil || (destroyed.Stranger != nil) != test.stranger {
+			if err != nil || (destroyed.Unmanaged != nil) != test.stranger {
 				t.Errorf("got %+v, %v", destroyed, err)
 			}
 		})

@@ -25,7 +25,7 @@ func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build fu
 			return err
 		case has == nil:
 			return c.HA.Add(ctx, own, update)
-		case empty(update):
+		case isEmptyUpdate(update):
 			return nil
 		}
 		return c.HA.Change(ctx, own, update)
@@ -33,11 +33,11 @@ func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build fu
 	if err != nil {
 		return "", err
 	}
-	return settleHA(ctx, c, guest, o)
+	return awaitRequestedState(ctx, c, guest, o)
 }
 
-// settleHA waits until a guest is in the power state requested from HA.
-func settleHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) (PowerState, error) {
+// awaitRequestedState waits until a guest is in the power state requested from HA.
+func awaitRequestedState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) (PowerState, error) {
 	status, err := c.HA.Status(ctx)
 	if err != nil {
 		return "", err
@@ -91,5 +91,5 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 	}
 	// A timeout is not an error. If the manager is not running, the guest is still safe: no agent
 	// starts or stops a resource that is no longer configured.
-	return untilHA(ctx, c, proxmox.HAPatience, look, nil)
+	return pollHA(ctx, c, proxmox.HARetryInterval, look, nil)
 }

@@ -42,13 +42,13 @@ func TestPowerWaitsForHA(t *testing.T) {
 	}
 }
 
-// surrounded returns a lab, a client and a VM with a disk on ZFS that the client created.
-func surrounded(t *testing.T, version string) (*ids, *proxmox.Client, proxmox.Guest) {
+// newZFSGuest returns a lab, a client and a VM with a disk on ZFS that the client created.
+func newZFSGuest(t *testing.T, version string) (*vmidLab, *proxmox.Client, proxmox.Guest) {
 	t.Helper()
 	lab := newIDs(t, version)
 	c := lab.process(t, func(o *proxmox.Options) {
 		o.TokenID, o.TokenSecret = lab.Token("full")
-		o.Clock = pvetest.Hurry{}
+		o.Clock = pvetest.FastClock{}
 	})
 	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: 20000, UID: codec.NewUID()}
 	pvetest.NoError(t, lab.admin.CreateVM(t.Context(), "pve1", guest.VMID, byhand.Params{
@@ -72,13 +72,13 @@ func sets(had *map[string]string, pairs ...string) func(map[string]string) (prox
 	}
 }
 
-// TestDestroySurrounded puts a VM under HA and replicates its disk, then checks that destroying it
+// TestDestroyRemovesHAAndReplication puts a VM under HA and replicates its disk, then checks that destroying it
 // removes both.
-func TestDestroySurrounded(t *testing.T) {
+func TestDestroyRemovesHAAndReplication(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		lab, c, guest := surrounded(t, version)
+		lab, c, guest := newZFSGuest(t, version)
 		ctx := t.Context()
 		var had map[string]string
 		for _, state := range []string{proxmox.HAStarted, proxmox.HAStopped, proxmox.HAIgnored, proxmox.HAStarted} {
@@ -127,7 +127,7 @@ func TestDestroySurrounded(t *testing.T) {
 func TestDestroyReplicatedToDeadNode(t *testing.T) {
 	t.Parallel()
 
-	lab, c, guest := surrounded(t, "9.2")
+	lab, c, guest := newZFSGuest(t, "9.2")
 	var had map[string]string
 	to := []string{"pve2"}
 	pvetest.NoError(t, Replicate(t.Context(), c, guest, "pve2", to, sets(&had)))

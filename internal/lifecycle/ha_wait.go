@@ -18,10 +18,10 @@ const taskHAMigrate = "hamigrate"
 // resulting power state. These tasks end before HA acts.
 var haPower = map[string]PowerState{"hastart": PowerRunning, "hastop": PowerStopped}
 
-// haPowerPatience is how long HA may take to start or stop a guest, in addition to the shutdown
+// haPowerTimeout is how long HA may take to start or stop a guest, in addition to the shutdown
 // timeout. The manager and the agent each work in 10 s rounds, and a guest with a lot of memory or
 // PCI devices starts slowly.
-const haPowerPatience = 3 * time.Minute
+const haPowerTimeout = 3 * time.Minute
 
 // haProgress is HA's progress on a request.
 type haProgress int
@@ -32,9 +32,9 @@ const (
 	haDone
 )
 
-// untilHA polls until HA has completed a request. It returns late if HA is inactive for longer than
+// pollHA polls until HA has completed a request. It returns late if HA is inactive for longer than
 // patience. Transient poll errors are retried.
-func untilHA(ctx context.Context, c *proxmox.Client, patience time.Duration, look func() (haProgress, error), late error) error {
+func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, look func() (haProgress, error), late error) error {
 	since := c.Clock.Now()
 	for {
 		progress, err := look()
@@ -50,7 +50,7 @@ func untilHA(ctx context.Context, c *proxmox.Client, patience time.Duration, loo
 		if c.Clock.Now().Sub(since) > patience {
 			return late
 		}
-		if err := c.Clock.Sleep(ctx, lookPause); err != nil {
+		if err := c.Clock.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
@@ -59,7 +59,7 @@ func untilHA(ctx context.Context, c *proxmox.Client, patience time.Duration, loo
 // awaitMove waits until HA has migrated a guest, and fails if HA does not start in time.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) error {
 	look := func() (haProgress, error) {
-		s, err := c.Gate.Look(ctx, guest)
+		s, err := c.Gate.Observe(ctx, guest)
 		switch {
 		case err != nil || s.Config() == nil:
 			return haWaiting, err
@@ -70,7 +70,7 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 		}
 		return haWaiting, nil
 	}
-	return untilHA(ctx, c, proxmox.HAPatience, look,
+	return pollHA(ctx, c, proxmox.HARetryInterval, look,
 		fmt.Errorf("timed out waiting for the HA manager to start migrating %s: its HA rules may restrict it to other nodes", guest))
 }
 
@@ -100,15 +100,15 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		}
 		return haWaiting, nil
 	}
-	patience := haPowerPatience + o.ShutdownTimeout
-	return untilHA(ctx, c, patience, look,
+	patience := haPowerTimeout + o.ShutdownTimeout
+	return pollHA(ctx, c, patience, look,
 		fmt.Errorf("the HA manager did not bring %s to the state %s within %s: check the HA status of the guest and of the manager", guest, want, patience))
 }
 
 // statusAnywhere reads a guest's status on whichever node it is now, because HA may start it on
 // another node. The status is empty if the guest is not found.
 func statusAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.GuestStatus, error) {
-	s, err := c.Gate.Look(ctx, guest)
+	s, err := c.Gate.Observe(ctx, guest)
 	if err != nil || s.Config() == nil {
 		return proxmox.GuestStatus{}, err
 	}

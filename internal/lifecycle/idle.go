@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// longestIdlePause is the maximum interval between polls of an operation, which may take hours.
-	longestIdlePause = 5 * time.Second
+	// maxIdlePollInterval is the maximum interval between polls of an operation, which may take hours.
+	maxIdlePollInterval = 5 * time.Second
 	// restartGrace is how long to watch an unlocked guest if the task that may still start it is
 	// not visible.
 	restartGrace = 10 * time.Second
@@ -49,7 +49,7 @@ func AwaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, prog
 // SteadyPower returns a guest's own power state, running or stopped. It waits while that state is
 // unknown, and while a backup is about to stop and restart the guest.
 func SteadyPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(string)) (PowerState, error) {
-	a, err := idleWait{progress: progress, enough: proxmox.Activity.Steady}.await(ctx, c, guest)
+	a, err := idleWait{progress: progress, stopEarly: proxmox.Activity.Steady}.await(ctx, c, guest)
 	return PowerState(a.Power), err
 }
 
@@ -57,12 +57,12 @@ func SteadyPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, pr
 type idleWait struct {
 	// tasks makes a change check for an operation's task even if the guest is not locked.
 	tasks bool
-	// enough ends the wait before the operation ends. It may be nil.
-	enough   func(proxmox.Activity) bool
-	progress func(string)
+	// stopEarly ends the wait before the operation ends. It may be nil.
+	stopEarly func(proxmox.Activity) bool
+	progress  func(string)
 }
 
-// hasPower returns an [idleWait.enough] function that accepts a guest already in the wanted state.
+// hasPower returns an [idleWait.stopEarly] function that accepts a guest already in the wanted state.
 // It never accepts an HA-managed guest, because the call also sets HA's requested state.
 func hasPower(want PowerState) func(proxmox.Activity) bool {
 	return func(a proxmox.Activity) bool {
@@ -75,13 +75,13 @@ func hasPower(want PowerState) func(proxmox.Activity) bool {
 func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	var busy proxmox.Activity
 	var busyAt time.Time
-	for pause := lookPause / 4; ; pause = min(2*pause, longestIdlePause) {
+	for pause := pollInterval / 4; ; pause = min(2*pause, maxIdlePollInterval) {
 		a, err := activityAnywhere(ctx, c, guest)
 		switch {
 		case err != nil && (busy.Operation == "" || ctx.Err() == nil && !apierrors.CanKeepPolling(err)):
 			return a, err
 		case err != nil:
-		case a.Operation != "" && w.enough != nil && w.enough(a):
+		case a.Operation != "" && w.stopEarly != nil && w.stopEarly(a):
 			return a, nil
 		case a.Operation != "":
 			if w.progress != nil && a.Operation != busy.Operation {
@@ -93,7 +93,7 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 			if task, err := c.Tasks.Status(ctx, busy.Task); err != nil || !task.Running {
 				busy = proxmox.Activity{Guest: a.Guest, Operation: proxmox.OperationStart}
 			}
-		case a.Status.Running() || !isUnwatched(busy) || c.Clock.Now().Sub(busyAt) > restartGrace:
+		case a.Status.Running() || !isUnobservable(busy) || c.Clock.Now().Sub(busyAt) > restartGrace:
 			return a, nil
 		}
 		if err := c.Clock.Sleep(ctx, pause); err != nil {
@@ -102,10 +102,10 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	}
 }
 
-// isUnwatched reports whether an operation's end cannot be observed, because the token cannot see
+// isUnobservable reports whether an operation's end cannot be observed, because the token cannot see
 // its task or the task runs on the node that the guest has left.
-func isUnwatched(a proxmox.Activity) bool {
-	return a.Unseen || a.Operation == proxmox.OperationMigration && a.Task.IsZero()
+func isUnobservable(a proxmox.Activity) bool {
+	return a.TaskHidden || a.Operation == proxmox.OperationMigration && a.Task.IsZero()
 }
 
 // activityAnywhere reads a guest's activity on its last known node, or else on its current one.
@@ -116,7 +116,7 @@ func activityAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 			return a, err
 		}
 	}
-	s, err := c.Gate.Look(ctx, guest)
+	s, err := c.Gate.Observe(ctx, guest)
 	if err != nil {
 		return proxmox.Activity{}, err
 	}
@@ -131,7 +131,7 @@ func activityAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 var errBusy = errors.New("another operation is running on the guest")
 
 // perform is [proxmox.Gate.PerformAt] for a change that depends on the guest's power state. It
-// waits for operations first, and skips the call if [idleWait.enough] ends the wait.
+// waits for operations first, and skips the call if [idleWait.stopEarly] ends the wait.
 func (w idleWait) perform(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
@@ -163,7 +163,7 @@ func checkIdle(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 	if tasks && !proxmox.IsOperationLock(config.Lock()) {
 		operations, err = c.Operations(ctx, config.Node)
 	}
-	if operations.Concern(config.VMID, config.Lock()) {
+	if operations.Affects(config.VMID, config.Lock()) {
 		return errBusy
 	}
 	return err

@@ -33,7 +33,7 @@ func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid strin
 		return false, nil
 	}
 	isBase := codec.Disk{Volume: volid}.IsBase()
-	sight, err := c.Gate.Look(ctx, proxmox.Guest{VMID: owner, Node: node})
+	sight, err := c.Gate.Observe(ctx, proxmox.Guest{VMID: owner, Node: node})
 	switch {
 	case err != nil:
 		return false, fmt.Errorf("read VM %d, the owner of %s: %w", owner, volid, err)

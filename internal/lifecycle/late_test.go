@@ -14,10 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestLateCallIsNotSent covers the three seconds that PVE takes to reject credentials, during which
+// TestRequestIsNotResentOnStalePermission covers the three seconds that PVE takes to reject credentials, during which
 // another guest may take over the VMID. A request without a digest is not resent on the old
 // permission; one with a digest is.
-func TestLateCallIsNotSent(t *testing.T) {
+func TestRequestIsNotResentOnStalePermission(t *testing.T) {
 	t.Parallel()
 	const (
 		renewed = "99999999-2222-3333-4444-555555555555"
@@ -30,10 +30,10 @@ func TestLateCallIsNotSent(t *testing.T) {
 		call  func(*proxmox.Client) error
 	}{
 		"destruction": {3 * time.Second, func(wait func()) []pvetest.Step {
-			return pvetest.Steps(pvetest.OursHere, refused(destroy).And(wait), pvetest.StrangerHere)
+			return pvetest.Steps(pvetest.OursHere, refused(destroy).And(wait), pvetest.OtherUIDHere)
 		}, func(c *proxmox.Client) error {
 			destroyed, err := Destroy(t.Context(), c, ourGuest(), DestroyOptions{})
-			if err == nil && destroyed.Stranger == nil {
+			if err == nil && destroyed.Unmanaged == nil {
 				err = errors.New("nothing is said of the stranger")
 			}
 			return err
@@ -66,7 +66,7 @@ func TestLateCallIsNotSent(t *testing.T) {
 				return err
 			}
 			scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: 10000}
-			if err := c.Firewall.Insert(t.Context(), own, scope, proxmox.FirewallRule{Type: "in", Action: "DROP"}); !apierrors.CanResendChange(err) || apierrors.IsLostAnswer(err) {
+			if err := c.Firewall.Insert(t.Context(), own, scope, proxmox.FirewallRule{Type: "in", Action: "DROP"}); !apierrors.CanResendChange(err) || apierrors.IsLostResponse(err) {
 				return errors.Join(errors.New("the rule was not refused as late"), err)
 			}
 			return nil

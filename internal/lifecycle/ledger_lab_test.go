@@ -21,32 +21,32 @@ import (
 // keptEntries is the number of lower reservations that cleanup keeps.
 const keptEntries = 8
 
-// ids is a lab in which processes compete for VMIDs.
-type ids struct {
+// vmidLab is a lab in which processes compete for VMIDs.
+type vmidLab struct {
 	*pvelab.Lab
 
 	admin *byhand.Hand
 }
 
-func newIDs(t *testing.T, version string) *ids {
+func newIDs(t *testing.T, version string) *vmidLab {
 	t.Helper()
 
 	lab := labtest.Start(t, pvelab.Options{Version: version, Speed: 500})
-	return &ids{Lab: lab, admin: handOf(t, lab)}
+	return &vmidLab{Lab: lab, admin: handOf(t, lab)}
 }
 
 // template is the VMID of the lab's VM template.
 const template = 9000
 
 // process returns a separate client, like that of another Terraform run.
-func (b *ids) process(t *testing.T, change func(*proxmox.Options)) *proxmox.Client {
+func (b *vmidLab) process(t *testing.T, change func(*proxmox.Options)) *proxmox.Client {
 	t.Helper()
 
 	id, secret := b.Token("least")
 	o := proxmox.Options{
 		Connection: proxmox.Connection{
 			Endpoint: b.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.CAPEM(),
-		}, LedgerPool: "terraform",
+		}, ReservationPool: "terraform",
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999},
 	}
 	if change != nil {
@@ -91,9 +91,9 @@ func entries(t *testing.T, c *proxmox.Client) []int {
 	return list
 }
 
-// TestLedgerAcrossProcesses checks that a destroyed guest's VMID is not reused, even if it was the
+// TestVMIDIsNotReusedAcrossProcesses checks that a destroyed guest's VMID is not reused, even if it was the
 // highest and another process creates the next guest.
-func TestLedgerAcrossProcesses(t *testing.T) {
+func TestVMIDIsNotReusedAcrossProcesses(t *testing.T) {
 	t.Parallel()
 
 	for _, version := range []string{"9.2", "8.4"} {
@@ -111,13 +111,13 @@ func TestLedgerAcrossProcesses(t *testing.T) {
 	}
 }
 
-// TestNoLedger shows the VMID reuse that the documentation warns about.
-func TestNoLedger(t *testing.T) {
+// TestVMIDIsReusedWithoutReservations shows the VMID reuse that the documentation warns about.
+func TestVMIDIsReusedWithoutReservations(t *testing.T) {
 	t.Parallel()
 
 	b := newIDs(t, "9.2")
 	for range 2 {
-		c := b.process(t, func(o *proxmox.Options) { o.LedgerPool = "" })
+		c := b.process(t, func(o *proxmox.Options) { o.ReservationPool = "" })
 		guest := create(t, c, "web")
 		destroyed(t, c, guest)
 		if guest.VMID != 20000 {
@@ -126,8 +126,8 @@ func TestNoLedger(t *testing.T) {
 	}
 }
 
-// TestLedgerUnderPressure has two processes create and destroy guests concurrently.
-func TestLedgerUnderPressure(t *testing.T) {
+// TestReservationsAreUniqueUnderConcurrency has two processes create and destroy guests concurrently.
+func TestReservationsAreUniqueUnderConcurrency(t *testing.T) {
 	t.Parallel()
 
 	const processes, workers, rounds = 2, 6, 4
@@ -173,8 +173,8 @@ func TestLedgerUnderPressure(t *testing.T) {
 	}
 }
 
-// TestLedgerCalls checks that reserving a VMID takes two requests.
-func TestLedgerCalls(t *testing.T) {
+// TestReservationTakesTwoRequests checks that reserving a VMID takes two requests.
+func TestReservationTakesTwoRequests(t *testing.T) {
 	t.Parallel()
 
 	b := newIDs(t, "9.2")
@@ -184,7 +184,7 @@ func TestLedgerCalls(t *testing.T) {
 		return b.Counters().Snapshot().Sub(before)
 	}
 	create(t, b.process(t, nil), "first")
-	without := calls(b.process(t, func(o *proxmox.Options) { o.LedgerPool = "" }))
+	without := calls(b.process(t, func(o *proxmox.Options) { o.ReservationPool = "" }))
 	with := calls(b.process(t, nil))
 	polls := "GET /nodes/{node}/tasks/{upid}/status"
 	if extra := with.Total - with.Requests[polls] - without.Total + without.Requests[polls]; extra != 2 {
@@ -192,8 +192,8 @@ func TestLedgerCalls(t *testing.T) {
 	}
 }
 
-// TestLedgerTidies checks that cleanup leaves few reservations, and always the highest.
-func TestLedgerTidies(t *testing.T) {
+// TestOldReservationsAreCleanedUp checks that cleanup leaves few reservations, and always the highest.
+func TestOldReservationsAreCleanedUp(t *testing.T) {
 	t.Parallel()
 
 	b := newIDs(t, "9.2")
@@ -207,9 +207,9 @@ func TestLedgerTidies(t *testing.T) {
 	}
 }
 
-// TestLedgerNamedID checks that a configured VMID raises the high-water mark, and may be one that
+// TestConfiguredVMIDRaisesReservation checks that a configured VMID raises the high-water mark, and may be one that
 // was used before.
-func TestLedgerNamedID(t *testing.T) {
+func TestConfiguredVMIDRaisesReservation(t *testing.T) {
 	t.Parallel()
 
 	b := newIDs(t, "9.2")
@@ -233,10 +233,10 @@ func TestLedgerNamedID(t *testing.T) {
 	}
 }
 
-// TestLedgerLostAnswers checks that a VMID is skipped if the response to its reservation was lost,
+// TestReservationLostResponseSkipsVMID checks that a VMID is skipped if the response to its reservation was lost,
 // because the reservation may not be ours. The same applies after a run was killed between
 // reserving and creating.
-func TestLedgerLostAnswers(t *testing.T) {
+func TestReservationLostResponseSkipsVMID(t *testing.T) {
 	t.Parallel()
 
 	b := newIDs(t, "9.2")
@@ -254,8 +254,8 @@ func TestLedgerLostAnswers(t *testing.T) {
 	}
 }
 
-// TestLedgerTrouble covers the conditions that prevent VMID reservations.
-func TestLedgerTrouble(t *testing.T) {
+// TestReservationPoolProblemsAreReported covers the conditions that prevent VMID reservations.
+func TestReservationPoolProblemsAreReported(t *testing.T) {
 	t.Parallel()
 
 	b := newIDs(t, "9.2")
@@ -263,9 +263,9 @@ func TestLedgerTrouble(t *testing.T) {
 		return CloneSpec{TemplateNode: "pve1", Template: template, Name: "web-" + codec.NewUID(), UID: codec.NewUID(), Storage: "shared-nfs", Pool: pool}
 	}
 	full, secret := b.Token("full")
-	absent := b.process(t, func(o *proxmox.Options) { o.LedgerPool, o.TokenID, o.TokenSecret = "absent", full, secret })
-	var trouble *proxmox.NoLedgerError
-	if _, err := CreateClone(t.Context(), absent, spec("")); !errors.As(err, &trouble) || trouble.Unseen {
+	absent := b.process(t, func(o *proxmox.Options) { o.ReservationPool, o.TokenID, o.TokenSecret = "absent", full, secret })
+	var trouble *proxmox.ReservationPoolError
+	if _, err := CreateClone(t.Context(), absent, spec("")); !errors.As(err, &trouble) || trouble.Hidden {
 		t.Errorf("a pool that does not exist: %v", err)
 	}
 
@@ -284,7 +284,7 @@ func TestLedgerTrouble(t *testing.T) {
 	}
 	id, key := pvetest.User(t, b.admin, 901, granted("Pool.Allocate"))
 	blind := b.process(t, func(o *proxmox.Options) { o.TokenID, o.TokenSecret = id, key })
-	if _, err := CreateClone(t.Context(), blind, spec("terraform")); !errors.As(err, &trouble) || !trouble.Unseen || !strings.Contains(err.Error(), "Pool.Audit") {
+	if _, err := CreateClone(t.Context(), blind, spec("terraform")); !errors.As(err, &trouble) || !trouble.Hidden || !strings.Contains(err.Error(), "Pool.Audit") {
 		t.Errorf("entries that are not seen: %v", err)
 	}
 	id, key = pvetest.User(t, b.admin, 902, granted())
@@ -300,22 +300,22 @@ func TestLedgerTrouble(t *testing.T) {
 	}
 }
 
-// TestEntryAtTheEnd checks that the error names a reservation without a guest that exhausts the
+// TestReservationAtEndOfRangeIsNamed checks that the error names a reservation without a guest that exhausts the
 // range, whoever created it.
-func TestEntryAtTheEnd(t *testing.T) {
+func TestReservationAtEndOfRangeIsNamed(t *testing.T) {
 	t.Parallel()
 
 	b := newIDs(t, "9.2")
 	c := b.process(t, nil)
 	pvetest.NoError(t, c.Pools.Create(t.Context(), "terraform/id-20999", "a stranger's"))
 	var exhausted *proxmox.ExhaustedError
-	if err := c.IDs.Room(t.Context()); !errors.As(err, &exhausted) || exhausted.Entry != "terraform/id-20999" || !strings.Contains(err.Error(), `"terraform/id-20999" reserves 20999`) {
+	if err := c.IDs.CheckAvailable(t.Context()); !errors.As(err, &exhausted) || exhausted.Pool != "terraform/id-20999" || !strings.Contains(err.Error(), `"terraform/id-20999" reserves 20999`) {
 		t.Errorf("error %v", err)
 	}
 	_, err := CreateClone(t.Context(), c, CloneSpec{
 		TemplateNode: "pve1", Template: template, Name: "web", UID: codec.NewUID(), Storage: "shared-nfs", Pool: "terraform",
 	})
-	if !errors.As(err, &exhausted) || exhausted.Entry != "terraform/id-20999" {
+	if !errors.As(err, &exhausted) || exhausted.Pool != "terraform/id-20999" {
 		t.Errorf("error %v", err)
 	}
 }

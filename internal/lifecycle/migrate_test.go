@@ -22,7 +22,7 @@ func TestMigrate(t *testing.T) {
 	there := pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}))
 	arrived := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve2", "web")}), there)
 	asked := pvetest.UPIDOf(taskHAMigrate, "10000")
-	asks := pvetest.Steps(pvetest.OursHere, now("running"), pvetest.On(vm).Data(asked), pvetest.TaskSteps(asked, "OK"), pvetest.OursHere)
+	asks := pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).Data(asked), pvetest.TaskSteps(asked, "OK"), pvetest.OursHere)
 	moving := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "migrate"))
 	for name, test := range map[string]struct {
 		guest proxmox.Guest
@@ -31,15 +31,15 @@ func TestMigrate(t *testing.T) {
 	}{
 		"by HA":             {ourGuest(), pvetest.Steps(asks, slices.Repeat([]pvetest.Step{moving}, 60), pvetest.OursHere, arrived), ""},
 		"HA lets it be":     {ourGuest(), pvetest.Steps(asks, slices.Repeat([]pvetest.Step{pvetest.OursHere}, 46)), "has not begun"},
-		"stopped":           {ourGuest(), pvetest.Steps(pvetest.OursHere, now("stopped"), pvetest.On(vm).With("target", "pve2").With("with-local-disks", "1").With("online", "").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
-		"running":           {ourGuest(), pvetest.Steps(pvetest.OursHere, now("running"), pvetest.On(vm).With("online", "1").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
+		"stopped":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("stopped"), pvetest.On(vm).With("target", "pve2").With("with-local-disks", "1").With("online", "").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
+		"running":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).With("online", "1").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"there":             {ourGuest(), arrived, ""},
-		"answer lost":       {ourGuest(), pvetest.Steps(pvetest.OursHere, now("running"), pvetest.On(vm).Cut(), arrived), ""},
+		"answer lost":       {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).Cut(), arrived), ""},
 		"running container": {ctGuest(), pvetest.Steps(ctOurs, ctNow("running"), pvetest.On(ct).With("restart", "1").With("timeout", "60").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"stopped container": {ctGuest(), pvetest.Steps(ctOurs, ctNow("stopped"), pvetest.On(ct).With("restart", "").With("timeout", "").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
-		"the task fails":    {ourGuest(), pvetest.Steps(pvetest.OursHere, now("running"), pvetest.On(vm).Data(upid), pvetest.TaskSteps(upid, "no route")), "migrate to pve2: "},
+		"the task fails":    {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).Data(upid), pvetest.TaskSteps(upid, "no route")), "migrate to pve2: "},
 		"no state":          {ourGuest(), pvetest.Steps(pvetest.OursHere, pvetest.On(statusCall).Fail(500, "no such qmp")), "no such qmp"},
-		"a stranger":        {ourGuest(), pvetest.Steps(pvetest.StrangerHere), "left alone"},
+		"a stranger":        {ourGuest(), pvetest.Steps(pvetest.OtherUIDHere), "left alone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -51,9 +51,9 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// TestHeldFor checks that a holder is recognized only by its keeps line together with its own
+// TestHoldsForNeedsKeepsLineAndMarker checks that a holder is recognized only by its keeps line together with its own
 // marker.
-func TestHeldFor(t *testing.T) {
+func TestHoldsForNeedsKeepsLineAndMarker(t *testing.T) {
 	t.Parallel()
 
 	guest := proxmox.Guest{VMID: 10000, UID: pvetest.UIDA}

@@ -45,9 +45,9 @@ func TestMoveDisk(t *testing.T) {
 	}
 }
 
-// TestConfigureRemovesVolumesOfARefusal covers a new disk that cannot be hot-plugged: PVE has
+// TestConfigureDeletesVolumesOfRejectedChange covers a new disk that cannot be hot-plugged: PVE has
 // already created its volume, and keeps it as an unused one.
-func TestConfigureRemovesVolumesOfARefusal(t *testing.T) {
+func TestConfigureDeletesVolumesOfRejectedChange(t *testing.T) {
 	t.Parallel()
 
 	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}

@@ -15,7 +15,7 @@ import (
 // accept any.
 func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
 	kind := guestconfig.KindVM
-	_, err := c.Seek(ctx, func(ctx context.Context) (bool, error) {
+	_, err := c.FindWithQuorum(ctx, func(ctx context.Context) (bool, error) {
 		listed, there, err := c.View.Guest(ctx, vmid)
 		if there {
 			kind = guestconfig.Kind(listed.Type)
@@ -25,24 +25,24 @@ func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox
 	if err != nil {
 		return proxmox.Guest{}, err
 	}
-	return marked(ctx, c, kind, vmid, uid)
+	return findMarked(ctx, c, kind, vmid, uid)
 }
 
-// marked calls [proxmox.Gate.Marked] and rejects a guest with a different UID.
-func marked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid int, uid string) (proxmox.Guest, error) {
+// findMarked calls [proxmox.Gate.Marked] and rejects a guest with a different UID.
+func findMarked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid int, uid string) (proxmox.Guest, error) {
 	guest, err := c.Gate.Marked(ctx, kind, vmid)
 	if err != nil || uid == "" || uid == guest.UID {
 		return guest, err
 	}
 	return proxmox.Guest{}, &proxmox.OwnershipError{
-		Ownership: proxmox.Stranger, Kind: kind, VMID: vmid, Node: guest.Node, UID: uid,
+		Ownership: proxmox.Unmanaged, Kind: kind, VMID: vmid, Node: guest.Node, UID: uid,
 		Detail: "it has the marker of a different guest, uid " + guest.UID,
 	}
 }
 
-// lostLooks is how many times to check for a task after a lost response. PVE lists a task a few
+// lostTaskPolls is how many times to check for a task after a lost response. PVE lists a task a few
 // milliseconds after it starts.
-const lostLooks = 3
+const lostTaskPolls = 3
 
 // runOnce starts a task that must not run twice, such as a backup, and waits for it. typ is its PVE
 // task type. After a lost response, the node's task list shows whether it started.
@@ -53,8 +53,8 @@ func runOnce(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, typ str
 		return fmt.Errorf("list the tasks of node %s: %w", node, err)
 	}
 	upid, err := call(own)
-	for look := 0; apierrors.IsLostAnswer(err) && look < lostLooks; look++ {
-		if c.Clock.Sleep(ctx, lookPause) != nil {
+	for look := 0; apierrors.IsLostResponse(err) && look < lostTaskPolls; look++ {
+		if c.Clock.Sleep(ctx, pollInterval) != nil {
 			return err
 		}
 		now, failed := c.Tasks.List(ctx, node, filter)

@@ -43,7 +43,7 @@ var ErrNoPause = errors.New("containers cannot be paused or resumed, because Pro
 // waits for any backup, migration or rollback that could undo the change. It returns the
 // configuration from before the first request.
 func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, want PowerState, o PowerOptions) (*guestconfig.Config, error) {
-	o.wait = idleWait{tasks: want != PowerRunning, enough: hasPower(want)}
+	o.wait = idleWait{tasks: want != PowerRunning, stopEarly: hasPower(want)}
 	switch want {
 	case PowerRunning:
 		used, err := start(ctx, c, guest, own, o)

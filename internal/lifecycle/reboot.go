@@ -14,9 +14,9 @@ import (
 // rebootTasks are the task types of a reboot.
 var rebootTasks = map[guestconfig.Kind]string{guestconfig.KindVM: "qmreboot", guestconfig.KindContainer: "vzreboot"}
 
-// restartPatience is how long a rebooting guest may stay down before the provider starts it. PVE
+// restartTimeout is how long a rebooting guest may stay down before the provider starts it. PVE
 // starts it about a second after the reboot task ends, once it has cleaned up.
-const restartPatience = 15 * time.Second
+const restartTimeout = 15 * time.Second
 
 // Reboot shuts a guest down, which applies pending changes, and waits until it is running again.
 // After a lost response it waits for the reboot that may have started, so a guest is never
@@ -56,7 +56,7 @@ func reboot(
 		if asked && apierrors.IsStopped(err) {
 			return nil
 		}
-		if apierrors.IsLostAnswer(err) {
+		if apierrors.IsLostResponse(err) {
 			lost, asked = called, true
 		}
 		if err != nil {
@@ -83,11 +83,11 @@ func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 		case bool(status.HA.Managed):
 			return awaitHAPower(ctx, c, guest, PowerRunning, o)
 		}
-		if c.Clock.Now().Sub(since) > restartPatience {
+		if c.Clock.Now().Sub(since) > restartTimeout {
 			_, err := start(ctx, c, guest, nil, o)
 			return err
 		}
-		if err := c.Clock.Sleep(ctx, lookPause); err != nil {
+		if err := c.Clock.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestRebootOnce checks that a lost response never restarts a guest twice.
-func TestRebootOnce(t *testing.T) {
+// TestRebootNeverRestartsTwice checks that a lost response never restarts a guest twice.
+func TestRebootNeverRestartsTwice(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -63,7 +63,7 @@ func TestRebootWaitsForTheStart(t *testing.T) {
 	}
 	down := pvetest.Steps(pvetest.OursHere, status("stopped", nil))
 	var forLong []pvetest.Step
-	for range int(restartPatience/lookPause) + 2 {
+	for range int(restartTimeout/pollInterval) + 2 {
 		forLong = append(forLong, down...)
 	}
 	managed := func(state string) map[string]any { return map[string]any{"managed": 1, "state": state} }

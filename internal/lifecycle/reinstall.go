@@ -42,14 +42,14 @@ type ReinstallSpec struct {
 	// New is the container to create. It gets the guest's VMID, UID and node. Its settings must
 	// omit the kept mount points.
 	New ContainerSpec
-	// Hold creates a holder even if there is nothing to keep, so that the container's VMID stays in
+	// ForceHolder creates a holder even if there is nothing to keep, so that the container's VMID stays in
 	// the state after a killed run. HA rules and replication jobs refer to it.
-	Hold bool
-	// Ran is set if the container is known to have been running, regardless of its current state.
-	Ran bool
-	// Had is the container's configuration at the start of the reinstall, by key. The holder
+	ForceHolder bool
+	// WasRunning is set if the container is known to have been running, regardless of its current state.
+	WasRunning bool
+	// OldConfig is the container's configuration at the start of the reinstall, by key. The holder
 	// records it for a run that finds the container gone.
-	Had map[string]string
+	OldConfig map[string]string
 	// Check is called right before the container is destroyed, with its remaining configuration. An
 	// error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
@@ -63,7 +63,7 @@ type ReinstallSpec struct {
 // repeated after any error.
 func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (Created, error) {
 	spec.New.VMID, spec.New.UID = spec.Guest.VMID, spec.Guest.UID
-	r := &reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.Ran}
+	r := &reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.WasRunning}
 	err := r.run(ctx)
 	if err != nil {
 		err = fmt.Errorf("reinstall %s: %w", r.guest, err)
@@ -81,9 +81,9 @@ type reinstallation struct {
 	wasRunning bool
 	// holdsAccess is set once the holder has a complete copy of the firewall and the ACL.
 	holdsAccess bool
-	// noted and replicas are the configuration and the replication jobs in the holder's notes.
-	noted    map[string]string
-	replicas []replica
+	// savedConfig and replicas are the configuration and the replication jobs in the holder's notes.
+	savedConfig map[string]string
+	replicas    []replica
 	// foreign are the kept mount points whose volumes another guest owns, in PVE's format.
 	foreign map[string]string
 }
@@ -95,12 +95,12 @@ func (r *reinstallation) run(ctx context.Context) error {
 	if err := r.findHolder(ctx); err != nil {
 		return err
 	}
-	r.setForeignAside()
-	err := r.goOn(ctx)
+	r.excludeForeignVolumes()
+	err := r.resume(ctx)
 	// After a killed run, PVE may still be destroying the container, so it can disappear between
 	// two reads.
 	if r.holder.VMID != 0 && r.isGone(err) {
-		err = r.goOn(ctx)
+		err = r.resume(ctx)
 	}
 	return err
 }
@@ -111,9 +111,9 @@ func (r *reinstallation) isGone(err error) bool {
 	return apierrors.IsNotFound(err) || errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
 }
 
-// goOn performs the remaining steps, based on the state of the two containers.
-func (r *reinstallation) goOn(ctx context.Context) error {
-	s, err := settled(ctx, r.c, r.guest, r.guest.Node)
+// resume performs the remaining steps, based on the state of the two containers.
+func (r *reinstallation) resume(ctx context.Context) error {
+	s, err := awaitSettled(ctx, r.c, r.guest, r.guest.Node)
 	if err != nil {
 		return err
 	}
@@ -129,8 +129,8 @@ func (r *reinstallation) goOn(ctx context.Context) error {
 		return r.c.Gate.Refusal(r.guest, s)
 	case s.Ownership() == proxmox.Gone:
 		return r.build(ctx)
-	case unsettled(s):
-		return &AbandonedError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), Err: r.c.Gate.Refusal(r.guest, s)}
+	case isUnsettled(s):
+		return &StaleLockError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), Err: r.c.Gate.Refusal(r.guest, s)}
 	}
 	return r.c.Gate.Refusal(r.guest, s)
 }
@@ -146,7 +146,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if protected(config) {
 		return ErrProtected
 	}
-	if err := r.demandKept(ctx, config); err != nil {
+	if err := r.checkKeptVolumes(ctx, config); err != nil {
 		return err
 	}
 	status, err := AwaitIdle(ctx, r.c, r.guest, r.spec.Power.Progress)
@@ -154,7 +154,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 		return err
 	}
 	marker, _ := config.Marker()
-	toRun := marker.Creating && !marker.Rests // It has not been started yet.
+	toRun := marker.Creating && !marker.Stopped // It has not been started yet.
 	r.wasRunning = r.wasRunning || status.Running() || toRun
 	if err := r.prepareHolder(ctx, marker); err != nil {
 		return err
@@ -175,14 +175,14 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	}
 	destroyed, err := Destroy(ctx, r.c, r.guest, DestroyOptions{
 		ShutdownTimeout: r.spec.Power.ShutdownTimeout, ForceStop: r.spec.Power.ForceStop,
-		Check: r.mayDestroy, Progress: r.spec.New.Progress,
+		Check: r.checkDestroyable, Progress: r.spec.New.Progress,
 	})
 	r.created.Warnings = append(r.created.Warnings, destroyed.Warnings...)
 	if err != nil {
 		return err
 	}
-	if destroyed.Stranger != nil {
-		return destroyed.Stranger
+	if destroyed.Unmanaged != nil {
+		return destroyed.Unmanaged
 	}
 	return r.build(ctx)
 }
@@ -205,8 +205,8 @@ func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Co
 	return nil
 }
 
-// mayDestroy returns an error if the container still has a kept volume.
-func (r *reinstallation) mayDestroy(config *guestconfig.Config) error {
+// checkDestroyable returns an error if the container still has a kept volume.
+func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 	for _, slot := range r.spec.Keep {
 		if config.Get(slot) != "" || config.Pending[slot] != "" {
 			return fmt.Errorf("%s is in reinstall.keep, but is still attached to the container", slot)
@@ -218,19 +218,19 @@ func (r *reinstallation) mayDestroy(config *guestconfig.Config) error {
 	return r.spec.Check(config)
 }
 
-// KeptLostError reports that a kept volume is in neither container, because it was detached or its
+// KeptVolumeMissingError reports that a kept volume is in neither container, because it was detached or its
 // container was destroyed.
-type KeptLostError struct {
+type KeptVolumeMissingError struct {
 	// Slot is the mount point, such as mp0.
 	Slot string
 }
 
-func (e *KeptLostError) Error() string {
+func (e *KeptVolumeMissingError) Error() string {
 	return e.Slot + " is in reinstall.keep, but neither the container nor its temporary holder has it"
 }
 
-// demandKept returns an error if a kept mount point is missing or is not a volume.
-func (r *reinstallation) demandKept(ctx context.Context, config *guestconfig.Config) error {
+// checkKeptVolumes returns an error if a kept mount point is missing or is not a volume.
+func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconfig.Config) error {
 	held := map[string]codec.Mount{}
 	if r.holder.VMID != 0 {
 		holder, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
@@ -244,7 +244,7 @@ func (r *reinstallation) demandKept(ctx context.Context, config *guestconfig.Con
 		_, there := held[slot]
 		switch {
 		case !here && !there:
-			return &KeptLostError{Slot: slot}
+			return &KeptVolumeMissingError{Slot: slot}
 		case here && !mount.IsVolume():
 			return fmt.Errorf("%s is in reinstall.keep, but it mounts %s, which is not a storage volume", slot, mount.Volume)
 		}
@@ -262,7 +262,7 @@ func (r *reinstallation) build(ctx context.Context) error {
 	delete(spec.Settings, "protection")
 	if r.holder.VMID != 0 {
 		spec.Node = r.holder.Node // The volumes are on that node.
-		if err := r.demandHeld(ctx); err != nil {
+		if err := r.checkHolderVolumes(ctx); err != nil {
 			return err
 		}
 	}
@@ -278,9 +278,9 @@ func (r *reinstallation) build(ctx context.Context) error {
 	return r.moveBack(ctx)
 }
 
-// demandHeld returns an error if the holder lacks a kept volume.
-func (r *reinstallation) demandHeld(ctx context.Context) error {
-	return r.demandKept(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
+// checkHolderVolumes returns an error if the holder lacks a kept volume.
+func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
+	return r.checkKeptVolumes(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
 }
 
 // moveBack restores the firewall, the ACL and the kept volumes, and destroys the holder.
@@ -309,11 +309,11 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 	return nil
 }
 
-// setForeignAside excludes volumes owned by other guests from those to move.
-func (r *reinstallation) setForeignAside() {
+// excludeForeignVolumes excludes volumes owned by other guests from those to move.
+func (r *reinstallation) excludeForeignVolumes() {
 	r.foreign = map[string]string{}
 	r.spec.Keep = slices.DeleteFunc(slices.Clone(r.spec.Keep), func(slot string) bool {
-		line := cmp.Or(r.spec.Had[slot], r.noted[slot])
+		line := cmp.Or(r.spec.OldConfig[slot], r.savedConfig[slot])
 		if !codec.IsForeign(codec.VolumeIn(line), r.guest.VMID) {
 			return false
 		}
@@ -351,11 +351,11 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 	return moveVolume(ctx, r.c, from, to, slot)
 }
 
-// errHolding reports that a holder is not empty.
-var errHolding = errors.New("the temporary container still has volumes")
+// errHolderNotEmpty reports that a holder is not empty.
+var errHolderNotEmpty = errors.New("the temporary container still has volumes")
 
-// leftIn returns the slots of a holder's volumes, except its root volume.
-func leftIn(config *guestconfig.Config) []string {
+// heldSlots returns the slots of a holder's volumes, except its root volume.
+func heldSlots(config *guestconfig.Config) []string {
 	slots := slices.Sorted(maps.Keys(config.Unused()))
 	for _, slot := range slices.Sorted(maps.Keys(config.Mounts())) {
 		if slot != "rootfs" {
@@ -366,8 +366,8 @@ func leftIn(config *guestconfig.Config) []string {
 }
 
 func mustBeEmpty(config *guestconfig.Config) error {
-	if left := leftIn(config); len(left) > 0 {
-		return fmt.Errorf("%w: %s", errHolding, strings.Join(left, ", "))
+	if left := heldSlots(config); len(left) > 0 {
+		return fmt.Errorf("%w: %s", errHolderNotEmpty, strings.Join(left, ", "))
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func TestResumedReinstallRestoresFromTheHolder(t *testing.T) {
 	pvetest.NoError(t, SuspendHA(t.Context(), c, guest))
 
 	spec := ReinstallSpec{
-		Guest: guest, Keep: []string{"mp0"}, Had: map[string]string{"mp0": foreign},
+		Guest: guest, Keep: []string{"mp0"}, OldConfig: map[string]string{"mp0": foreign},
 		New: ContainerSpec{Template: pvetest.NewTemplate, Name: "db", Source: "new", Settings: map[string]string{"rootfs": "local-zfs:1"}},
 	}
 	_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
@@ -80,7 +80,7 @@ func TestResumedReinstallRestoresFromTheHolder(t *testing.T) {
 	if _, err := Reinstall(t.Context(), c, spec); err == nil || !strings.Contains(err.Error(), "not now") {
 		t.Fatalf("the first run ends with %v", err)
 	}
-	spec.Had, c = nil, labClient(t, lab)
+	spec.OldConfig, c = nil, labClient(t, lab)
 	_, err = Reinstall(t.Context(), c, spec)
 	pvetest.NoError(t, err)
 

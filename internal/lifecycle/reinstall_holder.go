@@ -25,12 +25,12 @@ const (
 	keepsRunning = " running"
 )
 
-// hadKey starts the line that records the container's old configuration, encoded as a URL query.
-const hadKey = "terraform-proxmox-had="
+// oldConfigKey starts the line that records the container's old configuration, encoded as a URL query.
+const oldConfigKey = "terraform-proxmox-had="
 
-// hadLine returns the hadKey line. The container's description is omitted if it does not fit; used
+// oldConfigLine returns the oldConfigKey line. The container's description is omitted if it does not fit; used
 // is the length of the holder's other lines.
-func hadLine(had map[string]string, used int) string {
+func oldConfigLine(had map[string]string, used int) string {
 	values := url.Values{}
 	for key, value := range had {
 		values.Set(key, value)
@@ -39,13 +39,13 @@ func hadLine(had map[string]string, used int) string {
 	if len(values.Encode()) > codec.MaxDescription-markerRoom-used {
 		values.Del("description")
 	}
-	return hadKey + values.Encode()
+	return oldConfigKey + values.Encode()
 }
 
-// hadIn parses the hadKey line. It returns nil if there is none.
-func hadIn(description string) map[string]string {
+// parseOldConfig parses the oldConfigKey line. It returns nil if there is none.
+func parseOldConfig(description string) map[string]string {
 	for line := range codec.DescriptionLines(description) {
-		text, ok := strings.CutPrefix(line, hadKey)
+		text, ok := strings.CutPrefix(line, oldConfigKey)
 		if values, err := url.ParseQuery(text); ok && err == nil {
 			had := make(map[string]string, len(values))
 			for key := range values {
@@ -66,9 +66,9 @@ func keepsLine(guest proxmox.Guest, running bool) string {
 	return line
 }
 
-// keepsFor reports whether a description belongs to a holder of the guest's volumes, and whether
+// parseKeepsLine reports whether a description belongs to a holder of the guest's volumes, and whether
 // the guest was running when the holder was created.
-func keepsFor(guest proxmox.Guest, description string) (running, ok bool) {
+func parseKeepsLine(guest proxmox.Guest, description string) (running, ok bool) {
 	for line := range codec.DescriptionLines(description) {
 		switch line {
 		case keepsLine(guest, false):
@@ -89,24 +89,24 @@ type Holder struct {
 	// Slots are the mount points whose volumes it holds.
 	Slots      []string
 	WasRunning bool
-	// Had is the other container's configuration at the start of its reinstall, by key.
-	Had map[string]string
+	// OldConfig is the other container's configuration at the start of its reinstall, by key.
+	OldConfig map[string]string
 	// HasAccess is set if it has a complete copy of the other container's firewall and ACL.
 	HasAccess bool
 
 	replicas []replica
 }
 
-// UnclearHolderError reports a container that has a holder's name but lacks the notes that would
+// AmbiguousHolderError reports a container that has a holder's name but lacks the notes that would
 // confirm it. Ignoring it could lose the volumes.
-type UnclearHolderError struct {
+type AmbiguousHolderError struct {
 	Node string
 	VMID int
 	// Guest is the guest whose volumes it may hold.
 	Guest proxmox.Guest
 }
 
-func (e *UnclearHolderError) Error() string {
+func (e *AmbiguousHolderError) Error() string {
 	name := holderName(e.Guest)
 	return fmt.Sprintf("%s may hold volumes of %s from an unfinished reinstall: it has the name of the temporary container, but its "+
 		"notes no longer identify it as one. Add the line %q and its ownership marker back to its notes, or rename it if it is unrelated",
@@ -115,7 +115,7 @@ func (e *UnclearHolderError) Error() string {
 
 // Holders finds the containers on any node that hold a guest's volumes. A candidate that cannot be
 // read is an error, because it could be a holder. So is one whose notes were removed
-// ([*UnclearHolderError]). The holders that were found are returned even on error.
+// ([*AmbiguousHolderError]). The holders that were found are returned even on error.
 func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Holder, error) {
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
@@ -124,7 +124,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 	var found []Holder
 	var doubt error
 	for _, r := range resources {
-		if !mayHold(c, r, guest) || isNamedOtherwise(ctx, c, r, guest) {
+		if !mayHold(c, r, guest) || hasOtherName(ctx, c, r, guest) {
 			continue
 		}
 		config, err := c.Containers.Pending(ctx, r.Node, r.VMID)
@@ -138,24 +138,24 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			doubt = fmt.Errorf("check whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
 			continue
 		}
-		running, keeps := keepsFor(guest, config.Description())
+		running, keeps := parseKeepsLine(guest, config.Description())
 		if !keeps && config.Name() == holderName(guest) && !codec.HasMarker(config.Description()) && !proxmox.IsStub(proxmox.Guest{}, config) {
-			doubt = &UnclearHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
+			doubt = &AmbiguousHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
 		}
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
 			found = append(found, Holder{
-				Guest: held, Slots: leftIn(config), WasRunning: running, HasAccess: !marker.Creating,
-				Had: hadIn(config.Description()), replicas: replicasIn(config.Description()),
+				Guest: held, Slots: heldSlots(config), WasRunning: running, HasAccess: !marker.Creating,
+				OldConfig: parseOldConfig(config.Description()), replicas: replicasIn(config.Description()),
 			})
 		}
 	}
 	return found, doubt
 }
 
-// isNamedOtherwise reports whether a container is known not to have the name of the guest's holder.
+// hasOtherName reports whether a container is known not to have the name of the guest's holder.
 // A holder is created on its guest's node, so on that node only the node's own list is trusted.
-func isNamedOtherwise(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
+func hasOtherName(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	if r.Node == guest.Node {
 		if _, err := c.View.LiveGuests(ctx, r.Node, guestconfig.KindContainer); err != nil {
 			return false
@@ -165,10 +165,10 @@ func isNamedOtherwise(ctx context.Context, c *proxmox.Client, r proxmox.Resource
 	return err == nil && !named
 }
 
-// HeldFor reports whether the shared view has a container named like the guest's holder. It adds no
+// MayHaveHolder reports whether the shared view has a container named like the guest's holder. It adds no
 // per-guest request to a refresh. If the cluster lists a container without a name, as it does for
 // ten seconds after creation, the node's list is used.
-func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
+func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
 	resources, err := c.View.Guests(ctx)
 	if err != nil {
 		return false, err
@@ -203,7 +203,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 	for _, holder := range holders {
 		r.wasRunning = r.wasRunning || holder.WasRunning
 		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
-			r.holder, r.holdsAccess, r.noted, r.replicas = holder.Guest, holder.HasAccess, holder.Had, holder.replicas
+			r.holder, r.holdsAccess, r.savedConfig, r.replicas = holder.Guest, holder.HasAccess, holder.OldConfig, holder.replicas
 			continue
 		}
 		if len(holder.Slots) > 0 {
@@ -233,10 +233,10 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker codec.Marker)
 		if err := r.findReplicas(ctx); err != nil {
 			return err
 		}
-		if len(r.spec.Keep)+len(r.foreign)+len(r.replicas) == 0 && !r.spec.Hold && access.isEmpty() {
+		if len(r.spec.Keep)+len(r.foreign)+len(r.replicas) == 0 && !r.spec.ForceHolder && access.isEmpty() {
 			return nil
 		}
-		if err := r.makeHolder(ctx); err != nil {
+		if err := r.createHolder(ctx); err != nil {
 			return err
 		}
 	}
@@ -267,9 +267,9 @@ func (r *reinstallation) restoreAccess(ctx context.Context) error {
 	return err
 }
 
-// makeHolder creates the holder in the same pool and on the same node. It gets a root volume like
+// createHolder creates the holder in the same pool and on the same node. It gets a root volume like
 // the new container's, because PVE cannot create a container without a template.
-func (r *reinstallation) makeHolder(ctx context.Context) error {
+func (r *reinstallation) createHolder(ctx context.Context) error {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, codec.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
@@ -278,7 +278,7 @@ func (r *reinstallation) makeHolder(ctx context.Context) error {
 	for _, job := range r.replicas {
 		spec.Description += job.line() + "\n"
 	}
-	spec.Description += hadLine(r.spec.Had, len(spec.Description))
+	spec.Description += oldConfigLine(r.spec.OldConfig, len(spec.Description))
 	spec.Settings = map[string]string{}
 	maps.Copy(spec.Settings, map[string]string{"rootfs": r.spec.New.Settings["rootfs"], "memory": "16", "swap": "0"})
 	created, err := CreateContainer(ctx, r.c, spec)

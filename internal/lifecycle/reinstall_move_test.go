@@ -44,9 +44,9 @@ func pair(t *testing.T, c *proxmox.Client, mounts map[string]string) (proxmox.Gu
 	return from, created.Guest
 }
 
-// TestMoveVolume_meanwhile has another client move the volume between the two reads, so that both
+// TestMoveVolume_acceptsConcurrentMove has another client move the volume between the two reads, so that both
 // containers appear to have it.
-func TestMoveVolume_meanwhile(t *testing.T) {
+func TestMoveVolume_acceptsConcurrentMove(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
@@ -65,8 +65,8 @@ func TestMoveVolume_meanwhile(t *testing.T) {
 	}
 }
 
-// TestMoveVolume_taken checks that a volume is not moved into an occupied slot.
-func TestMoveVolume_taken(t *testing.T) {
+// TestMoveVolume_rejectsOccupiedSlot checks that a volume is not moved into an occupied slot.
+func TestMoveVolume_rejectsOccupiedSlot(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
@@ -82,9 +82,9 @@ func TestMoveVolume_taken(t *testing.T) {
 	}
 }
 
-// TestMoveVolume_protected checks that nothing is moved from or to a protected container. PVE would
+// TestMoveVolume_rejectsProtectedContainer checks that nothing is moved from or to a protected container. PVE would
 // remove the volume from one and not add it to the other.
-func TestMoveVolume_protected(t *testing.T) {
+func TestMoveVolume_rejectsProtectedContainer(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
@@ -109,7 +109,7 @@ func TestMoveVolume_protected(t *testing.T) {
 
 	// The digest catches protection that is enabled after the read.
 	late := labClient(t, lab, func(next http.RoundTripper) http.RoundTripper {
-		return &meanwhile{next: next, when: isMove, do: func() { protect(to, "1") }}
+		return &beforeRequest{next: next, when: isMove, do: func() { protect(to, "1") }}
 	})
 	if err := moveVolume(t.Context(), late, from, to, "mp0"); !errors.Is(err, errProtectedMove) || lab.Contents(from.VMID)["mp0"] != content {
 		t.Errorf("protected meanwhile: %v, the first one holds %v", err, lab.Contents(from.VMID))

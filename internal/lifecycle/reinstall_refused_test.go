@@ -20,8 +20,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// holderByHand creates a finished container that is marked as a holder of a guest's volumes.
-func holderByHand(t *testing.T, c *proxmox.Client, guest proxmox.Guest, mounts map[string]string) proxmox.Guest {
+// createTestHolder creates a finished container that is marked as a holder of a guest's volumes.
+func createTestHolder(t *testing.T, c *proxmox.Client, guest proxmox.Guest, mounts map[string]string) proxmox.Guest {
 	t.Helper()
 	settings := map[string]string{"rootfs": "local-lvm:1"}
 	maps.Copy(settings, mounts)
@@ -34,8 +34,8 @@ func holderByHand(t *testing.T, c *proxmox.Client, guest proxmox.Guest, mounts m
 	return created.Guest
 }
 
-// TestReinstallRefused checks that a rejected reinstall changes nothing.
-func TestReinstallRefused(t *testing.T) {
+// TestReinstallRejectsBeforeAnyChange checks that a rejected reinstall changes nothing.
+func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
@@ -63,15 +63,15 @@ func TestReinstallRefused(t *testing.T) {
 		"two hold its volumes": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
-				holderByHand(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
-				holderByHand(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
+				createTestHolder(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
+				createTestHolder(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
 			},
 			says: "hold volumes of",
 		},
 		"gone, and its holder lacks what is to be kept": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
-				holderByHand(t, c, guest, map[string]string{"mp1": "local-lvm:1,mp=/a"})
+				createTestHolder(t, c, guest, map[string]string{"mp1": "local-lvm:1,mp=/a"})
 				destroyed(t, c, guest)
 			},
 			says: "mp0 is in reinstall.keep, but neither",
@@ -111,26 +111,26 @@ func TestReinstallRefused(t *testing.T) {
 	}
 }
 
-// TestReinstallGoesOnWithTheHolder starts with two holders from an earlier run. The empty one is
+// TestReinstallResumesWithExistingHolder starts with two holders from an earlier run. The empty one is
 // destroyed and the other's volume is restored, whatever state the container is in.
-func TestReinstallGoesOnWithTheHolder(t *testing.T) {
+func TestReinstallResumesWithExistingHolder(t *testing.T) {
 	t.Parallel()
 
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
 	guest := database(t, c)
-	if held, err := HeldFor(t.Context(), c, guest); err != nil || held {
+	if held, err := MayHaveHolder(t.Context(), c, guest); err != nil || held {
 		t.Errorf("nobody holds anything yet: %v, %v", held, err)
 	}
-	holderByHand(t, c, guest, nil)
-	full := holderByHand(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
-	if held, err := HeldFor(t.Context(), labClient(t, lab), guest); err != nil || !held {
+	createTestHolder(t, c, guest, nil)
+	full := createTestHolder(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
+	if held, err := MayHaveHolder(t.Context(), labClient(t, lab), guest); err != nil || !held {
 		t.Errorf("two are there, named or not: %v, %v", held, err)
 	}
-	named(t, c, holderName(guest), 2)
+	awaitListedName(t, c, holderName(guest), 2)
 	kept := lab.Contents(full.VMID)["mp0"]
 	c.View.Drop("pve1")
-	if held, err := HeldFor(t.Context(), labClient(t, lab), guest); err != nil || !held {
+	if held, err := MayHaveHolder(t.Context(), labClient(t, lab), guest); err != nil || !held {
 		t.Errorf("two are there: %v, %v", held, err)
 	}
 	destroyed(t, c, guest)
@@ -153,14 +153,14 @@ func handOf(t *testing.T, lab *pvelab.Lab) *byhand.Hand {
 	return hand
 }
 
-// TestHolders_unclear checks that a container with a holder's name whose notes were removed is an
+// TestHolders_reportsHolderWithoutNotes checks that a container with a holder's name whose notes were removed is an
 // error, while a copy of a holder is ignored.
-func TestHolders_unclear(t *testing.T) {
+func TestHolders_reportsHolderWithoutNotes(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
 	guest := database(t, c)
-	holder := holderByHand(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
+	holder := createTestHolder(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
 	describe := func(text string) {
 		path := fmt.Sprintf("/nodes/pve1/lxc/%d/config", holder.VMID)
 		pvetest.NoError(t, handOf(t, lab).Call(t.Context(), http.MethodPut, path, byhand.Params{"description": text}, nil))
@@ -172,16 +172,16 @@ func TestHolders_unclear(t *testing.T) {
 	} {
 		describe(text)
 		found, err := Holders(t.Context(), c, guest)
-		var unclear *UnclearHolderError
+		var unclear *AmbiguousHolderError
 		if got := errors.As(err, &unclear); got != wanted || len(found) != 0 || err != nil && !got {
 			t.Errorf("with the notes %q: %v, %v", text, found, err)
 		}
 	}
 }
 
-// TestReinstallTellsTheNode checks that the node is returned even if the container could not be
+// TestReinstallReturnsNodeOnFailure checks that the node is returned even if the container could not be
 // recreated, so that the next run creates it there.
-func TestReinstallTellsTheNode(t *testing.T) {
+func TestReinstallReturnsNodeOnFailure(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
@@ -195,14 +195,14 @@ func TestReinstallTellsTheNode(t *testing.T) {
 		t.Errorf("got %+v, %v", done.Guest, err)
 	}
 	spec := rebuilt(done.Guest)
-	spec.Ran = true
+	spec.WasRunning = true
 	_, err = Reinstall(t.Context(), c, spec)
 	pvetest.NoError(t, err)
 	checkRebuilt(t, lab, c, guest, before, false)
 }
 
-// named waits until the cluster's list, which lags, shows n containers with a name.
-func named(t *testing.T, c *proxmox.Client, name string, n int) {
+// awaitListedName waits until the cluster's list, which lags, shows n containers with a name.
+func awaitListedName(t *testing.T, c *proxmox.Client, name string, n int) {
 	t.Helper()
 	for range 6000 {
 		resources, err := c.Cluster.Resources(t.Context(), "vm")
@@ -215,15 +215,15 @@ func named(t *testing.T, c *proxmox.Client, name string, n int) {
 	t.Fatalf("no %d containers %s are listed", n, name)
 }
 
-// TestHolders_moved finds a holder that migrates between being listed and being read.
-func TestHolders_moved(t *testing.T) {
+// TestHolders_findsMigratedHolder finds a holder that migrates between being listed and being read.
+func TestHolders_findsMigratedHolder(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
 	guest := database(t, c)
-	holder := holderByHand(t, c, guest, map[string]string{"mp0": "shared-nfs:1,mp=/a"})
+	holder := createTestHolder(t, c, guest, map[string]string{"mp0": "shared-nfs:1,mp=/a"})
 	late := labClient(t, lab, func(next http.RoundTripper) http.RoundTripper {
-		return &meanwhile{next: next, when: func(req *http.Request) bool {
+		return &beforeRequest{next: next, when: func(req *http.Request) bool {
 			return strings.HasSuffix(req.URL.Path, fmt.Sprintf("/lxc/%d/pending", holder.VMID))
 		}, do: func() {
 			path := fmt.Sprintf("/nodes/pve1/lxc/%d/migrate", holder.VMID)
@@ -237,9 +237,9 @@ func TestHolders_moved(t *testing.T) {
 	}
 }
 
-// TestReinstallStopsWhatWasStarted starts the container before its volume moves out, or the holder
+// TestReinstallStopsRestartedContainer starts the container before its volume moves out, or the holder
 // before it moves back.
-func TestReinstallStopsWhatWasStarted(t *testing.T) {
+func TestReinstallStopsRestartedContainer(t *testing.T) {
 	t.Parallel()
 	for name, ofHolder := range map[string]bool{"the container": false, "the holder": true} {
 		t.Run(name, func(t *testing.T) {
@@ -250,7 +250,7 @@ func TestReinstallStopsWhatWasStarted(t *testing.T) {
 			before := lab.Contents(guest.VMID)
 			started := 0
 			late := labClient(t, lab, func(next http.RoundTripper) http.RoundTripper {
-				return &meanwhile{next: next, when: func(req *http.Request) bool {
+				return &beforeRequest{next: next, when: func(req *http.Request) bool {
 					return isMove(req) && ofHolder == !strings.Contains(req.URL.Path, "/"+strconv.Itoa(guest.VMID)+"/")
 				}, do: func() {
 					started++
@@ -274,18 +274,18 @@ func TestReinstallStopsWhatWasStarted(t *testing.T) {
 	}
 }
 
-// TestReinstallKeepsWhatItDoesNotKnow checks that a holder with volumes that are no longer listed
+// TestReinstallKeepsHolderWithUnknownVolumes checks that a holder with volumes that are no longer listed
 // as kept is not destroyed.
-func TestReinstallKeepsWhatItDoesNotKnow(t *testing.T) {
+func TestReinstallKeepsHolderWithUnknownVolumes(t *testing.T) {
 	t.Parallel()
 
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
 	guest := database(t, c)
-	holder := holderByHand(t, c, guest, map[string]string{"mp3": "local-lvm:1,mp=/a"})
+	holder := createTestHolder(t, c, guest, map[string]string{"mp3": "local-lvm:1,mp=/a"})
 	before := lab.Contents(holder.VMID)["mp3"]
 	_, err := Reinstall(t.Context(), c, rebuilt(guest))
-	if !errors.Is(err, errHolding) || !strings.Contains(err.Error(), "mp3") {
+	if !errors.Is(err, errHolderNotEmpty) || !strings.Contains(err.Error(), "mp3") {
 		t.Errorf("got %v", err)
 	}
 	if after := lab.Contents(holder.VMID)["mp3"]; after != before || after == "" {
@@ -293,9 +293,9 @@ func TestReinstallKeepsWhatItDoesNotKnow(t *testing.T) {
 	}
 }
 
-// TestReinstallChecksLast checks that the caller's check sees what would be destroyed, and that its
+// TestReinstallRunsCheckBeforeDestroy checks that the caller's check sees what would be destroyed, and that its
 // error leaves the kept volumes in the holder for the next run.
-func TestReinstallChecksLast(t *testing.T) {
+func TestReinstallRunsCheckBeforeDestroy(t *testing.T) {
 	t.Parallel()
 
 	lab := startLab(t, "9.2")
@@ -350,15 +350,15 @@ func TestReinstallWithPendingChanges(t *testing.T) {
 	}
 }
 
-// meanwhile runs a function before the first matching request.
-type meanwhile struct {
+// beforeRequest runs a function before the first matching request.
+type beforeRequest struct {
 	next http.RoundTripper
 	when func(*http.Request) bool
 	do   func()
 	once sync.Once
 }
 
-func (b *meanwhile) RoundTrip(req *http.Request) (*http.Response, error) {
+func (b *beforeRequest) RoundTrip(req *http.Request) (*http.Response, error) {
 	if b.when(req) {
 		b.once.Do(b.do)
 	}
@@ -375,7 +375,7 @@ func TestReinstallAdoptsAHolder(t *testing.T) {
 	guest := database(t, other)
 	before := lab.Contents(guest.VMID)
 	c := labClient(t, lab, func(next http.RoundTripper) http.RoundTripper {
-		return &meanwhile{next: next, when: func(req *http.Request) bool { return strings.HasSuffix(req.URL.Path, "/status/current") }, do: func() {
+		return &beforeRequest{next: next, when: func(req *http.Request) bool { return strings.HasSuffix(req.URL.Path, "/status/current") }, do: func() {
 			_, err := CreateContainer(t.Context(), other, ContainerSpec{
 				Node: "pve1", Template: pvetest.OldTemplate, Name: holderName(guest), UID: codec.NewUID(),
 				Settings: map[string]string{"rootfs": "local-lvm:1"}, Description: keepsLine(guest, true),
@@ -388,19 +388,19 @@ func TestReinstallAdoptsAHolder(t *testing.T) {
 	checkRebuilt(t, lab, c, guest, before, false)
 }
 
-// TestReinstallOfAHalfMade checks that a stub without a running task is reported as a stale lock.
-func TestReinstallOfAHalfMade(t *testing.T) {
+// TestReinstallReportsStaleStub checks that a stub without a running task is reported as a stale lock.
+func TestReinstallReportsStaleStub(t *testing.T) {
 	t.Parallel()
 
 	stub := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{"lock": "create"}))
 	c := script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), stub, pvetest.On(listTasks).Data(nil), stub, pvetest.On(listTasks).Data(nil))...)
 	_, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}})
-	var abandoned *AbandonedError
+	var abandoned *StaleLockError
 	if !errors.As(err, &abandoned) || !strings.Contains(err.Error(), "pct unlock 10000") {
 		t.Errorf("got %v", err)
 	}
 	c = script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), ctForeign)...)
-	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); !proxmox.HasOwnership(err, proxmox.Stranger) {
+	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); !proxmox.HasOwnership(err, proxmox.Unmanaged) {
 		t.Errorf("a stranger: %v", err)
 	}
 	bound := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{
@@ -412,23 +412,23 @@ func TestReinstallOfAHalfMade(t *testing.T) {
 	}
 }
 
-// TestHolderUnderAFormerName covers a holder that the cluster lists under the name of the container
+// TestHolderIsFoundUnderStaleName covers a holder that the cluster lists under the name of the container
 // that had its VMID before.
-func TestHolderUnderAFormerName(t *testing.T) {
+func TestHolderIsFoundUnderStaleName(t *testing.T) {
 	t.Parallel()
 
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
 	guest := database(t, c)
-	former := holderByHand(t, c, proxmox.Guest{VMID: 100}, nil)
+	former := createTestHolder(t, c, proxmox.Guest{VMID: 100}, nil)
 	lab.Faults().DelayStatd(true)
 	destroyed(t, c, former)
-	holder := holderByHand(t, labClient(t, lab), guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
+	holder := createTestHolder(t, labClient(t, lab), guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
 	c = labClient(t, lab)
 	if listed, _, err := c.View.Guest(t.Context(), holder.VMID); err != nil || listed.Name != "keeps-100" {
 		t.Fatalf("it is listed as %+v, %v", listed, err)
 	}
-	if held, err := HeldFor(t.Context(), c, guest); err != nil || !held {
+	if held, err := MayHaveHolder(t.Context(), c, guest); err != nil || !held {
 		t.Errorf("a refresh overlooks it: %v", err)
 	}
 	if found, err := Holders(t.Context(), c, guest); err != nil || len(found) != 1 {
@@ -442,14 +442,14 @@ func TestHolderUnderAFormerName(t *testing.T) {
 	}
 }
 
-// TestNamelessIsNoHolder covers a new container that the cluster lists without a name. Treating it
+// TestUnnamedContainerIsNotTreatedAsHolder covers a new container that the cluster lists without a name. Treating it
 // as a possible holder would make every other container's refresh list the cluster again.
-func TestNamelessIsNoHolder(t *testing.T) {
+func TestUnnamedContainerIsNotTreatedAsHolder(t *testing.T) {
 	t.Parallel()
 
 	lab := startLab(t, "9.2")
 	lab.Faults().DelayStatd(true)
-	holder := holderByHand(t, labClient(t, lab), proxmox.Guest{VMID: 100}, nil)
+	holder := createTestHolder(t, labClient(t, lab), proxmox.Guest{VMID: 100}, nil)
 	c := labClient(t, lab)
 	if listed, there, err := c.View.Guest(t.Context(), holder.VMID); err != nil || !there || !unnamed(listed) {
 		t.Fatalf("it is listed as %+v, %v", listed, err)
@@ -457,7 +457,7 @@ func TestNamelessIsNoHolder(t *testing.T) {
 	before := lab.Counters().Snapshot().Total
 	for _, node := range []string{"pve2", "pve1"} {
 		for vmid := 100; vmid < 110; vmid++ {
-			if held, err := HeldFor(t.Context(), c, proxmox.Guest{VMID: vmid, Node: node}); err != nil || held != (vmid == 100) {
+			if held, err := MayHaveHolder(t.Context(), c, proxmox.Guest{VMID: vmid, Node: node}); err != nil || held != (vmid == 100) {
 				t.Errorf("it may hold volumes of %d on %s: %v, %v", vmid, node, held, err)
 			}
 		}

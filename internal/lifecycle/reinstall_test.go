@@ -24,8 +24,8 @@ const labSpeed = 5000
 // errKilled is the error of every request after a run was killed.
 var errKilled = errors.New("killed")
 
-// aim selects the request at which a run is killed.
-type aim struct {
+// killPoint selects the request at which a run is killed.
+type killPoint struct {
 	at int
 	// after lets PVE process the request, and drops the response.
 	after bool
@@ -35,7 +35,7 @@ type aim struct {
 
 // killer kills a run at its nth request, either before PVE receives it or after PVE responds.
 type killer struct {
-	aim
+	killPoint
 
 	next http.RoundTripper
 	stop context.CancelFunc
@@ -84,12 +84,12 @@ func labClient(t *testing.T, lab *pvelab.Lab, around ...func(http.RoundTripper) 
 	id, secret := lab.Token("full")
 	o := proxmox.Options{
 		Connection: proxmox.Connection{
-			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(), Clock: pvetest.Hurry{},
+			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(), Clock: pvetest.FastClock{},
 		},
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999},
 	}
 	for _, f := range around {
-		o.Around = f
+		o.WrapTransport = f
 	}
 	c, err := proxmox.New(o)
 	pvetest.NoError(t, err)
@@ -166,7 +166,7 @@ func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmo
 		!strings.Contains(config.Get("mp0"), "mp=/data,backup=1,size=100G") {
 		t.Errorf("mp0 is %s", config.Get("mp0"))
 	}
-	if marker, ok := config.Marker(); !ok || marker != (codec.Marker{UID: pvetest.UIDA, VMID: guest.VMID, Creating: true, Source: "new", Rests: rests}) {
+	if marker, ok := config.Marker(); !ok || marker != (codec.Marker{UID: pvetest.UIDA, VMID: guest.VMID, Creating: true, Source: "new", Stopped: rests}) {
 		t.Errorf("its description is %q", config.Description())
 	}
 	if guests := remaining(t, c); len(guests) != 1 {
@@ -194,13 +194,13 @@ func TestReinstallKilled(t *testing.T) {
 	t.Parallel()
 
 	for name, run := range map[string]struct {
-		to      aim
+		to      killPoint
 		stopped bool
 	}{
 		"at each request":         {},
-		"before a change":         {to: aim{changes: true}},
-		"after a change":          {to: aim{changes: true, after: true}},
-		"after a change, stopped": {to: aim{changes: true, after: true}, stopped: true},
+		"before a change":         {to: killPoint{changes: true}},
+		"after a change":          {to: killPoint{changes: true, after: true}},
+		"after a change, stopped": {to: killPoint{changes: true, after: true}, stopped: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -232,7 +232,7 @@ var reinstallCalls = []string{
 }
 
 // killReinstall returns the request that was hit, or "" if the run needed fewer.
-func killReinstall(t *testing.T, to aim, stopped bool) string {
+func killReinstall(t *testing.T, to killPoint, stopped bool) string {
 	t.Helper()
 	lab := startLab(t, "9.2")
 	first := labClient(t, lab)
@@ -245,7 +245,7 @@ func killReinstall(t *testing.T, to aim, stopped bool) string {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	k := &killer{aim: to, stop: cancel}
+	k := &killer{killPoint: to, stop: cancel}
 	killed := labClient(t, lab, func(next http.RoundTripper) http.RoundTripper {
 		k.next = next
 		return k

@@ -38,7 +38,7 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 				return fmt.Errorf("%s is already on that node", guest)
 			case !exists:
 				return c.Replication.Create(ctx, own, freeNumber(all, guest.VMID), target, update)
-			case empty(update):
+			case isEmptyUpdate(update):
 				return nil
 			}
 			return c.Replication.Change(ctx, own, job.Number(), update)

@@ -30,7 +30,7 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 		errors.As(err, &failed)
 		warnings = warningsOf(result)
 	}
-	s, err := settled(ctx, c, guest, node)
+	s, err := awaitSettled(ctx, c, guest, node)
 	if err != nil && ctx.Err() != nil {
 		return Created{Guest: guest}, &apierrors.InterruptedError{UPID: upid, Err: ctx.Err()}
 	}
@@ -51,17 +51,17 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 	if err != nil {
 		return left, err
 	}
-	return created(guest, own, warnings), nil
+	return newCreated(guest, own, warnings), nil
 }
 
-// settled polls a guest until PVE has finished creating it, moving it to its node, or destroying
+// awaitSettled polls a guest until PVE has finished creating it, moving it to its node, or destroying
 // it. node is where that task would run. If no such task is running, the observation is returned as
 // it is.
-func settled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node string) (proxmox.Sight, error) {
+func awaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node string) (proxmox.Observation, error) {
 	idle := false
 	for {
-		s, err := c.Gate.Look(ctx, guest)
-		if err != nil || !unsettled(s) {
+		s, err := c.Gate.Observe(ctx, guest)
+		if err != nil || !isUnsettled(s) {
 			return s, err
 		}
 		if s.Node() != "" {
@@ -69,22 +69,22 @@ func settled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node s
 		}
 		running, err := c.IDs.IsBusy(ctx, node, guest.VMID)
 		if err != nil {
-			return proxmox.Sight{}, err
+			return proxmox.Observation{}, err
 		}
 		// The task may have ended between the two reads, so check once more to be sure.
 		if !running && idle {
 			return s, nil
 		}
 		idle = !running
-		if err := c.Clock.Sleep(ctx, lookPause); err != nil {
-			return proxmox.Sight{}, err
+		if err := c.Clock.Sleep(ctx, pollInterval); err != nil {
+			return proxmox.Observation{}, err
 		}
 	}
 }
 
-// unsettled reports whether a running task could explain the observation. A token with privileges
+// isUnsettled reports whether a running task could explain the observation. A token with privileges
 // through a pool can read a clone only once it is done.
-func unsettled(s proxmox.Sight) bool {
+func isUnsettled(s proxmox.Observation) bool {
 	if s.Ownership().Owned() {
 		return slices.Contains([]string{"clone", "create", "migrate"}, s.Config().Lock())
 	}

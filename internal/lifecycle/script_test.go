@@ -38,7 +38,7 @@ func fakeClient(t *testing.T, handler http.Handler, change ...func(*proxmox.Opti
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(withoutOperations(handler)))
 	o := proxmox.Options{
 		Connection: proxmox.Connection{
-			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: proxmox.RetryPolicy{Patience: 1}, Clock: pvetest.NewIdleClock(),
+			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: pvetest.NewIdleClock(),
 		},
 		VMIDRange: testRange, FenceScope: proxmox.FenceScope{VMIDs: []int{10000}},
 	}
@@ -54,10 +54,10 @@ func ourGuest() proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
 }
 
-// tire returns a context that is canceled as soon as the client sleeps.
-func tire(t *testing.T, c *proxmox.Client) context.Context {
+// cancelOnSleep returns a context that is canceled as soon as the client sleeps.
+func cancelOnSleep(t *testing.T, c *proxmox.Client) context.Context {
 	t.Helper()
-	return c.Clock.(*pvetest.IdleClock).Tire(t)
+	return c.Clock.(*pvetest.IdleClock).CancelOnSleep(t)
 }
 
 const ctConfigCall = "GET /nodes/pve1/lxc/10000/pending"

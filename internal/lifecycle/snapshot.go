@@ -70,17 +70,17 @@ func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 func SeekSnapshot(
 	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isMeant func(proxmox.Snapshot) bool,
 ) (found proxmox.Snapshot, exists bool, err error) {
-	_, err = c.Seek(ctx, func(ctx context.Context) (_ bool, err error) {
+	_, err = c.FindWithQuorum(ctx, func(ctx context.Context) (_ bool, err error) {
 		found, exists, err = FindSnapshot(ctx, c, config, name)
 		return exists && isMeant(found), err
 	})
 	return found, exists, err
 }
 
-// DescribeSnapshot changes a snapshot's description.
-func DescribeSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string) error {
+// SetSnapshotDescription changes a snapshot's description.
+func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string) error {
 	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
-		return c.Guests(guest.GuestKind()).DescribeSnapshot(ctx, own, name, description)
+		return c.Guests(guest.GuestKind()).SetSnapshotDescription(ctx, own, name, description)
 	})
 	return err
 }

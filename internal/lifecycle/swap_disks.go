@@ -51,11 +51,11 @@ func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	}
 	source, old, _ := strings.Cut(note, ":")
 	source, again := strings.CutSuffix(source, againSuffix)
-	return Swap{Source: source, Old: codec.SplitAny(old, ","), Stopped: marker.Rests, Again: again}, true
+	return Swap{Source: source, Old: codec.SplitAny(old, ","), Stopped: marker.Stopped, Again: again}, true
 }
 
-// Word encodes the record as the marker's source.
-func (s Swap) Word() string {
+// Encode encodes the record as the marker's source.
+func (s Swap) Encode() string {
 	source := s.Source
 	if s.Again {
 		source += againSuffix
@@ -71,7 +71,7 @@ func WasFinished(marker codec.Marker) bool {
 
 // Marker returns the VM's marker with this record.
 func (s Swap) Marker(guest proxmox.Guest) codec.Marker {
-	return codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: s.Word(), Rests: s.Stopped}
+	return codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: s.Encode(), Stopped: s.Stopped}
 }
 
 // Swapped reports whether the VM's new disks are in their final slots.
@@ -81,8 +81,8 @@ func (s Swap) Swapped(config *guestconfig.Config) bool {
 	})
 }
 
-// note adds volumes to those that are deleted at the end.
-func (s *Swap) note(volids ...string) {
+// addOld adds volumes to those that are deleted at the end.
+func (s *Swap) addOld(volids ...string) {
 	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
 }
 
@@ -98,7 +98,7 @@ const stagedSerial = "reinstall-"
 func stagedFor(value string) string {
 	disk, _ := codec.ParseDisk(value)
 	serial, _ := disk.Get("serial")
-	if slot, staged := strings.CutPrefix(serial, stagedSerial); staged && guestconfig.DiskSlots.Takes(slot) {
+	if slot, staged := strings.CutPrefix(serial, stagedSerial); staged && guestconfig.DiskSlots.Accepts(slot) {
 		return slot
 	}
 	return ""
@@ -150,7 +150,7 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		}
 		swap, _ := SwapOf(config)
 		for _, spare := range pending {
-			swap.note(codec.VolumeIn(config.Pending[spare]))
+			swap.addOld(codec.VolumeIn(config.Pending[spare]))
 		}
 		description, err := withMarker(config, swap.Marker(guest))
 		return proxmox.ConfigUpdate{Revert: pending, Set: map[string]string{"description": description}}, err
@@ -170,7 +170,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 	}
 	var tried proxmox.ConfigUpdate
 	before, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
-		if tried, err = staging(own.Config(), guest, fresh, disks); err != nil || empty(tried) {
+		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks); err != nil || isEmptyUpdate(tried) {
 			return err
 		}
 		if _, err := c.Gate.OwnVolumes(ctx, own, slices.Sorted(maps.Keys(disks))...); err != nil {
@@ -184,8 +184,8 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 	return revertRejected(ctx, c, guest, before, tried, err)
 }
 
-// staging returns the update that stages the disks that are not yet staged or swapped.
-func staging(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
+// stagingUpdate returns the update that stages the disks that are not yet staged or swapped.
+func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
 	swap, begun := SwapOf(config)
 	if !begun {
 		swap = fresh
@@ -203,7 +203,7 @@ func staging(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks 
 		}
 		// Exclude the staged disk from backups and replication.
 		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+stagedSerial+slot, spares[1:]
-		swap.note(old)
+		swap.addOld(old)
 	}
 	if len(update.Set) == 0 {
 		return update, nil

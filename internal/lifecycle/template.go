@@ -20,7 +20,7 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 		if err != nil {
 			return err
 		}
-		upid, err := c.VMs.MakeTemplate(ctx, volumes)
+		upid, err := c.VMs.ConvertToTemplate(ctx, volumes)
 		if err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ func MakeContainerTemplate(ctx context.Context, c *proxmox.Client, guest proxmox
 			return err
 		}
 		asked = true
-		return c.Containers.MakeTemplate(ctx, volumes)
+		return c.Containers.ConvertToTemplate(ctx, volumes)
 	})
 	if !asked {
 		return failed

@@ -111,7 +111,7 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	if err := c.Gate.CheckRange(owner); err != nil {
 		return HeldVolume{}, fmt.Errorf("%s belongs to an unmanaged guest: %w", volid, err)
 	}
-	s, err := c.Gate.Look(ctx, owner)
+	s, err := c.Gate.Observe(ctx, owner)
 	switch {
 	case err != nil:
 		return HeldVolume{}, err
@@ -196,7 +196,7 @@ func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name str
 // the UID to assign. It returns the holder's actual UID, which differs if another of its volumes
 // was adopted first.
 func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid string, _ error) {
-	s, err := c.Gate.Look(ctx, v.Holder)
+	s, err := c.Gate.Observe(ctx, v.Holder)
 	if err != nil {
 		return "", err
 	}
@@ -204,7 +204,7 @@ func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid stri
 		marker, _ := config.Marker()
 		return marker.UID, nil
 	}
-	return v.Holder.UID, c.MarkNoting(ctx, v.Holder, func(description string) string { return withLine(description, v.Slot, v.line()) })
+	return v.Holder.UID, c.MarkAndEdit(ctx, v.Holder, func(description string) string { return withLine(description, v.Slot, v.line()) })
 }
 
 // NoteVolumeUser records in the holder's notes that a VM has attached a volume. If two VMs do so

@@ -97,7 +97,7 @@ func TestVolumeGrowsThroughItsUser(t *testing.T) {
 	wantInUse(t, err, "container 100")
 }
 
-func TestWhichHoldersAreTakenOver(t *testing.T) {
+func TestCreateVolumeTakesOverMatchingHolder(t *testing.T) {
 	t.Parallel()
 	larger := dataVolume
 	larger.Size = 2 << 30
@@ -135,7 +135,7 @@ func TestWhichHoldersAreTakenOver(t *testing.T) {
 	}
 }
 
-func TestHolderOfTwoVolumesGoesWithTheLast(t *testing.T) {
+func TestHolderIsDestroyedWithItsLastVolume(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "8.4")
 	c := labClient(t, lab)

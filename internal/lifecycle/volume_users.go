@@ -48,7 +48,7 @@ func (e *VolumeInUseError) Error() string {
 }
 
 // AttachedVMs lists the VMs that have a volume in a current or pending drive. If a node does not
-// respond, it returns the VMs found so far and a [*proxmox.UnaskedError].
+// respond, it returns the VMs found so far and a [*proxmox.UncheckedVMsError].
 func AttachedVMs(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUser, error) {
 	shared, err := c.View.IsShared(ctx, v.Holder.Node, v.Disk.Storage())
 	if err != nil {
@@ -135,7 +135,7 @@ func otherUse(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, vo
 // last counts; otherwise any node being down would block every attachment.
 func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int) error {
 	users, err := AttachedVMs(ctx, c, v)
-	if proxmox.IsUnasked(err) {
+	if proxmox.IsUncheckedVMs(err) {
 		err = checkNotedUser(ctx, c, v, vmid)
 	}
 	if err != nil {

@@ -29,24 +29,24 @@ resource "proxmox_vm" "it" {
 
 // lifecycle tests a managed VM next to an unmanaged VM with the same name.
 type lifecycle struct {
-	n        *node
-	w        *cli.Workspace
-	stranger int
+	n             *node
+	w             *cli.Workspace
+	unmanagedVMID int
 	// before is the unmanaged VM's initial configuration.
 	before map[string]string
 	// reserved lists the VMID reservations that existed before the run.
 	reserved []string
 	vmid     int
-	// began is set once something may have been created.
-	began bool
+	// started is set once something may have been created.
+	started bool
 }
 
-// changing returns the steps that create, change and destroy.
-func changing(n *node, w *cli.Workspace) []step {
-	l := &lifecycle{n: n, w: w, stranger: n.first + (n.last-n.first)/2}
+// lifecycleSteps returns the steps that create, change and destroy.
+func lifecycleSteps(n *node, w *cli.Workspace) []step {
+	l := &lifecycle{n: n, w: w, unmanagedVMID: n.first + (n.last-n.first)/2}
 	return []step{
-		{name: "range is free", do: l.demandFree},
-		{name: "create an unmanaged VM", do: l.makeStranger},
+		{name: "range is free", do: l.requireEmptyRange},
+		{name: "create an unmanaged VM", do: l.createUnmanaged},
 		{name: "create", do: l.create},
 		{name: "second plan is empty", do: l.planEmpty},
 		{name: "change in place", do: l.change},
@@ -57,8 +57,8 @@ func changing(n *node, w *cli.Workspace) []step {
 	}
 }
 
-// demandFree fails if the range contains a guest, because cleanup destroys guests in the range.
-func (l *lifecycle) demandFree(ctx context.Context) (string, error) {
+// requireEmptyRange fails if the range contains a guest, because cleanup destroys guests in the range.
+func (l *lifecycle) requireEmptyRange(ctx context.Context) (string, error) {
 	held, err := l.n.inRange(ctx)
 	if err != nil {
 		return "", err
@@ -70,18 +70,18 @@ func (l *lifecycle) demandFree(ctx context.Context) (string, error) {
 	return "", err
 }
 
-func (l *lifecycle) makeStranger(ctx context.Context) (string, error) {
-	l.began = true
+func (l *lifecycle) createUnmanaged(ctx context.Context) (string, error) {
+	l.started = true
 	params := byhand.Params{"name": name, "description": "made by hand"}
 	if l.n.pool != "" {
 		params["pool"] = l.n.pool
 	}
-	if err := l.n.hand.CreateVM(ctx, l.n.name, l.stranger, params); err != nil {
+	if err := l.n.hand.CreateVM(ctx, l.n.name, l.unmanagedVMID, params); err != nil {
 		return "", err
 	}
 	var err error
-	l.before, err = l.n.hand.Config(ctx, l.stranger)
-	return fmt.Sprintf("VM %d, with the same name", l.stranger), err
+	l.before, err = l.n.hand.Config(ctx, l.unmanagedVMID)
+	return fmt.Sprintf("VM %d, with the same name", l.unmanagedVMID), err
 }
 
 func (l *lifecycle) apply(ctx context.Context, cores int) error {
@@ -101,10 +101,10 @@ func (l *lifecycle) apply(ctx context.Context, cores int) error {
 		return fmt.Errorf("VM %d was replaced by VM %d", l.vmid, int(vmid))
 	}
 	l.vmid = int(vmid)
-	return l.demandCores(ctx, cores)
+	return l.requireCores(ctx, cores)
 }
 
-func (l *lifecycle) demandCores(ctx context.Context, cores int) error {
+func (l *lifecycle) requireCores(ctx context.Context, cores int) error {
 	config, err := l.n.hand.Config(ctx, l.vmid)
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (l *lifecycle) create(ctx context.Context) (string, error) {
 	if err := l.apply(ctx, 1); err != nil {
 		return "", err
 	}
-	if l.vmid == l.stranger {
+	if l.vmid == l.unmanagedVMID {
 		return "", fmt.Errorf("the provider took over the unmanaged VM of the same name")
 	}
 	return fmt.Sprintf("VM %d", l.vmid), nil
@@ -159,29 +159,29 @@ func (l *lifecycle) destroy(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(held) != 1 || held[0].VMID != l.stranger {
+	if len(held) != 1 || held[0].VMID != l.unmanagedVMID {
 		return "", fmt.Errorf("the range contains %v, but should contain only the unmanaged VM", held)
 	}
 	return fmt.Sprintf("VM %d is gone", l.vmid), nil
 }
 
 func (l *lifecycle) untouched(ctx context.Context) (string, error) {
-	after, err := l.n.hand.Config(ctx, l.stranger)
+	after, err := l.n.hand.Config(ctx, l.unmanagedVMID)
 	if err != nil {
 		return "", err
 	}
 	if !maps.Equal(l.before, after) {
-		return "", fmt.Errorf("VM %d changed from %v to %v", l.stranger, l.before, after)
+		return "", fmt.Errorf("VM %d changed from %v to %v", l.unmanagedVMID, l.before, after)
 	}
-	return fmt.Sprintf("VM %d is unchanged", l.stranger), nil
+	return fmt.Sprintf("VM %d is unchanged", l.unmanagedVMID), nil
 }
 
 // cleanUp destroys what this run created, even after a failure: the range was empty, and both VMs
 // have the test name. It reads the name from the configuration, because the cluster's list lacks a
 // new guest's name for ten seconds.
 func (l *lifecycle) cleanUp(ctx context.Context) (string, error) {
-	if !l.began {
-		return "", errPointless
+	if !l.started {
+		return "", errSkipped
 	}
 	_, failed := l.w.Destroy(ctx)
 	held, err := l.n.inRange(ctx)
@@ -198,11 +198,11 @@ func (l *lifecycle) cleanUp(ctx context.Context) (string, error) {
 		}
 		failed = errors.Join(failed, err)
 	}
-	return fmt.Sprintf("%d destroyed", len(held)), errors.Join(failed, l.forget(ctx))
+	return fmt.Sprintf("%d destroyed", len(held)), errors.Join(failed, l.releaseReservations(ctx))
 }
 
-// forget deletes the VMID reservations of this run, unless they have replaced earlier ones.
-func (l *lifecycle) forget(ctx context.Context) error {
+// releaseReservations deletes the VMID reservations of this run, unless they have replaced earlier ones.
+func (l *lifecycle) releaseReservations(ctx context.Context) error {
 	reserved, err := l.n.reserved(ctx)
 	if err != nil {
 		return err

@@ -32,7 +32,7 @@ type demo struct {
 // runDemo demonstrates the provider on the lab: an apply, an empty second plan, a manual change
 // that the plan detects, and a destroy.
 func runDemo(ctx context.Context, options cli.Options, out io.Writer) error {
-	if err := cli.Forget("PROXMOX_"); err != nil {
+	if err := cli.UnsetEnvPrefix("PROXMOX_"); err != nil {
 		return err
 	}
 	lab, err := pvelab.New(pvelab.Options{Speed: speed})
@@ -50,7 +50,7 @@ func runDemo(ctx context.Context, options cli.Options, out io.Writer) error {
 	}
 
 	began := time.Now()
-	steps := []func(context.Context) error{d.apply, d.planIsEmpty, d.changeByHand, d.repair, d.destroy}
+	steps := []func(context.Context) error{d.apply, d.planIsEmpty, d.changeManually, d.repair, d.destroy}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
@@ -111,7 +111,7 @@ func (d *demo) planIsEmpty(ctx context.Context) error {
 	return nil
 }
 
-func (d *demo) changeByHand(ctx context.Context) error {
+func (d *demo) changeManually(ctx context.Context) error {
 	vmid, err := d.vmid(ctx, "demo-small")
 	if err != nil {
 		return err

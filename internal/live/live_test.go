@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
-func TestConnect_names(t *testing.T) {
+func TestConnectReportsInvalidVariables(t *testing.T) {
 	t.Parallel()
 	whole := map[string]string{
 		"PROXMOX_ENDPOINT": "https://pve1:8006", "PROXMOX_TOKEN_ID": "a@pve!b", "PROXMOX_TOKEN_SECRET": "c",
@@ -48,8 +48,8 @@ func TestConnect_names(t *testing.T) {
 	}
 }
 
-// TestTable_failed checks that steps after a failure are skipped and cleanup still runs.
-func TestTable_failed(t *testing.T) {
+// TestTableSkipsStepsAfterFailure checks that steps after a failure are skipped and cleanup still runs.
+func TestTableSkipsStepsAfterFailure(t *testing.T) {
 	t.Parallel()
 	done := func(context.Context) (string, error) { return "done", nil }
 	var out bytes.Buffer
@@ -80,14 +80,14 @@ func TestAccLive(t *testing.T) {
 	target := acctest.New(t)
 	n := nodeOf(target)
 	if target.Lab != nil { // On a real node, others may create guests at any time.
-		target.Proxy.Break(proxy.Fault{Then: func() {
+		target.Proxy.Inject(proxy.Fault{Then: func() {
 			if err := target.Hand.CreateVM(t.Context(), n.name, target.Last+1, byhand.Params{"name": "passer-by"}); err != nil {
 				t.Error(err)
 			}
 		}})
 	}
 	var out bytes.Buffer
-	if err := try(t.Context(), n, target.Workspace(t), &out, true); err != nil {
+	if err := runChecks(t.Context(), n, target.Workspace(t), &out, true); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
 	if rows := len(regexp.MustCompile(`(?m)^.* ok  `).FindAllString(out.String(), -1)); rows != 14 {
@@ -107,12 +107,12 @@ func TestAccLive_occupied(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	n := nodeOf(target)
-	vmid := target.Foreign(1)
+	vmid := target.UnmanagedVMID(1)
 	if err := target.Hand.CreateVM(t.Context(), n.name, vmid, byhand.Params{"name": "theirs"}); err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	err := try(t.Context(), n, target.Workspace(t), &out, true)
+	err := runChecks(t.Context(), n, target.Workspace(t), &out, true)
 	if !errors.Is(err, errFailed) || !strings.Contains(out.String(), fmt.Sprintf("guest %d on %s is in PROXMOX_VMID_RANGE", vmid, n.name)) {
 		t.Errorf("got %v\n%s", err, &out)
 	}

@@ -58,17 +58,17 @@ func run(ctx context.Context, demo, lifecycle bool) error {
 	if err != nil {
 		return err
 	}
-	return try(ctx, node, workspace, os.Stdout, lifecycle)
+	return runChecks(ctx, node, workspace, os.Stdout, lifecycle)
 }
 
-// try runs all steps and prints the table.
-func try(ctx context.Context, n *node, w *cli.Workspace, out io.Writer, lifecycle bool) error {
+// runChecks runs all steps and prints the table.
+func runChecks(ctx context.Context, n *node, w *cli.Workspace, out io.Writer, lifecycle bool) error {
 	for name, value := range n.env() {
 		w.Setenv(name, value)
 	}
-	steps := reading(n, w)
+	steps := readOnlySteps(n, w)
 	if lifecycle {
-		steps = append(steps, changing(n, w)...)
+		steps = append(steps, lifecycleSteps(n, w)...)
 	}
 	t := &table{out: out}
 	t.run(ctx, steps)

@@ -20,9 +20,9 @@ terraform {
 }
 `
 
-// declared reads the data sources and checks the prerequisites of a VM. Applying it changes nothing
+// readOnlyConfig reads the data sources and checks the prerequisites of a VM. Applying it changes nothing
 // on the node, because a proxmox_connection without a pool only reads.
-const declared = block + `
+const readOnlyConfig = block + `
 data "proxmox_nodes" "all" {}
 data "proxmox_node" "here" { name = "%[1]s" }
 data "proxmox_template" "source" { vmid = %[2]d }
@@ -42,8 +42,8 @@ output "ready"      { value = proxmox_connection.here.ready }
 output "conditions" { value = proxmox_connection.here.conditions }
 `
 
-// reading returns the read-only steps.
-func reading(n *node, w *cli.Workspace) []step {
+// readOnlySteps returns the read-only steps.
+func readOnlySteps(n *node, w *cli.Workspace) []step {
 	var before []int
 	outputs := map[string]any{}
 	return []step{
@@ -60,7 +60,7 @@ func reading(n *node, w *cli.Workspace) []step {
 			return fmt.Sprintf("%d of %d ids are in use", len(held), n.last-n.first+1), err
 		}},
 		{name: "data sources", do: func(ctx context.Context) (string, error) {
-			if err := w.Write(fmt.Sprintf(declared, n.name, n.template)); err != nil {
+			if err := w.Write(fmt.Sprintf(readOnlyConfig, n.name, n.template)); err != nil {
 				return "", err
 			}
 			if _, err := w.Apply(ctx); err != nil {

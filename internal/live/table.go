@@ -26,8 +26,8 @@ func (s step) run(ctx context.Context) (string, error) {
 	return s.do(ctx)
 }
 
-// errPointless is returned by a step that has nothing to do.
-var errPointless = errors.New("skipped")
+// errSkipped is returned by a step that has nothing to do.
+var errSkipped = errors.New("skipped")
 
 // table collects the rows.
 type table struct {
@@ -47,7 +47,7 @@ func (t *table) run(ctx context.Context, steps []step) {
 		detail, err := s.run(ctx)
 		took := time.Since(began)
 		switch {
-		case errors.Is(err, errPointless):
+		case errors.Is(err, errSkipped):
 			t.add(s.name, "skipped", took, detail)
 		case err != nil:
 			t.failed = true

@@ -30,10 +30,10 @@ type Need struct {
 	Privilege, Privilege8 string
 	// Path8 is the path that PVE 8 checks, or "" if it is the same.
 	Path8 string
-	// Instead is an alternative privilege that PVE also accepts, or "".
-	Instead string
-	// Only is the guest attribute that requires the privilege, or "" if it is always required.
-	Only string
+	// Alternative is an alternative privilege that PVE also accepts, or "".
+	Alternative string
+	// OnlyFor is the guest attribute that requires the privilege, or "" if it is always required.
+	OnlyFor string
 	// Why gives the privilege's purpose, as a verb phrase.
 	Why string
 }
@@ -96,8 +96,8 @@ func CapabilityOf(name string) (Capability, bool) {
 	return all[i], true
 }
 
-// namedPurposes is the maximum number of capabilities listed for a purpose.
-const namedPurposes = 3
+// maxCapabilitiesPerPurpose is the maximum number of capabilities listed for a purpose.
+const maxCapabilitiesPerPurpose = 3
 
 // Purposes returns what a privilege on a path is for, with the first few capabilities of each
 // purpose: "clone the template (vm.create)". path comes from a PVE permission error.
@@ -118,8 +118,8 @@ func Purposes(path, privilege string) []string {
 	}
 	for i, why := range found {
 		named := names[why]
-		if more := len(named) - namedPurposes; more > 0 {
-			named = append(named[:namedPurposes], fmt.Sprintf("%d more", more))
+		if more := len(named) - maxCapabilitiesPerPurpose; more > 0 {
+			named = append(named[:maxCapabilitiesPerPurpose], fmt.Sprintf("%d more", more))
 		}
 		found[i] = why + " (" + strings.Join(named, ", ") + ")"
 	}

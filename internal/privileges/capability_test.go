@@ -73,8 +73,8 @@ func TestPurposes(t *testing.T) {
 	}
 }
 
-// TestPurposesAreFew checks that an explanation lists only a few capabilities.
-func TestPurposesAreFew(t *testing.T) {
+// TestPurposesListFewCapabilities checks that an explanation lists only a few capabilities.
+func TestPurposesListFewCapabilities(t *testing.T) {
 	t.Parallel()
 
 	all := strings.Join(Purposes("/vms/100", "VM.Audit"), "\n")

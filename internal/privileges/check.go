@@ -73,8 +73,8 @@ func CheckNeeds(p proxmox.Permissions, needs []Need, scope Scope, v proxmox.Vers
 		need, privilege := need.For(v), need.In(v)
 		for _, path := range need.Paths(scope) {
 			held := proofOf(p, need, path, privilege, scope)
-			if need.Instead != "" {
-				held = max(held, proofOf(p, need, path, need.Instead, scope))
+			if need.Alternative != "" {
+				held = max(held, proofOf(p, need, path, need.Alternative, scope))
 			}
 			proof = min(proof, held)
 			if held != Proven {
@@ -115,7 +115,7 @@ func proofOf(p proxmox.Permissions, need Need, path, privilege string, scope Sco
 	switch {
 	case held(path, privilege):
 		return Proven
-	case open && (p.OnSome(class, privilege) || isGuest && p.OnSome("/pool/", privilege)):
+	case open && (p.OnAny(class, privilege) || isGuest && p.OnAny("/pool/", privilege)):
 		return Inferred
 	default:
 		return Missing
@@ -133,32 +133,32 @@ func onPools(p proxmox.Permissions, privilege string, scope Scope) bool {
 	return len(scope["pool"]) > 0
 }
 
-// LackError wraps a PVE permission error that names no privilege ("Permission check failed"), and
+// MissingError wraps a PVE permission error that names no privilege ("Permission check failed"), and
 // adds those that the token was found to lack.
-type LackError struct {
+type MissingError struct {
 	Lacks []Lack
 	Err   error
 }
 
-func (e *LackError) Error() string {
+func (e *MissingError) Error() string {
 	return fmt.Sprintf("%v (the token lacks %s)", e.Err, e.Lacks[0])
 }
 
-func (e *LackError) Unwrap() error { return e.Err }
+func (e *MissingError) Unwrap() error { return e.Err }
 
-// Refused returns the path and privileges that a permission error names, or was traced to. Any one
+// Denied returns the path and privileges that a permission error names, or was traced to. Any one
 // of the privileges is sufficient.
-func Refused(err error) (path string, privileges []string, ok bool) {
-	var lack *LackError
+func Denied(err error) (path string, privileges []string, ok bool) {
+	var lack *MissingError
 	if errors.As(err, &lack) {
 		return lack.Lacks[0].Path, []string{lack.Lacks[0].Privilege}, true
 	}
 	return apierrors.PermissionOf(err)
 }
 
-// NameLack determines which privilege of a capability caused a permission error that names none.
+// IdentifyMissing determines which privilege of a capability caused a permission error that names none.
 // Any other error is returned unchanged.
-func NameLack(ctx context.Context, c *proxmox.Client, err error, capability string, scope Scope) error {
+func IdentifyMissing(ctx context.Context, c *proxmox.Client, err error, capability string, scope Scope) error {
 	if _, _, named := apierrors.PermissionOf(err); named || !apierrors.IsPermission(err) {
 		return err
 	}
@@ -172,7 +172,7 @@ func NameLack(ctx context.Context, c *proxmox.Client, err error, capability stri
 		return err
 	}
 	if _, lacks := Check(held, wanted, scope, version); len(lacks) > 0 {
-		return &LackError{Lacks: lacks, Err: err}
+		return &MissingError{Lacks: lacks, Err: err}
 	}
 	return err
 }

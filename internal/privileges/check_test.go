@@ -8,15 +8,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// TestRefused checks that the privilege comes from PVE's error or, if that names none, from what
+// TestDeniedNamesPathAndPrivilege checks that the privilege comes from PVE's error or, if that names none, from what
 // the token was found to lack. Either way, the error remains a permission error.
-func TestRefused(t *testing.T) {
+func TestDeniedNamesPathAndPrivilege(t *testing.T) {
 	t.Parallel()
 	named := &apierrors.Error{Status: http.StatusForbidden, Message: "Permission check failed (/vms/9001, VM.Audit)"}
 	bare := &apierrors.Error{Status: http.StatusForbidden, Message: "Permission check failed"}
-	found := &LackError{Err: bare, Lacks: []Lack{{Path: "/vms/100", Privilege: "VM.Allocate"}}}
+	found := &MissingError{Err: bare, Lacks: []Lack{{Path: "/vms/100", Privilege: "VM.Allocate"}}}
 	for err, want := range map[error]string{named: "/vms/9001 [VM.Audit] true", found: "/vms/100 [VM.Allocate] true", bare: " [] false"} {
-		path, privileges, ok := Refused(fmt.Errorf("make the VM: %w", err))
+		path, privileges, ok := Denied(fmt.Errorf("make the VM: %w", err))
 		if got := fmt.Sprintf("%s %v %t", path, privileges, ok); got != want || !apierrors.IsPermission(err) {
 			t.Errorf("%v: %q, want a refusal with %q", err, got, want)
 		}

@@ -39,7 +39,7 @@ func exerciseRestore(ctx context.Context, s *subject) error {
 		return err
 	}
 	spec := lifecycle.RestoreSpec{
-		Kind: proxmox.KindOf(backups[0].VolID), Node: "pve1", Archive: backups[0].VolID, Storage: "shared-nfs", Name: "copy", UID: codec.NewUID(), VMID: s.vmid,
+		Kind: proxmox.BackupKind(backups[0].VolID), Node: "pve1", Archive: backups[0].VolID, Storage: "shared-nfs", Name: "copy", UID: codec.NewUID(), VMID: s.vmid,
 	}
 	if spec.Kind == guestconfig.KindContainer {
 		spec.Storage, spec.Pool = "local-lvm", "terraform"
@@ -49,14 +49,14 @@ func exerciseRestore(ctx context.Context, s *subject) error {
 }
 
 func exerciseSnapshot(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, byhand.Params{"scsi0": "shared-nfs:1,format=qcow2"})
+	guest, err := s.createVM(ctx, byhand.Params{"scsi0": "shared-nfs:1,format=qcow2"})
 	if err != nil {
 		return err
 	}
 	if _, err := lifecycle.Snapshot(ctx, s.Client, guest, proxmox.SnapshotRequest{Name: "before"}, nil); err != nil {
 		return err
 	}
-	if err := lifecycle.DescribeSnapshot(ctx, s.Client, guest, "before", "the upgrade"); err != nil {
+	if err := lifecycle.SetSnapshotDescription(ctx, s.Client, guest, "before", "the upgrade"); err != nil {
 		return err
 	}
 	_, err = lifecycle.DeleteSnapshot(ctx, s.Client, guest, "before", func(proxmox.Snapshot) bool { return true })
@@ -64,7 +64,7 @@ func exerciseSnapshot(ctx context.Context, s *subject) error {
 }
 
 func exerciseRollback(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, byhand.Params{"scsi0": "shared-nfs:1,format=qcow2"})
+	guest, err := s.createVM(ctx, byhand.Params{"scsi0": "shared-nfs:1,format=qcow2"})
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func exerciseRollback(ctx context.Context, s *subject) error {
 
 func exerciseBackup(keep string) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
-		guest, err := s.made(ctx, byhand.Params{"scsi0": "shared-nfs:1"})
+		guest, err := s.createVM(ctx, byhand.Params{"scsi0": "shared-nfs:1"})
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 // Exercises for guests in the fence scope, and for firewalls.
 
 func (s *subject) probe(ctx context.Context) (*proxmox.ProbeTarget, error) {
-	return s.Gate.Probe(ctx, s.bench.talking)
+	return s.Gate.Probe(ctx, s.bench.agentVMID)
 }
 
 func exercisePing(ctx context.Context, s *subject) error {
@@ -23,7 +23,7 @@ func exercisePing(ctx context.Context, s *subject) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.VMs.AgentAnswers(ctx, target)
+	_, err = s.VMs.AgentResponds(ctx, target)
 	return err
 }
 
@@ -36,31 +36,31 @@ func exerciseService(ctx context.Context, s *subject) error {
 	return err
 }
 
-// fenced returns a fence request for an unmanaged VM.
-func (s *subject) fenced(action fencing.Action) fencing.Request {
+// fenceRequest returns a fence request for an unmanaged VM.
+func (s *subject) fenceRequest(action fencing.Action) fencing.Request {
 	return fencing.Request{Action: action, Node: "pve1", VMID: s.vmid, Foreign: true, NICs: []string{"net0"}}
 }
 
 // exerciseStop stops a VM that HA manages.
 func exerciseStop(ctx context.Context, s *subject) error {
-	if _, err := s.made(ctx, nil); err != nil {
+	if _, err := s.createVM(ctx, nil); err != nil {
 		return err
 	}
 	sid := proxmox.HASID(guestconfig.KindVM, s.vmid)
 	if err := s.bench.admin.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "started"}, nil); err != nil {
 		return err
 	}
-	if err := s.bench.settles(ctx, sid, proxmox.HAStarted); err != nil {
+	if err := s.bench.awaitHAState(ctx, sid, proxmox.HAStarted); err != nil {
 		return err
 	}
-	stop := s.fenced(fencing.Stop)
+	stop := s.fenceRequest(fencing.Stop)
 	stop.RequireDurable = true
 	_, _, err := fencing.Fence(ctx, s.Client, stop)
 	return err
 }
 
-// settles waits until a guest reaches an HA state.
-func (b *bench) settles(ctx context.Context, sid, state string) error {
+// awaitHAState waits until a guest reaches an HA state.
+func (b *bench) awaitHAState(ctx context.Context, sid, state string) error {
 	for {
 		var status proxmox.HAStatus
 		if err := b.admin.Call(ctx, http.MethodGet, "/cluster/ha/status/current", nil, &status); err != nil {
@@ -77,7 +77,7 @@ func (b *bench) settles(ctx context.Context, sid, state string) error {
 
 // exerciseHA adds a VM to HA and removes it.
 func exerciseHA(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, nil)
+	guest, err := s.createVM(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func exerciseHA(ctx context.Context, s *subject) error {
 
 // exerciseReplicate replicates a VM's disk to another node, and removes the job.
 func exerciseReplicate(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, byhand.Params{"scsi0": "local-zfs:1"})
+	guest, err := s.createVM(ctx, byhand.Params{"scsi0": "local-zfs:1"})
 	if err != nil {
 		return err
 	}
@@ -107,10 +107,10 @@ func exerciseReplicate(ctx context.Context, s *subject) error {
 }
 
 func exerciseStart(ctx context.Context, s *subject) error {
-	if _, err := s.made(ctx, nil); err != nil {
+	if _, err := s.createVM(ctx, nil); err != nil {
 		return err
 	}
-	_, err := fencing.Unfence(ctx, s.Client, s.fenced(fencing.Stop), fencing.Before{Guests: []fencing.Guest{{Kind: guestconfig.KindVM, VMID: s.vmid}}})
+	_, err := fencing.Unfence(ctx, s.Client, s.fenceRequest(fencing.Stop), fencing.Before{Guests: []fencing.Guest{{Kind: guestconfig.KindVM, VMID: s.vmid}}})
 	return err
 }
 
@@ -120,18 +120,18 @@ const (
 )
 
 func exerciseLinkDown(ctx context.Context, s *subject) error {
-	if _, err := s.made(ctx, byhand.Params{"net0": benchNIC}); err != nil {
+	if _, err := s.createVM(ctx, byhand.Params{"net0": benchNIC}); err != nil {
 		return err
 	}
-	_, _, err := fencing.Fence(ctx, s.Client, s.fenced(fencing.LinkDown))
+	_, _, err := fencing.Fence(ctx, s.Client, s.fenceRequest(fencing.LinkDown))
 	return err
 }
 
 func exerciseLinkUp(ctx context.Context, s *subject) error {
-	if _, err := s.made(ctx, byhand.Params{"net0": benchNICDown}); err != nil {
+	if _, err := s.createVM(ctx, byhand.Params{"net0": benchNICDown}); err != nil {
 		return err
 	}
-	_, err := fencing.Unfence(ctx, s.Client, s.fenced(fencing.LinkDown), fencing.Before{LinksUp: []string{"net0"}})
+	_, err := fencing.Unfence(ctx, s.Client, s.fenceRequest(fencing.LinkDown), fencing.Before{LinksUp: []string{"net0"}})
 	return err
 }
 
@@ -150,7 +150,7 @@ func exerciseFenceNode(action fencing.Action) func(context.Context, *subject) er
 }
 
 func exerciseGuestFirewall(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, nil)
+	guest, err := s.createVM(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func exerciseGuestFirewall(ctx context.Context, s *subject) error {
 
 // permitFirewall gets the gate's permission for one change.
 func (s *subject) permitFirewall(ctx context.Context, scope proxmox.FirewallScope) (proxmox.FirewallPermission, error) {
-	if !scope.OfGuest() {
+	if !scope.IsGuest() {
 		return s.Gate.SharedFirewall(scope, true)
 	}
 	guest, err := s.Gate.Marked(ctx, guestconfig.KindVM, scope.VMID)
@@ -233,7 +233,7 @@ func exerciseClusterFirewall(ctx context.Context, s *subject) error {
 }
 
 func exerciseFirewallLog(ctx context.Context, s *subject) error {
-	if _, err := s.made(ctx, nil); err != nil {
+	if _, err := s.createVM(ctx, nil); err != nil {
 		return err
 	}
 	guest, listed, err := s.View.Guest(ctx, s.vmid)

@@ -91,7 +91,7 @@ var exercises = map[string]func(context.Context, *subject) error{
 	"storage.status":        exerciseStorageStatus,
 	"vms.list":              exerciseList,
 	"vm.nics": func(ctx context.Context, s *subject) error {
-		_, err := s.VMs.Config(ctx, "pve1", s.bench.talking)
+		_, err := s.VMs.Config(ctx, "pve1", s.bench.agentVMID)
 		return err
 	},
 }
@@ -107,7 +107,7 @@ func exerciseClone(ctx context.Context, s *subject) error {
 	if err != nil {
 		return err
 	}
-	return s.live(ctx, created)
+	return s.changeAndDestroy(ctx, created)
 }
 
 // exerciseVM does the same for a proxmox_vm without a template.
@@ -118,11 +118,11 @@ func exerciseVM(ctx context.Context, s *subject) error {
 	if err != nil {
 		return err
 	}
-	return s.live(ctx, created)
+	return s.changeAndDestroy(ctx, created)
 }
 
-// live changes a new VM in the usual ways and destroys it.
-func (s *subject) live(ctx context.Context, created lifecycle.Created) error {
+// changeAndDestroy changes a new VM in the usual ways and destroys it.
+func (s *subject) changeAndDestroy(ctx context.Context, created lifecycle.Created) error {
 	guest := created.Guest
 	if _, err := lifecycle.Grow(ctx, s.Client, guest, created.Own, "scsi0", 4<<30, nil); err != nil {
 		return err
@@ -149,7 +149,7 @@ func (s *subject) live(ctx context.Context, created lifecycle.Created) error {
 // exerciseSettings changes a managed VM.
 func exerciseSettings(settings map[string]string) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
-		guest, err := s.made(ctx, nil)
+		guest, err := s.createVM(ctx, nil)
 		if err != nil {
 			return err
 		}
@@ -158,7 +158,7 @@ func exerciseSettings(settings map[string]string) func(context.Context, *subject
 }
 
 func exerciseRegenerate(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, byhand.Params{"ide2": "shared-nfs:cloudinit"})
+	guest, err := s.createVM(ctx, byhand.Params{"ide2": "shared-nfs:cloudinit"})
 	if err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ func exerciseSeedDrive(ctx context.Context, s *subject) error {
 	if err := s.bench.admin.UploadImage(ctx, "pve1", volume, []byte("image")); err != nil {
 		return err
 	}
-	guest, err := s.made(ctx, byhand.Params{"ide2": "shared-nfs:cloudinit"})
+	guest, err := s.createVM(ctx, byhand.Params{"ide2": "shared-nfs:cloudinit"})
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func exerciseSeedDrive(ctx context.Context, s *subject) error {
 }
 
 func exerciseMigrate(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, byhand.Params{"scsi0": "shared-nfs:1"})
+	guest, err := s.createVM(ctx, byhand.Params{"scsi0": "shared-nfs:1"})
 	if err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func exerciseMigrate(ctx context.Context, s *subject) error {
 // exerciseRelocation moves a new VM from a storage on its template's node to one on its target
 // node.
 func exerciseRelocation(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, byhand.Params{"scsi0": "local-lvm:1"})
+	guest, err := s.createVM(ctx, byhand.Params{"scsi0": "local-lvm:1"})
 	if err != nil {
 		return err
 	}
@@ -220,18 +220,18 @@ func exerciseContainerMigrate(ctx context.Context, s *subject) error {
 }
 
 func exerciseAddresses(ctx context.Context, s *subject) error {
-	if _, err := s.VMs.Pending(ctx, "pve1", s.bench.talking); err != nil {
+	if _, err := s.VMs.Pending(ctx, "pve1", s.bench.agentVMID); err != nil {
 		return err
 	}
-	_, err := s.VMs.AgentInterfaces(ctx, "pve1", s.bench.talking)
+	_, err := s.VMs.AgentInterfaces(ctx, "pve1", s.bench.agentVMID)
 	return err
 }
 
 func exerciseCloudInitStatus(ctx context.Context, s *subject) error {
-	if _, err := s.VMs.Pending(ctx, "pve1", s.bench.talking); err != nil {
+	if _, err := s.VMs.Pending(ctx, "pve1", s.bench.agentVMID); err != nil {
 		return err
 	}
-	_, err := s.VMs.CloudInitDone(ctx, "pve1", s.bench.talking)
+	_, err := s.VMs.CloudInitDone(ctx, "pve1", s.bench.agentVMID)
 	return err
 }
 
@@ -252,7 +252,7 @@ func exerciseLedger(ctx context.Context, s *subject) error {
 
 // exerciseJoinPool moves a VM from the first pool of the scope to the second.
 func exerciseJoinPool(ctx context.Context, s *subject) error {
-	guest, err := s.made(ctx, byhand.Params{"pool": s.scope["pool"][0]})
+	guest, err := s.createVM(ctx, byhand.Params{"pool": s.scope["pool"][0]})
 	if err != nil {
 		return err
 	}
@@ -355,8 +355,8 @@ func exerciseSeed(ctx context.Context, s *subject) error {
 func exerciseImage(from proxmox.Source) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
 		file := proxmox.File{Node: "pve1", Storage: "shared-nfs", Content: "iso", Name: fmt.Sprintf("%d.iso", s.vmid)}
-		if _, err := s.Storage.Load(ctx, file, from, nil); err != nil {
-			return privileges.NameLack(ctx, s.Client, err, "image.url", privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
+		if _, err := s.Storage.Transfer(ctx, file, from, nil); err != nil {
+			return privileges.IdentifyMissing(ctx, s.Client, err, "image.url", privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
 		}
 		made, _, err := s.Storage.Volume(ctx, file.Node, file.VolID())
 		if err != nil {
@@ -367,7 +367,7 @@ func exerciseImage(from proxmox.Source) func(context.Context, *subject) error {
 }
 
 func exerciseReplication(ctx context.Context, s *subject) error {
-	if _, err := s.made(ctx, byhand.Params{"scsi0": "local-zfs:1"}); err != nil {
+	if _, err := s.createVM(ctx, byhand.Params{"scsi0": "local-zfs:1"}); err != nil {
 		return err
 	}
 	id := fmt.Sprintf("%d-0", s.vmid)
@@ -404,7 +404,7 @@ func exerciseList(ctx context.Context, s *subject) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(guests, func(g proxmox.Resource) bool { return g.VMID == s.bench.talking }) {
+	if !slices.ContainsFunc(guests, func(g proxmox.Resource) bool { return g.VMID == s.bench.agentVMID }) {
 		return hidden("the VM", "VM.Audit")
 	}
 	return nil

@@ -35,7 +35,7 @@ func TestCapabilities(t *testing.T) {
 	}
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newBench(t, version)
-		b.talk(t)
+		b.startAgentVM(t)
 		for _, capability := range privileges.Capabilities() {
 			if capability.IsObject() {
 				continue // These are tested with their resources.
@@ -54,9 +54,9 @@ type bench struct {
 
 	version proxmox.Version
 	admin   *byhand.Hand
-	// talking is a running VM with a guest agent.
-	talking int
-	last    atomic.Int32
+	// agentVMID is a running VM with a guest agent.
+	agentVMID int
+	last      atomic.Int32
 }
 
 const (
@@ -80,14 +80,14 @@ func newBench(t *testing.T, version string) *bench {
 	return b
 }
 
-// talk creates the VM whose guest agent responds.
-func (b *bench) talk(t *testing.T) {
+// startAgentVM creates the VM whose guest agent responds.
+func (b *bench) startAgentVM(t *testing.T) {
 	t.Helper()
 
-	b.talking = 100
-	pvetest.NoError(t, b.admin.Clone(t.Context(), benchTemplate, b.talking, "talking", byhand.Params{"full": 1}))
-	pvetest.NoError(t, b.admin.Power(t.Context(), b.talking, "start"))
-	path := pvetest.VMPath("pve1", b.talking, "agent", "file-write")
+	b.agentVMID = 100
+	pvetest.NoError(t, b.admin.Clone(t.Context(), benchTemplate, b.agentVMID, "talking", byhand.Params{"full": 1}))
+	pvetest.NoError(t, b.admin.Power(t.Context(), b.agentVMID, "start"))
+	path := pvetest.VMPath("pve1", b.agentVMID, "agent", "file-write")
 	for {
 		err := b.admin.Call(t.Context(), http.MethodPost, path, byhand.Params{"file": benchFile, "content": "x"}, nil)
 		if err == nil {
@@ -152,7 +152,7 @@ func (b *bench) subject(t *testing.T, capability privileges.Capability, without 
 		"backup": {"local"}, "usb": {"dongle"}, "pci": {"gpu"}, "dir": {"share"},
 	}}
 	if talks(capability.Name) {
-		s.scope["vmid"] = []string{strconv.Itoa(b.talking)}
+		s.scope["vmid"] = []string{strconv.Itoa(b.agentVMID)}
 	}
 	if capability.Name == "node.shutdown" {
 		s.scope["node"] = []string{"pve2"}
@@ -194,9 +194,9 @@ func (b *bench) subject(t *testing.T, capability privileges.Capability, without 
 	pvetest.NoError(t, err)
 	s.Client, err = proxmox.New(proxmox.Options{
 		Connection: proxmox.Connection{
-			Endpoint: b.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.CAPEM(), Clock: pvetest.Hurry{},
+			Endpoint: b.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.CAPEM(), Clock: pvetest.FastClock{},
 		}, VMIDRange: proxmox.VMIDRange{First: vmid, Last: vmid + 1},
-		FenceScope: proxmox.FenceScope{VMIDs: []int{vmid, b.talking}, Nodes: []string{"pve2"}},
+		FenceScope: proxmox.FenceScope{VMIDs: []int{vmid, b.agentVMID}, Nodes: []string{"pve2"}},
 	})
 	pvetest.NoError(t, err)
 	return s
@@ -236,8 +236,8 @@ func hidden(what, privilege string) error {
 	return fmt.Errorf("%s is not listed, which takes %s", what, privilege)
 }
 
-// made has the administrator create a managed VM.
-func (s *subject) made(ctx context.Context, extra byhand.Params) (proxmox.Guest, error) {
+// createVM has the administrator create a managed VM.
+func (s *subject) createVM(ctx context.Context, extra byhand.Params) (proxmox.Guest, error) {
 	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
 	params := byhand.Params{"name": "made", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String()}
 	maps.Copy(params, extra)

@@ -27,30 +27,30 @@ const (
 
 // Needs that several capabilities share.
 var (
-	needAudit      = Need{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest and its ownership marker"}
-	needAllocate   = Need{Path: guestPath, Privilege: "VM.Allocate", Why: "create and destroy guests"}
-	NeedPower      = Need{Path: guestPath, Privilege: "VM.PowerMgmt", Why: "start and stop guests"}
-	needOptions    = Need{Path: guestPath, Privilege: "VM.Config.Options", Why: "write name, marker, tags and options"}
-	needCPU        = Need{Path: guestPath, Privilege: "VM.Config.CPU", Only: "cpu", Why: "set cores and CPU type"}
-	needMemory     = Need{Path: guestPath, Privilege: "VM.Config.Memory", Only: "memory", Why: "set the memory"}
-	needDisks      = Need{Path: guestPath, Privilege: "VM.Config.Disk", Only: "disks", Why: "grow and change disks"}
-	needNewDisk    = Need{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "create disks on the storage"}
-	needAddDisk    = Need{Path: guestPath, Privilege: "VM.Config.Disk", Why: "add the disk"}
-	needNetwork    = Need{Path: guestPath, Privilege: "VM.Config.Network", Only: "network", Why: "set network devices"}
-	needBridge     = Need{Path: bridgePath, Privilege: "SDN.Use", Only: "network", Why: "attach a guest to the bridge"}
-	needCluster    = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "list the cluster's members and identify the node that responds"}
-	needHA         = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "check whether the HA manager would restart the guest"}
-	needAgent      = Need{Path: guestPath, Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor", Instead: "VM.GuestAgent.Unrestricted", Why: "query the guest agent"}
-	needLinkBridge = Need{Path: bridgePath, Privilege: "SDN.Use", Why: "write a device that is attached to the bridge"}
-	needList       = Need{Path: guestPath, Privilege: "VM.Audit", Why: "see the guest in Proxmox VE's lists"}
-	NeedSight      = Need{Path: guestsPath, Privilege: "VM.Audit", Why: "see every guest of the node, so that none is overlooked"}
-	NeedShutdown   = Need{Path: nodePath, Privilege: "Sys.PowerMgmt", Why: "shut down the node"}
-	needHardware   = Need{Path: guestPath, Privilege: "VM.Config.HWType", Why: "set the hardware"}
-	needCDROM      = Need{Path: guestPath, Privilege: "VM.Config.CDROM", Why: "attach the image to the VM"}
-	needImage      = Need{Path: isoPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "use the image"}
-	needReplicate  = Need{Path: guestPath, Privilege: "VM.Replicate", Path8: "/storage", Privilege8: "Datastore.Allocate", Why: "create, change and remove replication jobs"}
-	needPrivileged = Need{Path: rootPath, Privilege: "Sys.Modify", Why: "create a privileged container, whose root is the node's root"}
-	needLink       = Need{Path: guestPath, Privilege: "VM.Config.Network", Why: "change the device's link"}
+	needAudit        = Need{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest and its ownership marker"}
+	needAllocate     = Need{Path: guestPath, Privilege: "VM.Allocate", Why: "create and destroy guests"}
+	NeedPower        = Need{Path: guestPath, Privilege: "VM.PowerMgmt", Why: "start and stop guests"}
+	needOptions      = Need{Path: guestPath, Privilege: "VM.Config.Options", Why: "write name, marker, tags and options"}
+	needCPU          = Need{Path: guestPath, Privilege: "VM.Config.CPU", OnlyFor: "cpu", Why: "set cores and CPU type"}
+	needMemory       = Need{Path: guestPath, Privilege: "VM.Config.Memory", OnlyFor: "memory", Why: "set the memory"}
+	needDisks        = Need{Path: guestPath, Privilege: "VM.Config.Disk", OnlyFor: "disks", Why: "grow and change disks"}
+	needNewDisk      = Need{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "create disks on the storage"}
+	needAddDisk      = Need{Path: guestPath, Privilege: "VM.Config.Disk", Why: "add the disk"}
+	needNetwork      = Need{Path: guestPath, Privilege: "VM.Config.Network", OnlyFor: "network", Why: "set network devices"}
+	needBridge       = Need{Path: bridgePath, Privilege: "SDN.Use", OnlyFor: "network", Why: "attach a guest to the bridge"}
+	needCluster      = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "list the cluster's members and identify the node that responds"}
+	needHA           = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "check whether the HA manager would restart the guest"}
+	needAgent        = Need{Path: guestPath, Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor", Alternative: "VM.GuestAgent.Unrestricted", Why: "query the guest agent"}
+	needLinkBridge   = Need{Path: bridgePath, Privilege: "SDN.Use", Why: "write a device that is attached to the bridge"}
+	needList         = Need{Path: guestPath, Privilege: "VM.Audit", Why: "see the guest in Proxmox VE's lists"}
+	NeedSeeAllGuests = Need{Path: guestsPath, Privilege: "VM.Audit", Why: "see every guest of the node, so that none is overlooked"}
+	NeedShutdown     = Need{Path: nodePath, Privilege: "Sys.PowerMgmt", Why: "shut down the node"}
+	needHardware     = Need{Path: guestPath, Privilege: "VM.Config.HWType", Why: "set the hardware"}
+	needCDROM        = Need{Path: guestPath, Privilege: "VM.Config.CDROM", Why: "attach the image to the VM"}
+	needImage        = Need{Path: isoPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "use the image"}
+	needReplicate    = Need{Path: guestPath, Privilege: "VM.Replicate", Path8: "/storage", Privilege8: "Datastore.Allocate", Why: "create, change and remove replication jobs"}
+	needPrivileged   = Need{Path: rootPath, Privilege: "Sys.Modify", Why: "create a privileged container, whose root is the node's root"}
+	needLink         = Need{Path: guestPath, Privilege: "VM.Config.Network", Why: "change the device's link"}
 )
 
 // needMapping returns the need for a device of a resource mapping. Mappings are cluster-wide, and
@@ -81,13 +81,13 @@ var backupNeeds = []Need{
 // imageNeeds are the needs for managing files on a storage.
 var imageNeeds = []Need{
 	{Path: storagePath, Privilege: "Datastore.AllocateTemplate", Why: "upload and download images and templates to the storage"},
-	{Path: storagePath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "list the files on the storage"},
+	{Path: storagePath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "list the files on the storage"},
 	{Path: storagePath, Privilege: "Datastore.Allocate", Why: "delete images and templates"},
 }
 
 // containerNeeds are the needs of any container.
 var containerNeeds = []Need{
-	{Path: vztmplPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Only: "template", Why: "extract a container template from the storage"},
+	{Path: vztmplPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", OnlyFor: "template", Why: "extract a container template from the storage"},
 	needAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory,
 	{Path: guestPath, Privilege: "VM.Config.Disk", Why: "create the root volume and mount points"},
 	{Path: guestPath, Privilege: "VM.Config.Network", Why: "set a container's host name, network devices and resolver"},
@@ -103,8 +103,8 @@ var capabilities = []Capability{
 	{
 		Name: "vm.create", Doc: "Create, change, start, stop and destroy VMs: `proxmox_vm`",
 		Needs: append([]Need{
-			{Path: templatePath, Privilege: "VM.Clone", Only: "template", Why: "clone the template"},
-			{Path: templatePath, Privilege: "VM.Audit", Only: "template", Why: "read the template"},
+			{Path: templatePath, Privilege: "VM.Clone", OnlyFor: "template", Why: "clone the template"},
+			{Path: templatePath, Privilege: "VM.Audit", OnlyFor: "template", Why: "read the template"},
 		}, vmNeeds...),
 	},
 	{
@@ -118,7 +118,7 @@ var capabilities = []Capability{
 	{
 		Name: "vm.import", Doc: "Create a VM's disk from an image: `import_from`",
 		Needs: []Need{
-			{Path: importPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "read the image"},
+			{Path: importPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "read the image"},
 			needNewDisk, needAddDisk, needAudit,
 		},
 	},
@@ -129,14 +129,14 @@ var capabilities = []Capability{
 	{
 		Name: "vm.cloud-init", Doc: "Add a cloud-init drive to a VM whose template has none",
 		Needs: []Need{
-			{Path: guestPath, Privilege: "VM.Config.Cloudinit", Only: "cloud_init", Why: "add the cloud-init drive"},
-			{Path: guestPath, Privilege: "VM.Config.CDROM", Only: "cloud_init", Why: "add the cloud-init drive"},
+			{Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "cloud_init", Why: "add the cloud-init drive"},
+			{Path: guestPath, Privilege: "VM.Config.CDROM", OnlyFor: "cloud_init", Why: "add the cloud-init drive"},
 			needAudit,
 		},
 	},
 	{
 		Name: "vm.cloud-init-regenerate", Doc: "Regenerate a running VM's cloud-init drive when `cloud_init` changes",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Config.Cloudinit", Only: "cloud_init", Why: "regenerate the cloud-init drive"}, needAudit},
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "cloud_init", Why: "regenerate the cloud-init drive"}, needAudit},
 	},
 	{
 		Name: "vm.cdrom", Doc: "Put an ISO image into a VM's drive",
@@ -144,7 +144,7 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "vm.seed", Doc: "Put a VM's own `seed` into its drive",
-		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", Only: "seed", Why: "replace the template's cloud-init drive with the seed"}, needImage, needAudit},
+		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "seed", Why: "replace the template's cloud-init drive with the seed"}, needImage, needAudit},
 	},
 	{
 		Name: "vm.hardware", Doc: "Set a VM's hardware: machine, display, controllers, serial ports, random numbers",
@@ -197,7 +197,7 @@ var capabilities = []Capability{
 	{
 		Name: "vm.cloud-init-status", Doc: "Wait until cloud-init has finished in a VM",
 		Needs: []Need{{
-			Path: guestPath, Privilege: "VM.GuestAgent.FileRead", Privilege8: "VM.Monitor", Instead: "VM.GuestAgent.Unrestricted",
+			Path: guestPath, Privilege: "VM.GuestAgent.FileRead", Privilege8: "VM.Monitor", Alternative: "VM.GuestAgent.Unrestricted",
 			Why: "read cloud-init's result through the agent",
 		}, needAudit},
 	},
@@ -250,7 +250,7 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "snapshot.rollback", Doc: "Roll a guest back to a snapshot, and start it again: the action `proxmox_rollback`",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot.Rollback", Instead: "VM.Snapshot", Why: "roll the guest back to a snapshot"}, NeedPower, needAudit},
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot.Rollback", Alternative: "VM.Snapshot", Why: "roll the guest back to a snapshot"}, NeedPower, needAudit},
 	},
 	{
 		Name: "backup", Doc: "Back up a guest: the action `proxmox_backup`",
@@ -275,7 +275,7 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "image.url", Doc: "Download images to a node from a URL",
-		Needs: append(slices.Clone(imageNeeds), Need{Path: nodePath, Privilege: "Sys.AccessNetwork", Instead: "Sys.Modify", Why: "download a file to the node"}),
+		Needs: append(slices.Clone(imageNeeds), Need{Path: nodePath, Privilege: "Sys.AccessNetwork", Alternative: "Sys.Modify", Why: "download a file to the node"}),
 	},
 	{
 		Name: "firewall", Doc: "Set a guest's firewall options and rules",
@@ -339,12 +339,12 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "node.stop-guests", Doc: "Stop all guests of a node",
-		Needs: []Need{NeedPower, NeedSight, needCluster},
+		Needs: []Need{NeedPower, NeedSeeAllGuests, needCluster},
 	},
 	{
 		Name: "node.shutdown", Doc: "Stop all guests of a node and shut it down",
 		Needs: []Need{
-			NeedPower, NeedSight, needCluster, NeedShutdown,
+			NeedPower, NeedSeeAllGuests, needCluster, NeedShutdown,
 		},
 	},
 	{

@@ -30,16 +30,16 @@ var objects = []Capability{
 			{Path: rootPath, Privilege: "Sys.Modify", Why: "create, change and delete backup jobs"},
 			{Path: rootPath, Privilege: "Sys.Audit", Why: "see backup jobs"},
 			{Path: storagePath, Privilege: "Datastore.Allocate", Why: "store backups on the storage"},
-			{Path: poolPath, Privilege: "VM.Backup", Only: "pool", Why: "back up the guests of the pool"},
-			{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Only: "fleecing", Why: "store fleecing images on the storage"},
+			{Path: poolPath, Privilege: "VM.Backup", OnlyFor: "pool", Why: "back up the guests of the pool"},
+			{Path: imagesPath, Privilege: "Datastore.AllocateSpace", OnlyFor: "fleecing", Why: "store fleecing images on the storage"},
 		},
 	},
 	{
 		Name: "certificate", Doc: "Upload, order and delete certificates of nodes: `proxmox_certificate`",
 		Needs: []Need{
-			{Path: nodePath, Privilege: "Sys.Modify", Only: "uploaded", Why: "change the node's certificate"},
-			{Path: rootPath, Privilege: "Sys.Modify", Only: "acme", Why: "configure the node's domains, and order a certificate for them"},
-			{Path: rootPath, Privilege: "Sys.Audit", Only: "acme", Why: "see the node's domains"},
+			{Path: nodePath, Privilege: "Sys.Modify", OnlyFor: "uploaded", Why: "change the node's certificate"},
+			{Path: rootPath, Privilege: "Sys.Modify", OnlyFor: "acme", Why: "configure the node's domains, and order a certificate for them"},
+			{Path: rootPath, Privilege: "Sys.Audit", OnlyFor: "acme", Why: "see the node's domains"},
 		},
 	},
 	{
@@ -59,11 +59,11 @@ var objects = []Capability{
 	},
 	{
 		Name: "ha_group", Doc: "Create, change and delete HA groups, before PVE 9: `proxmox_ha_group`",
-		Needs: []Need{needHAChange, needHASight},
+		Needs: []Need{needHAChange, needHARead},
 	},
 	{
 		Name: "ha_rule", Doc: "Create, change and delete HA rules: `proxmox_ha_rule`",
-		Needs: []Need{needHAChange, needHASight, {Path: guestPath, Privilege: "VM.Audit", Why: "distinguish VMs from containers in HA ids"}},
+		Needs: []Need{needHAChange, needHARead, {Path: guestPath, Privilege: "VM.Audit", Why: "distinguish VMs from containers in HA ids"}},
 	},
 	{
 		Name: "metric_server", Doc: "Create, change and delete metric servers: `proxmox_metric_server`",
@@ -82,8 +82,8 @@ var objects = []Capability{
 		Needs: []Need{
 			{Path: nodePath, Privilege: "Sys.Modify", Why: "change name servers, time zone and hosts"},
 			{Path: nodePath, Privilege: "Sys.Audit", Why: "see name servers and time zone"},
-			{Path: rootPath, Privilege: "Sys.Audit", Only: "hosts", Why: "see hosts and options"},
-			{Path: rootPath, Privilege: "Sys.Modify", Only: "options", Why: "change options"},
+			{Path: rootPath, Privilege: "Sys.Audit", OnlyFor: "hosts", Why: "see hosts and options"},
+			{Path: rootPath, Privilege: "Sys.Modify", OnlyFor: "options", Why: "change options"},
 		},
 	},
 	{
@@ -92,7 +92,7 @@ var objects = []Capability{
 	},
 	{
 		Name: "notification_target", Doc: "Create, change and delete notification targets: `proxmox_notification_target`",
-		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change notification settings"}, {Path: rootPath, Privilege: "Sys.AccessNetwork", Instead: "Sys.Modify", Why: "send notifications"}},
+		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change notification settings"}, {Path: rootPath, Privilege: "Sys.AccessNetwork", Alternative: "Sys.Modify", Why: "send notifications"}},
 	},
 	{
 		Name: "pci_mapping", Doc: "Create, change and delete PCI device mappings: `proxmox_pci_mapping`",
@@ -159,7 +159,7 @@ var objects = []Capability{
 
 var (
 	needHAChange = Need{Path: rootPath, Privilege: "Sys.Console", Why: "change where the HA manager runs guests"}
-	needHASight  = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "see where the HA manager runs guests"}
+	needHARead   = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "see where the HA manager runs guests"}
 )
 
 // IsObject reports whether the capability belongs to the cluster or node object resource of the

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// noteLife is how long a note of a planned file stays valid. Notes are left behind when a plan is
+// noteTTL is how long a note of a planned file stays valid. Notes are left behind when a plan is
 // not applied by the same command.
-const noteLife = 12 * time.Hour
+const noteTTL = 12 * time.Hour
 
 // aliasNotes shares this process's planned files with the other provider processes of the same CLI
 // command, through empty files in the temporary directory. The CLI may stop one process before it
@@ -58,5 +58,5 @@ func (n *aliasNotes) sweep() {
 
 func isRecent(note string) bool {
 	info, err := os.Lstat(note)
-	return err == nil && time.Since(info.ModTime()) < noteLife
+	return err == nil && time.Since(info.ModTime()) < noteTTL
 }

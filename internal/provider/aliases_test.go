@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestAliasNotesHoldForOneCommand(t *testing.T) {
+func TestAliasNotesApplyToOneCommand(t *testing.T) {
 	t.Parallel()
 	directory, image := t.TempDir(), "local:import/debian.qcow2"
 	writer, reader, other := &aliasNotes{directory: directory, command: 1}, &aliasNotes{directory: directory, command: 1}, &aliasNotes{directory: directory, command: 2}
@@ -15,7 +15,7 @@ func TestAliasNotesHoldForOneCommand(t *testing.T) {
 		t.Error("the note must hold for its node and its command, and for no other")
 	}
 
-	old := time.Now().Add(-noteLife)
+	old := time.Now().Add(-noteTTL)
 	if err := os.Chtimes(writer.path("pve1", image), old, old); err != nil || reader.IsPlanned("pve1", image) {
 		t.Errorf("an old note holds (%v)", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestCollectSeldom(t *testing.T) {
+func TestTuneGC(t *testing.T) {
 	percent, limit := debug.SetGCPercent(100), debug.SetMemoryLimit(math.MaxInt64)
 	t.Cleanup(func() {
 		debug.SetGCPercent(percent)
@@ -17,7 +17,7 @@ func TestCollectSeldom(t *testing.T) {
 		percent int
 		limit   int64
 	}{
-		"nothing is set": {map[string]string{"GOGC": "", "GOMEMLIMIT": ""}, collectorPercent, softMemoryLimit},
+		"nothing is set": {map[string]string{"GOGC": "", "GOMEMLIMIT": ""}, gcPercent, softMemoryLimit},
 		"GOGC":           {map[string]string{"GOGC": "100", "GOMEMLIMIT": ""}, 100, math.MaxInt64},
 		"GOMEMLIMIT":     {map[string]string{"GOGC": "", "GOMEMLIMIT": "1GiB"}, 100, math.MaxInt64},
 	} {
@@ -26,7 +26,7 @@ func TestCollectSeldom(t *testing.T) {
 				t.Setenv(key, value)
 			}
 			debug.SetGCPercent(100)
-			CollectSeldom()
+			TuneGC()
 			if got := debug.SetGCPercent(100); got != test.percent {
 				t.Errorf("garbage is collected at %d %%, want %d", got, test.percent)
 			}

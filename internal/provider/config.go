@@ -44,11 +44,11 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 			ClientKeyFile:         s.clientKeyFile.value,
 			ClientKeyPEM:          s.clientKeyPEM.value,
 		},
-		VMIDRange:     s.vmidRange.readRange(diags),
-		TemplateRange: s.templateRange.readRange(diags),
-		LedgerPool:    s.pool.value,
-		FenceScope:    s.fenceScope(),
-		Limits:        s.readLimits(diags),
+		VMIDRange:       s.vmidRange.readRange(diags),
+		TemplateRange:   s.templateRange.readRange(diags),
+		ReservationPool: s.pool.value,
+		FenceScope:      s.fenceScope(),
+		Limits:          s.readLimits(diags),
 	}
 	s.checkEmpty(options.Insecure, diags)
 	s.splitToken(&options, diags)
@@ -64,7 +64,7 @@ func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
 		for _, each := range group {
 			switch {
 			case each.empty == "":
-			case refused && !each.given():
+			case refused && !each.isSet():
 				each.fromEnv = each.empty == each.env
 				each.fail(diags, "is set but empty; "+remedy)
 			default:
@@ -82,17 +82,17 @@ func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
 
 // hasCredential reports whether a complete token or a complete user login is set.
 func (s *settings) hasCredential() bool {
-	return s.token.given() || s.tokenID.given() && (s.tokenSecret.given() || s.tokenSecretFile.given()) ||
-		s.username.given() && (s.password.given() || s.passwordFile.given())
+	return s.token.isSet() || s.tokenID.isSet() && (s.tokenSecret.isSet() || s.tokenSecretFile.isSet()) ||
+		s.username.isSet() && (s.password.isSet() || s.passwordFile.isSet())
 }
 
 // splitToken splits the combined token setting into ID and secret.
 func (s *settings) splitToken(options *proxmox.Options, diags *diag.Diagnostics) {
-	if !s.token.given() {
+	if !s.token.isSet() {
 		return
 	}
 	for _, other := range []*setting{s.tokenID, s.tokenSecret, s.tokenSecretFile} {
-		if other.given() {
+		if other.isSet() {
 			s.token.fail(diags, fmt.Sprintf("contains the token's id and secret, and %s is set too; keep one of the two forms", other.name()))
 			return
 		}
@@ -108,7 +108,7 @@ func (s *settings) splitToken(options *proxmox.Options, diags *diag.Diagnostics)
 // readHeaders reads the headers from the provider block or the environment, where they are a JSON
 // object or one "Name: value" per line. Errors never echo the headers.
 func (s *settings) readHeaders(diags *diag.Diagnostics) map[string]string {
-	if len(s.config.Headers) == 0 && !s.headers.given() {
+	if len(s.config.Headers) == 0 && !s.headers.isSet() {
 		return nil
 	}
 	const form = "must be a JSON object of strings, or one \"Name: value\" per line"
@@ -136,7 +136,7 @@ func (s *settings) readHeaders(diags *diag.Diagnostics) map[string]string {
 
 // readBool parses a boolean that defaults to false.
 func (s *setting) readBool(diags *diag.Diagnostics) bool {
-	if !s.given() {
+	if !s.isSet() {
 		return false
 	}
 	flag, err := strconv.ParseBool(s.value)
@@ -148,7 +148,7 @@ func (s *setting) readBool(diags *diag.Diagnostics) bool {
 
 // readRange parses a VMID range.
 func (s *setting) readRange(diags *diag.Diagnostics) proxmox.VMIDRange {
-	if !s.given() {
+	if !s.isSet() {
 		return proxmox.VMIDRange{}
 	}
 	bounds, exceptions, _ := strings.Cut(s.value, "except")
@@ -181,7 +181,7 @@ func (s *settings) readLimits(diags *diag.Diagnostics) limiter.Limits {
 
 // limit parses a concurrency limit. It returns 0 if the setting is not set.
 func (s *setting) limit(diags *diag.Diagnostics) int {
-	if !s.given() {
+	if !s.isSet() {
 		return 0
 	}
 	number, err := strconv.Atoi(s.value)
@@ -220,7 +220,7 @@ func (s *settings) timeouts(diags *diag.Diagnostics) tfbase.Timeouts {
 	for given, into := range map[*setting]*time.Duration{
 		s.create: &timeouts.Create, s.read: &timeouts.Read, s.update: &timeouts.Update, s.remove: &timeouts.Delete,
 	} {
-		if !given.given() {
+		if !given.isSet() {
 			continue
 		}
 		duration, err := time.ParseDuration(given.value)
@@ -246,7 +246,7 @@ func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 			explain.AddError(diags, "configure the provider", single)
 			continue
 		}
-		if !from.given() && from != s.headers && s.renames != "" && !from.wrong {
+		if !from.isSet() && from != s.headers && s.renames != "" && !from.reported {
 			from.hint, s.renames = s.renames, "" // Show the hint only once.
 		}
 		from.fail(diags, option.Problem)
@@ -255,7 +255,7 @@ func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 
 // byField returns the setting for a field of [proxmox.Options].
 func (s *settings) byField(field string) *setting {
-	if s.token.given() && (field == "TokenID" || field == "TokenSecret") {
+	if s.token.isSet() && (field == "TokenID" || field == "TokenSecret") {
 		return s.token
 	}
 	return map[string]*setting{
@@ -274,7 +274,7 @@ func (s *settings) byField(field string) *setting {
 		"Cluster":           s.cluster,
 		"VMIDRange":         s.vmidRange,
 		"TemplateRange":     s.templateRange,
-		"LedgerPool":        s.pool,
+		"ReservationPool":   s.pool,
 		"Limits":            s.limits,
 
 		"Headers":               s.headers,
@@ -287,15 +287,15 @@ func (s *settings) byField(field string) *setting {
 
 // fail reports a problem with the setting, at most once, and names the source of its value.
 func (s *setting) fail(diags *diag.Diagnostics, problem string) {
-	if s.wrong {
+	if s.reported {
 		return
 	}
-	s.wrong = true
+	s.reported = true
 	detail := fmt.Sprintf("%s: %s.", s.name(), strings.TrimSuffix(problem, "."))
 	switch {
 	case s.fromEnv:
 		detail += fmt.Sprintf("\n\nThe value comes from the environment variable %s, which sets the attribute %s.", s.env, s.at)
-	case !s.given() && s.env != "" && !s.at.Equal(path.Root("headers")):
+	case !s.isSet() && s.env != "" && !s.at.Equal(path.Root("headers")):
 		detail += fmt.Sprintf("\n\nSet it in the provider block, or %s in the environment.", s.env)
 	}
 	diags.AddAttributeError(s.at, "Invalid provider configuration", detail+s.hint)

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestConnection checks the diagnostics that a user sees when the first request fails.
-func TestConnection(t *testing.T) {
+// TestConnectionErrorsAreExplained checks the diagnostics that a user sees when the first request fails.
+func TestConnectionErrorsAreExplained(t *testing.T) {
 	t.Parallel()
 
 	lab, err := pvelab.New(pvelab.Options{Speed: 100})

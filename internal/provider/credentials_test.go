@@ -19,7 +19,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-func TestEmptySettingsBesideCompleteOnes(t *testing.T) {
+func TestEmptySettingsAreIgnoredIfOthersAreComplete(t *testing.T) {
 	t.Parallel()
 
 	pin := strings.Repeat("ab", 32)
@@ -50,7 +50,7 @@ func TestEmptySettingsBesideCompleteOnes(t *testing.T) {
 			maps.Copy(env, each)
 		}
 		said := configure(t, test.block, env)
-		if len(said.Errors()) != 0 || len(said) != 1 || !said.Mention("ignored: "+test.ignored) {
+		if len(said.Errors()) != 0 || len(said) != 1 || !said.Contains("ignored: "+test.ignored) {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -64,9 +64,9 @@ func closedEndpoint(t *testing.T) string {
 	return "https://" + server.Listener.Addr().String()
 }
 
-// TestCredentialsAsSavedAndPasted logs in to a lab with credentials in each supported encoding and
+// TestCredentialsInAnyEncodingAreAccepted logs in to a lab with credentials in each supported encoding and
 // quoting.
-func TestCredentialsAsSavedAndPasted(t *testing.T) {
+func TestCredentialsInAnyEncodingAreAccepted(t *testing.T) {
 	t.Parallel()
 
 	lab := labtest.Start(t, pvelab.Options{Speed: 1000})
@@ -121,7 +121,7 @@ func leafOf(t *testing.T, lab *pvelab.Lab) []byte {
 	return conn.(*tls.Conn).ConnectionState().PeerCertificates[0].Raw
 }
 
-func TestPrivateKeyAsSSHKeyIsRefusedAndNotRepeated(t *testing.T) {
+func TestPrivateKeyAsSSHKeyIsRejectedAndNotEchoed(t *testing.T) {
 	t.Parallel()
 
 	const body = "bm90IGEgcmVhbCBrZXk"
@@ -142,7 +142,7 @@ func TestPrivateKeyAsSSHKeyIsRefusedAndNotRepeated(t *testing.T) {
 		{"proxmox_seed_iso", with(protocol.Object{"storage": "seeds"})},
 	} {
 		plan, said := server.Manage(t, test.kind).Plan(t, test.config)
-		if plan != nil || !said.Mention("ssh_keys[0]: this is a private key") || said.Mention(body) {
+		if plan != nil || !said.Contains("ssh_keys[0]: this is a private key") || said.Contains(body) {
 			t.Errorf("%s: %s", test.kind, said)
 		}
 		for _, each := range said {

@@ -40,7 +40,7 @@ func TestGeneratedConfiguration(t *testing.T) {
 		}
 		config := imported.Generated(t)
 		for _, name := range slices.Sorted(maps.Keys(config)) {
-			if got := said(config[name]); !reflect.DeepEqual(got, want[name]) {
+			if got := withoutNulls(config[name]); !reflect.DeepEqual(got, want[name]) {
 				t.Errorf("%s: %s is generated as %v, want %v", kind, name, got, want[name])
 			}
 		}
@@ -51,10 +51,10 @@ func TestGeneratedConfiguration(t *testing.T) {
 	}
 }
 
-// TestDefaultsOfAnImportedGuest checks that default values configured for an imported guest are not
+// TestDefaultsOfImportedGuestAreNotSent checks that default values configured for an imported guest are not
 // sent with its first change, because PVE accepts some only from root, and that they can be removed
 // from the configuration again.
-func TestDefaultsOfAnImportedGuest(t *testing.T) {
+func TestDefaultsOfImportedGuestAreNotSent(t *testing.T) {
 	t.Parallel()
 
 	lab := newListLab(t)
@@ -87,8 +87,8 @@ func TestDefaultsOfAnImportedGuest(t *testing.T) {
 	}
 }
 
-// said returns a value without its null attributes.
-func said(value any) any {
+// withoutNulls returns a value without its null attributes.
+func withoutNulls(value any) any {
 	object, ok := value.(protocol.Object)
 	if !ok {
 		return value
@@ -96,7 +96,7 @@ func said(value any) any {
 	object = maps.Clone(object)
 	maps.DeleteFunc(object, func(_ string, each any) bool { return each == nil })
 	for name, each := range object {
-		object[name] = said(each)
+		object[name] = withoutNulls(each)
 	}
 	return object
 }

@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestForeignGuestIsNotImported checks that no spelling of an ID or identity reaches an unmanaged
+// TestUnmanagedGuestIsNotImported checks that no spelling of an ID or identity reaches an unmanaged
 // guest or its objects, and that a name cannot redirect a request to another path.
-func TestForeignGuestIsNotImported(t *testing.T) {
+func TestUnmanagedGuestIsNotImported(t *testing.T) {
 	t.Parallel()
 
 	const foreign = 101

@@ -119,9 +119,9 @@ func TestListGuests(t *testing.T) {
 	}
 }
 
-// TestListedImports checks that each listed resource can be imported by its identity and matches
+// TestListedResourcesCanBeImported checks that each listed resource can be imported by its identity and matches
 // the listing.
-func TestListedImports(t *testing.T) {
+func TestListedResourcesCanBeImported(t *testing.T) {
 	t.Parallel()
 
 	lab := newListLab(t)
@@ -240,9 +240,9 @@ func TestListSeeds(t *testing.T) {
 	}
 }
 
-// TestListSeedsBesideGaps checks that unreadable objects are reported and the rest is listed,
+// TestListSeedsWarnsOfUnreadableObjects checks that unreadable objects are reported and the rest is listed,
 // except for seeds that may belong to VMs.
-func TestListSeedsBesideGaps(t *testing.T) {
+func TestListSeedsWarnsOfUnreadableObjects(t *testing.T) {
 	t.Parallel()
 
 	lab := newListLab(t)
@@ -281,9 +281,9 @@ func TestListSeedsBesideGaps(t *testing.T) {
 	}
 }
 
-// TestListBesideSilentNode checks that a guest of unknown ownership is reported and the others are
+// TestListWarnsOfUnreachableNode checks that a guest of unknown ownership is reported and the others are
 // listed.
-func TestListBesideSilentNode(t *testing.T) {
+func TestListWarnsOfUnreachableNode(t *testing.T) {
 	t.Parallel()
 
 	lab := newListLab(t)
@@ -295,9 +295,9 @@ func TestListBesideSilentNode(t *testing.T) {
 	}
 }
 
-// TestListBesideManyOnASilentNode checks that an unreachable node is not queried for each of its
+// TestListDoesNotQueryUnreachableNodePerGuest checks that an unreachable node is not queried for each of its
 // guests, because PVE's proxy waits 30 seconds each time.
-func TestListBesideManyOnASilentNode(t *testing.T) {
+func TestListDoesNotQueryUnreachableNodePerGuest(t *testing.T) {
 	t.Parallel()
 
 	lab := newListLab(t)
@@ -317,9 +317,9 @@ func TestListBesideManyOnASilentNode(t *testing.T) {
 	}
 }
 
-// TestListLeavesOutWhatCannotBeRead checks that, when full resources are requested, an unreadable
+// TestListSkipsUnreadableResources checks that, when full resources are requested, an unreadable
 // one yields a warning rather than a null or partial result.
-func TestListLeavesOutWhatCannotBeRead(t *testing.T) {
+func TestListSkipsUnreadableResources(t *testing.T) {
 	t.Parallel()
 
 	for _, status := range []int{http.StatusForbidden, 595} {
@@ -353,8 +353,8 @@ func TestListNeedsARange(t *testing.T) {
 	}
 }
 
-// TestIdentities checks the identity attributes of every listable resource.
-func TestIdentities(t *testing.T) {
+// TestListableResourcesHaveIdentities checks the identity attributes of every listable resource.
+func TestListableResourcesHaveIdentities(t *testing.T) {
 	t.Parallel()
 
 	server := protocol.New(t, New("test")())
@@ -404,9 +404,9 @@ func TestIdentityFollowsTheImage(t *testing.T) {
 	}
 }
 
-// TestIdentityWithoutOne checks that a state written by an older CLI, without identities, can be
+// TestStateWithoutIdentityIsRefreshed checks that a state written by an older CLI, without identities, can be
 // refreshed even if its objects no longer exist.
-func TestIdentityWithoutOne(t *testing.T) {
+func TestStateWithoutIdentityIsRefreshed(t *testing.T) {
 	t.Parallel()
 
 	lab := newListLab(t)

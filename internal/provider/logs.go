@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// LogToReaders turns logging off unless one of the TF_LOG variables is set. The plugin framework
+// DisableUnusedLogging turns logging off unless one of the TF_LOG variables is set. The plugin framework
 // writes several JSON messages per attribute, which the CLI otherwise decodes and drops, at the
 // cost of a quarter of a plan's CPU time.
-func LogToReaders() error {
+func DisableUnusedLogging() error {
 	for _, variable := range os.Environ() {
 		if strings.HasPrefix(variable, "TF_LOG") {
 			return nil

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestLogToReaders(t *testing.T) {
+func TestDisableUnusedLogging(t *testing.T) {
 	for name, test := range map[string]struct{ variable, want string }{
 		"nobody reads":       {"", "off"},
 		"all is read":        {"TF_LOG", ""},
@@ -24,7 +24,7 @@ func TestLogToReaders(t *testing.T) {
 			if test.variable != "" {
 				t.Setenv(test.variable, "info")
 			}
-			if err := LogToReaders(); err != nil {
+			if err := DisableUnusedLogging(); err != nil {
 				t.Fatal(err)
 			}
 			for _, variable := range []string{"TF_LOG_SDK", "TF_LOG_PROVIDER_PROXMOX"} {

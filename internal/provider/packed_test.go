@@ -25,8 +25,8 @@ func (u unpacked) Resources(ctx context.Context) []func() resource.Resource {
 	})
 }
 
-// TestPackedAndNot checks that packed variants plan and apply the same as the plain framework.
-func TestPackedAndNot(t *testing.T) {
+// TestPackedMatchesUnpacked checks that packed variants plan and apply the same as the plain framework.
+func TestPackedMatchesUnpacked(t *testing.T) {
 	t.Parallel()
 	type object = protocol.Object
 	https := object{"direction": "in", "action": "ACCEPT", "macro": "HTTPS", "comment": "public"}

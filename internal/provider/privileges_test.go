@@ -10,10 +10,10 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPlansNamePrivileges checks that a plan for which the token definitely lacks a privilege fails
+// TestPlansReportMissingPrivileges checks that a plan for which the token definitely lacks a privilege fails
 // with capability, path and privilege, and that uncertain cases are left to Proxmox VE. The
 // privileges are read once per run.
-func TestPlansNamePrivileges(t *testing.T) {
+func TestPlansReportMissingPrivileges(t *testing.T) {
 	t.Parallel()
 
 	with := func(block, rest protocol.Object) protocol.Object {
@@ -179,7 +179,7 @@ func TestPlansNamePrivileges(t *testing.T) {
 
 // PVE hides bridges that the token may not use, so the plan must report the missing privilege
 // rather than a missing bridge.
-func TestPlansNameTheRightToABridge(t *testing.T) {
+func TestPlansReportMissingBridgePrivilege(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{
 		"vmid_range": protocol.Object{"first": 20000, "last": 20099},

@@ -107,7 +107,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	warnReadable("token_secret_file", options.TokenSecretFile, &resp.Diagnostics)
 	warnReadable("client_key_file", options.ClientKeyFile, &resp.Diagnostics)
 	warnReadable("password_file", options.PasswordFile, &resp.Diagnostics)
-	if err := client.CheckSignIn(ctx); err != nil {
+	if err := client.CheckLogin(ctx); err != nil {
 		explain.AddError(&resp.Diagnostics, "log in to Proxmox VE", err)
 		return
 	}
@@ -117,7 +117,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Templates = &tfbase.ProviderData{
-		Client: client.Templates(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, OfTemplates: true,
+		Client: client.Templates(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
 	}
 }
 

@@ -17,8 +17,8 @@ const (
 	tokenID = "terraform@pve!ci"
 )
 
-// complaint describes an expected diagnostic.
-type complaint struct {
+// wantDiagnostic describes an expected diagnostic.
+type wantDiagnostic struct {
 	attribute string
 	contains  []string
 }
@@ -35,7 +35,7 @@ func TestConfigure(t *testing.T) {
 	for name, test := range map[string]struct {
 		block  protocol.Object
 		env    map[string]string
-		errors []complaint
+		errors []wantDiagnostic
 	}{
 		"attributes suffice": {block: good},
 		"the environment suffices": {
@@ -52,7 +52,7 @@ func TestConfigure(t *testing.T) {
 				"endpoint": "http://pve1.example.com", "token_id": secret, "tls_fingerprint": "AA:BB",
 				"vmid_range": protocol.Object{"first": 20999, "last": 20000},
 			},
-			errors: []complaint{
+			errors: []wantDiagnostic{
 				{"endpoint", []string{"https"}},
 				{"token_id", nil},
 				{"token_secret", []string{"PROXMOX_TOKEN_SECRET"}},
@@ -61,7 +61,7 @@ func TestConfigure(t *testing.T) {
 			},
 		},
 		"nothing at all": {
-			errors: []complaint{
+			errors: []wantDiagnostic{
 				{"endpoint", []string{"PROXMOX_ENDPOINT"}},
 				{"token_id", []string{"PROXMOX_TOKEN_ID"}},
 				{"token_secret", []string{"PROXMOX_TOKEN_SECRET"}},
@@ -72,7 +72,7 @@ func TestConfigure(t *testing.T) {
 			env: map[string]string{
 				"PROXMOX_TOKEN_ID": "terraform@pve", "PROXMOX_VMID_RANGE": "20000", "PROXMOX_INSECURE": "perhaps",
 			},
-			errors: []complaint{
+			errors: []wantDiagnostic{
 				{"token_id", []string{"PROXMOX_TOKEN_ID"}},
 				{"vmid_range", []string{"PROXMOX_VMID_RANGE", "20000-20999"}},
 				{"insecure", []string{"PROXMOX_INSECURE", "perhaps"}},
@@ -80,21 +80,21 @@ func TestConfigure(t *testing.T) {
 		},
 		"two forms of the token": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token": tokenID + "=" + secret, "token_id": tokenID},
-			errors: []complaint{{"token", []string{"token_id"}}},
+			errors: []wantDiagnostic{{"token", []string{"token_id"}}},
 		},
 		"a token without a secret": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token": tokenID},
-			errors: []complaint{{"token", nil}},
+			errors: []wantDiagnostic{{"token", nil}},
 		},
 		"the secret and a file of it": {
 			block: protocol.Object{
 				"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "token_secret_file": caFile,
 			},
-			errors: []complaint{{"token_secret_file", nil}},
+			errors: []wantDiagnostic{{"token_secret_file", nil}},
 		},
 		"a CA that is none": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "ca_file": caFile},
-			errors: []complaint{{"ca_file", nil}},
+			errors: []wantDiagnostic{{"ca_file", nil}},
 		},
 		"the block's endpoint does not take the environment's fallbacks": {
 			block: good,
@@ -107,16 +107,16 @@ func TestConfigure(t *testing.T) {
 		"an empty fingerprint is not made up for": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "tls_fingerprint": ""},
 			env:    map[string]string{"PROXMOX_INSECURE": "true"},
-			errors: []complaint{{"tls_fingerprint", []string{"given and empty"}}},
+			errors: []wantDiagnostic{{"tls_fingerprint", []string{"given and empty"}}},
 		},
 		"an empty CA of the environment": {
 			block:  good,
 			env:    map[string]string{"PROXMOX_CA_PEM": " \n", "PROXMOX_INSECURE": "true"},
-			errors: []complaint{{"ca_pem", []string{"PROXMOX_CA_PEM: is given and empty"}}},
+			errors: []wantDiagnostic{{"ca_pem", []string{"PROXMOX_CA_PEM: is given and empty"}}},
 		},
 		"an empty secret and no other": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": ""},
-			errors: []complaint{{"token_secret", []string{"given and empty"}}},
+			errors: []wantDiagnostic{{"token_secret", []string{"given and empty"}}},
 		},
 		"what is empty and not asked for": {
 			block: good,
@@ -199,7 +199,7 @@ func configure(t *testing.T, block protocol.Object, env map[string]string) proto
 	return protocol.New(t, p).Configure(t, block)
 }
 
-func checkErrors(t *testing.T, got protocol.Diagnostics, want []complaint) {
+func checkErrors(t *testing.T, got protocol.Diagnostics, want []wantDiagnostic) {
 	t.Helper()
 
 	got = got.Errors()
@@ -220,7 +220,7 @@ func checkErrors(t *testing.T, got protocol.Diagnostics, want []complaint) {
 	}
 }
 
-func TestReadableSecret(t *testing.T) {
+func TestWorldReadableSecretFileWarns(t *testing.T) {
 	t.Parallel()
 
 	file := filepath.Join(t.TempDir(), "secret")
@@ -228,7 +228,7 @@ func TestReadableSecret(t *testing.T) {
 	for mode, want := range map[os.FileMode]int{0o600: 0, 0o644: 1} {
 		protocol.Must(t, os.Chmod(file, mode))
 		said := protocol.New(t, New("test")()).Configure(t, protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret_file": file})
-		if len(said) != want || want != 0 && !said.Mention("chmod 600") {
+		if len(said) != want || want != 0 && !said.Contains("chmod 600") {
 			t.Errorf("%s: %s", mode, said)
 		}
 	}

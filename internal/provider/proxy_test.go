@@ -112,10 +112,10 @@ func TestReverseProxy(t *testing.T) {
 	if len(said) == 0 {
 		_, said = server.ReadDataSource(t, "proxmox_nodes", protocol.Object{})
 	}
-	said.Says(t, "client_certificate_file")
+	said.WantContains(t, "client_certificate_file")
 }
 
-func TestProxySettingsAreRefusedWithoutTheirValues(t *testing.T) {
+func TestInvalidProxySettingsAreRejectedAndNotEchoed(t *testing.T) {
 	t.Parallel()
 
 	certificate, key := clientCertificate(t, 1)
@@ -135,7 +135,7 @@ func TestProxySettingsAreRefusedWithoutTheirValues(t *testing.T) {
 		block := protocol.Object{"endpoint": closedEndpoint(t), "token": tokenID + "=" + secret}
 		maps.Copy(block, more)
 		said := configure(t, block, nil)
-		if len(said) != 1 || !said.Mention(says) || said.Mention(headerSecret) || said.Mention(strings.Split(key, "\n")[1]) {
+		if len(said) != 1 || !said.Contains(says) || said.Contains(headerSecret) || said.Contains(strings.Split(key, "\n")[1]) {
 			t.Errorf("want %q: %s", says, said)
 		}
 	}
@@ -145,10 +145,10 @@ func TestVariablesOfOtherProvidersAreNamed(t *testing.T) {
 	t.Parallel()
 
 	said := configure(t, nil, map[string]string{"PROXMOX_VE_ENDPOINT": "https://pve1", "PROXMOX_VE_API_TOKEN": tokenID + "=" + secret})
-	said.Says(t, "PROXMOX_ENDPOINT in place of PROXMOX_VE_ENDPOINT, PROXMOX_TOKEN in place of PROXMOX_VE_API_TOKEN.")
+	said.WantContains(t, "PROXMOX_ENDPOINT in place of PROXMOX_VE_ENDPOINT, PROXMOX_TOKEN in place of PROXMOX_VE_API_TOKEN.")
 	said = configure(t, protocol.Object{"endpoint": closedEndpoint(t)}, map[string]string{"PM_API_TOKEN_ID": tokenID, "PM_API_TOKEN_SECRET": secret})
-	said.Says(t, "PROXMOX_TOKEN_ID in place of PM_API_TOKEN_ID, PROXMOX_TOKEN_SECRET in place of PM_API_TOKEN_SECRET.")
-	if said.Mention(secret) {
+	said.WantContains(t, "PROXMOX_TOKEN_ID in place of PM_API_TOKEN_ID, PROXMOX_TOKEN_SECRET in place of PM_API_TOKEN_SECRET.")
+	if said.Contains(secret) {
 		t.Error(said)
 	}
 }

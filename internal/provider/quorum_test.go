@@ -42,16 +42,16 @@ func TestPlansWithoutQuorum(t *testing.T) {
 				t.Errorf("the plan is not empty: %s", said)
 			}
 			_, said := made.Plan(t, nil)
-			said.Errors().Says(t, "no quorum")
+			said.Errors().WantContains(t, "no quorum")
 			_, said = lab.Manage(t, kind).Plan(t, config)
-			said.Errors().Says(t, "no quorum")
+			said.Errors().WantContains(t, "no quorum")
 		})
 	}
 }
 
 // A node without corosync lists no node as offline and lacks everything that the other nodes have
 // created since. None of that may be treated as deleted.
-func TestMadeSinceIsKept(t *testing.T) {
+func TestObjectsMissingOnStaleNodeStayInState(t *testing.T) {
 	t.Parallel()
 
 	for kind, config := range map[string]protocol.Object{

@@ -56,7 +56,7 @@ func objectDataSources() []func() datasource.DataSource {
 func objectListResources() []func() list.ListResource {
 	var all []func() list.ListResource
 	for _, kind := range ObjectKinds() {
-		if kind.IsAlways() {
+		if kind.AlwaysExists() {
 			continue // Singletons, per cluster or per node, are not listed.
 		}
 		all = append(all, func() list.ListResource { return &objects.List{Resource: *objects.NewResource(kind)} })

@@ -8,9 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestReuseIsWarnedOnce checks that a plan of twenty guests warns once if VMIDs may be reused, and
+// TestVMIDReuseWarnsOnce checks that a plan of twenty guests warns once if VMIDs may be reused, and
 // not at all if they are reserved.
-func TestReuseIsWarnedOnce(t *testing.T) {
+func TestVMIDReuseWarnsOnce(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {

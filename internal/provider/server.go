@@ -14,28 +14,28 @@ import (
 // `terraform destroy`. If there is anything to destroy, server adds the workaround to the error.
 type server struct {
 	packed.Server
-	// manages is set once the CLI has refreshed a resource in its state. A new resource planned
+	// hasState is set once the CLI has refreshed a resource in its state. A new resource planned
 	// before that fails without the hint.
-	manages atomic.Bool
+	hasState atomic.Bool
 }
 
-const destroyAnyway = "\n\nIf this error blocks `terraform destroy`, which plans the configuration first, run `terraform destroy -refresh=false`."
+const destroyHint = "\n\nIf this error blocks `terraform destroy`, which plans the configuration first, run `terraform destroy -refresh=false`."
 
 // ReadResource records that the state contains a resource.
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
-	s.manages.Store(true)
+	s.hasState.Store(true)
 	return s.Server.ReadResource(ctx, req)
 }
 
 // PlanResourceChange appends the destroy hint to the last error of a plan.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	resp, err := s.Server.PlanResourceChange(ctx, req)
-	if err != nil || !s.manages.Load() || isNull(req.ProposedNewState) {
+	if err != nil || !s.hasState.Load() || isNull(req.ProposedNewState) {
 		return resp, err
 	}
 	for i := len(resp.Diagnostics) - 1; i >= 0; i-- {
 		if each := resp.Diagnostics[i]; each.Severity == tfprotov6.DiagnosticSeverityError {
-			each.Detail += destroyAnyway
+			each.Detail += destroyHint
 			break
 		}
 	}

@@ -20,8 +20,8 @@ type setting struct {
 	empty string
 	// verbatim is set for a password, which may start or end with whitespace.
 	verbatim bool
-	// wrong is set once an error has been reported for the setting, to suppress follow-up errors.
-	wrong bool
+	// reported is set once an error has been reported for the setting, to suppress follow-up errors.
+	reported bool
 	// hint is appended to the setting's error.
 	hint string
 }
@@ -123,7 +123,7 @@ func (s *settings) credentials() []*setting {
 }
 
 func (s *settings) readEndpoints(env lookup) {
-	if !s.endpoint.given() {
+	if !s.endpoint.isSet() {
 		fill(env, s.fallbackEndpoints)
 	}
 	fill(env, s.endpoint)
@@ -155,17 +155,17 @@ func (s *settings) readTrust(env lookup) {
 // the environment takes precedence over a user.
 func (s *settings) readCredentials(env lookup) {
 	switch {
-	case s.username.given():
+	case s.username.isSet():
 		fill(env, s.password, s.passwordFile)
-	case s.password.given(), s.passwordFile.given():
+	case s.password.isSet(), s.passwordFile.isSet():
 		fill(env, s.username)
-	case s.token.given():
-	case s.tokenID.given():
+	case s.token.isSet():
+	case s.tokenID.isSet():
 		fill(env, s.tokenSecret, s.tokenSecretFile)
 	default:
 		fill(env, s.token, s.tokenSecret, s.tokenSecretFile)
 		fill(env, s.tokenID)
-		if !s.token.given() && !s.tokenID.given() && !s.tokenSecret.given() && !s.tokenSecretFile.given() {
+		if !s.token.isSet() && !s.tokenID.isSet() && !s.tokenSecret.isSet() && !s.tokenSecretFile.isSet() {
 			fill(env, s.username, s.password, s.passwordFile)
 		}
 	}
@@ -174,7 +174,7 @@ func (s *settings) readCredentials(env lookup) {
 // fill reads a group of settings from the environment, unless the provider block sets one of them.
 func fill(env lookup, group ...*setting) {
 	for _, s := range group {
-		if s.given() {
+		if s.isSet() {
 			return
 		}
 	}
@@ -185,7 +185,7 @@ func fill(env lookup, group ...*setting) {
 		}
 		s.value = value
 		s.clean()
-		if s.fromEnv = s.given(); !s.given() && s.empty == "" {
+		if s.fromEnv = s.isSet(); !s.isSet() && s.empty == "" {
 			s.empty = s.env
 		}
 	}
@@ -216,8 +216,8 @@ func newSetting(at path.Path, env string, value *string) *setting {
 	return s
 }
 
-// given reports whether the setting has a value.
-func (s *setting) given() bool {
+// isSet reports whether the setting has a value.
+func (s *setting) isSet() bool {
 	return s.value != ""
 }
 

@@ -40,7 +40,7 @@ func TestSettings(t *testing.T) {
 			Endpoint: "https://pve1", FallbackEndpoints: []string{"https://pve2", "https://pve3"},
 			TokenID: tokenID, TokenSecret: secret, CAFile: "ca.pem", CAPEM: []byte{}, Cluster: "dc1",
 		},
-		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999}, LedgerPool: "terraform",
+		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999}, ReservationPool: "terraform",
 		FenceScope: proxmox.FenceScope{VMIDs: []int{101}, Nodes: []string{"pve-dc1-02"}},
 		Limits:     limiter.Limits{Requests: 8, TasksPerStorage: 1},
 	}
@@ -55,7 +55,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestSettingsOfTheEnvironment(t *testing.T) {
+func TestSettingsFromEnvironment(t *testing.T) {
 	t.Parallel()
 
 	var diags diag.Diagnostics
@@ -75,9 +75,9 @@ func TestSettingsOfTheEnvironment(t *testing.T) {
 	}
 }
 
-// TestTuningOfTheEnvironment checks that each limit and timeout in the block overrides the
+// TestLimitsAndTimeoutsFromEnvironment checks that each limit and timeout in the block overrides the
 // environment, and that an invalid environment value is reported by its variable.
-func TestTuningOfTheEnvironment(t *testing.T) {
+func TestLimitsAndTimeoutsFromEnvironment(t *testing.T) {
 	t.Parallel()
 
 	var diags diag.Diagnostics
@@ -104,9 +104,9 @@ func TestTuningOfTheEnvironment(t *testing.T) {
 	}
 }
 
-// TestInsecureTurnedOff checks that insecure = false in the block overrides the environment, whose
+// TestInsecureFalseOverridesEnvironment checks that insecure = false in the block overrides the environment, whose
 // CA is still used.
-func TestInsecureTurnedOff(t *testing.T) {
+func TestInsecureFalseOverridesEnvironment(t *testing.T) {
 	t.Parallel()
 
 	var diags diag.Diagnostics
@@ -116,9 +116,9 @@ func TestInsecureTurnedOff(t *testing.T) {
 	}
 }
 
-// TestCredentials checks that the block's credentials are used, and that without any the
+// TestCredentialPrecedence checks that the block's credentials are used, and that without any the
 // environment's token takes precedence over its user.
-func TestCredentials(t *testing.T) {
+func TestCredentialPrecedence(t *testing.T) {
 	t.Parallel()
 
 	token := environment{"PROXMOX_TOKEN_ID": tokenID, "PROXMOX_TOKEN_SECRET": secret}

@@ -10,7 +10,7 @@ import (
 
 // The cluster's stale list shows a new VM as the template that had its VMID before, and a new
 // template as a plain VM. Both must be recognized correctly.
-func TestListedAsAFormerGuest(t *testing.T) {
+func TestStaleGuestListEntriesAreCorrected(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}})
 	ctx := t.Context()
@@ -32,7 +32,7 @@ func TestListedAsAFormerGuest(t *testing.T) {
 		t.Errorf("the uid is that of %v: %s", vm["vmid"], diagnostics)
 	}
 	_, twins := lab.ReadDataSource(t, "proxmox_template", protocol.Object{"name": "nightly"})
-	twins.Says(t, "2 templates")
+	twins.WantContains(t, "2 templates")
 	for vmid, asked := range map[float64]protocol.Object{20001: {"name": "golden"}, 9101: {"name": "nightly", "most_recent": true}} {
 		if template, diagnostics := lab.ReadDataSource(t, "proxmox_template", asked); template["vmid"] != vmid {
 			t.Errorf("%v finds %v: %s", asked, template["vmid"], diagnostics)

@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPlansTellStoragesApart checks that a plan with a storage that its node cannot use reports
+// TestPlansReportWhyStorageIsNotEnabled checks that a plan with a storage that its node cannot use reports
 // whether it is disabled or limited to other nodes, with one API call for all plans.
-func TestPlansTellStoragesApart(t *testing.T) {
+func TestPlansReportWhyStorageIsNotEnabled(t *testing.T) {
 	t.Parallel()
 
 	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{

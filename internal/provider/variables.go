@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// othersVariables lists, after each of this provider's variables, the equivalent ones of the bpg
+// otherProviderVariables lists, after each of this provider's variables, the equivalent ones of the bpg
 // and Telmate providers, which are not read.
-var othersVariables = [][]string{
+var otherProviderVariables = [][]string{
 	{"PROXMOX_ENDPOINT", "PROXMOX_VE_ENDPOINT", "PM_API_URL"},
 	{"PROXMOX_TOKEN", "PROXMOX_VE_API_TOKEN"},
 	{"PROXMOX_TOKEN_ID", "PM_API_TOKEN_ID"},
@@ -22,7 +22,7 @@ var othersVariables = [][]string{
 // provider that is set instead, or "" if there are none.
 func renameHint(env lookup) string {
 	var renames []string
-	for _, names := range othersVariables {
+	for _, names := range otherProviderVariables {
 		if ours, _ := env(names[0]); ours != "" {
 			continue
 		}

@@ -15,10 +15,10 @@ import (
 // AccessService reads privileges and logs users in.
 type AccessService struct{ c *Client }
 
-// SignIn requests a ticket for a user. If password is empty, it logs in as the client's own user,
+// Login requests a ticket for a user. If password is empty, it logs in as the client's own user,
 // who must use password authentication.
-func (s *AccessService) SignIn(ctx context.Context, user, password string) (Ticket, error) {
-	return s.c.wire.SignIn(ctx, user, password)
+func (s *AccessService) Login(ctx context.Context, user, password string) (Ticket, error) {
+	return s.c.wire.Login(ctx, user, password)
 }
 
 // Permissions maps paths to privileges. The value says whether the privilege propagates to
@@ -36,7 +36,7 @@ func (p Permissions) Has(path, privilege string) bool {
 // ACL names.
 func (s *AccessService) Permissions(ctx context.Context, path string) (Permissions, error) {
 	query := url.Values{}
-	setGiven(query, "path", path)
+	setNonEmpty(query, "path", path)
 	var answer map[string]map[string]codec.Bool
 	if err := s.c.get(ctx, at("access", "permissions"), query, &answer); err != nil {
 		return nil, err
@@ -72,8 +72,8 @@ func (p Permissions) Below(path, privilege string) bool {
 	return false
 }
 
-// OnSome reports whether a privilege is held on any path with the given prefix.
-func (p Permissions) OnSome(prefix, privilege string) bool {
+// OnAny reports whether a privilege is held on any path with the given prefix.
+func (p Permissions) OnAny(prefix, privilege string) bool {
 	for path := range p {
 		if strings.HasPrefix(path, prefix) && p.Has(path, privilege) {
 			return true

@@ -62,9 +62,9 @@ type operation struct {
 	found, mode string
 }
 
-// Concern reports whether an operation affects a guest with this lock. Read the operations before
+// Affects reports whether an operation affects a guest with this lock. Read the operations before
 // the guest's status: an operation that ends in between has left the guest in its final state.
-func (o Operations) Concern(vmid int, lock string) bool {
+func (o Operations) Affects(vmid int, lock string) bool {
 	return o[vmid].what != "" || IsOperationLock(lock)
 }
 
@@ -98,7 +98,7 @@ func (c *Client) Operations(ctx context.Context, node string) (Operations, error
 }
 
 var (
-	textBackupBegins = regexp.MustCompile(`^INFO: Starting Backup of VM (\d+) `)
+	textBackupStarts = regexp.MustCompile(`^INFO: Starting Backup of VM (\d+) `)
 	// textBackupEnds is logged after the guest was restarted.
 	textBackupEnds = regexp.MustCompile(`^(INFO: Finished Backup of VM \d+ |ERROR: Backup of VM \d+ failed)`)
 )
@@ -117,7 +117,7 @@ func (c *Client) backupProgress(ctx context.Context, task codec.UPID) (int, oper
 			if textBackupEnds.MatchString(line) {
 				return 0, operation{}, nil
 			}
-			if found := textBackupBegins.FindStringSubmatch(line); found != nil {
+			if found := textBackupStarts.FindStringSubmatch(line); found != nil {
 				vmid, err := strconv.Atoi(found[1])
 				return vmid, op, err
 			}
@@ -146,8 +146,8 @@ type Activity struct {
 	Power string
 	// Restarts is set if a backup in stop mode will start the guest when it finishes.
 	Restarts bool
-	// Unseen is set if the token is not allowed to see the operation's task.
-	Unseen bool
+	// TaskHidden is set if the token is not allowed to see the operation's task.
+	TaskHidden bool
 }
 
 // Steady reports whether the guest's own power state is known and no operation is expected to
@@ -175,7 +175,7 @@ func (a Activity) String() string {
 		return guest + " is being started"
 	case a.Power != "":
 		return fmt.Sprintf("a %s of %s is in progress", a.Operation, guest)
-	case a.Unseen:
+	case a.TaskHidden:
 		return fmt.Sprintf("%s is locked (%s), and the %s may start it when it finishes; reading the task requires Sys.Audit on /nodes/%s",
 			guest, a.Status.Lock, a.Operation, a.Guest.Node)
 	case a.Task.IsZero():
@@ -185,8 +185,8 @@ func (a Activity) String() string {
 	return fmt.Sprintf("a %s of %s is in progress and may start the guest when it finishes", a.Operation, guest)
 }
 
-// judge derives a guest's own power state from the one that PVE reports.
-func (o Operations) judge(guest Guest, status GuestStatus) Activity {
+// activityOf derives a guest's own power state from the one that PVE reports.
+func (o Operations) activityOf(guest Guest, status GuestStatus) Activity {
 	op := o[guest.VMID]
 	if locked := operationByLock[status.Lock]; locked != "" && locked != op.what {
 		op = operation{what: locked}
@@ -216,8 +216,8 @@ func (c *Client) Activity(ctx context.Context, guest Guest) (Activity, error) {
 		return a, err
 	}
 	held, err := c.View.Permissions(ctx)
-	a.Unseen = !held.SeesTasks(guest.Node)
-	if a.Status.Running() && !a.Unseen {
+	a.TaskHidden = !held.SeesTasks(guest.Node)
+	if a.Status.Running() && !a.TaskHidden {
 		a.Power = StatusStopped // It is in prelaunch, and no task will resume it.
 	}
 	return a, err
@@ -232,16 +232,16 @@ func (c *Client) readActivity(ctx context.Context, guest Guest) (Activity, error
 	if err != nil {
 		return Activity{Guest: guest}, err
 	}
-	return operations.judge(guest, status), nil
+	return operations.activityOf(guest, status), nil
 }
 
 // ActivityOf is like [Client.Activity] for a guest from a list that was read after operations. It
 // makes no call unless an operation affects the guest.
 func (c *Client) ActivityOf(ctx context.Context, guest Guest, listed GuestStatus, operations Operations) (Activity, error) {
-	if operations.Concern(guest.VMID, listed.Lock) {
+	if operations.Affects(guest.VMID, listed.Lock) {
 		return c.Activity(ctx, guest)
 	}
-	return operations.judge(guest, listed), nil
+	return operations.activityOf(guest, listed), nil
 }
 
 // SeesTasks reports whether a node lists the tasks of other users.
@@ -260,7 +260,7 @@ func (c *Client) OwnPower(ctx context.Context, config *guestconfig.Config, liste
 	}
 	var operations Operations
 	if guest.Kind == guestconfig.KindContainer && !listed.Running() && last != StatusStopped && !IsOperationLock(listed.Lock) {
-		key := viewKey[Operations]{viewPlace{what: "live", node: guest.Node, id: "operations"}}
+		key := viewKey[Operations]{viewID{what: "live", node: guest.Node, id: "operations"}}
 		// On error, the reported state is the best information available.
 		operations, _ = shared(ctx, c.View, key, func(ctx context.Context) (Operations, error) { return c.Operations(ctx, guest.Node) })
 	}

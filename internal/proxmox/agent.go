@@ -37,9 +37,9 @@ func (s *VMService) AgentPing(ctx context.Context, node string, vmid int) error 
 func (s *VMService) AgentInterfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
 	var answer struct {
 		Result []struct {
-			Name      string        `json:"name"`
-			MAC       string        `json:"hardware-address"`
-			Addresses []toldAddress `json:"ip-addresses"`
+			Name      string            `json:"name"`
+			MAC       string            `json:"hardware-address"`
+			Addresses []reportedAddress `json:"ip-addresses"`
 		} `json:"result"`
 	}
 	if err := s.c.get(ctx, s.path(node, vmid, "agent", "network-get-interfaces"), nil, &answer); err != nil {
@@ -141,8 +141,8 @@ var unitName = regexp.MustCompile(`^[A-Za-z0-9_.][A-Za-z0-9_.:@\\-]*$`)
 // IsUnitName reports whether name is a valid systemd unit name.
 func IsUnitName(name string) bool { return len(name) <= 255 && unitName.MatchString(name) }
 
-// AgentAnswers reports whether a VM's agent responds to a ping.
-func (s *VMService) AgentAnswers(ctx context.Context, p *ProbeTarget) (bool, error) {
+// AgentResponds reports whether a VM's agent responds to a ping.
+func (s *VMService) AgentResponds(ctx context.Context, p *ProbeTarget) (bool, error) {
 	err := s.AgentPing(ctx, p.node, p.vmid)
 	if apierrors.IsAgentUnavailable(err) {
 		return false, nil
@@ -188,15 +188,15 @@ func (s *VMService) ServiceState(ctx context.Context, p *ProbeTarget, unit strin
 	}
 }
 
-// toldAddress is an interface address as reported from inside a guest.
-type toldAddress struct {
+// reportedAddress is an interface address as reported from inside a guest.
+type reportedAddress struct {
 	Address string    `json:"ip-address"`
 	Prefix  codec.Int `json:"prefix"`
 }
 
 // prefixesOf parses addresses and drops their zones. They come from the guest, so invalid ones are
 // skipped.
-func prefixesOf(told []toldAddress) []netip.Prefix {
+func prefixesOf(told []reportedAddress) []netip.Prefix {
 	var prefixes []netip.Prefix
 	for _, each := range told {
 		if address, err := netip.ParseAddr(each.Address); err == nil {

@@ -23,21 +23,21 @@ type Allocator struct {
 	// busy contains the VMIDs of guests that are being created. ours also contains those that this
 	// process has finished creating.
 	busy, ours map[int]bool
-	// refused contains the VMIDs of unmanaged guests, whether or not the token can see them.
-	refused map[int]bool
+	// unavailable contains the VMIDs of unmanaged guests, whether or not the token can see them.
+	unavailable map[int]bool
 	// tasks contains the clones that this process started, by UPID.
 	tasks map[string]bool
 	// targets caches the target VMID from each clone's log, by UPID.
-	targets map[string]int
-	ledger  *ledger
+	targets      map[string]int
+	reservations *reservations
 	// scans lets parallel creates share a read of the cluster, by guest kind and task node.
 	scans map[string]*flight[Scan]
 }
 
 func newAllocator(c *Client) *Allocator {
 	return &Allocator{
-		c: c, busy: map[int]bool{}, ours: map[int]bool{}, refused: map[int]bool{}, tasks: map[string]bool{},
-		targets: map[string]int{}, scans: map[string]*flight[Scan]{}, ledger: newLedger(c),
+		c: c, busy: map[int]bool{}, ours: map[int]bool{}, unavailable: map[int]bool{}, tasks: map[string]bool{},
+		targets: map[string]int{}, scans: map[string]*flight[Scan]{}, reservations: newReservations(c),
 	}
 }
 
@@ -46,14 +46,14 @@ type ExhaustedError struct {
 	Range VMIDRange
 	// Used is the number of VMIDs in use in the range, and Highest the highest of them.
 	Used, Highest int
-	// Entry is the pool that reserves the highest VMID, if no guest has that VMID.
-	Entry string
+	// Pool is the pool that reserves the highest VMID, if no guest has that VMID.
+	Pool string
 }
 
 func (e *ExhaustedError) Error() string {
-	if e.Entry != "" {
+	if e.Pool != "" {
 		return fmt.Sprintf("the VMID range %s is exhausted: only %d of its %d VMIDs are in use, but the pool %q reserves %d, and lower "+
-			"VMIDs are not reused while that pool exists", e.Range, e.Used, e.Range.Size(), e.Entry, e.Highest)
+			"VMIDs are not reused while that pool exists", e.Range, e.Used, e.Range.Size(), e.Pool, e.Highest)
 	}
 	return fmt.Sprintf("the VMID range %s is exhausted: %d of its %d VMIDs are in use, the highest is %d, and lower VMIDs are not "+
 		"reused while that guest exists; raise the upper end of the range", e.Range, e.Used, e.Range.Size(), e.Highest)
@@ -69,15 +69,15 @@ func (e *TakenError) Error() string {
 	return fmt.Sprintf("VMID %d is already in use, and the existing guest is not adopted (%s)", e.VMID, e.Detail)
 }
 
-// Room returns an [*ExhaustedError] if no VMID is available according to the shared view of the
+// CheckAvailable returns an [*ExhaustedError] if no VMID is available according to the shared view of the
 // cluster.
-func (a *Allocator) Room(ctx context.Context) error {
-	found, err := a.c.View.Census(ctx)
+func (a *Allocator) CheckAvailable(ctx context.Context) error {
+	found, err := a.c.View.Inventory(ctx)
 	if err != nil {
 		return err
 	}
-	used, highest := a.use(found)
-	if a.c.options.VMIDRange.above(highest) == 0 && (!a.c.ofTemplates || used == a.c.options.VMIDRange.Size()) {
+	used, highest := a.usage(found)
+	if a.c.options.VMIDRange.above(highest) == 0 && (!a.c.managesTemplates || used == a.c.options.VMIDRange.Size()) {
 		return a.exhausted(found, used, highest)
 	}
 	return nil
@@ -87,21 +87,21 @@ func (a *Allocator) Room(ctx context.Context) error {
 // configured vmid, and how many remain above it. The mark follows every guest in the range, because
 // there is no way to tell later which VMIDs were once in use.
 func (a *Allocator) Skipped(ctx context.Context, vmid int) (skipped, left int, err error) {
-	found, err := a.c.View.Census(ctx)
-	if err != nil || a.c.ofTemplates {
+	found, err := a.c.View.Inventory(ctx)
+	if err != nil || a.c.managesTemplates {
 		return 0, 0, err
 	}
-	_, mark := a.use(found)
+	_, mark := a.usage(found)
 	bounds := a.c.options.VMIDRange
 	return max(bounds.above(mark)-bounds.above(vmid-1), 0), bounds.above(vmid), nil
 }
 
 // exhausted builds the error, naming what occupies the end of the range: a guest or a reservation
 // pool.
-func (a *Allocator) exhausted(found Census, used, last int) *ExhaustedError {
+func (a *Allocator) exhausted(found Inventory, used, last int) *ExhaustedError {
 	err := &ExhaustedError{Range: a.c.options.VMIDRange, Used: used, Highest: last}
 	if !found.has(last) && slices.Contains(found.reserved, last) {
-		err.Entry = a.ledger.entry(last)
+		err.Pool = a.reservations.entry(last)
 	}
 	return err
 }
@@ -109,15 +109,15 @@ func (a *Allocator) exhausted(found Census, used, last int) *ExhaustedError {
 // Take reserves the configured vmid or, if it is 0, the next free one, both in this process and in
 // the cluster. It updates found with the reservations that it reads. unseen means that an unlisted
 // VMID turned out to be in use, so the token does not see all guests.
-func (a *Allocator) Take(ctx context.Context, vmid int, found *Census, unseen bool) (int, error) {
+func (a *Allocator) Take(ctx context.Context, vmid int, found *Inventory, unseen bool) (int, error) {
 	if vmid != 0 {
 		if err := a.reserve(vmid); err != nil {
 			return 0, err
 		}
-		return vmid, a.ledger.note(ctx, vmid, found.reserved)
+		return vmid, a.reservations.reserveConfigured(ctx, vmid, found.reserved)
 	}
 	for {
-		vmid, booked, err := a.book(ctx, found, unseen)
+		vmid, booked, err := a.tryReserve(ctx, found, unseen)
 		if booked {
 			return vmid, nil
 		}
@@ -128,11 +128,11 @@ func (a *Allocator) Take(ctx context.Context, vmid int, found *Census, unseen bo
 	}
 }
 
-// book picks a VMID and reserves it. At first it relies on the cluster's lists, since only the
+// tryReserve picks a VMID and reserves it. At first it relies on the cluster's lists, since only the
 // create call can prove that a VMID is free. Once PVE has rejected one, VMIDs of hidden guests are
 // skipped with a cheaper call.
-func (a *Allocator) book(ctx context.Context, found *Census, unseen bool) (vmid int, booked bool, _ error) {
-	known, done, err := a.ledger.begin(ctx, found.reserved)
+func (a *Allocator) tryReserve(ctx context.Context, found *Inventory, unseen bool) (vmid int, booked bool, _ error) {
+	known, done, err := a.reservations.begin(ctx, found.reserved)
 	if err != nil {
 		return 0, false, err
 	}
@@ -146,18 +146,18 @@ func (a *Allocator) book(ctx context.Context, found *Census, unseen bool) (vmid 
 	if err != nil {
 		return vmid, false, err
 	}
-	booked, now, err := a.ledger.book(ctx, vmid, known)
+	booked, now, err := a.reservations.reserve(ctx, vmid, known)
 	if now != nil {
 		found.reserved = now
 	}
 	return vmid, booked, err
 }
 
-// Tidy deletes reservation pools that are no longer needed.
-func (a *Allocator) Tidy(ctx context.Context) { a.ledger.tidy(ctx) }
+// PruneReservations deletes reservation pools that are no longer needed.
+func (a *Allocator) PruneReservations(ctx context.Context) { a.reservations.prune(ctx) }
 
-// use counts the VMIDs in use and finds the mark.
-func (a *Allocator) use(found Census) (used, mark int) {
+// usage counts the VMIDs in use and finds the mark.
+func (a *Allocator) usage(found Inventory) (used, mark int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	mark = a.mark
@@ -174,19 +174,19 @@ func (a *Allocator) use(found Census) (used, mark int) {
 		}
 	}
 	maps.Copy(taken, a.busy)
-	maps.Copy(taken, a.refused)
+	maps.Copy(taken, a.unavailable)
 	return len(taken), mark
 }
 
 // next reserves the next VMID above all that are in use.
-func (a *Allocator) next(found Census) (int, error) {
+func (a *Allocator) next(found Inventory) (int, error) {
 	bounds := a.c.options.VMIDRange
-	used, mark := a.use(found)
+	used, mark := a.usage(found)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	mark = max(mark, a.mark)
 	vmid := bounds.after(mark)
-	if vmid > bounds.Last && a.c.ofTemplates {
+	if vmid > bounds.Last && a.c.managesTemplates {
 		vmid = a.lowest(found)
 	}
 	if vmid > bounds.Last {
@@ -197,17 +197,17 @@ func (a *Allocator) next(found Census) (int, error) {
 }
 
 // lowest returns the lowest unused VMID, or the one just above the range if all are in use.
-func (a *Allocator) lowest(found Census) int {
+func (a *Allocator) lowest(found Inventory) int {
 	bounds := a.c.options.VMIDRange
 	vmid := bounds.after(0)
-	for vmid <= bounds.Last && (a.busy[vmid] || a.refused[vmid] || found.has(vmid)) {
+	for vmid <= bounds.Last && (a.busy[vmid] || a.unavailable[vmid] || found.has(vmid)) {
 		vmid = bounds.after(vmid)
 	}
 	return vmid
 }
 
 // nextFree reserves the next VMID that no guest has, including guests hidden from the token.
-func (a *Allocator) nextFree(ctx context.Context, found Census) (int, error) {
+func (a *Allocator) nextFree(ctx context.Context, found Inventory) (int, error) {
 	for {
 		vmid, err := a.next(found)
 		if err != nil {
@@ -221,7 +221,7 @@ func (a *Allocator) nextFree(ctx context.Context, found Census) (int, error) {
 		if free {
 			return vmid, nil
 		}
-		a.Refuse(vmid)
+		a.MarkTaken(vmid)
 	}
 }
 
@@ -256,20 +256,20 @@ func (a *Allocator) Forget(vmid int) {
 	delete(a.ours, vmid)
 }
 
-// Refuse ends the reservation of a VMID that belongs to an unmanaged guest. The VMID is not
+// MarkTaken ends the reservation of a VMID that belongs to an unmanaged guest. The VMID is not
 // allocated again.
-func (a *Allocator) Refuse(vmid int) {
+func (a *Allocator) MarkTaken(vmid int) {
 	a.Forget(vmid)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.refused[vmid] = true
+	a.unavailable[vmid] = true
 }
 
 // Retire prevents the VMID of a guest that this process destroyed from being allocated again.
 func (a *Allocator) Retire(vmid int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.refused[vmid], a.mark = true, max(a.mark, vmid)
+	a.unavailable[vmid], a.mark = true, max(a.mark, vmid)
 }
 
 // IsOurs reports whether this process created the guest or is creating it.
@@ -279,8 +279,8 @@ func (a *Allocator) IsOurs(vmid int) bool {
 	return a.ours[vmid]
 }
 
-// Began records a clone that this process started.
-func (a *Allocator) Began(upid codec.UPID) {
+// TrackClone records a clone that this process started.
+func (a *Allocator) TrackClone(upid codec.UPID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tasks[upid.String()] = true

@@ -26,7 +26,7 @@ type Scan struct {
 	// token can see them. A token always sees its own tasks. 0 represents a clone that has not
 	// logged its target yet.
 	Cloning map[int]bool
-	Census
+	Inventory
 }
 
 // Scan reads the clones running on the template's node and then the cluster's guests. In this
@@ -42,24 +42,24 @@ func (a *Allocator) Scan(ctx context.Context, node string, kind guestconfig.Kind
 	}
 	a.mu.Unlock()
 	return shared.do(ctx, func(ctx context.Context) (Scan, error) {
-		cloning, err := a.underway(ctx, node, kind)
+		cloning, err := a.pendingTargets(ctx, node, kind)
 		if err != nil {
 			return Scan{}, err
 		}
-		found, err := a.c.census(ctx)
-		return Scan{Cloning: cloning, Census: found}, err
+		found, err := a.c.inventory(ctx)
+		return Scan{Cloning: cloning, Inventory: found}, err
 	})
 }
 
-// underway returns the VMIDs that running tasks of other processes are creating.
-func (a *Allocator) underway(ctx context.Context, node string, kind guestconfig.Kind) (map[int]bool, error) {
+// pendingTargets returns the VMIDs that running tasks of other processes are creating.
+func (a *Allocator) pendingTargets(ctx context.Context, node string, kind guestconfig.Kind) (map[int]bool, error) {
 	running, err := a.c.Tasks.Running(ctx, node, "")
 	if err != nil {
 		return nil, err
 	}
 	targets := map[int]bool{}
 	for _, upid := range running {
-		if !slices.Contains(makers[kind], upid.Type) || a.isOurTask(upid) {
+		if !slices.Contains(createTaskTypes[kind], upid.Type) || a.isOurTask(upid) {
 			continue
 		}
 		vmid, err := a.target(ctx, upid)
@@ -109,7 +109,7 @@ const (
 	taskRestoreContainer = "vzrestore"
 )
 
-var makers = map[guestconfig.Kind][]string{
+var createTaskTypes = map[guestconfig.Kind][]string{
 	guestconfig.KindVM:        {taskClone, taskCreateVM, taskRestoreVM},
 	guestconfig.KindContainer: {taskCloneContainer, taskCreateContainer, taskRestoreContainer},
 }

@@ -10,29 +10,29 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-func TestAllocatorRoom(t *testing.T) {
+func TestAllocatorDetectsExhaustedRange(t *testing.T) {
 	t.Parallel()
 
 	full := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10009, "pve1", "last")}))
 	var exhausted *ExhaustedError
-	if err := full.IDs.Room(t.Context()); !errors.As(err, &exhausted) {
+	if err := full.IDs.CheckAvailable(t.Context()); !errors.As(err, &exhausted) {
 		t.Errorf("full: %v", err)
 	}
 	roomy := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10008, "pve1", "x"), pvetest.VMResource(20000, "pve1", "y")}))
-	if err := roomy.IDs.Room(t.Context()); err != nil {
+	if err := roomy.IDs.CheckAvailable(t.Context()); err != nil {
 		t.Errorf("one left: %v", err)
 	}
 }
 
-// TestAllocatorNeverGoesBack checks that a VMID is not allocated twice, whether its guest was
+// TestAllocatorNeverReusesVMIDs checks that a VMID is not allocated twice, whether its guest was
 // created, destroyed or rejected.
-func TestAllocatorNeverGoesBack(t *testing.T) {
+func TestAllocatorNeverReusesVMIDs(t *testing.T) {
 	t.Parallel()
 
 	a := script(t).IDs
 	var got []int
 	for _, end := range []func(int){a.Release, a.Forget, func(int) {}} {
-		vmid, err := a.next(Census{})
+		vmid, err := a.next(Inventory{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +42,7 @@ func TestAllocatorNeverGoesBack(t *testing.T) {
 	if err := a.reserve(10007); err != nil {
 		t.Fatal(err)
 	}
-	vmid, err := a.next(Census{})
+	vmid, err := a.next(Inventory{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,14 +63,14 @@ func TestAllocatorNeverGoesBack(t *testing.T) {
 	}
 }
 
-// TestIDsOfTemplates checks that template VMIDs come from their own range, ignore guest
+// TestTemplateVMIDsUseOwnRange checks that template VMIDs come from their own range, ignore guest
 // reservations, and are reused when no higher ones are left.
-func TestIDsOfTemplates(t *testing.T) {
+func TestTemplateVMIDsUseOwnRange(t *testing.T) {
 	t.Parallel()
 
-	c := fakeClient(t, pvetest.Play(t), func(o *Options) { o.TemplateRange, o.LedgerPool = VMIDRange{First: 9000, Last: 9003}, "terraform" }).Templates()
-	found := Census{
-		Guests: []Resource{{VMID: 9000}, {VMID: 9002}, {VMID: 10005}}, places: map[int]int{9000: 0, 9002: 1, 10005: 2}, reserved: []int{10005},
+	c := fakeClient(t, pvetest.Play(t), func(o *Options) { o.TemplateRange, o.ReservationPool = VMIDRange{First: 9000, Last: 9003}, "terraform" }).Templates()
+	found := Inventory{
+		Guests: []Resource{{VMID: 9000}, {VMID: 9002}, {VMID: 10005}}, indexes: map[int]int{9000: 0, 9002: 1, 10005: 2}, reserved: []int{10005},
 	}
 	for _, want := range []int{9003, 9001} {
 		if got, err := c.IDs.Take(t.Context(), 0, &found, false); err != nil || got != want {
@@ -83,15 +83,15 @@ func TestIDsOfTemplates(t *testing.T) {
 	}
 }
 
-// TestIDsOfUnseenTemplates checks that the VMID of a guest hidden from the token is queried only
+// TestHiddenTemplateVMIDIsCheckedOnce checks that the VMID of a guest hidden from the token is queried only
 // once.
-func TestIDsOfUnseenTemplates(t *testing.T) {
+func TestHiddenTemplateVMIDIsCheckedOnce(t *testing.T) {
 	t.Parallel()
 
 	const next = "GET /cluster/nextid?vmid="
 	pve := pvetest.Play(t, pvetest.On(next+"9000").Fail(400, "VM 9000 already exists"), pvetest.On(next+"9001").Data("9001"))
 	c := fakeClient(t, pve, func(o *Options) { o.TemplateRange = VMIDRange{First: 9000, Last: 9002} }).Templates()
-	found := Census{Guests: []Resource{{VMID: 9002}}, places: map[int]int{9002: 0}}
+	found := Inventory{Guests: []Resource{{VMID: 9002}}, indexes: map[int]int{9002: 0}}
 	if got, err := c.IDs.Take(t.Context(), 0, &found, true); err != nil || got != 9001 {
 		t.Errorf("%d (%v), want 9001", got, err)
 	}
@@ -101,9 +101,9 @@ func TestIDsOfUnseenTemplates(t *testing.T) {
 	}
 }
 
-// TestFlightSharesOnlyWhatBeginsLater checks that no caller gets the result of a read that started
+// TestFlightNeverReturnsEarlierRead checks that no caller gets the result of a read that started
 // before its call.
-func TestFlightSharesOnlyWhatBeginsLater(t *testing.T) {
+func TestFlightNeverReturnsEarlierRead(t *testing.T) {
 	t.Parallel()
 
 	var f flight[int]
@@ -146,9 +146,9 @@ func TestFlightSharesOnlyWhatBeginsLater(t *testing.T) {
 	}
 }
 
-// TestFlightEnds checks that a shared read has its own timeout. It outlives its first caller's
+// TestFlightHasOwnTimeout checks that a shared read has its own timeout. It outlives its first caller's
 // deadline, so without one it could block later callers forever.
-func TestFlightEnds(t *testing.T) {
+func TestFlightHasOwnTimeout(t *testing.T) {
 	t.Parallel()
 	var f flight[bool]
 	bounded, err := f.do(t.Context(), func(ctx context.Context) (bool, error) {

@@ -10,13 +10,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// Census is the cluster's resource list: the guests, the reserved VMIDs, and the storages available
+// Inventory is the cluster's resource list: the guests, the reserved VMIDs, and the storages available
 // on each node.
-type Census struct {
+type Inventory struct {
 	// Guests are the guests that the token can see.
 	Guests []Resource
-	// places maps VMIDs to indexes in Guests.
-	places   map[int]int
+	// indexes maps VMIDs to indexes in Guests.
+	indexes  map[int]int
 	reserved []int
 	// pools are the pools that the token can see.
 	pools map[string]bool
@@ -25,8 +25,8 @@ type Census struct {
 }
 
 // has reports whether a guest is listed.
-func (c Census) has(vmid int) bool {
-	_, listed := c.places[vmid]
+func (c Inventory) has(vmid int) bool {
+	_, listed := c.indexes[vmid]
 	return listed
 }
 
@@ -41,19 +41,19 @@ const storageAvailable = "available"
 // after a node goes offline, PVE keeps listing the statuses that it last reported.
 const statusUnknown = "unknown"
 
-// census lists the resources that the token can see, including reservation pools. PVE lists pools
+// inventory lists the resources that the token can see, including reservation pools. PVE lists pools
 // only if the request has no type filter.
-func (c *Client) census(ctx context.Context) (Census, error) {
+func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	resources, err := c.Cluster.Resources(ctx, "")
 	if err != nil {
-		return Census{}, err
+		return Inventory{}, err
 	}
-	found, nodes := Census{places: make(map[int]int, len(resources)), storages: map[nodeStorage]string{}, pools: map[string]bool{}}, nodeStatuses{}
+	found, nodes := Inventory{indexes: make(map[int]int, len(resources)), storages: map[nodeStorage]string{}, pools: map[string]bool{}}, nodeStatuses{}
 	for _, r := range resources {
 		switch r.Type {
 		case "pool":
 			found.pools[r.Pool] = true
-			if vmid, ok := c.IDs.ledger.idOf(r.Pool); ok {
+			if vmid, ok := c.IDs.reservations.idOf(r.Pool); ok {
 				found.reserved = append(found.reserved, vmid)
 			}
 		case "node":
@@ -63,7 +63,7 @@ func (c *Client) census(ctx context.Context) (Census, error) {
 				found.storages[nodeStorage{r.Node, r.Storage}] = r.Content
 			}
 		case string(guestconfig.KindVM), string(guestconfig.KindContainer):
-			found.places[r.VMID] = len(found.Guests)
+			found.indexes[r.VMID] = len(found.Guests)
 			found.Guests = append(found.Guests, r)
 		}
 	}
@@ -75,10 +75,10 @@ func (c *Client) census(ctx context.Context) (Census, error) {
 	}
 	slices.Sort(found.reserved)
 	nodes.addUnlisted(found.Guests)
-	if !wire.IsProving(ctx) && !nodes.mostOnline() {
+	if !wire.RequiresQuorum(ctx) && !nodes.majorityOnline() {
 		// The responding node may be cut off from the cluster, so repeat the read on a quorate
 		// node.
-		return c.census(c.Proving(ctx))
+		return c.inventory(c.RequireQuorum(ctx))
 	}
 	return found, nil
 }
@@ -87,7 +87,7 @@ func (c *Client) census(ctx context.Context) (Census, error) {
 // reachable on a node and accepts a content type. The list may be five minutes old. If Offers
 // returns false, only the node itself can tell: see [View.Storages].
 func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
-	found, err := v.Census(ctx)
+	found, err := v.Inventory(ctx)
 	contents, available := found.storages[nodeStorage{node, storage}]
 	return err == nil && available && slices.Contains(strings.Split(contents, ","), content)
 }

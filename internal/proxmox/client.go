@@ -52,45 +52,45 @@ type Client struct {
 	Clock Clock
 
 	options Options
-	// ofTemplates is set if the guests that this client manages are templates.
-	ofTemplates bool
-	limits      *limiter.Limiter
-	wire        *wire.Client
-	learnt      *learnt
+	// managesTemplates is set if the guests that this client manages are templates.
+	managesTemplates bool
+	limits           *limiter.Limiter
+	wire             *wire.Client
+	quorum           *quorumCache
 }
 
 // New validates the options and builds a client without sending a request. All problems are
 // returned together as joined [*OptionError] values.
 func New(o Options) (*Client, error) {
 	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
-	c := &Client{options: o, limits: limiter.New(o.Limits), learnt: &learnt{}}
+	c := &Client{options: o, limits: limiter.New(o.Limits), quorum: &quorumCache{}}
 	var p wire.Problems
-	c.wire = wire.New(o.Connection, o.Limits.Requests, c.askMembership, &p)
+	c.wire = wire.New(o.Connection, o.Limits.Requests, c.checkMembership, &p)
 	o.check(&p)
 	if err := p.Err(); err != nil {
 		return nil, err
 	}
 	c.Clock = c.wire.Clock()
 	c.View = newView(c)
-	c.serve()
+	c.initServices()
 	return c, nil
 }
 
 // Templates returns a client that creates, changes and destroys templates in the configured
 // template range. It shares everything else with c.
 func (c *Client) Templates() *Client {
-	t := &Client{Clock: c.Clock, View: c.View, options: c.options, limits: c.limits, wire: c.wire, learnt: c.learnt, ofTemplates: true}
-	t.options.VMIDRange, t.options.LedgerPool = c.options.TemplateRange, ""
-	t.serve()
+	t := &Client{Clock: c.Clock, View: c.View, options: c.options, limits: c.limits, wire: c.wire, quorum: c.quorum, managesTemplates: true}
+	t.options.VMIDRange, t.options.ReservationPool = c.options.TemplateRange, ""
+	t.initServices()
 	return t
 }
 
-// OfTemplates reports whether the client manages templates. Other clients never treat a template as
+// ManagesTemplates reports whether the client manages templates. Other clients never treat a template as
 // a managed guest.
-func (c *Client) OfTemplates() bool { return c.ofTemplates }
+func (c *Client) ManagesTemplates() bool { return c.managesTemplates }
 
-// serve initializes the services, the gate and the allocator.
-func (c *Client) serve() {
+// initServices initializes the services, the gate and the allocator.
+func (c *Client) initServices() {
 	c.Cluster = &ClusterService{c: c}
 	c.Nodes = &NodeService{c: c}
 	c.VMs = &VMService{GuestService{c: c, kind: guestconfig.KindVM}}
@@ -131,24 +131,24 @@ func (c *Client) Retry(ctx context.Context, try func() (again bool, err error)) 
 	return c.wire.Retry(ctx, try)
 }
 
-// CheckSignIn sends one request to verify PVE's certificate and the credentials. An unreachable
+// CheckLogin sends one request to verify PVE's certificate and the credentials. An unreachable
 // endpoint is not an error here; the next call reports it.
-func (c *Client) CheckSignIn(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, signInTimeout)
+func (c *Client) CheckLogin(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, loginCheckTimeout)
 	defer cancel()
-	var answer versionAnswer
+	var answer versionResponse
 	err := c.wire.GetOnce(ctx, at("version"), &answer)
 	if apierrors.IsUnavailable(err) || ctx.Err() != nil {
 		return nil
 	}
 	if err == nil {
-		c.Cluster.keepVersion(answer)
+		c.Cluster.cacheVersion(answer)
 	}
 	return err
 }
 
-// signInTimeout is the timeout of [Client.CheckSignIn]. PVE takes three seconds to reject a token.
-const signInTimeout = 10 * time.Second
+// loginCheckTimeout is the timeout of [Client.CheckLogin]. PVE takes three seconds to reject a token.
+const loginCheckTimeout = 10 * time.Second
 
 // VMIDRange returns the client's VMID range.
 func (c *Client) VMIDRange() VMIDRange { return c.options.VMIDRange }
@@ -173,15 +173,15 @@ func (c *Client) Caller() (user, token string) {
 	return user, c.options.TokenID
 }
 
-// setGiven sets a parameter unless its value is empty.
-func setGiven(params url.Values, name, value string) {
+// setNonEmpty sets a parameter unless its value is empty.
+func setNonEmpty(params url.Values, name, value string) {
 	if value != "" {
 		params.Set(name, value)
 	}
 }
 
-// Heavy runs a heavy task, such as creating a guest, as soon as the limit for its site allows.
-func (c *Client) Heavy(ctx context.Context, at limiter.Site, task func(context.Context) error) error {
+// RunHeavy runs a heavy task, such as creating a guest, as soon as the limit for its site allows.
+func (c *Client) RunHeavy(ctx context.Context, at limiter.Site, task func(context.Context) error) error {
 	return c.limits.Run(ctx, at, task)
 }
 

@@ -172,27 +172,27 @@ type Resource struct {
 }
 
 // versionKey is the cache key of the version, which is read once per client.
-var versionKey = viewKey[Version]{viewPlace{what: "version", life: math.MaxInt64}}
+var versionKey = viewKey[Version]{viewID{what: "version", ttl: math.MaxInt64}}
 
 // Version returns the version of the responding node. It is read once per client.
 func (s *ClusterService) Version(ctx context.Context) (Version, error) {
 	return shared(ctx, s.c.View, versionKey, func(ctx context.Context) (Version, error) { return s.c.version(ctx, at("version")) })
 }
 
-// keepVersion caches the version from a response that the client already has. If it cannot be
+// cacheVersion caches the version from a response that the client already has. If it cannot be
 // parsed, it is requested again when needed.
-func (s *ClusterService) keepVersion(answer versionAnswer) {
+func (s *ClusterService) cacheVersion(answer versionResponse) {
 	if version, err := answer.parse(); err == nil {
-		keep(s.c.View, versionKey, version)
+		cacheValue(s.c.View, versionKey, version)
 	}
 }
 
-type versionAnswer struct {
+type versionResponse struct {
 	Version string `json:"version"`
 	Release string `json:"release"`
 }
 
-func (a versionAnswer) parse() (Version, error) {
+func (a versionResponse) parse() (Version, error) {
 	v, err := ParseVersion(a.Version)
 	if err != nil {
 		return Version{}, err
@@ -202,7 +202,7 @@ func (a versionAnswer) parse() (Version, error) {
 }
 
 func (c *Client) version(ctx context.Context, path wire.Route) (Version, error) {
-	var answer versionAnswer
+	var answer versionResponse
 	if err := c.get(ctx, path, nil, &answer); err != nil {
 		return Version{}, err
 	}
@@ -227,7 +227,7 @@ func (s *ClusterService) Identity(ctx context.Context) (string, error) {
 // "sdn") or, if kind is "", of all kinds.
 func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource, error) {
 	query := url.Values{}
-	setGiven(query, "type", kind)
+	setNonEmpty(query, "type", kind)
 	var resources []Resource
 	err := s.c.get(ctx, at("cluster", "resources"), query, &resources)
 	return resources, err
@@ -237,7 +237,7 @@ func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource
 // it the only proof that a guest does not exist: a 403 or a missing list entry proves nothing.
 func (s *ClusterService) VMIDFree(ctx context.Context, vmid int) (bool, error) {
 	query := url.Values{"vmid": {strconv.Itoa(vmid)}}
-	err := s.c.get(s.c.Proving(ctx), at("cluster", "nextid"), query, nil)
+	err := s.c.get(s.c.RequireQuorum(ctx), at("cluster", "nextid"), query, nil)
 	if apierrors.IsExists(err) {
 		return false, nil
 	}

@@ -38,9 +38,9 @@ func newClosingPVE(t *testing.T) (pve *recordedPVE, opened *atomic.Int32) {
 	return &recordedPVE{Server: server}, opened
 }
 
-// TestConnectionsOfARefresh makes the calls of a refresh of a thousand guests on three nodes, ten
+// TestRefreshConnectionCount makes the calls of a refresh of a thousand guests on three nodes, ten
 // at a time.
-func TestConnectionsOfARefresh(t *testing.T) {
+func TestRefreshConnectionCount(t *testing.T) {
 	t.Parallel()
 	pve, opened := newClosingPVE(t)
 	c := pve.client(t)

@@ -49,7 +49,7 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 	for name, value := range map[string]string{
 		"pool": r.Pool, "password": r.Password, "ssh-public-keys": strings.Join(r.SSHKeys, "\n"),
 	} {
-		setGiven(params, name, value)
+		setNonEmpty(params, name, value)
 	}
 	defer s.c.View.Drop(r.Node)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindContainer)), params)
@@ -81,12 +81,12 @@ func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to
 func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, storage string) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"volume": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
-	return s.task(ctx, own, http.MethodPost, []string{"move_volume"}, params, digested)
+	return s.task(ctx, own, http.MethodPost, []string{"move_volume"}, params, withDigest)
 }
 
-// MakeTemplate turns a stopped container into a template, and all its volumes into base volumes.
+// ConvertToTemplate turns a stopped container into a template, and all its volumes into base volumes.
 // PVE responds before its task, vztemplate, has ended.
-func (s *ContainerService) MakeTemplate(ctx context.Context, volumes *OwnedVolumes) error {
+func (s *ContainerService) ConvertToTemplate(ctx context.Context, volumes *OwnedVolumes) error {
 	own, slots := volumes.open()
 	if own == nil || len(slots) != len(own.Config().Volumes()) {
 		return ErrNoPermission
@@ -103,9 +103,9 @@ func (s *ContainerService) MakeTemplate(ctx context.Context, volumes *OwnedVolum
 // none for a stopped container.
 func (s *ContainerService) Interfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
 	var answer []struct {
-		Name      string        `json:"name"`
-		MAC       string        `json:"hwaddr"`
-		Addresses []toldAddress `json:"ip-addresses"`
+		Name      string            `json:"name"`
+		MAC       string            `json:"hwaddr"`
+		Addresses []reportedAddress `json:"ip-addresses"`
 	}
 	if err := s.c.get(ctx, s.path(node, vmid, "interfaces"), nil, &answer); err != nil {
 		return nil, err

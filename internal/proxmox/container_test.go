@@ -17,7 +17,7 @@ func TestContainersAndVMsAreNotConfused(t *testing.T) {
 			pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "x")}))
 		_, err := c.Gate.Own(t.Context(), ctGuest())
 		var refused *OwnershipError
-		if !errors.As(err, &refused) || refused.Ownership != Stranger || refused.Detail != "the id is a VM's now" {
+		if !errors.As(err, &refused) || refused.Ownership != Unmanaged || refused.Detail != "the id is a VM's now" {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -27,7 +27,7 @@ func TestContainersAndVMsAreNotConfused(t *testing.T) {
 			pvetest.On(pvetest.ListGuests).Data([]map[string]any{{"type": "lxc", "vmid": 10000, "node": "pve1", "name": "x"}}))
 		_, err := c.Gate.Own(t.Context(), ourGuest())
 		var refused *OwnershipError
-		if !errors.As(err, &refused) || refused.Ownership != Stranger || refused.Detail != "the id is a container's now" {
+		if !errors.As(err, &refused) || refused.Ownership != Unmanaged || refused.Detail != "the id is a container's now" {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -50,16 +50,16 @@ func TestDamagedContainer(t *testing.T) {
 	config.Current["net0"] = "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,type=veth"
 	guest := ctGuest()
 	guest.MACs = config.MACs()
-	if s := judge(guest, config); s.ownership != Damaged {
+	if s := classify(guest, config); s.ownership != Damaged {
 		t.Errorf("with its addresses and no marker it is %v", s.ownership)
 	}
 	config.Current["net0"] = "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:02,type=veth"
-	if s := judge(guest, config); s.ownership != Stranger {
+	if s := classify(guest, config); s.ownership != Unmanaged {
 		t.Errorf("with other addresses it is %v", s.ownership)
 	}
 }
 
-func TestMove(t *testing.T) {
+func TestMoveVolumeBetweenContainers(t *testing.T) {
 	t.Parallel()
 
 	upid := pvetest.UPIDOf("move_volume", "10000")

@@ -58,8 +58,8 @@ func (f *FenceNode) spend() (grant, error) {
 	return f.permission.spend()
 }
 
-// fences reports whether a fence permission allows the call.
-func fences(method string, rest []string) bool {
+// isFenceCall reports whether a fence permission allows the call.
+func isFenceCall(method string, rest []string) bool {
 	return method == http.MethodPost && len(rest) == 2 && rest[0] == "status" &&
 		slices.Contains([]string{"start", "stop", "shutdown"}, rest[1])
 }
@@ -71,7 +71,7 @@ func (g *Gate) FenceTarget(ctx context.Context, guest Guest) (*FenceTarget, erro
 	if !slices.Contains(g.c.options.FenceScope.VMIDs, guest.VMID) {
 		return nil, fmt.Errorf("%s is %w", guest, ErrFenceScope)
 	}
-	s, err := g.Look(ctx, guest)
+	s, err := g.Observe(ctx, guest)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func (s *VMService) SetLinks(ctx context.Context, p PowerPermission, config *gue
 		params.Set(slot, device.Text())
 	}
 	defer s.c.View.Drop(granted.node)
-	params = granted.params(params, digested)
+	params = granted.params(params, withDigest)
 	return s.c.call(granted.guard(ctx, params), http.MethodPut, s.path(granted.node, granted.vmid, "config"), params, nil)
 }
 

@@ -52,8 +52,8 @@ type FirewallScope struct {
 	Group string
 }
 
-// OfGuest reports whether the scope belongs to a guest.
-func (s FirewallScope) OfGuest() bool { return s.Kind == FirewallVM || s.Kind == FirewallContainer }
+// IsGuest reports whether the scope belongs to a guest.
+func (s FirewallScope) IsGuest() bool { return s.Kind == FirewallVM || s.Kind == FirewallContainer }
 
 // GuestKind returns the kind of guest that the scope belongs to.
 func (s FirewallScope) GuestKind() guestconfig.Kind {
@@ -279,7 +279,7 @@ func (s *FirewallService) Groups(ctx context.Context) (map[string]string, error)
 
 // FirewallMacros returns the sorted names of the macros that rules can use.
 func (v *View) FirewallMacros(ctx context.Context) ([]string, error) {
-	return shared(ctx, v, viewKey[[]string]{viewPlace{what: "macros"}}, func(ctx context.Context) ([]string, error) {
+	return shared(ctx, v, viewKey[[]string]{viewID{what: "macros"}}, func(ctx context.Context) ([]string, error) {
 		var list []struct {
 			Macro string `json:"macro"`
 		}
@@ -294,9 +294,9 @@ func (v *View) FirewallMacros(ctx context.Context) ([]string, error) {
 	})
 }
 
-// Hold locks a scope's firewall within this process until release is called. Without the lock, two
+// Lock locks a scope's firewall within this process until release is called. Without the lock, two
 // concurrent changes to one list would keep forcing each other to start over.
-func (s *FirewallService) Hold(ctx context.Context, scope FirewallScope) (release func(), err error) {
+func (s *FirewallService) Lock(ctx context.Context, scope FirewallScope) (release func(), err error) {
 	slot := s.slot(scope.String())
 	select {
 	case slot <- struct{}{}:
@@ -360,13 +360,13 @@ func (s *FirewallService) Log(ctx context.Context, scope FirewallScope, q Firewa
 	return lines, total, nil
 }
 
-// FirewallLogTimeForm is the layout of a log line's timestamp.
-const FirewallLogTimeForm = "02/Jan/2006:15:04:05 -0700"
+// FirewallLogTimeLayout is the layout of a log line's timestamp.
+const FirewallLogTimeLayout = "02/Jan/2006:15:04:05 -0700"
 
 // LocalAddress returns the source address from which this machine reaches the endpoint. It does not
 // account for NAT along the route.
 func (c *Client) LocalAddress(ctx context.Context) (netip.Addr, error) {
-	local, _, err := c.way(ctx)
+	local, _, err := c.endpointRoute(ctx)
 	return local, err
 }
 
@@ -381,12 +381,12 @@ func (c *Client) EndpointName() string {
 
 // EndpointAddress returns the address at which this machine reaches the first endpoint.
 func (c *Client) EndpointAddress(ctx context.Context) (netip.Addr, error) {
-	_, remote, err := c.way(ctx)
+	_, remote, err := c.endpointRoute(ctx)
 	return remote, err
 }
 
-// way returns the local and remote addresses of the route to the endpoint.
-func (c *Client) way(ctx context.Context) (local, remote netip.Addr, err error) {
+// endpointRoute returns the local and remote addresses of the route to the endpoint.
+func (c *Client) endpointRoute(ctx context.Context) (local, remote netip.Addr, err error) {
 	// Dialing UDP sends nothing; it only looks up the route in the kernel.
 	conn, err := (&net.Dialer{}).DialContext(ctx, "udp", c.wire.Host())
 	if err != nil {

@@ -35,7 +35,7 @@ type SharedFirewall struct {
 // SharedFirewall permits one mutation of a firewall that belongs to no guest. foreign is the user's
 // opt-in. It returns [ErrForeign] without that opt-in, and for a guest's firewall.
 func (g *Gate) SharedFirewall(scope FirewallScope, foreign bool) (*SharedFirewall, error) {
-	if !foreign || scope.OfGuest() {
+	if !foreign || scope.IsGuest() {
 		return nil, ErrForeign
 	}
 	granted := &SharedFirewall{scope: scope}
@@ -55,7 +55,7 @@ func (p *SharedFirewall) spendOn(scope FirewallScope) (FirewallScope, grant, err
 }
 
 func (o *Owned) spendOn(scope FirewallScope) (FirewallScope, grant, error) {
-	if o == nil || !scope.OfGuest() || scope.VMID != o.VMID() {
+	if o == nil || !scope.IsGuest() || scope.VMID != o.VMID() {
 		return FirewallScope{}, grant{}, ErrNoPermission
 	}
 	granted, err := o.spend()
@@ -70,7 +70,7 @@ func (g *Gate) Marked(ctx context.Context, kind guestconfig.Kind, vmid int) (Gue
 	if err := g.CheckRange(guest); err != nil {
 		return Guest{}, err
 	}
-	s, err := g.Look(ctx, guest)
+	s, err := g.Observe(ctx, guest)
 	if err != nil {
 		return Guest{}, err
 	}
@@ -182,14 +182,14 @@ func (s *FirewallService) AddMember(ctx context.Context, p FirewallPermission, s
 	if member.NoMatch {
 		params.Set("nomatch", codec.FormatBool(true))
 	}
-	setGiven(params, "comment", member.Comment)
+	setNonEmpty(params, "comment", member.Comment)
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset", set}, params)
 }
 
 // UpdateMember changes the nomatch flag and the comment of an IP set member.
 func (s *FirewallService) UpdateMember(ctx context.Context, p FirewallPermission, scope FirewallScope, set string, member FirewallMember, digest string) error {
 	params := url.Values{"nomatch": {codec.FormatBool(bool(member.NoMatch))}, "digest": {digest}}
-	setGiven(params, "comment", member.Comment)
+	setNonEmpty(params, "comment", member.Comment)
 	return s.change(ctx, p, scope, http.MethodPut, []string{"ipset", set, member.CIDR}, params)
 }
 
@@ -213,7 +213,7 @@ func (s *FirewallService) UpdateAlias(ctx context.Context, p FirewallPermission,
 
 func (a FirewallAlias) params() url.Values {
 	params := url.Values{"name": {a.Name}, "cidr": {a.CIDR}}
-	setGiven(params, "comment", a.Comment)
+	setNonEmpty(params, "comment", a.Comment)
 	return params
 }
 
@@ -225,7 +225,7 @@ func (s *FirewallService) DeleteAlias(ctx context.Context, p FirewallPermission,
 // CreateGroup creates the scope's security group. It fails if the name is taken ([IsExists]).
 func (s *FirewallService) CreateGroup(ctx context.Context, p FirewallPermission, scope FirewallScope, comment string) error {
 	params := url.Values{"group": {scope.Group}}
-	setGiven(params, "comment", comment)
+	setNonEmpty(params, "comment", comment)
 	return s.group(ctx, p, scope, params)
 }
 

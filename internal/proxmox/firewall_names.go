@@ -65,8 +65,8 @@ func IndexNames(there []FirewallName) FirewallNames {
 // Has reports whether a name in a rule can refer to one of the indexed names.
 func (index FirewallNames) Has(name FirewallName) bool { return index[name.folded(name.Scope)] }
 
-// MeansAny is [FirewallNames.Has] for a single name.
-func (n FirewallName) MeansAny(there []FirewallName) bool { return IndexNames(there).Has(n) }
+// MatchesAny is [FirewallNames.Has] for a single name.
+func (n FirewallName) MatchesAny(there []FirewallName) bool { return IndexNames(there).Has(n) }
 
 // folded returns the name in lower case with the given scope. PVE matches aliases
 // case-insensitively.
@@ -76,8 +76,8 @@ func (n FirewallName) folded(scope string) FirewallName {
 
 var nameReference = regexp.MustCompile(`^(\+?)(?:(guest|dc|sdn)/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 
-// NameIn returns the name that a rule's source or destination, or an IP set member, refers to.
-func NameIn(text string) (name FirewallName, ok bool) {
+// ParseFirewallName returns the name that a rule's source or destination, or an IP set member, refers to.
+func ParseFirewallName(text string) (name FirewallName, ok bool) {
 	match := nameReference.FindStringSubmatch(text)
 	switch {
 	case match == nil:
@@ -95,7 +95,7 @@ func (r FirewallRule) Names() []FirewallName {
 	}
 	var names []FirewallName
 	for _, end := range []string{r.Source, r.Destination} {
-		if name, ok := NameIn(end); ok {
+		if name, ok := ParseFirewallName(end); ok {
 			names = append(names, name)
 		}
 	}
@@ -104,7 +104,7 @@ func (r FirewallRule) Names() []FirewallName {
 
 // Names lists the names that a scope's rules can refer to.
 func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]FirewallName, error) {
-	if !scope.OfGuest() {
+	if !scope.IsGuest() {
 		scope = FirewallScope{Kind: FirewallCluster}
 	}
 	var names []FirewallName
@@ -118,14 +118,14 @@ func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]Fir
 	return names, err
 }
 
-// NamedBy returns, for each of a scope's names, the firewalls whose rules or IP sets refer to it. A
+// ReferencedBy returns, for each of a scope's names, the firewalls whose rules or IP sets refer to it. A
 // guest's names can be used only by that guest, and the cluster's by any firewall. PVE deletes a
 // name even if it is in use, after which those rules have no effect. A firewall that cannot be read
 // is assumed to refer to all names.
-func (s *FirewallService) NamedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
+func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
 	scopes := []FirewallScope{scope}
-	if !scope.OfGuest() {
-		ctx = s.c.Proving(ctx) // The caller relies on an empty result.
+	if !scope.IsGuest() {
+		ctx = s.c.RequireQuorum(ctx) // The caller relies on an empty result.
 		var err error
 		if scopes, err = s.scopes(ctx); err != nil {
 			return nil, err
@@ -198,7 +198,7 @@ func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, na
 		has = append(has, rule.Names()...)
 	}
 	if slices.ContainsFunc(names, func(name FirewallName) bool { return name.Kind == nameOfAlias }) {
-		members, err := s.membersNamed(ctx, scope)
+		members, err := s.memberAliases(ctx, scope)
 		if err != nil {
 			return nil, err
 		}
@@ -206,7 +206,7 @@ func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, na
 	}
 	sought := IndexNames(names)
 	has = slices.DeleteFunc(has, func(in FirewallName) bool { return !sought.Has(in) })
-	if len(has) > 0 && scope.OfGuest() {
+	if len(has) > 0 && scope.IsGuest() {
 		there, err := s.Names(ctx, scope)
 		if err != nil {
 			return nil, err
@@ -225,9 +225,9 @@ func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, na
 	}), nil
 }
 
-// membersNamed returns the aliases used in a scope's IP sets.
-func (s *FirewallService) membersNamed(ctx context.Context, scope FirewallScope) ([]FirewallName, error) {
-	if !scope.OfGuest() && scope.Kind != FirewallCluster {
+// memberAliases returns the aliases used in a scope's IP sets.
+func (s *FirewallService) memberAliases(ctx context.Context, scope FirewallScope) ([]FirewallName, error) {
+	if !scope.IsGuest() && scope.Kind != FirewallCluster {
 		return nil, nil
 	}
 	sets, _, err := s.Sets(ctx, scope)
@@ -241,7 +241,7 @@ func (s *FirewallService) membersNamed(ctx context.Context, scope FirewallScope)
 			return nil, err
 		}
 		for _, member := range members {
-			if name, ok := NameIn(member.CIDR); ok {
+			if name, ok := ParseFirewallName(member.CIDR); ok {
 				named = append(named, name)
 			}
 		}

@@ -47,12 +47,12 @@ func withNames(t *testing.T, version string) cluster {
 	return c
 }
 
-// TestNamedBy finds the firewalls whose rules depend on a name.
-func TestNamedBy(t *testing.T) {
+// TestFirewallNameReferences finds the firewalls whose rules depend on a name.
+func TestFirewallNameReferences(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		c := withNames(t, version)
-		found, err := c.Firewall.NamedBy(t.Context(), clusterFirewall, []proxmox.FirewallName{office, spare, admins, web})
+		found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, []proxmox.FirewallName{office, spare, admins, web})
 		const want = "map[the alias office:[cluster vm/500] the security group web:[node/pve2] the IP set admins:[security_group/web]]"
 		if err != nil || fmt.Sprint(found) != want {
 			t.Errorf("found %v, %v", found, err)
@@ -61,7 +61,7 @@ func TestNamedBy(t *testing.T) {
 		// Without its own alias, the rule of VM 501 would refer to the cluster's.
 		own := proxmox.AliasName("office", proxmox.NameOfGuest)
 		for vmid, want := range map[int][]string{501: nil, 502: {"vm/502"}} {
-			found, err := c.Firewall.NamedBy(t.Context(), proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: vmid}, []proxmox.FirewallName{own})
+			found, err := c.Firewall.ReferencedBy(t.Context(), proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: vmid}, []proxmox.FirewallName{own})
 			if err != nil || !slices.Equal(found[own], want) {
 				t.Errorf("of %d: found %v, %v", vmid, found, err)
 			}
@@ -69,8 +69,8 @@ func TestNamedBy(t *testing.T) {
 	})
 }
 
-// TestNamedByUnread checks that a name never counts as unused while a firewall cannot be read.
-func TestNamedByUnread(t *testing.T) {
+// TestUnreadableFirewallCountsAsReference checks that a name never counts as unused while a firewall cannot be read.
+func TestUnreadableFirewallCountsAsReference(t *testing.T) {
 	t.Parallel()
 	c := withNames(t, "9.2")
 	names := []proxmox.FirewallName{spare, office}
@@ -81,26 +81,26 @@ func TestNamedByUnread(t *testing.T) {
 		".*/qemu/500/firewall/refs":      "vm/500",
 	} {
 		c.forbid(t, path)
-		found, err := c.Firewall.NamedBy(t.Context(), clusterFirewall, names)
+		found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names)
 		if err != nil || len(found[spare]) != 1 || !strings.HasPrefix(found[spare][0], who+" perhaps") {
 			t.Errorf("without %s: found %v, %v", path, found, err)
 		}
 	}
 	for _, list := range []string{"/cluster/firewall/groups", "/cluster/resources"} {
 		c.forbid(t, list)
-		if found, err := c.Firewall.NamedBy(t.Context(), clusterFirewall, names); !apierrors.IsPermission(err) {
+		if found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names); !apierrors.IsPermission(err) {
 			t.Errorf("without %s: found %v, %v", list, found, err)
 		}
 	}
 }
 
-// TestNamesOfANode checks that a node has no names of its own, and can use the cluster's.
-func TestNamesOfANode(t *testing.T) {
+// TestNodeUsesClusterFirewallNames checks that a node has no names of its own, and can use the cluster's.
+func TestNodeUsesClusterFirewallNames(t *testing.T) {
 	t.Parallel()
 	names, err := withNames(t, "9.2").Firewall.Names(t.Context(), proxmox.FirewallScope{Kind: proxmox.FirewallNode, Node: "pve1"})
 	pvetest.NoError(t, err)
 	for text, want := range map[string]bool{"office": true, "+dc/admins": true, "+office": false, "guest/office": false, "192.0.2.1": false} {
-		if name, ok := proxmox.NameIn(text); (ok && name.MeansAny(names)) != want {
+		if name, ok := proxmox.ParseFirewallName(text); (ok && name.MatchesAny(names)) != want {
 			t.Errorf("%s among %v: want %t", text, names, want)
 		}
 	}

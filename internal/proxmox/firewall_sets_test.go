@@ -86,12 +86,12 @@ func TestFirewallListsFail(t *testing.T) {
 	}
 }
 
-// TestFirewallHold checks that locking a firewall excludes other callers, but does not block other
+// TestFirewallLockIsPerScope checks that locking a firewall excludes other callers, but does not block other
 // firewalls.
-func TestFirewallHold(t *testing.T) {
+func TestFirewallLockIsPerScope(t *testing.T) {
 	t.Parallel()
 	firewall, scope := script(t).Firewall, guestScope()
-	release, err := firewall.Hold(t.Context(), scope)
+	release, err := firewall.Lock(t.Context(), scope)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestFirewallHold(t *testing.T) {
 	elsewhere.Node = "another" // A guest's firewall is the same on each node.
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := firewall.Hold(ended, elsewhere); !errors.Is(err, context.Canceled) {
+	if _, err := firewall.Lock(ended, elsewhere); !errors.Is(err, context.Canceled) {
 		t.Errorf("it is held twice: %v", err)
 	}
 	for _, other := range []FirewallScope{
@@ -110,12 +110,12 @@ func TestFirewallHold(t *testing.T) {
 		{Kind: FirewallGroup, Group: "web"},
 		{Kind: FirewallGroup, Group: "db"},
 	} {
-		if _, err := firewall.Hold(t.Context(), other); err != nil {
+		if _, err := firewall.Lock(t.Context(), other); err != nil {
 			t.Errorf("%s waits: %v", other, err)
 		}
 	}
 	release()
-	if _, err := firewall.Hold(t.Context(), elsewhere); err != nil {
+	if _, err := firewall.Lock(t.Context(), elsewhere); err != nil {
 		t.Errorf("it was not released: %v", err)
 	}
 }

@@ -138,7 +138,7 @@ func TestGateMarked(t *testing.T) {
 	if err != nil || guest.UID != pvetest.UIDA || guest.Node != "pve1" || guest.SMBIOSUUID != pvetest.UUID {
 		t.Errorf("%+v, %v", guest, err)
 	}
-	for vmid, want := range map[int]Ownership{10000: Stranger, 9999: OutOfRange} {
+	for vmid, want := range map[int]Ownership{10000: Unmanaged, 9999: OutOfRange} {
 		var refusal *OwnershipError
 		if _, err := c.Gate.Marked(t.Context(), guestconfig.KindVM, vmid); !errors.As(err, &refusal) || refusal.Ownership != want {
 			t.Errorf("guest %d: %v", vmid, err)

@@ -48,9 +48,9 @@ func (g Guest) GuestKind() guestconfig.Kind {
 	return g.Kind
 }
 
-// Known reports whether the guest has a fallback identity, which means that it has been read since
+// HasFallbackIdentity reports whether the guest has a fallback identity, which means that it has been read since
 // its creation finished.
-func (g Guest) Known() bool { return g.SMBIOSUUID != "" || g.MACs != "" }
+func (g Guest) HasFallbackIdentity() bool { return g.SMBIOSUUID != "" || g.MACs != "" }
 
 func (g Guest) String() string { return NameGuest(g.GuestKind(), g.VMID, "", g.Node) }
 
@@ -94,14 +94,14 @@ func (p *permission) spend() (grant, error) {
 	return p.grant, nil
 }
 
-// permitLife is how long after the gate's read a call without a digest may still be sent. Longer
+// permissionLifetime is how long after the gate's read a call without a digest may still be sent. Longer
 // delays can come from rejected credentials (PVE takes three seconds), from failing over after an
 // unresponsive endpoint, and from waiting for other requests.
-const permitLife = 2 * time.Second
+const permissionLifetime = 2 * time.Second
 
 // Owned permits one mutation of one guest that has our marker. Only the gate can create a valid
 // one, and it must be used right after the gate's read. If PVE takes a digest, the call includes
-// it. Otherwise the guest could change between the read and the call, and permitLife limits that
+// it. Otherwise the guest could change between the read and the call, and permissionLifetime limits that
 // window.
 type Owned struct {
 	permission permission
@@ -115,10 +115,10 @@ func (o *Owned) spend() (grant, error) {
 	return o.permission.spend()
 }
 
-// isLate reports whether the permission is too old for a call without a digest.
-func (o *Owned) isLate(now time.Time) bool {
+// expired reports whether the permission is too old for a call without a digest.
+func (o *Owned) expired(now time.Time) bool {
 	read := o.permission.grant.read
-	return !read.IsZero() && now.After(read.Add(permitLife))
+	return !read.IsZero() && now.After(read.Add(permissionLifetime))
 }
 
 // Config returns the configuration that the gate read, or nil if o is nil.
@@ -150,7 +150,7 @@ func (g *Gate) Own(ctx context.Context, guest Guest) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
 	}
-	s, err := g.Look(ctx, guest)
+	s, err := g.Observe(ctx, guest)
 	if err != nil {
 		return nil, err
 	}
@@ -166,11 +166,11 @@ func (g *Gate) CheckRange(guest Guest) error {
 	case !bounds.Configured():
 		return ErrNoRange
 	}
-	return g.Refusal(guest, Sight{ownership: OutOfRange, detail: "the range is " + bounds.String()})
+	return g.Refusal(guest, Observation{ownership: OutOfRange, detail: "the range is " + bounds.String()})
 }
 
 // Grant turns an observation of a guest into a permission, or returns why it cannot.
-func (g *Gate) Grant(guest Guest, s Sight) (*Owned, error) {
+func (g *Gate) Grant(guest Guest, s Observation) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
 	}
@@ -202,7 +202,7 @@ func permit(seen grant, config *guestconfig.Config) *Owned {
 }
 
 // Refusal returns the [*OwnershipError] for an observation.
-func (g *Gate) Refusal(guest Guest, s Sight) error {
+func (g *Gate) Refusal(guest Guest, s Observation) error {
 	return &OwnershipError{Ownership: s.ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.node, UID: guest.UID, Detail: s.detail}
 }
 

@@ -14,7 +14,7 @@ import (
 // Ownership is the result of reading a guest: whether it exists, and whether it is managed.
 type Ownership int
 
-// The ownership states. Only [Ours] and [Unfinished] guests may be changed. [Stranger] and [Gone]
+// The ownership states. Only [Ours] and [Unfinished] guests may be changed. [Unmanaged] and [Gone]
 // mean that the managed guest no longer exists. In all other cases it must stay in the state, even
 // if its ownership cannot be proven right now.
 const (
@@ -28,8 +28,8 @@ const (
 	// Stub is a guest for which PVE shows only a lock. It is being cloned or destroyed, and its
 	// ownership is unknown until that ends.
 	Stub
-	// Stranger is a different guest that has the managed guest's VMID.
-	Stranger
+	// Unmanaged is a different guest that has the managed guest's VMID.
+	Unmanaged
 	// Gone is a guest that is proven not to exist anywhere in the cluster.
 	Gone
 	// Unreadable is a guest that exists, but that the token cannot read (VM.Audit).
@@ -41,7 +41,7 @@ const (
 )
 
 var ownershipNames = map[Ownership]string{
-	Ours: "ours", Unfinished: "unfinished", Damaged: "damaged", Stub: "stub", Stranger: "stranger",
+	Ours: "ours", Unfinished: "unfinished", Damaged: "damaged", Stub: "stub", Unmanaged: "stranger",
 	Gone: "gone", Unreadable: "unreadable", Unreachable: "unreachable", OutOfRange: "out of range",
 }
 
@@ -56,7 +56,7 @@ func (s Ownership) String() string {
 func (s Ownership) Owned() bool { return s == Ours || s == Unfinished }
 
 // Lost reports whether the managed guest no longer exists.
-func (s Ownership) Lost() bool { return s == Stranger || s == Gone }
+func (s Ownership) Lost() bool { return s == Unmanaged || s == Gone }
 
 // OwnershipError reports why the gate denied a permission.
 type OwnershipError struct {
@@ -84,11 +84,11 @@ func (e *OwnershipError) text() string {
 	line := codec.Marker{UID: e.UID, VMID: e.VMID}.String()
 	switch e.Ownership {
 	case Damaged:
-		return guest + " is managed by this provider according to " + birthmark(e.Kind) + ", but the marker is missing from its description; it is " +
+		return guest + " is managed by this provider according to " + describeFallbackIdentity(e.Kind) + ", but the marker is missing from its description; it is " +
 			"left alone until this line is restored to the description: " + line
 	case Stub:
 		return guest + " is being cloned or destroyed, so its ownership cannot be checked; it is left alone"
-	case Stranger:
+	case Unmanaged:
 		if e.UID == "" {
 			return guest + " is an unmanaged guest; it is left alone"
 		}
@@ -109,8 +109,8 @@ func (e *OwnershipError) text() string {
 	return guest + " may not be changed"
 }
 
-// birthmark describes the fallback identity of a managed guest that has lost its marker.
-func birthmark(kind guestconfig.Kind) string {
+// describeFallbackIdentity describes the fallback identity of a managed guest that has lost its marker.
+func describeFallbackIdentity(kind guestconfig.Kind) string {
 	if kind == guestconfig.KindContainer {
 		return "its MAC addresses"
 	}
@@ -130,9 +130,9 @@ func NameGuest(kind guestconfig.Kind, vmid int, name, node string) string {
 	return b.String()
 }
 
-// Sight is the result of reading a guest. Permissions are granted on it, so only the gate can
+// Observation is the result of reading a guest. Permissions are granted on it, so only the gate can
 // create a valid one.
-type Sight struct {
+type Observation struct {
 	ownership Ownership
 	node      string
 	config    *guestconfig.Config
@@ -146,20 +146,20 @@ type Sight struct {
 }
 
 // Ownership returns the guest's ownership state.
-func (s Sight) Ownership() Ownership { return s.ownership }
+func (s Observation) Ownership() Ownership { return s.ownership }
 
 // Node returns where the guest was found, or "" if it was not.
-func (s Sight) Node() string { return s.node }
+func (s Observation) Node() string { return s.node }
 
 // Config returns the guest's configuration, or nil if it could not be read.
-func (s Sight) Config() *guestconfig.Config { return s.config }
+func (s Observation) Config() *guestconfig.Config { return s.config }
 
 // Detail describes what was found, for use in messages.
-func (s Sight) Detail() string { return s.detail }
+func (s Observation) Detail() string { return s.detail }
 
-// judge determines a guest's ownership from its configuration.
-func judge(guest Guest, config *guestconfig.Config) Sight {
-	s := Sight{
+// classify determines a guest's ownership from its configuration.
+func classify(guest Guest, config *guestconfig.Config) Observation {
+	s := Observation{
 		node: config.Node, config: config, used: &atomic.Bool{},
 		seen: grantFor(config),
 	}
@@ -170,23 +170,23 @@ func judge(guest Guest, config *guestconfig.Config) Sight {
 	case marked && guest.UID != "" && marker.UID == guest.UID:
 		s.ownership = Ours
 	case marked:
-		s.ownership, s.detail = Stranger, "it has another guest's marker, uid "+marker.UID
-	case sameMachine(guest, config):
+		s.ownership, s.detail = Unmanaged, "it has another guest's marker, uid "+marker.UID
+	case matchesFallbackIdentity(guest, config):
 		s.ownership = Damaged
 	case IsStub(guest, config):
 		s.ownership, s.detail = Stub, "lock: "+config.Lock()
 	case codec.HasMarker(config.Description()):
-		s.ownership, s.detail = Stranger, "its marker is a copy of another guest's"
+		s.ownership, s.detail = Unmanaged, "its marker is a copy of another guest's"
 	default:
-		s.ownership, s.detail = Stranger, "it has no marker"
+		s.ownership, s.detail = Unmanaged, "it has no marker"
 	}
 	return s
 }
 
-// sameMachine reports whether the configuration matches the guest's fallback identity. The creation
+// matchesFallbackIdentity reports whether the configuration matches the guest's fallback identity. The creation
 // time alone is not enough, because a clone inherits its template's. A container has no identity
 // other than the MAC addresses that PVE generated for it.
-func sameMachine(guest Guest, config *guestconfig.Config) bool {
+func matchesFallbackIdentity(guest Guest, config *guestconfig.Config) bool {
 	if config.Kind == guestconfig.KindContainer {
 		return guest.MACs != "" && guest.MACs == config.MACs()
 	}
@@ -203,9 +203,9 @@ func IsStub(guest Guest, config *guestconfig.Config) bool {
 	case "destroyed":
 		return true
 	case "clone", "create":
-		return !guest.Known()
+		return !guest.HasFallbackIdentity()
 	case "":
-		return !guest.Known() && config.IsBlank()
+		return !guest.HasFallbackIdentity() && config.IsBlank()
 	default:
 		return false
 	}

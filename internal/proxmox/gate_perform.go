@@ -23,10 +23,10 @@ func (g *Gate) PerformAt(ctx context.Context, at limiter.Site, guest Guest, own 
 	var used *Owned
 	err := g.c.Retry(ctx, func() (again bool, err error) {
 		used = nil
-		err = g.c.Heavy(ctx, at, func(ctx context.Context) (err error) {
+		err = g.c.RunHeavy(ctx, at, func(ctx context.Context) (err error) {
 			permit := own
 			own = nil // A permission is valid for one call.
-			if permit == nil || permit.config == nil || at.Node != "" && permit.isLate(g.c.Clock.Now()) {
+			if permit == nil || permit.config == nil || at.Node != "" && permit.expired(g.c.Clock.Now()) {
 				if permit, err = g.Own(ctx, guest); err != nil {
 					return err
 				}
@@ -61,20 +61,20 @@ func (g *Gate) ownMarked(ctx context.Context, guest Guest) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
 	}
-	s, err := g.Look(ctx, guest)
+	s, err := g.Observe(ctx, guest)
 	if err != nil {
 		return nil, err
 	}
-	if marker, marked := markOf(s.config); marked && guest.UID == "" {
+	if marker, marked := markerOf(s.config); marked && guest.UID == "" {
 		guest.UID = marker.UID
 		read := s.read
-		s = judge(guest, s.config)
+		s = classify(guest, s.config)
 		s.read = read
 	}
 	return g.Grant(guest, s)
 }
 
-func markOf(config *guestconfig.Config) (codec.Marker, bool) {
+func markerOf(config *guestconfig.Config) (codec.Marker, bool) {
 	if config == nil {
 		return codec.Marker{}, false
 	}

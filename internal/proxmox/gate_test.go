@@ -63,33 +63,33 @@ func TestGateOwn(t *testing.T) {
 		},
 		"marker deleted, another machine": {
 			ourGuest(),
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Stranger, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Unmanaged, "pve1",
 		},
 		"marker deleted, another creation": {
 			ourGuest(),
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "", "meta", "ctime=1"))), Stranger, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "", "meta", "ctime=1"))), Unmanaged, "pve1",
 		},
 		"marker deleted, never seen complete": {
 			Guest{VMID: 10000, Node: "pve1", UID: pvetest.UIDA},
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", ""))), Stranger, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", ""))), Unmanaged, "pve1",
 		},
 		"another uid on the same machine": {
 			ourGuest(),
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), Stranger, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), Unmanaged, "pve1",
 		},
 		"a clone made by hand": {
 			ourGuest(),
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 105}, "smbios1", "uuid="+pvetest.UIDB))), Stranger, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 105}, "smbios1", "uuid="+pvetest.UIDB))), Unmanaged, "pve1",
 		},
 		"no uid is nobody's uid": {
 			Guest{VMID: 10000, Node: "pve1"},
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours))), Stranger, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours))), Unmanaged, "pve1",
 		},
 		"stub of our clone": {
 			Guest{VMID: 10000, Node: "pve1", UID: pvetest.UIDA},
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Stub, "pve1",
 		},
-		"stub of another's clone": {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Stranger, "pve1"},
+		"stub of another's clone": {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Unmanaged, "pve1"},
 		"being destroyed": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.PendingOf(map[string]string{"lock": "destroyed"}))), Stub, "pve1",
@@ -125,7 +125,7 @@ func TestGateOwn(t *testing.T) {
 		"a container now": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
-				pvetest.On(pvetest.ListGuests).Data([]map[string]any{{"type": "lxc", "vmid": 10000, "node": "pve1"}})), Stranger, "pve1",
+				pvetest.On(pvetest.ListGuests).Data([]map[string]any{{"type": "lxc", "vmid": 10000, "node": "pve1"}})), Unmanaged, "pve1",
 		},
 		"out of range": {Guest{VMID: 9999, Node: "pve1", UID: pvetest.UIDA}, nil, OutOfRange, ""},
 	}
@@ -154,7 +154,7 @@ func TestGateOwn(t *testing.T) {
 	}
 }
 
-func TestGateOwnTellsNothingAfterAnError(t *testing.T) {
+func TestGateOwnReportsNoOwnershipAfterError(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string][]pvetest.Step{
@@ -217,7 +217,7 @@ func TestPermissionsAreSingleUse(t *testing.T) {
 	}
 }
 
-func TestOwnershipErrorNamesWhatToDo(t *testing.T) {
+func TestOwnershipErrorIncludesRemedy(t *testing.T) {
 	t.Parallel()
 
 	for ownership := Ours; ownership <= OutOfRange; ownership++ {
@@ -258,13 +258,13 @@ func TestMayFence(t *testing.T) {
 	}
 }
 
-// TestALookPermitsOneChange checks that an observation yields neither a second permission nor one
+// TestObservationPermitsOneChange checks that an observation yields neither a second permission nor one
 // for another guest.
-func TestALookPermitsOneChange(t *testing.T) {
+func TestObservationPermitsOneChange(t *testing.T) {
 	t.Parallel()
 	c := script(t, pvetest.OursHere)
 	guest := ourGuest()
-	s, err := c.Gate.Look(t.Context(), guest)
+	s, err := c.Gate.Observe(t.Context(), guest)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -283,16 +283,16 @@ func TestALookPermitsOneChange(t *testing.T) {
 	}
 }
 
-// TestPermissionOfTheQueue checks that a heavy task does not use a permission that expired while it
+// TestQueuedTaskRenewsExpiredPermission checks that a heavy task does not use a permission that expired while it
 // waited, even if the call has a digest.
-func TestPermissionOfTheQueue(t *testing.T) {
+func TestQueuedTaskRenewsExpiredPermission(t *testing.T) {
 	t.Parallel()
 	upid := pvetest.UPIDOf("qmmove", "10000")
 	ours := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
 	moved := pvetest.Steps(pvetest.On("POST /nodes/pve1/qemu/10000/move_disk").Data(upid), pvetest.TaskSteps(upid, "OK"))
 	for waited, list := range map[time.Duration][]pvetest.Step{
-		permitLife:     pvetest.Steps(ours, moved),
-		2 * permitLife: pvetest.Steps(ours, ours, moved),
+		permissionLifetime:     pvetest.Steps(ours, moved),
+		2 * permissionLifetime: pvetest.Steps(ours, ours, moved),
 	} {
 		c := script(t, list...)
 		own, err := c.Gate.Own(t.Context(), ourGuest())

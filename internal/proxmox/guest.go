@@ -202,7 +202,7 @@ func (s *GuestService) Clone(ctx context.Context, r CloneRequest) (codec.UPID, e
 		nameParams[s.kind]: r.Name, "description": r.Description, "target": r.Target,
 		"storage": r.Storage, "pool": r.Pool, "format": r.Format,
 	} {
-		setGiven(params, name, value)
+		setNonEmpty(params, name, value)
 	}
 	defer s.c.View.Drop(r.TemplateNode)
 	defer s.c.View.Drop(r.Target)
@@ -241,7 +241,7 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 		params.Set("archive", r.Archive)
 	}
 	for name, value := range map[string]string{nameParams[s.kind]: r.Name, "description": r.Description, "storage": r.Storage, "pool": r.Pool} {
-		setGiven(params, name, value)
+		setNonEmpty(params, name, value)
 	}
 	defer s.c.View.Drop(r.Node)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)

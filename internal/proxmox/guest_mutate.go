@@ -32,7 +32,7 @@ func (s *GuestService) Update(ctx context.Context, own *Owned, u ConfigUpdate) e
 	}
 	defer s.c.View.dropGuest(granted.node, granted.vmid)
 	path := s.path(granted.node, granted.vmid, "config")
-	params = granted.params(params, digested)
+	params = granted.params(params, withDigest)
 	return s.c.call(granted.guard(ctx, params), http.MethodPut, path, params, nil)
 }
 
@@ -41,7 +41,7 @@ func (s *GuestService) Update(ctx context.Context, own *Owned, u ConfigUpdate) e
 func (s *GuestService) Resize(ctx context.Context, volume *OwnedVolume, size codec.Size) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "size": {size.String()}}
-	return s.task(ctx, own, http.MethodPut, []string{"resize"}, params, digested)
+	return s.task(ctx, own, http.MethodPut, []string{"resize"}, params, withDigest)
 }
 
 // Delete destroys a stopped guest and its volumes.
@@ -53,7 +53,7 @@ func (s *GuestService) Delete(ctx context.Context, own *Owned, o DeleteOptions) 
 	if o.DestroyUnreferencedDisks {
 		params.Set("destroy-unreferenced-disks", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodDelete, nil, params, undigested)
+	return s.task(ctx, own, http.MethodDelete, nil, params, withoutDigest)
 }
 
 // Start starts a guest. If it is already running, the task fails for a VM, and the call itself for
@@ -71,7 +71,7 @@ func (s *GuestService) Stop(ctx context.Context, p PowerPermission) (codec.UPID,
 // Shutdown asks a guest's OS to shut down. Without ForceStop, the task fails if it does not do so
 // in time.
 func (s *GuestService) Shutdown(ctx context.Context, p PowerPermission, o ShutdownOptions) (codec.UPID, error) {
-	params := within(o.Timeout)
+	params := timeoutParams(o.Timeout)
 	if o.ForceStop {
 		params.Set("forceStop", codec.FormatBool(true))
 	}
@@ -92,11 +92,11 @@ func (s *GuestService) Resume(ctx context.Context, p PowerPermission) (codec.UPI
 // PVE's default of one minute. If the guest does not shut down in time, the task fails for a VM
 // ([IsStillRunning]), and a container is stopped forcibly.
 func (s *GuestService) Reboot(ctx context.Context, p PowerPermission, timeout time.Duration) (codec.UPID, error) {
-	return s.power(ctx, p, "reboot", within(timeout))
+	return s.power(ctx, p, "reboot", timeoutParams(timeout))
 }
 
-// within returns the parameters for a shutdown timeout, rounded up to whole seconds.
-func within(timeout time.Duration) url.Values {
+// timeoutParams returns the parameters for a shutdown timeout, rounded up to whole seconds.
+func timeoutParams(timeout time.Duration) url.Values {
 	params := url.Values{}
 	if timeout > 0 {
 		params.Set("timeout", strconv.Itoa(int((timeout+time.Second-1)/time.Second)))
@@ -105,7 +105,7 @@ func within(timeout time.Duration) url.Values {
 }
 
 func (s *GuestService) power(ctx context.Context, p PowerPermission, verb string, params url.Values) (codec.UPID, error) {
-	return s.task(ctx, p, http.MethodPost, []string{"status", verb}, params, undigested)
+	return s.task(ctx, p, http.MethodPost, []string{"status", verb}, params, withoutDigest)
 }
 
 // SnapshotRequest describes a snapshot to create.
@@ -119,15 +119,15 @@ type SnapshotRequest struct {
 // taken or a storage does not support snapshots.
 func (s *GuestService) Snapshot(ctx context.Context, own *Owned, r SnapshotRequest) (codec.UPID, error) {
 	params := url.Values{"snapname": {r.Name}}
-	setGiven(params, "description", r.Description)
+	setNonEmpty(params, "description", r.Description)
 	if r.Memory {
 		params.Set("vmstate", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"snapshot"}, params, undigested)
+	return s.task(ctx, own, http.MethodPost, []string{"snapshot"}, params, withoutDigest)
 }
 
-// DescribeSnapshot changes a snapshot's description.
-func (s *GuestService) DescribeSnapshot(ctx context.Context, own *Owned, name, description string) error {
+// SetSnapshotDescription changes a snapshot's description.
+func (s *GuestService) SetSnapshotDescription(ctx context.Context, own *Owned, name, description string) error {
 	granted, err := s.grantOf(own)
 	if err != nil {
 		return err
@@ -138,14 +138,14 @@ func (s *GuestService) DescribeSnapshot(ctx context.Context, own *Owned, name, d
 
 // DeleteSnapshot removes a snapshot. The task fails if it does not exist.
 func (s *GuestService) DeleteSnapshot(ctx context.Context, own *Owned, name string) (codec.UPID, error) {
-	return s.task(ctx, own, http.MethodDelete, []string{"snapshot", name}, nil, undigested)
+	return s.task(ctx, own, http.MethodDelete, []string{"snapshot", name}, nil, withoutDigest)
 }
 
 // Rollback rolls a guest back to a snapshot. PVE stops the guest, and everything written since the
 // snapshot is lost. A VM resumes if the snapshot includes its memory. The notes are not rolled
 // back.
 func (s *GuestService) Rollback(ctx context.Context, own *Owned, name string) (codec.UPID, error) {
-	return s.task(ctx, own, http.MethodPost, []string{"snapshot", name, "rollback"}, nil, undigested)
+	return s.task(ctx, own, http.MethodPost, []string{"snapshot", name, "rollback"}, nil, withoutDigest)
 }
 
 // BackupRequest describes a backup of one guest. Empty fields use PVE's defaults.
@@ -175,7 +175,7 @@ func (s *GuestService) BackUp(ctx context.Context, own *Owned, r BackupRequest) 
 		"notes-template": strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(r.Notes),
 		"storage":        r.Storage, "mode": r.Mode, "compress": r.Compress, "prune-backups": r.Keep,
 	} {
-		setGiven(params, name, value)
+		setNonEmpty(params, name, value)
 	}
 	if r.Protected {
 		params.Set("protected", codec.FormatBool(true))
@@ -190,8 +190,8 @@ const digestParam = "digest"
 type digestUse bool
 
 const (
-	digested   digestUse = true
-	undigested digestUse = false
+	withDigest    digestUse = true
+	withoutDigest digestUse = false
 )
 
 func (s *GuestService) task(ctx context.Context, p PowerPermission, method string, rest []string, params url.Values, use digestUse) (codec.UPID, error) {
@@ -199,7 +199,7 @@ func (s *GuestService) task(ctx context.Context, p PowerPermission, method strin
 	if err != nil {
 		return codec.UPID{}, err
 	}
-	if granted.fence && !fences(method, rest) {
+	if granted.fence && !isFenceCall(method, rest) {
 		return codec.UPID{}, ErrNoPermission
 	}
 	defer s.c.View.dropGuest(granted.node, granted.vmid)
@@ -219,16 +219,16 @@ func (s *GuestService) grantOf(p PowerPermission) (grant, error) {
 	return granted, err
 }
 
-// guard marks the context of the call that spends the grant. See [wire.Guarded] and [wire.Timely].
+// guard marks the context of the call that spends the grant. See [wire.Guarded] and [wire.GuardedUntil].
 func (g grant) guard(ctx context.Context, params url.Values) context.Context {
 	if params.Has(digestParam) || g.read.IsZero() {
 		return wire.Guarded(ctx)
 	}
-	return wire.Timely(ctx, g.read.Add(permitLife))
+	return wire.GuardedUntil(ctx, g.read.Add(permissionLifetime))
 }
 
 func (g grant) params(params url.Values, use digestUse) url.Values {
-	if use == digested {
+	if use == withDigest {
 		params.Set(digestParam, g.digest)
 	}
 	return params

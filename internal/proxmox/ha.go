@@ -20,9 +20,9 @@ import (
 // HAService reads the HA manager's state and configures which guests it manages.
 type HAService struct{ c *Client }
 
-// HAPatience is how long to wait for the HA manager before repeating a request. The manager's cycle
+// HARetryInterval is how long to wait for the HA manager before repeating a request. The manager's cycle
 // takes ten seconds.
-const HAPatience = 45 * time.Second
+const HARetryInterval = 45 * time.Second
 
 // HAManaged is the HA part of a guest's status. Reading it needs only VM.Audit, but it does not
 // include the requested state.
@@ -119,7 +119,7 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 
 // HA returns the cached status of the HA manager. It needs Sys.Audit on /.
 func (v *View) HA(ctx context.Context) (HAStatus, error) {
-	return shared(ctx, v, viewKey[HAStatus]{viewPlace{what: "ha"}}, v.c.HA.Status)
+	return shared(ctx, v, viewKey[HAStatus]{viewID{what: "ha"}}, v.c.HA.Status)
 }
 
 // Status reads the requested and actual states of all resources. It needs Sys.Audit on /.

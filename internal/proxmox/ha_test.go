@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestAroundCalls checks the calls that change a managed guest's HA and replication settings, and
+// TestHAAndReplicationCalls checks the calls that change a managed guest's HA and replication settings, and
 // that each spends one permission.
-func TestAroundCalls(t *testing.T) {
+func TestHAAndReplicationCalls(t *testing.T) {
 	t.Parallel()
 
 	const resources, jobs = "/cluster/ha/resources", "/cluster/replication"

@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Look is the result of reading a guest for a refresh.
-type Look struct {
+// Inspection is the result of reading a guest for a refresh.
+type Inspection struct {
 	Ownership Ownership
 	// Node is where the guest was found, or "" if it was not.
 	Node string
@@ -27,35 +27,35 @@ type Look struct {
 }
 
 // Err returns the error that the gate would return for this ownership state, for use in messages.
-func (l Look) Err(guest Guest) *OwnershipError {
+func (l Inspection) Err(guest Guest) *OwnershipError {
 	return &OwnershipError{Ownership: l.Ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail}
 }
 
 // Inspect reads a guest for a refresh. It makes one call in addition to the view's cached lists. A
 // guest's absence is proven, never inferred from a list. The VMID range is not checked. An error
 // means that nothing is known.
-func (c *Client) Inspect(ctx context.Context, guest Guest) (Look, error) {
+func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	resource, listed, err := c.View.Guest(ctx, guest.VMID)
 	if apierrors.IsNoQuorum(err) {
-		return Look{Ownership: Unreachable, Node: guest.Node, Detail: err.Error()}, nil
+		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: err.Error()}, nil
 	}
 	if err != nil {
-		return Look{}, err
+		return Inspection{}, err
 	}
 	if listed && resource.Type == string(guest.GuestKind()) {
 		guest.Node = resource.Node
 	}
-	if listed && c.isSilent(guest.Node) {
-		return Look{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not respond to a recent request"}, nil
+	if listed && c.isUnresponsive(guest.Node) {
+		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not respond to a recent request"}, nil
 	}
-	s, err := c.Gate.Look(ctx, guest)
+	s, err := c.Gate.Observe(ctx, guest)
 	if err != nil {
-		return Look{}, err
+		return Inspection{}, err
 	}
 	if s.config != nil {
-		keep(c.View, configKey(s.config.Kind, s.config.Node, s.config.VMID), s.config)
+		cacheValue(c.View, configKey(s.config.Kind, s.config.Node, s.config.VMID), s.config)
 	}
-	look := Look{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail}
+	look := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail}
 	if s.ownership.Owned() || s.ownership == Damaged {
 		look.Status, err = c.liveStatus(ctx, s.node, guest)
 	}
@@ -75,8 +75,8 @@ func (c *Client) liveStatus(ctx context.Context, node string, guest Guest) (Gues
 	return c.Guests(guest.GuestKind()).Status(ctx, node, guest.VMID)
 }
 
-// isSilent reports whether a node recently failed to respond.
-func (c *Client) isSilent(node string) bool { return c.wire.IsSilent(at("nodes", node)) }
+// isUnresponsive reports whether a node recently failed to respond.
+func (c *Client) isUnresponsive(node string) bool { return c.wire.IsUnresponsive(at("nodes", node)) }
 
 // findLimit is the number of configurations that are read concurrently.
 const findLimit = 8
@@ -98,7 +98,7 @@ func readEach[T any](items []T, read func(T)) {
 // the configuration of every candidate. There is more than one match only if a marker was written
 // manually. It fails if there is no match and some guest could not be read.
 func (c *Client) FindByUID(ctx context.Context, kind guestconfig.Kind, uid string) ([]Guest, error) {
-	ctx = c.Proving(ctx) // The caller relies on an empty result.
+	ctx = c.RequireQuorum(ctx) // The caller relies on an empty result.
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (s *search) read(ctx context.Context, r Resource) {
 		}
 		return
 	}
-	if marker, ok := config.Marker(); ok && marker.UID == s.uid && (!config.Template() || s.c.ofTemplates) {
+	if marker, ok := config.Marker(); ok && marker.UID == s.uid && (!config.Template() || s.c.managesTemplates) {
 		s.found = append(s.found, Guest{
 			Kind: s.kind, VMID: r.VMID, Node: r.Node, UID: s.uid,
 			SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs(),

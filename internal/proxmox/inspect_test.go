@@ -46,7 +46,7 @@ func TestInspect(t *testing.T) {
 		},
 		"unfinished": {ourGuest(), pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), running), Unfinished, "running"},
 		"damaged":    {ourGuest(), pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "")), running), Damaged, "running"},
-		"stranger":   {ourGuest(), pvetest.Steps(here, pvetest.StrangerHere), Stranger, ""},
+		"stranger":   {ourGuest(), pvetest.Steps(here, pvetest.OtherUIDHere), Unmanaged, ""},
 		"half-made":  {Guest{VMID: 10000, Node: "pve1", UID: pvetest.UIDA}, pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Stub, ""},
 		"migrated since the view was fetched": {
 			ourGuest(),
@@ -67,7 +67,7 @@ func TestInspect(t *testing.T) {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1"}}),
 				pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
-				pvetest.On(pvetest.ListGuests).Data([]any{map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1"}})), Stranger, "",
+				pvetest.On(pvetest.ListGuests).Data([]any{map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1"}})), Unmanaged, "",
 		},
 	}
 	for name, test := range tests {
@@ -84,9 +84,9 @@ func TestInspect(t *testing.T) {
 	}
 }
 
-// TestInspectAsksADeadNodeOnce checks that an unreachable node is tried only once, because PVE's
+// TestInspectTriesUnreachableNodeOnce checks that an unreachable node is tried only once, because PVE's
 // proxy takes half a minute to time out.
-func TestInspectAsksADeadNodeOnce(t *testing.T) {
+func TestInspectTriesUnreachableNodeOnce(t *testing.T) {
 	t.Parallel()
 
 	list := pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web"), pvetest.VMResource(10001, "pve1", "db")})

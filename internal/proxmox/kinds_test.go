@@ -157,13 +157,13 @@ func TestServiceState(t *testing.T) {
 			}
 		})
 	}
-	c := script(t, pvetest.Steps(pvetest.Found(pvetest.OursHere), began, running, pvetest.Found(pvetest.ForeignHere))...)
+	c := script(t, pvetest.Steps(pvetest.Found(pvetest.OursHere), began, running, pvetest.Found(pvetest.UnmarkedHere))...)
 	target, err := c.Gate.Probe(t.Context(), 10000)
 	pvetest.NoError(t, err)
-	if _, err := c.VMs.ServiceState(tire(t, c), target, "sshd"); !errors.Is(err, context.Canceled) {
+	if _, err := c.VMs.ServiceState(cancelOnSleep(t, c), target, "sshd"); !errors.Is(err, context.Canceled) {
 		t.Errorf("when the context ends: %v", err)
 	}
-	if _, err := c.Gate.Probe(t.Context(), 10000); !HasOwnership(err, Stranger) {
+	if _, err := c.Gate.Probe(t.Context(), 10000); !HasOwnership(err, Unmanaged) {
 		t.Errorf("a stranger: %v", err)
 	}
 }

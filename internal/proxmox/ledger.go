@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// ledger prevents VMIDs from being reused, across processes and after their guests are deleted. Its
+// reservations prevents VMIDs from being reused, across processes and after their guests are deleted. Its
 // entries are nested pools: "<pool>/id-<N>" reserves VMID N, and creating a pool is atomic in PVE.
 //
 // The highest entry is the high-water mark: no higher VMID was ever allocated. Lower entries are
@@ -22,7 +22,7 @@ import (
 // detect this, the list is read again. The VMID is new if the previously highest entry still
 // exists, since then none above it was deleted, or if the new entry is the highest. Otherwise the
 // next VMID is tried.
-type ledger struct {
+type reservations struct {
 	c *Client
 	// pool is the parent of the entries. If it is empty, reservations are disabled.
 	pool string
@@ -31,12 +31,12 @@ type ledger struct {
 	first chan struct{}
 	// lists lets parallel creates share the second read.
 	lists flight[[]int]
-	// tidying is held while entries are deleted.
-	tidying sync.Mutex
+	// pruning is held while entries are deleted.
+	pruning sync.Mutex
 
 	mu sync.Mutex
-	// off is set once PVE has rejected an entry for lack of a privilege.
-	off bool
+	// disabled is set once PVE has rejected an entry for lack of a privilege.
+	disabled bool
 	// latest contains the entries as last listed.
 	latest []int
 	// bases counts the reservations in progress, by the entry that each is compared with.
@@ -44,29 +44,31 @@ type ledger struct {
 }
 
 const (
-	ledgerPrefix  = "id-"
-	ledgerComment = "Guest ids up to this one are not used again (Terraform)"
-	// ledgerKeep is the number of entries that may accumulate before lower ones are deleted.
-	ledgerKeep = 8
+	reservationPrefix  = "id-"
+	reservationComment = "Guest ids up to this one are not used again (Terraform)"
+	// reservationsKept is the number of entries that may accumulate before lower ones are deleted.
+	reservationsKept = 8
 	// maxPoolDepth is PVE's limit on nesting pools.
 	maxPoolDepth = 3
 )
 
-func newLedger(c *Client) *ledger {
-	return &ledger{c: c, pool: c.options.LedgerPool, first: make(chan struct{}, 1), bases: map[int]int{}}
+func newReservations(c *Client) *reservations {
+	return &reservations{c: c, pool: c.options.ReservationPool, first: make(chan struct{}, 1), bases: map[int]int{}}
 }
 
-func (l *ledger) on() bool {
+func (l *reservations) enabled() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.pool != "" && !l.off
+	return l.pool != "" && !l.disabled
 }
 
-func (l *ledger) entry(vmid int) string { return l.pool + "/" + ledgerPrefix + strconv.Itoa(vmid) }
+func (l *reservations) entry(vmid int) string {
+	return l.pool + "/" + reservationPrefix + strconv.Itoa(vmid)
+}
 
 // idOf returns the VMID that a pool reserves.
-func (l *ledger) idOf(pool string) (int, bool) {
-	text, ours := strings.CutPrefix(pool, l.pool+"/"+ledgerPrefix)
+func (l *reservations) idOf(pool string) (int, bool) {
+	text, ours := strings.CutPrefix(pool, l.pool+"/"+reservationPrefix)
 	if l.pool == "" || !ours {
 		return 0, false
 	}
@@ -76,8 +78,8 @@ func (l *ledger) idOf(pool string) (int, bool) {
 
 // begin starts a reservation and returns the entries to compare it with. If there are none yet, it
 // waits for its turn to create the first one. done ends the reservation.
-func (l *ledger) begin(ctx context.Context, known []int) (compare []int, done func(), _ error) {
-	if len(known) == 0 && l.on() {
+func (l *reservations) begin(ctx context.Context, known []int) (compare []int, done func(), _ error) {
+	if len(known) == 0 && l.enabled() {
 		select {
 		case l.first <- struct{}{}:
 		case <-ctx.Done():
@@ -98,7 +100,7 @@ func (l *ledger) begin(ctx context.Context, known []int) (compare []int, done fu
 	return known, func() { l.end(base) }, nil
 }
 
-func (l *ledger) end(base int) {
+func (l *reservations) end(base int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.bases[base]--; l.bases[base] == 0 {
@@ -106,24 +108,24 @@ func (l *ledger) end(base int) {
 	}
 }
 
-// book reserves a VMID above all known entries. It returns false if the VMID is unavailable or may
+// reserve reserves a VMID above all known entries. It returns false if the VMID is unavailable or may
 // have been used before. It also returns the current entries if it read them.
-func (l *ledger) book(ctx context.Context, vmid int, known []int) (booked bool, now []int, _ error) {
-	if !l.on() {
+func (l *reservations) reserve(ctx context.Context, vmid int, known []int) (booked bool, now []int, _ error) {
+	if !l.enabled() {
 		return true, nil, nil
 	}
-	err := l.c.Pools.Create(ctx, l.entry(vmid), ledgerComment)
+	err := l.c.Pools.Create(ctx, l.entry(vmid), reservationComment)
 	switch {
 	case err == nil:
-	case apierrors.IsExists(err), apierrors.IsLostAnswer(err):
+	case apierrors.IsExists(err), apierrors.IsLostResponse(err):
 		return false, nil, nil
 	case apierrors.IsPermission(err):
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.off = true
+		l.disabled = true
 		return true, nil, nil
 	case apierrors.IsNotFound(err):
-		return false, nil, fmt.Errorf("%w: %w", &NoLedgerError{Pool: l.pool}, err)
+		return false, nil, fmt.Errorf("%w: %w", &ReservationPoolError{Pool: l.pool}, err)
 	default:
 		return false, nil, fmt.Errorf("reserve VMID %d: %w", vmid, err)
 	}
@@ -132,14 +134,14 @@ func (l *ledger) book(ctx context.Context, vmid int, known []int) (booked bool, 
 		return false, nil, fmt.Errorf("verify the reservation of VMID %d: %w", vmid, err)
 	}
 	if !slices.Contains(now, vmid) {
-		return false, nil, &NoLedgerError{Pool: l.pool, Unseen: true}
+		return false, nil, &ReservationPoolError{Pool: l.pool, Hidden: true}
 	}
 	base := highest(known)
 	return vmid == highest(now) || base != 0 && slices.Contains(now, base), now, nil
 }
 
 // list reads the entries.
-func (l *ledger) list(ctx context.Context) ([]int, error) {
+func (l *reservations) list(ctx context.Context) ([]int, error) {
 	pools, err := l.c.Pools.List(ctx)
 	if err != nil {
 		return nil, err
@@ -157,28 +159,28 @@ func (l *ledger) list(ctx context.Context) ([]int, error) {
 	return entries, nil
 }
 
-// note reserves an explicitly configured VMID so that it is not allocated later. Reusing a
+// reserveConfigured reserves an explicitly configured VMID so that it is not allocated later. Reusing a
 // previously reserved one is the user's choice, and not an error.
-func (l *ledger) note(ctx context.Context, vmid int, known []int) error {
-	if !l.on() || vmid <= highest(known) {
+func (l *reservations) reserveConfigured(ctx context.Context, vmid int, known []int) error {
+	if !l.enabled() || vmid <= highest(known) {
 		return nil
 	}
-	err := l.c.Pools.Create(ctx, l.entry(vmid), ledgerComment)
+	err := l.c.Pools.Create(ctx, l.entry(vmid), reservationComment)
 	if err == nil || apierrors.IsExists(err) || apierrors.IsPermission(err) {
 		return nil
 	}
 	return fmt.Errorf("reserve VMID %d: %w", vmid, err)
 }
 
-// tidy deletes lower entries in ascending order once enough have accumulated. It keeps those that a
+// prune deletes lower entries in ascending order once enough have accumulated. It keeps those that a
 // reservation in progress is compared with. Entries that cannot be deleted are left for the next
 // call.
-func (l *ledger) tidy(ctx context.Context) {
-	if !l.tidying.TryLock() {
+func (l *reservations) prune(ctx context.Context) {
+	if !l.pruning.TryLock() {
 		return
 	}
-	defer l.tidying.Unlock()
-	for _, vmid := range l.dispensable() {
+	defer l.pruning.Unlock()
+	for _, vmid := range l.prunable() {
 		if err := l.c.Pools.Delete(ctx, l.entry(vmid)); err != nil && !apierrors.IsNotFound(err) {
 			return
 		}
@@ -186,10 +188,10 @@ func (l *ledger) tidy(ctx context.Context) {
 	}
 }
 
-func (l *ledger) dispensable() []int {
+func (l *reservations) prunable() []int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.pool == "" || l.off || len(l.latest) <= ledgerKeep {
+	if l.pool == "" || l.disabled || len(l.latest) <= reservationsKept {
 		return nil
 	}
 	lower := slices.Clone(l.latest[:len(l.latest)-1])
@@ -200,7 +202,7 @@ func (l *ledger) dispensable() []int {
 	return slices.DeleteFunc(lower, func(vmid int) bool { return vmid >= used })
 }
 
-func (l *ledger) drop(vmid int) {
+func (l *reservations) drop(vmid int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.latest = slices.DeleteFunc(slices.Clone(l.latest), func(other int) bool { return other == vmid })
@@ -213,15 +215,15 @@ func highest(entries []int) int {
 	return slices.Max(entries)
 }
 
-// NoLedgerError reports that VMIDs cannot be reserved in the configured pool.
-type NoLedgerError struct {
+// ReservationPoolError reports that VMIDs cannot be reserved in the configured pool.
+type ReservationPoolError struct {
 	Pool string
-	// Unseen is set if entries can be created but are not listed.
-	Unseen bool
+	// Hidden is set if entries can be created but are not listed.
+	Hidden bool
 }
 
-func (e *NoLedgerError) Error() string {
-	if e.Unseen {
+func (e *ReservationPoolError) Error() string {
+	if e.Hidden {
 		return fmt.Sprintf("VMIDs are reserved as nested pools in the pool %q, but the token cannot see them: Pool.Audit on /pool/%s is "+
 			"missing or does not propagate", e.Pool, e.Pool)
 	}

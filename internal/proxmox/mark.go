@@ -15,11 +15,11 @@ import (
 // already has the marker is left unchanged. This and [Client.Claim] are the only changes to a guest
 // without a marker.
 func (c *Client) Mark(ctx context.Context, guest Guest) error {
-	return c.MarkNoting(ctx, guest, func(description string) string { return description })
+	return c.MarkAndEdit(ctx, guest, func(description string) string { return description })
 }
 
-// MarkNoting is like [Client.Mark], but also changes the rest of the description in the same write.
-func (c *Client) MarkNoting(ctx context.Context, guest Guest, note func(description string) string) error {
+// MarkAndEdit is like [Client.Mark], but also changes the rest of the description in the same write.
+func (c *Client) MarkAndEdit(ctx context.Context, guest Guest, note func(description string) string) error {
 	return c.Retry(ctx, func() (again bool, _ error) {
 		own, err := c.Gate.unmarked(ctx, guest)
 		if err != nil || own == nil {
@@ -43,7 +43,7 @@ func (g *Gate) unmarked(ctx context.Context, guest Guest) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
 	}
-	s, err := g.Look(ctx, guest)
+	s, err := g.Observe(ctx, guest)
 	switch {
 	case err != nil:
 		return nil, err
@@ -51,7 +51,7 @@ func (g *Gate) unmarked(ctx context.Context, guest Guest) (*Owned, error) {
 		return nil, nil
 	case s.ownership != Damaged:
 		return nil, g.Refusal(guest, s)
-	case s.config.Template() && !g.c.ofTemplates:
+	case s.config.Template() && !g.c.managesTemplates:
 		return nil, errTemplate
 	}
 	return permit(s.seen, s.config), nil
@@ -65,7 +65,7 @@ func (c *Client) Claim(ctx context.Context, guest Guest) error {
 		return err
 	}
 	return c.Retry(ctx, func() (again bool, _ error) {
-		s, err := c.Gate.Look(ctx, guest)
+		s, err := c.Gate.Observe(ctx, guest)
 		switch {
 		case err != nil || s.ownership == Unfinished:
 			return false, err

@@ -46,9 +46,9 @@ func TestMarkRefuses(t *testing.T) {
 		steps []pvetest.Step
 		want  Ownership
 	}{
-		"another's marker":      {ourGuest(), pvetest.Steps(pvetest.StrangerHere), Stranger},
-		"another machine":       {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Stranger},
-		"one that we never saw": {unknown, pvetest.Steps(bare), Stranger},
+		"another's marker":      {ourGuest(), pvetest.Steps(pvetest.OtherUIDHere), Unmanaged},
+		"another machine":       {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Unmanaged},
+		"one that we never saw": {unknown, pvetest.Steps(bare), Unmanaged},
 		"unfinished":            {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), Unfinished},
 		"gone":                  {ourGuest(), pvetest.GoneNow, Gone},
 		"out of range":          {outside, nil, OutOfRange},
@@ -72,7 +72,7 @@ func TestMarkRefuses(t *testing.T) {
 		t.Error("what cannot be read is marked")
 	}
 	c := script(t, bare, pvetest.On(pvetest.WriteGuest).Fail(500, "VM is locked (backup)"))
-	if err := c.Mark(tire(t, c), ourGuest()); !errors.Is(err, context.Canceled) || !apierrors.IsLocked(err) {
+	if err := c.Mark(cancelOnSleep(t, c), ourGuest()); !errors.Is(err, context.Canceled) || !apierrors.IsLocked(err) {
 		t.Errorf("when the context ends: %v", err)
 	}
 }

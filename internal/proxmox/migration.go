@@ -59,7 +59,7 @@ func (s *VMService) CheckMigration(ctx context.Context, node string, vmid int, t
 // Refusal returns why the VM cannot migrate to a node, or "" if it can. storage is the target for
 // volumes that must be copied, or "" for the storage of the same name on that node.
 func (m Migration) Refusal(target, storage string) string {
-	if devices := m.bound(); len(devices) > 0 {
+	if devices := m.localDevices(); len(devices) > 0 {
 		return "it uses node-local devices: " + strings.Join(devices, ", ")
 	}
 	if disks := m.linked(); len(disks) > 0 {
@@ -81,8 +81,8 @@ func (m Migration) Refusal(target, storage string) string {
 	return ""
 }
 
-// bound returns the devices that tie the VM to its node.
-func (m Migration) bound() []string {
+// localDevices returns the devices that tie the VM to its node.
+func (m Migration) localDevices() []string {
 	devices := slices.DeleteFunc(slices.Clone(m.LocalResources), func(slot string) bool {
 		return !bool(m.Running) && slices.Contains(m.MappedResources, slot)
 	})
@@ -134,11 +134,11 @@ func (m Migration) Images() []string {
 // storage are copied to storage or, if that is "", to the storage of the same name on the target.
 func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage string, running bool) (codec.UPID, error) {
 	params := url.Values{"target": {target}, "with-local-disks": {codec.FormatBool(true)}}
-	setGiven(params, "targetstorage", storage)
+	setNonEmpty(params, "targetstorage", storage)
 	if running {
 		params.Set("online", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"migrate"}, params, undigested)
+	return s.task(ctx, own, http.MethodPost, []string{"migrate"}, params, withoutDigest)
 }
 
 // Migrate starts migrating a container to another node. PVE cannot migrate containers live, so a
@@ -146,10 +146,10 @@ func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage str
 // storage is as in [VMService.Migrate].
 func (s *ContainerService) Migrate(ctx context.Context, own *Owned, target, storage string, running bool, timeout time.Duration) (codec.UPID, error) {
 	params := url.Values{"target": {target}}
-	setGiven(params, "target-storage", storage)
+	setNonEmpty(params, "target-storage", storage)
 	if running {
 		params.Set("restart", codec.FormatBool(true))
 		params.Set("timeout", strconv.Itoa(max(1, int(timeout.Seconds()))))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"migrate"}, params, undigested)
+	return s.task(ctx, own, http.MethodPost, []string{"migrate"}, params, withoutDigest)
 }

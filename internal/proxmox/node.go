@@ -141,8 +141,8 @@ func (s *NodeService) Appliances(ctx context.Context, node string) ([]string, er
 type NetworkConfig struct {
 	// Interfaces includes the staged changes.
 	Interfaces []Object
-	// Waiting is the diff of the staged changes, or "" if there are none.
-	Waiting string
+	// PendingDiff is the diff of the staged changes, or "" if there are none.
+	PendingDiff string
 }
 
 // Interface returns the named interface, or nil if it does not exist.
@@ -162,12 +162,12 @@ func (s *NodeService) NetworkConfig(ctx context.Context, node string) (NetworkCo
 		return NetworkConfig{}, err
 	}
 	all, err := objects(answer)
-	return NetworkConfig{Interfaces: all, Waiting: waiting}, err
+	return NetworkConfig{Interfaces: all, PendingDiff: waiting}, err
 }
 
 // NetworkConfig is the cached form of [NodeService.NetworkConfig]. The result is shared and must
 // not be modified.
 func (v *View) NetworkConfig(ctx context.Context, node string) (NetworkConfig, error) {
-	key := viewKey[NetworkConfig]{viewPlace{what: objectsRead, node: node}}
+	key := viewKey[NetworkConfig]{viewID{what: objectsRead, node: node}}
 	return shared(ctx, v, key, func(ctx context.Context) (NetworkConfig, error) { return v.c.Nodes.NetworkConfig(ctx, node) })
 }

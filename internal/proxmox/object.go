@@ -122,8 +122,8 @@ func objects(answer json.RawMessage) ([]Object, error) {
 	return all, nil
 }
 
-// Inner decodes the objects nested in a value, one per line.
-func Inner(value string) []Object {
+// NestedObjects decodes the objects nested in a value, one per line.
+func NestedObjects(value string) []Object {
 	all, err := objects(json.RawMessage("[" + strings.ReplaceAll(value, "\n", ",") + "]"))
 	if err != nil {
 		return nil
@@ -154,9 +154,9 @@ func objectText(value json.RawMessage) string {
 	}
 }
 
-// Properties converts values that PVE returns as JSON objects back to the property strings in its
+// FlattenProperties converts values that PVE returns as JSON objects back to the property strings in its
 // configuration.
-func (o Object) Properties() {
+func (o Object) FlattenProperties() {
 	for key, value := range o {
 		var properties map[string]json.RawMessage
 		if !strings.HasPrefix(value, "{") || json.Unmarshal([]byte(value), &properties) != nil {
@@ -174,11 +174,11 @@ const (
 	// objectsRead and rememberedRead are the cache categories of object lists and of values stored
 	// by [Remember].
 	objectsRead, rememberedRead = "objects", "remembered"
-	// runLife is the cache lifetime of values that are read once per plan or apply.
-	runLife = 10 * time.Minute
-	// lifePerObject extends the cache lifetime of a long list beyond [viewLife]. A run takes longer
+	// runTTL is the cache lifetime of values that are read once per plan or apply.
+	runTTL = 10 * time.Minute
+	// ttlPerObject extends the cache lifetime of a long list beyond [viewTTL]. A run takes longer
 	// with more objects, so rereading their list at fixed intervals would make its cost quadratic.
-	lifePerObject = 300 * time.Millisecond
+	ttlPerObject = 300 * time.Millisecond
 )
 
 // Listing is a snapshot of a list of objects. It is shared and must not be modified.
@@ -202,7 +202,7 @@ func (v *View) Listing(ctx context.Context, path ObjectPath, names map[string]st
 	if err != nil {
 		return nil, err
 	}
-	key := viewKey[*Listing]{viewPlace{what: objectsRead, id: route.String() + "?" + params.Encode() + "&" + query.Encode(), life: runLife}}
+	key := viewKey[*Listing]{viewID{what: objectsRead, id: route.String() + "?" + params.Encode() + "&" + query.Encode(), ttl: runTTL}}
 	v.mu.Lock()
 	if entry, ok := v.entries[key]; ok && entry.ended() && entry.err == nil && entry.value.(*Listing).outdated(v.c.Clock.Now()) {
 		delete(v.entries, key)
@@ -216,7 +216,7 @@ func (v *View) Listing(ctx context.Context, path ObjectPath, names map[string]st
 }
 
 func (l *Listing) outdated(now time.Time) bool {
-	return now.Sub(l.read) >= max(viewLife, time.Duration(len(l.Objects))*lifePerObject)
+	return now.Sub(l.read) >= max(viewTTL, time.Duration(len(l.Objects))*ttlPerObject)
 }
 
 // List returns the objects of [View.Listing].
@@ -231,5 +231,5 @@ func (v *View) List(ctx context.Context, path ObjectPath, names map[string]strin
 // Remember loads a value once per run. Changes do not invalidate it, so it can save a call but must
 // not be used as proof.
 func Remember[T any](ctx context.Context, v *View, name string, load func(context.Context) (T, error)) (T, error) {
-	return shared(ctx, v, viewKey[T]{viewPlace{what: rememberedRead, id: name, life: runLife}}, load)
+	return shared(ctx, v, viewKey[T]{viewID{what: rememberedRead, id: name, ttl: runTTL}}, load)
 }

@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestObjectsReachNoGuest checks that object calls cannot bypass the gate. The script expects no
+// TestObjectsRejectGuestPaths checks that object calls cannot bypass the gate. The script expects no
 // call.
-func TestObjectsReachNoGuest(t *testing.T) {
+func TestObjectsRejectGuestPaths(t *testing.T) {
 	t.Parallel()
 	c, names := script(t), map[string]string{"vmid": "100"}
 	for _, path := range []ObjectPath{"/nodes/pve1/qemu/{vmid}", "/nodes/pve1/lxc/{vmid}/config"} {
@@ -34,7 +34,7 @@ func TestObjectValues(t *testing.T) {
 		"exclude-path": ["/tmp", "/var/cache"], "prune-backups": {"keep-last": "3", "keep-daily": 7}}`))
 	jobs, err := pve.client(t).Objects.Read(t.Context(), "/cluster/backup/{id}", map[string]string{"id": "daily"}, nil)
 	pvetest.NoError(t, err)
-	jobs[0].Properties()
+	jobs[0].FlattenProperties()
 	want := Object{
 		"enabled": "1", "all": "0", "comment": "true", "bwlimit": "12000000", "notes-template": "{{guestname}}",
 		"exclude-path": "/tmp\n/var/cache", "prune-backups": "keep-daily=7,keep-last=3",
@@ -52,17 +52,17 @@ func TestNestedPool(t *testing.T) {
 	}))
 	pools, err := c.Objects.Read(t.Context(), "/pools?{poolid}", map[string]string{"poolid": "a/b"}, nil)
 	pvetest.NoError(t, err)
-	if members := Inner(pools[0]["members"]); len(members) != 2 || members[0]["vmid"] != "100" || members[1]["storage"] != "local" {
+	if members := NestedObjects(pools[0]["members"]); len(members) != 2 || members[0]["vmid"] != "100" || members[1]["storage"] != "local" {
 		t.Errorf("its members are %v", members)
 	}
-	if inner := Inner(pools[0]["poolid"]); inner != nil {
+	if inner := NestedObjects(pools[0]["poolid"]); inner != nil {
 		t.Errorf("a text holds %v", inner)
 	}
 }
 
-// TestObjectListsAfterAChange checks that lists and privileges are cached until a change, even one
+// TestObjectChangeInvalidatesLists checks that lists and privileges are cached until a change, even one
 // whose response was lost.
-func TestObjectListsAfterAChange(t *testing.T) {
+func TestObjectChangeInvalidatesLists(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).
 		on("GET /pools", data(`[]`), data(`[{"poolid":"a"}]`), data(`[{"poolid":"a"},{"poolid":"b"}]`)).
@@ -79,15 +79,15 @@ func TestObjectListsAfterAChange(t *testing.T) {
 			}
 		}
 		_, err := c.Objects.Change(t.Context(), http.MethodPost, "/pools", nil, url.Values{"poolid": {name}})
-		if apierrors.IsLostAnswer(err) != (made > 0) {
+		if apierrors.IsLostResponse(err) != (made > 0) {
 			t.Fatalf("making %s: %v", name, err)
 		}
 	}
 }
 
-// TestObjectChangeAnswers checks that Change returns an object in the response, and waits for a
+// TestObjectChangeResponses checks that Change returns an object in the response, and waits for a
 // task.
-func TestObjectChangeAnswers(t *testing.T) {
+func TestObjectChangeResponses(t *testing.T) {
 	t.Parallel()
 	names := map[string]string{"userid": "a@pve", "tokenid": "ci"}
 	upid := pvetest.UPIDOf("srvreload", "networking")
@@ -105,7 +105,7 @@ func TestObjectChangeAnswers(t *testing.T) {
 	}
 }
 
-func TestDeleteObjectThatIsGone(t *testing.T) {
+func TestDeleteMissingObjectIsNotFound(t *testing.T) {
 	t.Parallel()
 	c := script(t, pvetest.On("DELETE /storage/old").Fail(http.StatusInternalServerError, "delete storage failed: storage 'old' does not exist"))
 	if err := c.Objects.Delete(t.Context(), "/storage/old", nil, nil); !apierrors.IsNotFound(err) {

@@ -20,9 +20,9 @@ type Options struct {
 	TemplateRange VMIDRange
 	// FenceScope lists the unmanaged targets that may be fenced.
 	FenceScope FenceScope
-	// LedgerPool is the pool in which VMIDs are reserved, so that none is reused. If it is empty,
+	// ReservationPool is the pool in which VMIDs are reserved, so that none is reused. If it is empty,
 	// allocation relies only on the highest VMID in use.
-	LedgerPool string
+	ReservationPool string
 	// Limits are the concurrency limits.
 	Limits limiter.Limits
 	// Aliases is nil if no other provider configuration is known.
@@ -136,8 +136,8 @@ func (o *Options) check(p *wire.Problems) {
 	if min(o.Limits.Requests, o.Limits.TasksPerNode, o.Limits.TasksPerStorage) < 0 {
 		p.Add("Limits", "must not be negative")
 	}
-	if strings.Count(o.LedgerPool, "/")+2 > maxPoolDepth {
-		p.Add("LedgerPool", errPoolDepth.Error())
+	if strings.Count(o.ReservationPool, "/")+2 > maxPoolDepth {
+		p.Add("ReservationPool", errPoolDepth.Error())
 	}
 	o.VMIDRange.check("VMIDRange", p)
 	o.TemplateRange.check("TemplateRange", p)

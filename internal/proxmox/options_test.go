@@ -96,17 +96,17 @@ func TestVMIDRange(t *testing.T) {
 	}
 }
 
-func TestLedgerPoolDepth(t *testing.T) {
+func TestReservationPoolDepth(t *testing.T) {
 	t.Parallel()
 
 	o := newRecordedPVE(t).options()
-	o.LedgerPool = "a/b"
+	o.ReservationPool = "a/b"
 	if _, err := New(o); err != nil {
 		t.Error(err)
 	}
-	o.LedgerPool = "a/b/c"
+	o.ReservationPool = "a/b/c"
 	var problem *OptionError
-	if _, err := New(o); !errors.As(err, &problem) || problem.Field != "LedgerPool" {
+	if _, err := New(o); !errors.As(err, &problem) || problem.Field != "ReservationPool" {
 		t.Errorf("error %v", err)
 	}
 }

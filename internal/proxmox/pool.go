@@ -39,7 +39,7 @@ func (s *PoolService) Exists(ctx context.Context, id string) (bool, error) {
 // Create creates a pool. It fails if the pool exists ([IsExists]), and needs Pool.Allocate.
 func (s *PoolService) Create(ctx context.Context, id, comment string) error {
 	params := url.Values{"poolid": {id}}
-	setGiven(params, "comment", comment)
+	setNonEmpty(params, "comment", comment)
 	return s.c.call(ctx, http.MethodPost, at("pools"), params, nil)
 }
 

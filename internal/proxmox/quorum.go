@@ -14,7 +14,7 @@ import (
 
 // A node that has lost quorum keeps responding with stale data: it reports a VMID as free that is
 // taken elsewhere, and a guest as stopped that runs on another node. So before a read is used as
-// proof, the endpoint's node is checked for quorum (see [Client.Proving]). Other calls skip the
+// proof, the endpoint's node is checked for quorum (see [Client.RequireQuorum]). Other calls skip the
 // check unless there is a sign of trouble: the list that starts every refresh shows which nodes are
 // online, and PVE rejects writes without quorum.
 //
@@ -34,8 +34,8 @@ const broadcastWait = 15 * time.Second
 // membershipTimeout is the timeout of a membership check, which a node serves from memory.
 const membershipTimeout = 30 * time.Second
 
-// learnt caches what quorum checks have found in addition to their results.
-type learnt struct {
+// quorumCache caches what quorum checks have found in addition to their results.
+type quorumCache struct {
 	// standalone contains the endpoints of standalone nodes. awaited contains those that have
 	// already been given time to hear from the other nodes.
 	standalone, awaited sync.Map
@@ -43,59 +43,61 @@ type learnt struct {
 	// count.
 	counted atomic.Pointer[nodeStatuses]
 	// quorate is the latest status from a node that had quorum.
-	quorate atomic.Pointer[askedStatus]
+	quorate atomic.Pointer[checkedStatus]
 }
 
-type askedStatus struct {
-	status ClusterStatus
-	asked  time.Time
+type checkedStatus struct {
+	status    ClusterStatus
+	checkedAt time.Time
 }
 
-// ProvingStatus is [Client.Proving] for a proof that starts with the cluster's status. It reuses
+// QuorateStatus is [Client.RequireQuorum] for a proof that starts with the cluster's status. It reuses
 // the status from the quorum check to save a call.
-func (c *Client) ProvingStatus(ctx context.Context) (context.Context, ClusterStatus, error) {
+func (c *Client) QuorateStatus(ctx context.Context) (context.Context, ClusterStatus, error) {
 	began := c.Clock.Now()
-	ctx = c.Proving(ctx)
+	ctx = c.RequireQuorum(ctx)
 	if err := c.wire.CheckQuorum(ctx); err != nil {
 		return ctx, ClusterStatus{}, err
 	}
-	if last := c.learnt.quorate.Load(); last != nil && !last.asked.Before(began) {
+	if last := c.quorum.quorate.Load(); last != nil && !last.checkedAt.Before(began) {
 		return ctx, last.status, nil
 	}
 	status, err := c.Cluster.Status(ctx)
 	return ctx, status, err
 }
 
-// Proving returns a context for calls whose results serve as proof, for example that a guest is
+// RequireQuorum returns a context for calls whose results serve as proof, for example that a guest is
 // deleted or stopped. Each call is served by a node that has confirmed its quorum since the context
 // was created, or fails with a [*apierrors.NoQuorumError].
-func (c *Client) Proving(ctx context.Context) context.Context { return c.wire.Proving(ctx) }
+func (c *Client) RequireQuorum(ctx context.Context) context.Context { return c.wire.RequireQuorum(ctx) }
 
 // CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints respond but none of their nodes has
 // quorum, according to the cached resource list and earlier checks. Unreachable endpoints are not
 // an error here; the next call reports them.
 func (v *View) CheckQuorum(ctx context.Context) error {
-	if _, err := v.Census(ctx); apierrors.IsNoQuorum(err) {
+	if _, err := v.Inventory(ctx); apierrors.IsNoQuorum(err) {
 		return err
 	}
 	return v.c.wire.CheckQuorum(ctx)
 }
 
 // CheckQuorum is like [View.CheckQuorum], but queries the nodes now.
-func (c *Client) CheckQuorum(ctx context.Context) error { return c.wire.CheckQuorum(c.Proving(ctx)) }
+func (c *Client) CheckQuorum(ctx context.Context) error {
+	return c.wire.CheckQuorum(c.RequireQuorum(ctx))
+}
 
-// Seek calls look and, if that finds nothing, calls it again on a quorate node. A node without
+// FindWithQuorum calls look and, if that finds nothing, calls it again on a quorate node. A node without
 // quorum does not have objects that were created since it was cut off.
-func (c *Client) Seek(ctx context.Context, look func(context.Context) (there bool, err error)) (there bool, err error) {
+func (c *Client) FindWithQuorum(ctx context.Context, look func(context.Context) (there bool, err error)) (there bool, err error) {
 	if there, err = look(ctx); there || err != nil {
 		return there, err
 	}
-	return look(c.Proving(ctx))
+	return look(c.RequireQuorum(ctx))
 }
 
-// askMembership checks whether an endpoint's node has quorum and belongs to the configured cluster.
-func (c *Client) askMembership(ctx context.Context, on wire.Endpoint) (wire.Membership, error) {
-	m := wire.Membership{Asked: c.Clock.Now()}
+// checkMembership checks whether an endpoint's node has quorum and belongs to the configured cluster.
+func (c *Client) checkMembership(ctx context.Context, on wire.Endpoint) (wire.Membership, error) {
+	m := wire.Membership{CheckedAt: c.Clock.Now()}
 	// The check inherits the triggering call's deadline, but not its guard.
 	bounded, cancel := context.WithTimeout(wire.Guarded(ctx), membershipTimeout)
 	defer cancel()
@@ -121,10 +123,10 @@ func (c *Client) askMembership(ctx context.Context, on wire.Endpoint) (wire.Memb
 // though only once for a standalone node. If HA's files are broken, it counts the nodes instead.
 func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.Endpoint, m *wire.Membership) error {
 	unchecked := false
-	if _, known := c.learnt.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
+	if _, known := c.quorum.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
 		var live HAStatus
 		err := on.Get(ctx, at("cluster", "ha", "status", "current"), &live)
-		switch _, answered := apierrors.Answer(err); {
+		switch _, answered := apierrors.AsResponse(err); {
 		case err != nil && (!answered || apierrors.CanRetryRead(err)):
 			return err
 		case err != nil:
@@ -133,7 +135,7 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 			m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, NoCorosync: true}
 			return nil
 		case status.Name == "":
-			c.learnt.standalone.Store(on.Host, true)
+			c.quorum.standalone.Store(on.Host, true)
 		}
 	}
 	if want := c.options.Cluster; want != "" && !status.Is(want) {
@@ -152,14 +154,14 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: all - len(m.Offline), All: all, NoCorosync: len(m.Offline) == 0}
 		return nil
 	}
-	c.learnt.quorate.Store(&askedStatus{status, m.Asked})
+	c.quorum.quorate.Store(&checkedStatus{status, m.CheckedAt})
 	return nil
 }
 
 // countNodes requires a majority of the nodes to be online. It is the fallback for a token without
 // Sys.Audit on /, which can see the nodes but not whether they have quorum.
 func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membership) error {
-	nodes, err := c.heardNodes(ctx, on)
+	nodes, err := c.listSettledNodes(ctx, on)
 	if err != nil {
 		return err
 	}
@@ -168,20 +170,20 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 			m.Offline = append(m.Offline, node)
 		}
 	}
-	if _, known := c.learnt.standalone.Load(on.Host); len(nodes) == 1 && !known {
+	if _, known := c.quorum.standalone.Load(on.Host); len(nodes) == 1 && !known {
 		var guests []Resource
 		if err := on.Get(ctx, at("cluster", "resources"), &guests); err != nil {
 			return err
 		}
 		if nodes.addUnlisted(guests); len(nodes) == 1 {
-			c.learnt.standalone.Store(on.Host, true)
+			c.quorum.standalone.Store(on.Host, true)
 		}
 	}
-	if !nodes.mostOnline() {
+	if !nodes.majorityOnline() {
 		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: nodes.online(), All: len(nodes), Counted: true}
 		return nil
 	}
-	c.learnt.counted.Store(&nodes)
+	c.quorum.counted.Store(&nodes)
 	return nil
 }
 
@@ -189,7 +191,7 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 // established by counting. A node whose corosync has just stopped passes the count but still
 // proxies calls, so the other nodes are asked whether they have the guest.
 func (c *Client) crossCheck(ctx context.Context, guest Guest, node string) (doubt string, err error) {
-	counted := c.learnt.counted.Load()
+	counted := c.quorum.counted.Load()
 	if counted == nil || len(*counted) == 1 {
 		return "", nil
 	}
@@ -220,14 +222,14 @@ func (c *Client) hasGuest(ctx context.Context, node string, guest Guest) (bool, 
 	case !apierrors.IsPermission(err):
 		return err == nil, err
 	}
-	guests, err := c.View.LiveGuests(c.Proving(ctx), node, guest.GuestKind())
+	guests, err := c.View.LiveGuests(c.RequireQuorum(ctx), node, guest.GuestKind())
 	_, listed := guests[guest.VMID]
 	return listed, err
 }
 
-// heardNodes lists the nodes. A node that has just booted has not heard from the others yet, so it
+// listSettledNodes lists the nodes. A node that has just booted has not heard from the others yet, so it
 // waits for that, once per endpoint.
-func (c *Client) heardNodes(ctx context.Context, on wire.Endpoint) (nodeStatuses, error) {
+func (c *Client) listSettledNodes(ctx context.Context, on wire.Endpoint) (nodeStatuses, error) {
 	for begun := c.Clock.Now(); ; {
 		var listed []Node
 		if err := on.Get(ctx, at("nodes"), &listed); err != nil {
@@ -239,11 +241,11 @@ func (c *Client) heardNodes(ctx context.Context, on wire.Endpoint) (nodeStatuses
 				present++
 			}
 		}
-		if _, waited := c.learnt.awaited.Load(on.Host); waited || nodes.mostOnline() || 2*present <= len(nodes) {
+		if _, waited := c.quorum.awaited.Load(on.Host); waited || nodes.majorityOnline() || 2*present <= len(nodes) {
 			return nodes, nil
 		}
 		if c.Clock.Now().Sub(begun) > broadcastWait {
-			c.learnt.awaited.Store(on.Host, true)
+			c.quorum.awaited.Store(on.Host, true)
 			return nodes, nil
 		}
 		if err := c.Clock.Sleep(ctx, time.Second); err != nil {
@@ -266,7 +268,7 @@ func (n nodeStatuses) online() int {
 	return max(1, count)
 }
 
-func (n nodeStatuses) mostOnline() bool { return 2*n.online() > len(n) }
+func (n nodeStatuses) majorityOnline() bool { return 2*n.online() > len(n) }
 
 // addUnlisted adds the nodes that guests are on, if a node lists only itself.
 func (n nodeStatuses) addUnlisted(resources []Resource) {

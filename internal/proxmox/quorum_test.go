@@ -8,14 +8,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// TestAProofThatLasts checks that quorum is verified again for a call made long after a proof
+// TestLongProofRechecksQuorum checks that quorum is verified again for a call made long after a proof
 // started.
-func TestAProofThatLasts(t *testing.T) {
+func TestLongProofRechecksQuorum(t *testing.T) {
 	t.Parallel()
 
 	pve, clock := newRecordedPVE(t).on("GET /cluster/nextid", data(`"100"`)), newFakeClock()
 	c := pve.client(t, func(o *Options) { o.Clock = clock })
-	ctx := c.Proving(t.Context())
+	ctx := c.RequireQuorum(t.Context())
 	if free, err := c.Cluster.VMIDFree(ctx, 100); !free || err != nil {
 		t.Fatalf("free %t (%v)", free, err)
 	}
@@ -26,9 +26,9 @@ func TestAProofThatLasts(t *testing.T) {
 	}
 }
 
-// TestCountingAfterABoot covers nodes that list the others as unknown: temporarily after a boot,
+// TestNodeCountWaitsAfterBoot covers nodes that list the others as unknown: temporarily after a boot,
 // until they report, and permanently if corosync has stopped.
-func TestCountingAfterABoot(t *testing.T) {
+func TestNodeCountWaitsAfterBoot(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -53,9 +53,9 @@ func TestCountingAfterABoot(t *testing.T) {
 	}
 }
 
-// TestStandaloneIsAskedOnce checks that the extra call to confirm a standalone node is made only
+// TestStandaloneIsVerifiedOnce checks that the extra call to confirm a standalone node is made only
 // once.
-func TestStandaloneIsAskedOnce(t *testing.T) {
+func TestStandaloneIsVerifiedOnce(t *testing.T) {
 	t.Parallel()
 
 	pve, clock := newRecordedPVE(t).on("GET /cluster/ha/status/current", data(`[{"type":"quorum","quorate":1}]`)), newFakeClock()
@@ -71,9 +71,9 @@ func TestStandaloneIsAskedOnce(t *testing.T) {
 	}
 }
 
-// TestQuorumWhereHAFails checks that nodes are counted if HA's files are broken, and that a missing
+// TestQuorumWhenHAStatusFails checks that nodes are counted if HA's files are broken, and that a missing
 // response proves nothing.
-func TestQuorumWhereHAFails(t *testing.T) {
+func TestQuorumWhenHAStatusFails(t *testing.T) {
 	t.Parallel()
 
 	for status, proven := range map[int]bool{http.StatusInternalServerError: true, http.StatusBadGateway: false} {
@@ -86,8 +86,8 @@ func TestQuorumWhereHAFails(t *testing.T) {
 	}
 }
 
-// TestAFallbackThatIsAway checks that an unreachable fallback endpoint is not treated as quorate.
-func TestAFallbackThatIsAway(t *testing.T) {
+// TestUnreachableFallbackHasNoQuorum checks that an unreachable fallback endpoint is not treated as quorate.
+func TestUnreachableFallbackHasNoQuorum(t *testing.T) {
 	t.Parallel()
 
 	pve := newRecordedPVE(t).on(resourcesCall, data(`[]`)).on("GET /cluster/ha/status/current", data(`[{"type":"quorum","quorate":0}]`))

@@ -48,7 +48,7 @@ func TestBackupConfig(t *testing.T) {
 	pvetest.NoError(t, c.hand.CreateVM(t.Context(), "pve1", 500, byhand.Params{"description": notes, "scsi0": "local-lvm:1", "scsi1": "local-lvm:1,backup=0"}))
 	pvetest.NoError(t, c.hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/vzdump", byhand.Params{"vmid": 500, "storage": "local"}))
 	backups, err := c.View.Files(t.Context(), "pve1", "local", "backup")
-	i := slices.IndexFunc(backups, func(backup proxmox.Volume) bool { return proxmox.OwnerOf(backup.VolID) == "500" })
+	i := slices.IndexFunc(backups, func(backup proxmox.Volume) bool { return proxmox.BackupVMID(backup.VolID) == "500" })
 	if i < 0 {
 		t.Fatalf("the backups are %v, %v", backups, err)
 	}
@@ -66,14 +66,14 @@ func TestNetworkConfig(t *testing.T) {
 	c.post(t, "/nodes/pve2/network", byhand.Params{"iface": "vmbr77", "type": "bridge"})
 	for node, waits := range map[string]bool{"pve1": false, "pve2": true} {
 		config, err := c.View.NetworkConfig(t.Context(), node)
-		if err != nil || (config.Interface("vmbr77") != nil) != waits || strings.Contains(config.Waiting, "vmbr77") != waits {
+		if err != nil || (config.Interface("vmbr77") != nil) != waits || strings.Contains(config.PendingDiff, "vmbr77") != waits {
 			t.Errorf("%s has %+v, %v", node, config, err)
 		}
 	}
 }
 
-// TestExpected checks that planned objects are treated as existing, on their planned nodes.
-func TestExpected(t *testing.T) {
+// TestPlannedObjectsCountAsExisting checks that planned objects are treated as existing, on their planned nodes.
+func TestPlannedObjectsCountAsExisting(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "9.2")
 	c.post(t, "/pools", byhand.Params{"poolid": "there"})

@@ -17,8 +17,8 @@ import (
 // benchGuests is how many guests the benchmarks refresh, on one node.
 const benchGuests = 1000
 
-// stillPVE serves a refresh from prebuilt responses, so that only the client is measured.
-func stillPVE(b *testing.B) *httptest.Server {
+// staticPVE serves a refresh from prebuilt responses, so that only the client is measured.
+func staticPVE(b *testing.B) *httptest.Server {
 	b.Helper()
 	var list, live []string
 	pending := map[string][]byte{}
@@ -83,7 +83,7 @@ func tenAtOnce(work func(vmid int)) {
 
 // BenchmarkRefresh refreshes a thousand guests.
 func BenchmarkRefresh(b *testing.B) {
-	server := stillPVE(b)
+	server := staticPVE(b)
 	b.ReportAllocs()
 	for b.Loop() {
 		pve := &recordedPVE{Server: server}
@@ -104,7 +104,7 @@ func BenchmarkRefresh(b *testing.B) {
 
 // BenchmarkBareRefresh makes the same calls and nothing else.
 func BenchmarkBareRefresh(b *testing.B) {
-	server := stillPVE(b)
+	server := staticPVE(b)
 	b.ReportAllocs()
 	for b.Loop() {
 		transport := server.Client().Transport.(*http.Transport).Clone()

@@ -93,7 +93,7 @@ func (s *ReplicationService) Jobs(ctx context.Context) ([]ReplicationJob, error)
 
 // ReplicationJobs is the cached form of [ReplicationService.Jobs].
 func (v *View) ReplicationJobs(ctx context.Context) ([]ReplicationJob, error) {
-	return shared(ctx, v, viewKey[[]ReplicationJob]{viewPlace{what: "replication"}}, v.c.Replication.Jobs)
+	return shared(ctx, v, viewKey[[]ReplicationJob]{viewID{what: "replication"}}, v.c.Replication.Jobs)
 }
 
 // OnNode lists the jobs of the guests on a node, with their state. If guest is 0, it lists those of

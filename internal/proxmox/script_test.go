@@ -25,7 +25,7 @@ func fakeClient(t *testing.T, handler http.Handler, change ...func(*Options)) *C
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(handler))
 	o := Options{
 		Connection: Connection{
-			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: RetryPolicy{Patience: 1}, Clock: pvetest.NewIdleClock(),
+			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: RetryPolicy{MaxElapsed: 1}, Clock: pvetest.NewIdleClock(),
 		},
 		VMIDRange: testRange,
 	}
@@ -41,10 +41,10 @@ func ourGuest() Guest {
 	return Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
 }
 
-// tire returns a context that ends as soon as the client sleeps.
-func tire(t *testing.T, c *Client) context.Context {
+// cancelOnSleep returns a context that ends as soon as the client sleeps.
+func cancelOnSleep(t *testing.T, c *Client) context.Context {
 	t.Helper()
-	return c.Clock.(*pvetest.IdleClock).Tire(t)
+	return c.Clock.(*pvetest.IdleClock).CancelOnSleep(t)
 }
 
 const ctConfigCall = "GET /nodes/pve1/lxc/10000/pending"

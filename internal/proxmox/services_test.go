@@ -61,7 +61,7 @@ func TestTagsKeepCase(t *testing.T) {
 	}
 }
 
-func TestVMIDFreeProvesOnlyWhatWasAnswered(t *testing.T) {
+func TestVMIDFreeRejectsInvalidVMID(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on("GET /cluster/nextid",
 		reply{status: 400, text: "Parameter verification failed.", params: map[string]string{"vmid": "invalid format - value does not look like a valid VM ID\n"}})
@@ -98,21 +98,21 @@ func TestVersionIsReadOnce(t *testing.T) {
 	}
 }
 
-// TestSignInTellsTheVersion checks that the version is not requested again after the login check.
-func TestSignInTellsTheVersion(t *testing.T) {
+// TestLoginCheckCachesVersion checks that the version is not requested again after the login check.
+func TestLoginCheckCachesVersion(t *testing.T) {
 	t.Parallel()
 
 	pve := newRecordedPVE(t).on("GET /version", data(versionData))
 	c := pve.client(t)
-	pvetest.NoError(t, c.CheckSignIn(t.Context()))
+	pvetest.NoError(t, c.CheckLogin(t.Context()))
 	if v, err := c.Cluster.Version(t.Context()); err != nil || !v.AtLeast(9, 0) || pve.count("GET /version") != 1 {
 		t.Errorf("%+v, %v, after %d calls", v, err, pve.count("GET /version"))
 	}
 }
 
-// TestNodeOfUnknownStatus checks that an unknown node counts as online. A node that has just booted
+// TestUnknownNodeCountsAsOnline checks that an unknown node counts as online. A node that has just booted
 // lists the others as unknown until their next broadcast.
-func TestNodeOfUnknownStatus(t *testing.T) {
+func TestUnknownNodeCountsAsOnline(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on("GET /nodes", data(`[{"node":"pve1","status":"online"},{"node":"pve2","status":"unknown"}]`))
 	if nodes, err := pve.client(t).Nodes.List(t.Context()); err != nil || len(nodes) != 2 || !nodes[1].Online() {

@@ -19,8 +19,8 @@ import (
 // StorageService reads storages.
 type StorageService struct {
 	c *Client
-	// loading contains each [File] that is being downloaded or uploaded.
-	loading sync.Map
+	// transfers contains each [File] that is being downloaded or uploaded.
+	transfers sync.Map
 }
 
 // NodeStorage is a storage as one node sees it. Sizes are in bytes.
@@ -116,12 +116,12 @@ func (s *StorageService) Status(ctx context.Context, node, storage string) (Node
 // read. A missing storage is confirmed on a quorate node.
 func (s *StorageService) Content(ctx context.Context, node, storage, content string) ([]Volume, error) {
 	query := url.Values{}
-	setGiven(query, "content", content)
+	setNonEmpty(query, "content", content)
 	var volumes []Volume
 	path := at("nodes", node, "storage", storage, "content")
 	err := s.c.get(ctx, path, query, &volumes)
 	if apierrors.IsNoStorage(err) {
-		err = s.c.get(s.c.Proving(ctx), path, query, &volumes)
+		err = s.c.get(s.c.RequireQuorum(ctx), path, query, &volumes)
 	}
 	return volumes, err
 }
@@ -154,9 +154,9 @@ func findVolume(
 	return volumes[i], true, nil
 }
 
-// KindOf returns the kind of guest in a backup, or "" if the name does not show it. Names look like
+// BackupKind returns the kind of guest in a backup, or "" if the name does not show it. Names look like
 // backup/vzdump-lxc-110-….tar.zst, or backup/ct/110/… on a Proxmox Backup Server.
-func KindOf(backup string) guestconfig.Kind {
+func BackupKind(backup string) guestconfig.Kind {
 	_, name, _ := strings.Cut(backup, ":")
 	for prefix, kind := range map[string]guestconfig.Kind{
 		"backup/vzdump-qemu-": guestconfig.KindVM, "backup/vm/": guestconfig.KindVM, "backup/vzdump-lxc-": guestconfig.KindContainer, "backup/ct/": guestconfig.KindContainer,
@@ -171,8 +171,8 @@ func KindOf(backup string) guestconfig.Kind {
 // backupOwner matches the VMID in a backup's name.
 var backupOwner = regexp.MustCompile(`:backup/(?:vzdump-(?:qemu|lxc)-|vm/|ct/)(\d+)[-/]`)
 
-// OwnerOf returns the VMID of the guest in a backup, or "" if the name does not show it.
-func OwnerOf(backup string) string {
+// BackupVMID returns the VMID of the guest in a backup, or "" if the name does not show it.
+func BackupVMID(backup string) string {
 	found := backupOwner.FindStringSubmatch(backup)
 	if found == nil {
 		return ""
@@ -188,7 +188,7 @@ func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (
 	if err := s.c.get(ctx, at("nodes", node, "vzdump", "extractconfig"), url.Values{"volume": {volid}}, &file); err != nil {
 		return nil, err
 	}
-	config := guestconfig.New(KindOf(volid), node, 0)
+	config := guestconfig.New(BackupKind(volid), node, 0)
 	var notes []string
 	for line := range strings.Lines(file) {
 		line = strings.TrimRight(line, "\n")
@@ -233,16 +233,16 @@ func (s *StorageService) Delete(ctx context.Context, node, volid string) error {
 	})
 }
 
-// OtherFileError reports that a file was left alone because it is not the expected one.
-type OtherFileError struct{ Meant, Found Volume }
+// FileChangedError reports that a file was left alone because it is not the expected one.
+type FileChangedError struct{ Expected, Found Volume }
 
-func (e *OtherFileError) Error() string {
+func (e *FileChangedError) Error() string {
 	return fmt.Sprintf("%s has been replaced or modified: expected %d bytes, written at %s, but found %d bytes, written at %s",
-		e.Meant.VolID, int64(e.Meant.Size), e.Meant.Written(), int64(e.Found.Size), e.Found.Written())
+		e.Expected.VolID, int64(e.Expected.Size), e.Expected.Written(), int64(e.Found.Size), e.Found.Written())
 }
 
 // DeleteFile removes an ISO image, container template or import image if its size and timestamp are
-// unchanged. Otherwise it returns an [*OtherFileError]. A missing file is not an error. It needs
+// unchanged. Otherwise it returns an [*FileChangedError]. A missing file is not an error. It needs
 // Datastore.Allocate and Datastore.Audit on the storage.
 func (s *StorageService) DeleteFile(ctx context.Context, node string, file Volume) error {
 	storage, name, err := codec.SplitVolID(file.VolID)
@@ -261,7 +261,7 @@ func (s *StorageService) DeleteFile(ctx context.Context, node string, file Volum
 		case err != nil || !there:
 			return false, err
 		case !file.Same(found):
-			return false, &OtherFileError{Meant: file, Found: found}
+			return false, &FileChangedError{Expected: file, Found: found}
 		}
 		err = s.remove(ctx, node, storage, file.VolID)
 		return ctx.Err() == nil && apierrors.CanRetryChange(err), err
@@ -279,7 +279,7 @@ func (s *StorageService) remove(ctx context.Context, node, storage, volid string
 
 // Files lists a storage's files of one content type, such as "iso", as a node sees them.
 func (v *View) Files(ctx context.Context, node, storage, content string) ([]Volume, error) {
-	key := viewKey[[]Volume]{viewPlace{what: "files", node: node, id: storage + ":" + content}}
+	key := viewKey[[]Volume]{viewID{what: "files", node: node, id: storage + ":" + content}}
 	return shared(ctx, v, key, func(ctx context.Context) ([]Volume, error) {
 		return v.c.Storage.Content(ctx, node, storage, content)
 	})
@@ -322,7 +322,7 @@ func (v *View) Importable(ctx context.Context, node, volid string) (Volume, bool
 		return volume, exists, err
 	}
 	// The list has the file's size, not the disk's.
-	key := viewKey[codec.Int]{viewPlace{what: "files", node: node, id: volid}}
+	key := viewKey[codec.Int]{viewID{what: "files", node: node, id: volid}}
 	volume.Size, err = shared(ctx, v, key, func(ctx context.Context) (codec.Int, error) { return v.c.Storage.virtualSize(ctx, node, volid) })
 	return volume, true, err
 }

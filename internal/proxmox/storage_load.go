@@ -60,7 +60,7 @@ func (d Download) begin(ctx context.Context, s *StorageService, to File) (codec.
 		params.Set("checksum-algorithm", d.Algorithm)
 		params.Set("checksum", d.Checksum)
 	}
-	setGiven(params, "compression", d.Compression)
+	setNonEmpty(params, "compression", d.Compression)
 	if d.Insecure {
 		params.Set("verify-certificates", "0")
 	}
@@ -95,7 +95,7 @@ func (f LocalFile) begin(ctx context.Context, s *StorageService, to File) (codec
 	isWhole := false
 	upid, err := s.send(ctx, Upload{
 		Node: to.Node, Storage: to.Storage, Content: to.Content, Name: to.Name, Size: f.Size, SHA256: f.SHA256, Open: f.Open,
-		last: func() error {
+		beforeEnd: func() error {
 			taken = checkFree(wire.Nested(ctx), to, s.Volume)
 			isWhole = taken == nil
 			return taken
@@ -139,35 +139,35 @@ func (e *StoppedError) Error() string {
 
 func (e *StoppedError) Unwrap() error { return e.Err }
 
-// Load downloads or uploads a new file to a storage and waits until it is in place. If the name is
+// Transfer downloads or uploads a new file to a storage and waits until it is in place. If the name is
 // taken, it leaves that file alone and returns a [*FileExistsError]. It needs
 // Datastore.AllocateTemplate, and Datastore.Audit to list files.
 //
 // If the context ends first, Load stops the task and returns a [*StoppedError], and PVE removes the
 // partial file. progress may be nil.
 //
-// Load returns the task that created the file, which [StorageService.IsMadeBy] uses to identify it.
-func (s *StorageService) Load(ctx context.Context, to File, from Source, progress func(line string)) (codec.UPID, error) {
+// Load returns the task that created the file, which [StorageService.IsCreatedBy] uses to identify it.
+func (s *StorageService) Transfer(ctx context.Context, to File, from Source, progress func(line string)) (codec.UPID, error) {
 	only := to
 	if shared, err := s.c.View.IsShared(ctx, to.Node, to.Storage); err == nil && shared {
 		only.Node = "" // All nodes share the file.
 	}
-	if _, twice := s.loading.LoadOrStore(only, true); twice {
+	if _, twice := s.transfers.LoadOrStore(only, true); twice {
 		return codec.UPID{}, fmt.Errorf("another resource of this run also downloads or uploads %s", to.VolID())
 	}
-	defer s.loading.Delete(only)
+	defer s.transfers.Delete(only)
 	before, err := s.awaitOthers(ctx, to, progress)
 	if err != nil {
 		return codec.UPID{}, err
 	}
-	s.c.View.dropFiles(to.Storage, lateLook)
+	s.c.View.dropFiles(to.Storage, maxFileListAge)
 	if err := checkFree(ctx, to, s.c.View.File); err != nil {
 		return codec.UPID{}, err
 	}
 	if _, isUpload := from.(LocalFile); isUpload {
 		before = nil // Uploads have a different task type.
 	}
-	by, found, err := s.load(ctx, to, from, before, progress)
+	by, found, err := s.transfer(ctx, to, from, before, progress)
 	if !found {
 		return by, err
 	}
@@ -177,9 +177,9 @@ func (s *StorageService) Load(ctx context.Context, to File, from Source, progres
 	return codec.UPID{}, &FileExistsError{File: to}
 }
 
-// lateLook is the maximum age of the cached file list before a transfer, so that the list from the
+// maxFileListAge is the maximum age of the cached file list before a transfer, so that the list from the
 // plan being applied can be reused. PVE refuses to overwrite a file that appears later.
-const lateLook = 5 * time.Second
+const maxFileListAge = 5 * time.Second
 
 // awaitOthers waits for running downloads that write to the same file. It stops none of them,
 // because a download left by a killed run looks the same as one that is still wanted. It returns
@@ -237,9 +237,9 @@ func (s *StorageService) writes(ctx context.Context, upid codec.UPID, to File) (
 // image is not logged.
 var textSize = regexp.MustCompile(`(?: saved \[|^file size is: |^decompressing )(\d*)`)
 
-// IsMadeBy reports whether a file was created by a task that [StorageService.Load] returned: it was
+// IsCreatedBy reports whether a file was created by a task that [StorageService.Transfer] returned: it was
 // last written while the task ran, and has the size in the task's log.
-func (s *StorageService) IsMadeBy(ctx context.Context, by codec.UPID, file File, found Volume) (bool, error) {
+func (s *StorageService) IsCreatedBy(ctx context.Context, by codec.UPID, file File, found Volume) (bool, error) {
 	tasks, err := s.c.Tasks.List(ctx, by.Node, TaskFilter{TypeFilter: by.Type, Since: by.Start, Limit: 1000})
 	if err != nil {
 		return false, err
@@ -270,29 +270,29 @@ func (s *StorageService) Verify(ctx context.Context, file File, source Source) e
 	if _, there, err := s.Volume(ctx, file.Node, file.VolID()); err != nil || !there {
 		return cmp.Or(err, fmt.Errorf("%s no longer exists", file.VolID()))
 	}
-	_, _, err := s.load(ctx, file, source, nil, nil)
+	_, _, err := s.transfer(ctx, file, source, nil, nil)
 	return err
 }
 
-// load creates a file, or finds that it already exists. It starts over if a response was lost and
+// transfer creates a file, or finds that it already exists. It starts over if a response was lost and
 // the call had no effect; PVE overwrites no file in that case. If before is nil, the existing tasks
 // are listed first.
-func (s *StorageService) load(ctx context.Context, to File, from Source, before []Task, progress func(line string)) (by codec.UPID, found bool, err error) {
+func (s *StorageService) transfer(ctx context.Context, to File, from Source, before []Task, progress func(line string)) (by codec.UPID, found bool, err error) {
 	defer s.c.View.dropFiles(to.Storage, 0)
 	attempts := 0
 	err = s.c.Retry(ctx, func() (again bool, _ error) {
-		err := s.c.Heavy(ctx, limiter.Site{Node: to.Node, Storages: []string{to.Storage}}, func(ctx context.Context) error {
+		err := s.c.RunHeavy(ctx, limiter.Site{Node: to.Node, Storages: []string{to.Storage}}, func(ctx context.Context) error {
 			if by, err = s.begin(ctx, to, from, before); err != nil {
 				return err
 			}
 			found, err = s.follow(ctx, by, progress)
 			return err
 		})
-		if !apierrors.IsLostAnswer(err) && !apierrors.IsFolderGone(err) {
+		if !apierrors.IsLostResponse(err) && !apierrors.IsDirectoryMissing(err) {
 			return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 		}
-		if apierrors.IsLostAnswer(err) {
-			to.Node = s.nearer(ctx, to.Node, to.Storage)
+		if apierrors.IsLostResponse(err) {
+			to.Node = s.resendNode(ctx, to.Node, to.Storage)
 		}
 		attempts, before = attempts+1, nil
 		return ctx.Err() == nil && attempts < storeAttempts, err
@@ -300,11 +300,11 @@ func (s *StorageService) load(ctx context.Context, to File, from Source, before 
 	return by, found, err
 }
 
-// After a lost response, the task list is read lostLooks times, lookPause apart. PVE lists a task a
+// After a lost response, the task list is read lostTaskPolls times, lostTaskPollDelay apart. PVE lists a task a
 // few milliseconds after starting it.
 const (
-	lostLooks = 3
-	lookPause = time.Second / 2
+	lostTaskPolls     = 3
+	lostTaskPollDelay = time.Second / 2
 )
 
 // begin starts the task. After a lost response it searches for the task, which may have ended by
@@ -318,11 +318,11 @@ func (s *StorageService) begin(ctx context.Context, to File, from Source, before
 		}
 	}
 	upid, err := from.begin(ctx, s, to)
-	if !apierrors.IsLostAnswer(err) {
+	if !apierrors.IsLostResponse(err) {
 		return upid, err
 	}
-	for range lostLooks {
-		if s.c.Clock.Sleep(ctx, lookPause) != nil {
+	for range lostTaskPolls {
+		if s.c.Clock.Sleep(ctx, lostTaskPollDelay) != nil {
 			return codec.UPID{}, err
 		}
 		tasks, lookErr := s.c.Tasks.List(ctx, node, TaskFilter{TypeFilter: kind})

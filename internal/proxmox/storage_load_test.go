@@ -42,8 +42,8 @@ func logged(lines ...string) reply {
 	return data(`[{"n":1,"t":"` + strings.Join(lines, `"},{"n":2,"t":"`) + `"}]`)
 }
 
-// TestLoad checks the outcome of a download for each kind of PVE response.
-func TestLoad(t *testing.T) {
+// TestDownloadOutcomes checks the outcome of a download for each kind of PVE response.
+func TestDownloadOutcomes(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		pve    func(*recordedPVE)
@@ -105,7 +105,7 @@ func TestLoad(t *testing.T) {
 			if test.pve(pve); len(pve.answers[loadTasks]) == 0 {
 				pve.on(loadTasks, data(`[]`))
 			}
-			_, err := pve.client(t).Storage.Load(t.Context(), loadedTo, source, nil)
+			_, err := pve.client(t).Storage.Transfer(t.Context(), loadedTo, source, nil)
 			if n := pve.count(loadCall); n != test.loads {
 				t.Errorf("it is loaded %d times: %v", n, pve.calls())
 			}
@@ -117,8 +117,8 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestIsMadeBy checks what proves that a task created a file.
-func TestIsMadeBy(t *testing.T) {
+// TestIsCreatedBy checks what proves that a task created a file.
+func TestIsCreatedBy(t *testing.T) {
 	t.Parallel()
 	const (
 		start = 0x6B0CBE3C
@@ -150,15 +150,15 @@ func TestIsMadeBy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		is, err := pve.client(t).Storage.IsMadeBy(t.Context(), by, loadedTo, Volume{Size: test.size, CTime: test.ctime})
+		is, err := pve.client(t).Storage.IsCreatedBy(t.Context(), by, loadedTo, Volume{Size: test.size, CTime: test.ctime})
 		if is != test.want || err != nil {
 			t.Errorf("%s: %t, %v", name, is, err)
 		}
 	}
 }
 
-// TestLoadAsks checks the request that each source sends.
-func TestLoadAsks(t *testing.T) {
+// TestDownloadRequests checks the request that each source sends.
+func TestDownloadRequests(t *testing.T) {
 	t.Parallel()
 	const appliance = "POST /nodes/pve1/aplinfo"
 	for call, test := range map[string]struct {
@@ -172,7 +172,7 @@ func TestLoadAsks(t *testing.T) {
 		appliance: {Appliance{}, "storage=local&template=a.iso"},
 	} {
 		pve := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(loadList, data(`[]`)).on(call, failure(http.StatusInternalServerError, "no"))
-		if _, err := pve.client(t).Storage.Load(t.Context(), loadedTo, test.from, nil); err == nil {
+		if _, err := pve.client(t).Storage.Transfer(t.Context(), loadedTo, test.from, nil); err == nil {
 			t.Error("it is loaded")
 		}
 		if got := pve.last(t, call).params.Encode(); got != test.want {
@@ -181,9 +181,9 @@ func TestLoadAsks(t *testing.T) {
 	}
 }
 
-// TestLoadInterrupted checks that an abandoned task is stopped, and that it counts as successful if
+// TestDownloadInterrupted checks that an abandoned task is stopped, and that it counts as successful if
 // it finished first.
-func TestLoadInterrupted(t *testing.T) {
+func TestDownloadInterrupted(t *testing.T) {
 	t.Parallel()
 	for exit, stopped := range map[string]bool{"received interrupt": true, "OK": false} {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -192,7 +192,7 @@ func TestLoadInterrupted(t *testing.T) {
 			on(loadStatus, data(`{"status":"running"}`), ended(exit))
 		clock := newFakeClock()
 		clock.onWake = func(int) { cancel() }
-		_, err := pve.client(t, func(o *Options) { o.Clock = clock }).Storage.Load(ctx, loadedTo, source, nil)
+		_, err := pve.client(t, func(o *Options) { o.Clock = clock }).Storage.Transfer(ctx, loadedTo, source, nil)
 		var interrupted *StoppedError
 		if errors.As(err, &interrupted) != stopped || stopped != errors.Is(err, context.Canceled) || (err == nil) == stopped {
 			t.Errorf("the task ends with %q, and it says %v", exit, err)
@@ -203,9 +203,9 @@ func TestLoadInterrupted(t *testing.T) {
 	}
 }
 
-// TestLoadAwaitsOthers checks that another download of the same file is waited for, and never
+// TestDownloadWaitsForSameFile checks that another download of the same file is waited for, and never
 // stopped.
-func TestLoadAwaitsOthers(t *testing.T) {
+func TestDownloadWaitsForSameFile(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		log    reply
@@ -223,7 +223,7 @@ func TestLoadAwaitsOthers(t *testing.T) {
 		pve := newRecordedPVE(t).on(loadTasks, data(`[{"upid":"`+other+`","status":"RUNNING"}]`)).on("GET /storage", data(loadPaths)).
 			on(loadTasks+"/"+other+"/log", test.log).on(loadTasks+"/"+other+"/status", data(`{"status":"running"}`), ended(exit)).
 			on(loadList, data(test.after)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended("OK")).on(loadLog, logged("x"))
-		_, err := pve.client(t).Storage.Load(t.Context(), loadedTo, source, nil)
+		_, err := pve.client(t).Storage.Transfer(t.Context(), loadedTo, source, nil)
 		var exists *FileExistsError
 		if errors.As(err, &exists) != test.exists || (err != nil) != test.exists {
 			t.Errorf("%s: %v", name, err)
@@ -237,22 +237,22 @@ func TestLoadAwaitsOthers(t *testing.T) {
 	}
 }
 
-// TestUploadOverNobody checks that the end of an upload is not sent if the file has appeared in the
+// TestUploadNeverOverwrites checks that the end of an upload is not sent if the file has appeared in the
 // meantime, because PVE would overwrite it.
-func TestUploadOverNobody(t *testing.T) {
+func TestUploadNeverOverwrites(t *testing.T) {
 	t.Parallel()
 	const upload = "POST /nodes/pve1/storage/local/upload"
 	content := bytes.Repeat([]byte("x"), 1<<20)
 	file := LocalFile{Size: int64(len(content)), SHA256: "ab", Open: func() io.Reader { return bytes.NewReader(content) }}
 	pve := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`), data(loadedFile)).on(upload, data(`"`+uploadTask+`"`))
 	one := func(o *Options) { o.Limits.Requests = 1 } // The nested check must not need a request slot.
-	_, err := pve.client(t, one).Storage.Load(t.Context(), loadedTo, file, nil)
+	_, err := pve.client(t, one).Storage.Transfer(t.Context(), loadedTo, file, nil)
 	var exists *FileExistsError
 	if !errors.As(err, &exists) || exists.Found.Size != 332775 {
 		t.Errorf("it says %v", err)
 	}
 	free := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`)).on(upload, data(`"`+uploadTask+`"`)).on("GET /nodes/pve1/tasks/"+uploadTask+"/status", ended("OK"))
-	if _, err := free.client(t, one).Storage.Load(t.Context(), loadedTo, file, nil); err != nil {
+	if _, err := free.client(t, one).Storage.Transfer(t.Context(), loadedTo, file, nil); err != nil {
 		t.Error(err)
 	}
 }
@@ -267,7 +267,7 @@ func TestUploadInterrupted(t *testing.T) {
 	}}
 	pve := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`))
 	var stopped *StoppedError
-	if _, err := pve.client(t).Storage.Load(ctx, loadedTo, file, nil); !errors.As(err, &stopped) || !errors.Is(err, context.Canceled) {
+	if _, err := pve.client(t).Storage.Transfer(ctx, loadedTo, file, nil); !errors.As(err, &stopped) || !errors.Is(err, context.Canceled) {
 		t.Errorf("it says %v", err)
 	}
 }
@@ -286,7 +286,7 @@ func TestLostUpload(t *testing.T) {
 		on(loadTasks+"/"+uploadTask+"/status", data(`{"status":"running"}`), ended("OK")).
 		on(loadTasks+"/"+uploadTask+"/log", logged("starting file import from: /var/tmp/y", "target file: /var/lib/vz/template/iso/a.iso"))
 	file := LocalFile{Size: 5, SHA256: "ab", Open: func() io.Reader { return strings.NewReader("image") }}
-	if _, err := pve.client(t).Storage.Load(t.Context(), loadedTo, file, nil); err != nil || pve.count(upload) != 1 {
+	if _, err := pve.client(t).Storage.Transfer(t.Context(), loadedTo, file, nil); err != nil || pve.count(upload) != 1 {
 		t.Errorf("%d uploads, %v", pve.count(upload), err)
 	}
 }

@@ -32,9 +32,9 @@ type Upload struct {
 	// Progress receives the lines of the task's log. It may be nil.
 	Progress func(line string)
 
-	// last is called just before the end of the request is sent, without which PVE does nothing. An
+	// beforeEnd is called just before the end of the request is sent, without which PVE does nothing. An
 	// error aborts the upload. It may be nil.
-	last func() error
+	beforeEnd func() error
 }
 
 // VolID returns the volume ID of the uploaded file.
@@ -90,20 +90,20 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 			volume, err = s.stored(ctx, u)
 			return false, err
 		}
-		if !apierrors.IsLostAnswer(err) && !apierrors.IsFolderGone(err) {
+		if !apierrors.IsLostResponse(err) && !apierrors.IsDirectoryMissing(err) {
 			return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 		}
 		if attempts++; ctx.Err() != nil || attempts >= storeAttempts {
 			return false, err
 		}
-		if apierrors.IsFolderGone(err) {
+		if apierrors.IsDirectoryMissing(err) {
 			return true, err
 		}
 		if found, lookErr := s.stored(ctx, u); lookErr == nil {
 			volume = found
 			return false, nil
 		}
-		u.Node = s.nearer(ctx, u.Node, u.Storage)
+		u.Node = s.resendNode(ctx, u.Node, u.Storage)
 		return true, err
 	})
 	return volume, err
@@ -111,9 +111,9 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 
 // upload sends the file once and waits until it is in place.
 func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreError) error {
-	return s.c.Heavy(ctx, limiter.Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
+	return s.c.RunHeavy(ctx, limiter.Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
 		upid, err := s.send(ctx, u)
-		if _, answered := apierrors.Answer(err); !answered || apierrors.IsLostAnswer(err) {
+		if _, answered := apierrors.AsResponse(err); !answered || apierrors.IsLostResponse(err) {
 			failed.Refused = false
 		}
 		if err == nil {
@@ -126,12 +126,12 @@ func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreErro
 // endpointNode is PVE's alias for the responding node.
 const endpointNode = "localhost"
 
-// nearer returns the node to resend a file to after a lost response. For a node other than the
+// resendNode returns the node to resend a file to after a lost response. For a node other than the
 // endpoint's, PVE uses SSH before it responds, and if that takes more than five seconds it drops
 // the connection and the file. On shared storage, the endpoint's own node works just as well. It is
 // not the first choice because a node may be slow to list a file that another node wrote, as on
 // NFS.
-func (s *StorageService) nearer(ctx context.Context, node, storage string) string {
+func (s *StorageService) resendNode(ctx context.Context, node, storage string) string {
 	storages, err := s.c.View.Storages(ctx, endpointNode)
 	if err == nil && slices.ContainsFunc(storages, func(each NodeStorage) bool {
 		return each.Storage == storage && bool(each.Shared && each.Active)
@@ -204,14 +204,14 @@ func newUploadForm(u Upload) (*uploadForm, error) {
 func (f *uploadForm) size() int64 { return int64(len(f.head)) + f.Size + int64(len(f.tail)) }
 
 func (f *uploadForm) open() io.Reader {
-	return io.MultiReader(bytes.NewReader(f.head), f.Open(), check(f.last), bytes.NewReader(f.tail))
+	return io.MultiReader(bytes.NewReader(f.head), f.Open(), checkReader(f.beforeEnd), bytes.NewReader(f.tail))
 }
 
-// check is an empty reader that runs a function. An error stops the readers after it from being
+// checkReader is an empty reader that runs a function. An error stops the readers after it from being
 // read.
-type check func() error
+type checkReader func() error
 
-func (c check) Read([]byte) (int, error) {
+func (c checkReader) Read([]byte) (int, error) {
 	if c != nil {
 		if err := c(); err != nil {
 			return 0, err

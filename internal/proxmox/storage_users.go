@@ -28,48 +28,48 @@ func (u VolumeUser) String() string {
 	return fmt.Sprintf("%s (at %s)", NameGuest(guestconfig.KindVM, u.VMID, u.Name, u.Node), u.Slot)
 }
 
-// UnaskedError reports that some VMs may use a volume, but could not be checked because their node
+// UncheckedVMsError reports that some VMs may use a volume, but could not be checked because their node
 // is unreachable.
-type UnaskedError struct{ Err error }
+type UncheckedVMsError struct{ Err error }
 
-func (e *UnaskedError) Error() string { return e.Err.Error() }
+func (e *UncheckedVMsError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the joined errors of those VMs.
-func (e *UnaskedError) Unwrap() error { return e.Err }
+func (e *UncheckedVMsError) Unwrap() error { return e.Err }
 
-// IsUnasked reports whether the only problem is that some VMs could not be checked.
-func IsUnasked(err error) bool {
-	var unasked *UnaskedError
+// IsUncheckedVMs reports whether the only problem is that some VMs could not be checked.
+func IsUncheckedVMs(err error) bool {
+	var unasked *UncheckedVMsError
 	return errors.As(err, &unasked)
 }
 
-// drivesLife is how long a cached VM configuration is trusted to show that a volume is unused and
+// drivesTTL is how long a cached VM configuration is trusted to show that a volume is unused and
 // can be deleted.
-const drivesLife = 5 * time.Second
+const drivesTTL = 5 * time.Second
 
 // VolumeUsers returns the sorted list of VMs whose current or pending configuration refers to a
 // volume. A volume on non-shared storage can be used only on its own node. Guests that the token
 // cannot read are omitted. If some VMs are unreachable, it returns the users that it found and an
-// [*UnaskedError].
+// [*UncheckedVMsError].
 //
 // Callers delete unused volumes, so the guest list is never cached. A VM's configuration is cached
 // for at most five seconds, so that deleting many volumes at once reads each VM only once. A VM is
 // read again if it refers to the volume or is locked, and this client's own changes are seen
 // immediately.
 func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string) ([]VolumeUser, error) {
-	ctx = s.c.Proving(ctx)
+	ctx = s.c.RequireQuorum(ctx)
 	guests, err := s.c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err
 	}
-	census := &volumeCensus{c: s.c, volid: volid}
+	census := &volumeSearch{c: s.c, volid: volid}
 	if !shared {
 		census.node = node
 	}
 	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
 		return guest.Type != string(guestconfig.KindVM) || !shared && guest.Node != node
 	})
-	readEach(guests, func(guest Resource) { census.ask(ctx, guest) })
+	readEach(guests, func(guest Resource) { census.checkVM(ctx, guest) })
 	return census.result()
 }
 
@@ -77,7 +77,7 @@ func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bo
 // [StorageService.VolumeUsers], guests that the token may not read are left out, and the
 // response of a VM without such a snapshot is reused for five seconds.
 func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNodes bool, volid string) ([]string, error) {
-	ctx = s.c.Proving(ctx)
+	ctx = s.c.RequireQuorum(ctx)
 	guests, err := s.c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err
@@ -113,22 +113,22 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 }
 
 func snapshotsKey(node string, vmid int) viewKey[map[string][]string] {
-	return viewKey[map[string][]string]{viewPlace{what: "snapshots", node: node, id: strconv.Itoa(vmid), life: drivesLife}}
+	return viewKey[map[string][]string]{viewID{what: "snapshots", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL}}
 }
 
-// volumeCensus checks which VMs refer to a volume.
-type volumeCensus struct {
+// volumeSearch checks which VMs refer to a volume.
+type volumeSearch struct {
 	c     *Client
 	volid string
 	// node is the only node that has the volume, or "" if it is shared.
 	node string
 
-	mu            sync.Mutex
-	users         []VolumeUser
-	unasked, errs []error
+	mu              sync.Mutex
+	users           []VolumeUser
+	unchecked, errs []error
 }
 
-func (v *volumeCensus) ask(ctx context.Context, guest Resource) {
+func (v *volumeSearch) checkVM(ctx context.Context, guest Resource) {
 	config, err := v.c.View.drives(ctx, guest.Node, guest.VMID)
 	if err == nil && config != nil && (config.Lock() != "" || config.SlotOf(v.volid) != "") {
 		config, err = v.c.readDrives(ctx, guest.Node, guest.VMID)
@@ -143,7 +143,7 @@ func (v *volumeCensus) ask(ctx context.Context, guest Resource) {
 	}
 	switch {
 	case apierrors.IsUnavailable(err), HasOwnership(err, Unreachable):
-		v.unasked = append(v.unasked, err)
+		v.unchecked = append(v.unchecked, err)
 	case err != nil:
 		v.errs = append(v.errs, err)
 	case config == nil:
@@ -156,13 +156,13 @@ func (v *volumeCensus) ask(ctx context.Context, guest Resource) {
 	}
 }
 
-func (v *volumeCensus) result() ([]VolumeUser, error) {
+func (v *volumeSearch) result() ([]VolumeUser, error) {
 	slices.SortFunc(v.users, func(a, b VolumeUser) int { return a.VMID - b.VMID })
 	if err := errors.Join(v.errs...); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(v.unasked...); err != nil {
-		return v.users, &UnaskedError{err}
+	if err := errors.Join(v.unchecked...); err != nil {
+		return v.users, &UncheckedVMsError{err}
 	}
 	return v.users, nil
 }
@@ -176,7 +176,7 @@ func (v *View) drives(ctx context.Context, node string, vmid int) (*guestconfig.
 }
 
 func drivesKey(node string, vmid int) viewKey[*guestconfig.Config] {
-	return viewKey[*guestconfig.Config]{viewPlace{what: "drives", node: node, id: strconv.Itoa(vmid), life: drivesLife}}
+	return viewKey[*guestconfig.Config]{viewID{what: "drives", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL}}
 }
 
 func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
@@ -192,7 +192,7 @@ func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestc
 // it.
 func (c *Client) ConfigElsewhere(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
 	where := Guest{Kind: guestconfig.Kind(guest.Type), VMID: guest.VMID}
-	s, err := c.Gate.Look(ctx, where)
+	s, err := c.Gate.Observe(ctx, where)
 	if err == nil && s.ownership == Unreachable {
 		err = c.Gate.Refusal(where, s)
 	}

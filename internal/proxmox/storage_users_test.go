@@ -50,16 +50,16 @@ func TestVolumeUsers(t *testing.T) {
 	}
 }
 
-// TestVolumeUsersOfNodeAway checks that a volume counts as possibly in use while a VM is
+// TestVolumeUsersOnUnreachableNode checks that a volume counts as possibly in use while a VM is
 // unreachable.
-func TestVolumeUsersOfNodeAway(t *testing.T) {
+func TestVolumeUsersOnUnreachableNode(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).
 		on("GET /cluster/resources", data(`[{"type":"qemu","vmid":103,"node":"pve2","status":"unknown"}]`)).
 		on("GET /nodes/pve2/qemu/103/pending", failure(595, "No route to host"))
 	client := pve.client(t)
 	users, err := client.Storage.VolumeUsers(t.Context(), "pve1", true, "seeds:iso/a.iso")
-	if !IsUnasked(err) || !apierrors.IsUnavailable(err) || !strings.Contains(err.Error(), "VM 103 on pve2 may use seeds:iso/a.iso") {
+	if !IsUncheckedVMs(err) || !apierrors.IsUnavailable(err) || !strings.Contains(err.Error(), "VM 103 on pve2 may use seeds:iso/a.iso") {
 		t.Errorf("on a shared storage: %v, %v", users, err)
 	}
 	users, err = client.Storage.VolumeUsers(t.Context(), "pve1", false, "seeds:iso/a.iso")
@@ -128,7 +128,7 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	all.Wait()
 	wantReads("100 images at once", vms)
 
-	clock.advance(drivesLife - time.Millisecond)
+	clock.advance(drivesTTL - time.Millisecond)
 	users(0)
 	wantReads("just within the time", vms)
 
@@ -197,7 +197,7 @@ func TestVolumeUsersThatMove(t *testing.T) {
 			pve := newRecordedPVE(t).on(resourcesCall, list("pve1"), list("pve2")).on("GET /nodes/pve1/qemu/101/pending", away).
 				on("GET /nodes/pve2/qemu/101/pending", test.there).on("GET /cluster/nextid", failure(http.StatusBadRequest, "VM 101 already exists"))
 			users, err := pve.client(t).Storage.VolumeUsers(t.Context(), "pve1", true, volid)
-			if IsUnasked(err) != test.unasked || !test.unasked && err != nil || fmt.Sprint(users) != test.want {
+			if IsUncheckedVMs(err) != test.unasked || !test.unasked && err != nil || fmt.Sprint(users) != test.want {
 				t.Errorf("%v, %v", users, err)
 			}
 		})
@@ -212,7 +212,7 @@ func TestVolumeUsersAfterATask(t *testing.T) {
 	pve := newRecordedPVE(t).
 		on(resourcesCall, data(`[{"type":"qemu","vmid":110,"node":"pve1","status":"stopped"}]`)).
 		on(pending, data(`[{"key":"ide2","value":"none,media=cdrom"}]`), data(`[{"key":"ide2","value":"`+image+`,media=cdrom"}]`)).
-		on(startStatus, taskAnswer("OK"))
+		on(startStatus, taskResponse("OK"))
 	client := pve.client(t, func(o *Options) { o.Clock = newFakeClock() })
 	for what, want := range []int{0, 1} {
 		users, err := client.Storage.VolumeUsers(t.Context(), "pve1", true, image)

@@ -174,11 +174,11 @@ func (s *TaskService) Stop(ctx context.Context, upid codec.UPID) error {
 
 func (f TaskFilter) query() url.Values {
 	query := url.Values{"source": {string(TasksAll)}}
-	setGiven(query, "source", string(f.Source))
+	setNonEmpty(query, "source", string(f.Source))
 	if f.VMID != 0 {
 		query.Set("vmid", strconv.Itoa(f.VMID))
 	}
-	setGiven(query, "typefilter", f.TypeFilter)
+	setNonEmpty(query, "typefilter", f.TypeFilter)
 	if !f.Since.IsZero() {
 		query.Set("since", strconv.FormatInt(f.Since.Unix(), 10))
 	}

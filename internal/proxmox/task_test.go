@@ -30,8 +30,8 @@ func upid(t *testing.T, s string) codec.UPID {
 	return u
 }
 
-// taskAnswer returns a task status response, as recorded from PVE.
-func taskAnswer(exit string) reply {
+// taskResponse returns a task status response, as recorded from PVE.
+func taskResponse(exit string) reply {
 	status := `"status":"running"`
 	if exit != "" {
 		status = fmt.Sprintf(`"status":"stopped","exitstatus":%q`, exit)
@@ -49,7 +49,7 @@ func logAnswer(total int, lines ...string) reply {
 
 func TestWait(t *testing.T) {
 	t.Parallel()
-	running := taskAnswer("")
+	running := taskResponse("")
 	tests := map[string]struct {
 		status   []reply
 		log      []reply
@@ -59,15 +59,15 @@ func TestWait(t *testing.T) {
 		polls    int
 		logs     int
 	}{
-		"at once":  {[]reply{taskAnswer("OK")}, nil, 0, "", nil, 1, 0},
-		"in time":  {[]reply{running, running, taskAnswer("OK")}, nil, 0, "", nil, 3, 0},
-		"warnings": {[]reply{running, taskAnswer("WARNINGS: 1")}, []reply{logAnswer(2, "WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1")}, 1, "", []string{"WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1"}, 2, 1},
-		"failure":  {[]reply{taskAnswer("volume 'local:110/vm-110-disk-0.raw' does not exist")}, []reply{logAnswer(1, "TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist")}, 0, "volume 'local:110/vm-110-disk-0.raw' does not exist", []string{"TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist"}, 1, 1},
-		"long log": {[]reply{taskAnswer("received interrupt")}, []reply{logAnswer(90, "first"), logAnswer(90, "last", "TASK ERROR: received interrupt")}, 0, "received interrupt", []string{"last", "TASK ERROR: received interrupt"}, 1, 2},
-		"no log":   {[]reply{taskAnswer("received interrupt")}, []reply{failure(403, "Permission check failed (/nodes/pve1, Sys.Audit)")}, 0, "received interrupt", nil, 1, 1},
+		"at once":  {[]reply{taskResponse("OK")}, nil, 0, "", nil, 1, 0},
+		"in time":  {[]reply{running, running, taskResponse("OK")}, nil, 0, "", nil, 3, 0},
+		"warnings": {[]reply{running, taskResponse("WARNINGS: 1")}, []reply{logAnswer(2, "WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1")}, 1, "", []string{"WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1"}, 2, 1},
+		"failure":  {[]reply{taskResponse("volume 'local:110/vm-110-disk-0.raw' does not exist")}, []reply{logAnswer(1, "TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist")}, 0, "volume 'local:110/vm-110-disk-0.raw' does not exist", []string{"TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist"}, 1, 1},
+		"long log": {[]reply{taskResponse("received interrupt")}, []reply{logAnswer(90, "first"), logAnswer(90, "last", "TASK ERROR: received interrupt")}, 0, "received interrupt", []string{"last", "TASK ERROR: received interrupt"}, 1, 2},
+		"no log":   {[]reply{taskResponse("received interrupt")}, []reply{failure(403, "Permission check failed (/nodes/pve1, Sys.Audit)")}, 0, "received interrupt", nil, 1, 1},
 		"a restart of the node": {[]reply{
 			running, lost(), lost(), lost(), lost(), lost(), lost(), failure(595, "Connection refused"), failure(596, "Connection timed out"),
-			failure(500, "unexpected end of file"), taskAnswer("OK"),
+			failure(500, "unexpected end of file"), taskResponse("OK"),
 		}, nil, 0, "", nil, 11, 0},
 	}
 	for name, test := range tests {
@@ -95,7 +95,7 @@ func TestWait(t *testing.T) {
 
 func TestLastLogLines(t *testing.T) {
 	t.Parallel()
-	pve := newRecordedPVE(t).on(startStatus, taskAnswer("x")).on(startLog, logAnswer(90, "first"), logAnswer(90, "last"))
+	pve := newRecordedPVE(t).on(startStatus, taskResponse("x")).on(startLog, logAnswer(90, "first"), logAnswer(90, "last"))
 	if _, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{}); err == nil {
 		t.Error("a failed task is no error")
 	}
@@ -104,7 +104,7 @@ func TestLastLogLines(t *testing.T) {
 	}
 }
 
-func TestWaitGivesUpOnARefusal(t *testing.T) {
+func TestWaitStopsOnPermanentError(t *testing.T) {
 	t.Parallel()
 	for name, answer := range map[string]reply{
 		"unknown task": {status: 400, text: "Parameter verification failed.", params: map[string]string{"upid": "no such task"}},
@@ -112,7 +112,7 @@ func TestWaitGivesUpOnARefusal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			pve := newRecordedPVE(t).on(startStatus, taskAnswer(""), answer)
+			pve := newRecordedPVE(t).on(startStatus, taskResponse(""), answer)
 			_, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{})
 			var interrupted *apierrors.InterruptedError
 			if err == nil || errors.As(err, &interrupted) || pve.count(startStatus) != 2 {
@@ -124,7 +124,7 @@ func TestWaitGivesUpOnARefusal(t *testing.T) {
 
 func TestWaitIsInterrupted(t *testing.T) {
 	t.Parallel()
-	pve := newRecordedPVE(t).on(startStatus, taskAnswer(""))
+	pve := newRecordedPVE(t).on(startStatus, taskResponse(""))
 	ctx, cancel := context.WithCancel(t.Context())
 	clock := newFakeClock()
 	clock.onWake = func(n int) {
@@ -180,12 +180,12 @@ func waited(t *testing.T, takes time.Duration) (late time.Duration, polls int) {
 	clock := newFakeClock()
 	c := newRecordedPVE(t).client(t, func(o *Options) {
 		o.Clock = clock
-		o.Around = func(http.RoundTripper) http.RoundTripper {
+		o.WrapTransport = func(http.RoundTripper) http.RoundTripper {
 			return answering(func(*http.Request) (*http.Response, error) {
 				polls++
-				answer := taskAnswer("OK")
+				answer := taskResponse("OK")
 				if clock.Now().Sub(newFakeClock().now) < takes {
-					answer = taskAnswer("")
+					answer = taskResponse("")
 				}
 				return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"data":` + answer.data + `}`))}, nil
 			})
@@ -203,8 +203,8 @@ func (f answering) RoundTrip(req *http.Request) (*http.Response, error) { return
 
 func TestProgressIsSparse(t *testing.T) {
 	t.Parallel()
-	statuses := slices.Repeat([]reply{taskAnswer("")}, 40)
-	pve := newRecordedPVE(t).on(startStatus, append(statuses, taskAnswer("OK"))...).
+	statuses := slices.Repeat([]reply{taskResponse("")}, 40)
+	pve := newRecordedPVE(t).on(startStatus, append(statuses, taskResponse("OK"))...).
 		on(startLog, logAnswer(2, "create full clone", "10% done"), logAnswer(3, "50% done"), logAnswer(4, "TASK OK"))
 	var told []string
 	_, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{Progress: func(line string) { told = append(told, line) }})

@@ -87,18 +87,18 @@ func (w *waiter) progress(ctx context.Context) {
 		return
 	}
 	w.lastLog = w.tasks.c.Clock.Now()
-	w.tell(ctx)
+	w.reportLines(ctx)
 }
 
 // flush reports the last lines of a task that ran long enough to report progress.
 func (w *waiter) flush(ctx context.Context) {
 	if w.Progress != nil && w.lines > 0 {
-		w.tell(ctx)
+		w.reportLines(ctx)
 	}
 }
 
-// tell reports new log lines. It ignores read errors, because progress is optional.
-func (w *waiter) tell(ctx context.Context) {
+// reportLines reports new log lines. It ignores read errors, because progress is optional.
+func (w *waiter) reportLines(ctx context.Context) {
 	lines, _, err := w.tasks.Log(ctx, w.upid, w.lines, logPage)
 	if err != nil {
 		return

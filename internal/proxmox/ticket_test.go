@@ -29,7 +29,7 @@ func byPassword(o *Options) {
 	o.Username, o.Password = testUser, testPassword
 }
 
-func TestSignIn(t *testing.T) {
+func TestLogin(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, ticketReply("one")).on("GET /version", data(versionData)).on("POST /pools", data("null"))
 	c := pve.client(t, byPassword)
@@ -78,8 +78,8 @@ func TestTicketIsRenewed(t *testing.T) {
 	}
 }
 
-// TestParallelSignIn checks that a hundred concurrent calls log in once.
-func TestParallelSignIn(t *testing.T) {
+// TestParallelCallsLogInOnce checks that a hundred concurrent calls log in once.
+func TestParallelCallsLogInOnce(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, ticketReply("one")).on("GET /pools", data("[]"))
 	c := pve.client(t, byPassword)
@@ -97,14 +97,14 @@ func TestParallelSignIn(t *testing.T) {
 	}
 }
 
-// TestRefusedPassword checks that no call tries a rejected password again.
-func TestRefusedPassword(t *testing.T) {
+// TestRejectedPasswordIsNotRetried checks that no call tries a rejected password again.
+func TestRejectedPasswordIsNotRetried(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, failure(401, "authentication failure"))
 	c := pve.client(t, byPassword)
 	for range 3 {
 		_, err := c.Pools.List(t.Context())
-		var refused *apierrors.SignInError
+		var refused *apierrors.LoginError
 		if !errors.As(err, &refused) || refused.SecondFactor || !apierrors.IsUnauthorized(err) || apierrors.IsUnavailable(err) {
 			t.Fatalf("error %v", err)
 		}
@@ -123,8 +123,8 @@ func TestSecondFactor(t *testing.T) {
 	c := pve.client(t, byPassword)
 	for range 2 {
 		err := c.Pools.Create(t.Context(), "x", "")
-		var refused *apierrors.SignInError
-		if !errors.As(err, &refused) || !refused.SecondFactor || !strings.Contains(err.Error(), "use an API token") || apierrors.IsLostAnswer(err) {
+		var refused *apierrors.LoginError
+		if !errors.As(err, &refused) || !refused.SecondFactor || !strings.Contains(err.Error(), "use an API token") || apierrors.IsLostResponse(err) {
 			t.Fatalf("error %v", err)
 		}
 	}
@@ -133,9 +133,9 @@ func TestSecondFactor(t *testing.T) {
 	}
 }
 
-// TestLostSignIn checks that a call is retried after a lost login response, because the call itself
+// TestLostLoginIsRetried checks that a call is retried after a lost login response, because the call itself
 // was never sent.
-func TestLostSignIn(t *testing.T) {
+func TestLostLoginIsRetried(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, lost(), ticketReply("one")).on("POST /pools", data("null"))
 	c := pve.client(t, byPassword)
@@ -172,8 +172,8 @@ func TestPasswordFile(t *testing.T) {
 	}
 }
 
-// TestSignInElsewhere checks that the login fails over from an unreachable node.
-func TestSignInElsewhere(t *testing.T) {
+// TestLoginFailsOver checks that the login fails over from an unreachable node.
+func TestLoginFailsOver(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, ticketReply("one")).on("POST /pools", data("null"))
 	c := pve.client(t, byPassword, func(o *Options) { o.Endpoint, o.FallbackEndpoints = "https://127.0.0.1:1", []string{o.Endpoint} })
@@ -182,7 +182,7 @@ func TestSignInElsewhere(t *testing.T) {
 	}
 }
 
-func TestSignInOptions(t *testing.T) {
+func TestLoginOptions(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change func(*Options)

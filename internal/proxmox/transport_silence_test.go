@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestSilentNode checks that a node that accepts connections but never responds costs one proxy
+// TestUnresponsiveNodeCostsOneTimeout checks that a node that accepts connections but never responds costs one proxy
 // timeout, however many guests are read.
-func TestSilentNode(t *testing.T) {
+func TestUnresponsiveNodeCostsOneTimeout(t *testing.T) {
 	t.Parallel()
 	clock := newFakeClock()
 	var asked atomic.Int32
@@ -58,8 +58,8 @@ func TestSilentNode(t *testing.T) {
 	}
 }
 
-// TestSilentStorage checks that a hanging storage does not mark its node as unresponsive.
-func TestSilentStorage(t *testing.T) {
+// TestHangingStorageDoesNotAffectNode checks that a hanging storage does not mark its node as unresponsive.
+func TestHangingStorageDoesNotAffectNode(t *testing.T) {
 	t.Parallel()
 	clock := newFakeClock()
 	hangs := failure(596, "Connection timed out")
@@ -83,8 +83,8 @@ func TestSilentStorage(t *testing.T) {
 	}
 }
 
-// TestMissedNode checks that a node that the cluster lists as offline is not retried.
-func TestMissedNode(t *testing.T) {
+// TestOfflineNodeIsNotRetried checks that a node that the cluster lists as offline is not retried.
+func TestOfflineNodeIsNotRetried(t *testing.T) {
 	t.Parallel()
 	const guests = "GET /nodes/pve2/qemu"
 	pve := newRecordedPVE(t).on(guests, failure(595, "No route to host"), failure(595, "No route to host"), data("[]")).
@@ -107,9 +107,9 @@ func TestMissedNode(t *testing.T) {
 	}
 }
 
-// TestMissedNodeThatIsAnEndpoint checks that an unreachable endpoint is not held against the
+// TestOfflineNodeThatIsAnEndpoint checks that an unreachable endpoint is not held against the
 // working one, which reports the node as offline.
-func TestMissedNodeThatIsAnEndpoint(t *testing.T) {
+func TestOfflineNodeThatIsAnEndpoint(t *testing.T) {
 	t.Parallel()
 	const guests = "GET /nodes/pve2/qemu"
 	pve := newRecordedPVE(t).on(guests, failure(595, "No route to host")).

@@ -34,7 +34,7 @@ func deadHost(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-func TestAnswerOfPVE(t *testing.T) {
+func TestPVEResponsesAreDecoded(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).
 		on("GET /version", data(versionData)).
@@ -73,14 +73,14 @@ func TestAnswerOfPVE(t *testing.T) {
 	}
 }
 
-func TestNoAnswerOfPVE(t *testing.T) {
+func TestNonAPIResponseIsAnError(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte("<html>welcome</html>"))
 	}))
 	t.Cleanup(server.Close)
 	c := (&recordedPVE{Server: server}).client(t)
-	if err := c.Pools.Create(t.Context(), "x", ""); !apierrors.IsLostAnswer(err) {
+	if err := c.Pools.Create(t.Context(), "x", ""); !apierrors.IsLostResponse(err) {
 		t.Errorf("a web page as answer to a mutation: %v", err)
 	}
 	if _, err := c.Nodes.List(t.Context()); err == nil || !strings.Contains(err.Error(), "not one of PVE's API") {
@@ -88,7 +88,7 @@ func TestNoAnswerOfPVE(t *testing.T) {
 	}
 }
 
-func TestReadsAreRepeated(t *testing.T) {
+func TestReadsAreRetried(t *testing.T) {
 	t.Parallel()
 	const guests, volumes = "/nodes/pve1/qemu", "/nodes/pve1/storage/local/content"
 	gone := failure(500, "Configuration file 'nodes/pve1/qemu-server/131.conf' does not exist")
@@ -144,7 +144,7 @@ func TestMutations(t *testing.T) {
 		return err
 	}
 	inTask := func(ctx context.Context, c *Client) error {
-		return c.Heavy(ctx, limiter.Site{Node: "pve1"}, func(ctx context.Context) error { return cloning(ctx, c) })
+		return c.RunHeavy(ctx, limiter.Site{Node: "pve1"}, func(ctx context.Context) error { return cloning(ctx, c) })
 	}
 	updating := func(ctx context.Context, c *Client) error {
 		return c.VMs.Update(ctx, owned(110), ConfigUpdate{Set: map[string]string{"memory": "128"}})
@@ -157,17 +157,17 @@ func TestMutations(t *testing.T) {
 		calls   int
 		is      func(error) bool
 	}{
-		"no task in the answer":      {clone, cloning, []reply{data("null")}, 1, apierrors.IsLostAnswer},
-		"a task that cannot be read": {clone, cloning, []reply{data(`"UPID:pve1"`)}, 1, apierrors.IsLostAnswer},
-		"lost answer":                {clone, cloning, []reply{lost(), data(upid)}, 1, apierrors.IsLostAnswer},
-		"proxy gave up":              {clone, cloning, []reply{failure(596, "Connection timed out"), data(upid)}, 1, apierrors.IsLostAnswer},
-		"gateway in front":           {clone, cloning, []reply{failure(504, "Gateway Timeout"), data(upid)}, 1, apierrors.IsLostAnswer},
+		"no task in the answer":      {clone, cloning, []reply{data("null")}, 1, apierrors.IsLostResponse},
+		"a task that cannot be read": {clone, cloning, []reply{data(`"UPID:pve1"`)}, 1, apierrors.IsLostResponse},
+		"lost answer":                {clone, cloning, []reply{lost(), data(upid)}, 1, apierrors.IsLostResponse},
+		"proxy gave up":              {clone, cloning, []reply{failure(596, "Connection timed out"), data(upid)}, 1, apierrors.IsLostResponse},
+		"gateway in front":           {clone, cloning, []reply{failure(504, "Gateway Timeout"), data(upid)}, 1, apierrors.IsLostResponse},
 		"not begun":                  {clone, cloning, []reply{failure(595, "No route to host"), data(upid)}, 2, nil},
 		"lock before the task":       {clone, cloning, []reply{timeout, timeout, data(upid)}, 3, nil},
 		"exists is never success":    {clone, cloning, []reply{timeout, failure(500, "unable to create VM 110: config file already exists")}, 2, apierrors.IsExists},
 		"no worker":                  {clone, cloning, []reply{failure(500, "got no worker upid - start worker failed"), data(upid)}, 1, apierrors.IsNoWorker},
 		"lock, in a heavy task":      {clone, inTask, []reply{timeout, data(upid)}, 1, apierrors.IsLockTimeout},
-		"guarded, lost":              {update, updating, []reply{lost(), data("null")}, 1, apierrors.IsLostAnswer},
+		"guarded, lost":              {update, updating, []reply{lost(), data("null")}, 1, apierrors.IsLostResponse},
 		"guarded, lock":              {update, updating, []reply{timeout, data("null")}, 1, apierrors.CanResendChange},
 		"guarded, node not reached":  {update, updating, []reply{failure(595, "No route to host"), data("null")}, 1, apierrors.CanResendChange},
 		"guarded, changed meanwhile": {update, updating, []reply{failure(500, "checksum mismatch (file change by other user?)")}, 1, apierrors.IsDigestMismatch},
@@ -220,7 +220,7 @@ func TestMutationIsNeverResentByNetHTTP(t *testing.T) {
 				t.Fatal(err)
 			}
 			err := c.call(t.Context(), method, at("pools"), url.Values{"poolid": {"x"}}, nil)
-			if !apierrors.IsLostAnswer(err) || mutations.Load() != 1 {
+			if !apierrors.IsLostResponse(err) || mutations.Load() != 1 {
 				t.Errorf("sent %d times, error %v", mutations.Load(), err)
 			}
 			dropReads.Store(true)
@@ -231,7 +231,7 @@ func TestMutationIsNeverResentByNetHTTP(t *testing.T) {
 	}
 }
 
-func TestTruncatedAnswer(t *testing.T) {
+func TestTruncatedResponse(t *testing.T) {
 	t.Parallel()
 	listener := newRecordedPVE(t)
 	listener.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -243,11 +243,11 @@ func TestTruncatedAnswer(t *testing.T) {
 		_ = connection.Close()
 	})
 	err := listener.client(t).Pools.Create(t.Context(), "x", "")
-	if !apierrors.IsLostAnswer(err) {
+	if !apierrors.IsLostResponse(err) {
 		t.Errorf("a mutation whose answer was cut off: %v", err)
 	}
 	_, err = listener.client(t).Pools.List(t.Context())
-	if !apierrors.IsUnavailable(err) || apierrors.IsLostAnswer(err) {
+	if !apierrors.IsUnavailable(err) || apierrors.IsLostResponse(err) {
 		t.Errorf("a read whose answer was cut off: %v", err)
 	}
 }
@@ -269,11 +269,11 @@ func TestCancelledBeforeAndAfterSending(t *testing.T) {
 	c := pve.client(t)
 	err := c.Pools.Create(ctx, "x", "")
 	close(returned)
-	if !apierrors.IsLostAnswer(err) || !errors.Is(err, context.Canceled) {
+	if !apierrors.IsLostResponse(err) || !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled while PVE was at work: %v", err)
 	}
 	err = c.Pools.Create(ctx, "x", "")
-	if apierrors.IsLostAnswer(err) || apierrors.IsUnavailable(err) || !errors.Is(err, context.Canceled) {
+	if apierrors.IsLostResponse(err) || apierrors.IsUnavailable(err) || !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled before: %v", err)
 	}
 	if n := len(pve.calls()); n != 1 {
@@ -304,13 +304,13 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-func TestNobodyAnswers(t *testing.T) {
+func TestAllEndpointsUnreachable(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t)
 	first, second := deadHost(t), deadHost(t)
 	c := pve.client(t, func(o *Options) {
 		o.Endpoint, o.FallbackEndpoints = "https://"+first, []string{"https://" + second}
-		o.Retry.Patience = time.Second
+		o.Retry.MaxElapsed = time.Second
 	})
 	_, err := c.Cluster.Version(t.Context())
 	if !apierrors.IsUnavailable(err) || !apierrors.CanResendChange(err) || !strings.Contains(err.Error(), first) || !strings.Contains(err.Error(), second) {
@@ -327,7 +327,7 @@ func TestLostMutationIsNotTriedElsewhere(t *testing.T) {
 		o.FallbackEndpoints = []string{second.URL}
 		o.CAPEM = append(o.CAPEM, caPEM(second.Certificate())...)
 	})
-	if err := c.Pools.Create(t.Context(), "x", ""); !apierrors.IsLostAnswer(err) || len(second.calls()) != 0 {
+	if err := c.Pools.Create(t.Context(), "x", ""); !apierrors.IsLostResponse(err) || len(second.calls()) != 0 {
 		t.Errorf("error %v, the other endpoint saw %q", err, second.calls())
 	}
 	if _, err := c.Cluster.Version(t.Context()); err != nil || first.count("GET /version") != 1 || second.count("GET /version") != 1 {
@@ -396,7 +396,7 @@ func TestEndpointIsLostWhileChecked(t *testing.T) {
 			if err := elsewhere.Pools.Create(t.Context(), "x", ""); err != nil || second.count("POST /pools") != 1 || first.count("POST /pools") != 0 {
 				t.Errorf("elsewhere: %v, %q, %q", err, first.calls(), second.calls())
 			}
-			alone := first.client(t, func(o *Options) { o.Cluster, o.Retry.Patience = "dc1", 1 })
+			alone := first.client(t, func(o *Options) { o.Cluster, o.Retry.MaxElapsed = "dc1", 1 })
 			if err := alone.Pools.Create(t.Context(), "x", ""); !apierrors.CanResendChange(err) || !apierrors.IsUnavailable(err) || first.count("POST /pools") != 0 {
 				t.Errorf("alone: %v, %q", err, first.calls())
 			}
@@ -456,8 +456,8 @@ func TestLogHidesSecrets(t *testing.T) {
 	}
 }
 
-// TestRefusedPathIsNotSent also checks that the call does not count as started.
-func TestRefusedPathIsNotSent(t *testing.T) {
+// TestInvalidPathIsNotSent also checks that the call does not count as started.
+func TestInvalidPathIsNotSent(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t)
 	c := pve.client(t)
@@ -466,7 +466,7 @@ func TestRefusedPathIsNotSent(t *testing.T) {
 		t.Errorf("error %v, want %s", err, want)
 	}
 	err = c.Storage.Delete(t.Context(), "pve1", "seeds:iso/../x")
-	if err == nil || apierrors.IsLostAnswer(err) || apierrors.IsNotFound(err) {
+	if err == nil || apierrors.IsLostResponse(err) || apierrors.IsNotFound(err) {
 		t.Errorf("error %v", err)
 	}
 	if calls := pve.calls(); len(calls) != 0 {

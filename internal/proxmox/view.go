@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// viewLife is the default lifetime of a cache entry.
-const viewLife = 30 * time.Second
+// viewTTL is the default lifetime of a cache entry.
+const viewTTL = 30 * time.Second
 
 // viewTimeout is the timeout of a shared read, which outlives the caller that started it.
 const viewTimeout = 2 * time.Minute
@@ -31,26 +31,26 @@ type View struct {
 	// swept is when expired entries were last removed.
 	swept time.Time
 	// expected contains the objects that this run will create.
-	expected map[viewPlace]bool
+	expected map[viewID]bool
 	// planned are the files that this run has yet to create.
-	planned map[viewPlace]PlannedFile
+	planned map[viewID]PlannedFile
 }
 
 // viewKey is the key of a cached T. The type parameter prevents collisions with values of other
 // types.
-type viewKey[T any] struct{ place viewPlace }
+type viewKey[T any] struct{ place viewID }
 
-// viewPlace identifies a cached value. node is empty for cluster-wide values, and life defaults to
-// [viewLife].
-type viewPlace struct {
+// viewID identifies a cached value. node is empty for cluster-wide values, and life defaults to
+// [viewTTL].
+type viewID struct {
 	what, node, id string
-	life           time.Duration
+	ttl            time.Duration
 }
 
-func (k viewKey[T]) of() viewPlace { return k.place }
+func (k viewKey[T]) of() viewID { return k.place }
 
 // anyKey is a viewKey of any type.
-type anyKey interface{ of() viewPlace }
+type anyKey interface{ of() viewID }
 
 // viewEntry is a read and its start time.
 type viewEntry struct {
@@ -61,28 +61,28 @@ type viewEntry struct {
 }
 
 func newView(c *Client) *View {
-	return &View{c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewPlace]bool{}, planned: map[viewPlace]PlannedFile{}}
+	return &View{c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewID]bool{}, planned: map[viewID]PlannedFile{}}
 }
 
 // Guests lists the VMs and containers that the token can see.
 func (v *View) Guests(ctx context.Context) ([]Resource, error) {
-	found, err := v.Census(ctx)
+	found, err := v.Inventory(ctx)
 	return found.Guests, err
 }
 
-// Census returns the cluster's cached resource list.
-func (v *View) Census(ctx context.Context) (Census, error) {
-	return shared(ctx, v, viewKey[Census]{viewPlace{what: "guests"}}, v.c.census)
+// Inventory returns the cluster's cached resource list.
+func (v *View) Inventory(ctx context.Context) (Inventory, error) {
+	return shared(ctx, v, viewKey[Inventory]{viewID{what: "guests"}}, v.c.inventory)
 }
 
 // Guest looks up a guest by VMID. A miss does not prove that it does not exist: see
 // [ClusterService.VMIDFree].
 func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
-	found, err := v.Census(ctx)
+	found, err := v.Inventory(ctx)
 	if err != nil {
 		return Resource{}, false, err
 	}
-	place, listed := found.places[vmid]
+	place, listed := found.indexes[vmid]
 	if !listed {
 		return Resource{}, false, nil
 	}
@@ -98,7 +98,7 @@ func (v *View) Expect(what, name string, nodes ...string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, node := range nodes {
-		v.expected[viewPlace{what: what, node: node, id: name}] = true
+		v.expected[viewID{what: what, node: node, id: name}] = true
 	}
 }
 
@@ -107,7 +107,7 @@ func (v *View) Expect(what, name string, nodes ...string) {
 func (v *View) Expects(what, name, node string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.expected[viewPlace{what: what, id: name}] || v.expected[viewPlace{what: what, node: node, id: name}]
+	return v.expected[viewID{what: what, id: name}] || v.expected[viewID{what: what, node: node, id: name}]
 }
 
 // PoolExists reports whether a pool exists or is planned. Pools that the token can see are found in
@@ -116,24 +116,24 @@ func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
 	if v.Expects("pool", id, "") {
 		return true, nil
 	}
-	found, err := v.Census(ctx)
+	found, err := v.Inventory(ctx)
 	if err != nil || found.pools[id] {
 		return err == nil, err
 	}
-	return shared(ctx, v, viewKey[bool]{viewPlace{what: "pool", id: id}}, func(ctx context.Context) (bool, error) { return v.c.Pools.Exists(ctx, id) })
+	return shared(ctx, v, viewKey[bool]{viewID{what: "pool", id: id}}, func(ctx context.Context) (bool, error) { return v.c.Pools.Exists(ctx, id) })
 }
 
 // SeesPool reports whether the token can see a pool. Only then does the resource list show which
 // guests are in it.
 func (v *View) SeesPool(ctx context.Context, id string) bool {
-	found, err := v.Census(ctx)
+	found, err := v.Inventory(ctx)
 	return err == nil && found.pools[id]
 }
 
 // LiveGuests returns the live status of a node's guests of one kind, by VMID. The map is shared and
 // must not be modified.
 func (v *View) LiveGuests(ctx context.Context, node string, kind guestconfig.Kind) (map[int]GuestStatus, error) {
-	key := viewKey[map[int]GuestStatus]{viewPlace{what: "live", node: node, id: string(kind)}}
+	key := viewKey[map[int]GuestStatus]{viewID{what: "live", node: node, id: string(kind)}}
 	return shared(ctx, v, key, func(ctx context.Context) (map[int]GuestStatus, error) {
 		guests, err := v.c.Guests(kind).List(ctx, node)
 		if err != nil {
@@ -162,51 +162,51 @@ func (v *View) Current(ctx context.Context, guest Resource) (Resource, error) {
 
 // Nodes lists the nodes.
 func (v *View) Nodes(ctx context.Context) ([]Node, error) {
-	return shared(ctx, v, viewKey[[]Node]{viewPlace{what: "nodes"}}, v.c.Nodes.List)
+	return shared(ctx, v, viewKey[[]Node]{viewID{what: "nodes"}}, v.c.Nodes.List)
 }
 
-// tagStyleLife is the cache lifetime of the cluster's tag-style, which rarely changes.
-const tagStyleLife = time.Hour
+// tagStyleTTL is the cache lifetime of the cluster's tag-style, which rarely changes.
+const tagStyleTTL = time.Hour
 
 // TagsKeepCase is the cached form of [ClusterService.TagsKeepCase].
 func (v *View) TagsKeepCase(ctx context.Context) (bool, error) {
-	return shared(ctx, v, viewKey[bool]{viewPlace{what: "tag style", life: tagStyleLife}}, v.c.Cluster.TagsKeepCase)
+	return shared(ctx, v, viewKey[bool]{viewID{what: "tag style", ttl: tagStyleTTL}}, v.c.Cluster.TagsKeepCase)
 }
 
 // Storages lists the storages of a node.
 func (v *View) Storages(ctx context.Context, node string) ([]NodeStorage, error) {
-	return shared(ctx, v, viewKey[[]NodeStorage]{viewPlace{what: "storages", node: node}}, func(ctx context.Context) ([]NodeStorage, error) {
+	return shared(ctx, v, viewKey[[]NodeStorage]{viewID{what: "storages", node: node}}, func(ctx context.Context) ([]NodeStorage, error) {
 		return v.c.Storage.List(ctx, node)
 	})
 }
 
 // StorageConfigs lists the storages that the token can see, on all nodes.
 func (v *View) StorageConfigs(ctx context.Context) ([]StorageConfig, error) {
-	return shared(ctx, v, viewKey[[]StorageConfig]{viewPlace{what: "storage configs"}}, v.c.Storage.Configs)
+	return shared(ctx, v, viewKey[[]StorageConfig]{viewID{what: "storage configs"}}, v.c.Storage.Configs)
 }
 
 // Bridges lists the bridges and VNets on a node that guests can be attached to.
 func (v *View) Bridges(ctx context.Context, node string) ([]Interface, error) {
-	return shared(ctx, v, viewKey[[]Interface]{viewPlace{what: "bridges", node: node}}, func(ctx context.Context) ([]Interface, error) {
+	return shared(ctx, v, viewKey[[]Interface]{viewID{what: "bridges", node: node}}, func(ctx context.Context) ([]Interface, error) {
 		return v.c.Nodes.Bridges(ctx, node)
 	})
 }
 
 // Appliances lists the container templates that a node can download from PVE's appliance index.
 func (v *View) Appliances(ctx context.Context, node string) ([]string, error) {
-	return shared(ctx, v, viewKey[[]string]{viewPlace{what: "appliances", node: node}}, func(ctx context.Context) ([]string, error) {
+	return shared(ctx, v, viewKey[[]string]{viewID{what: "appliances", node: node}}, func(ctx context.Context) ([]string, error) {
 		return v.c.Nodes.Appliances(ctx, node)
 	})
 }
 
 // CPUModels lists the CPU models available to VMs on a node.
 func (v *View) CPUModels(ctx context.Context, node string) ([]string, error) {
-	return shared(ctx, v, viewKey[[]string]{viewPlace{what: "processors", node: node}}, func(ctx context.Context) ([]string, error) {
+	return shared(ctx, v, viewKey[[]string]{viewID{what: "processors", node: node}}, func(ctx context.Context) ([]string, error) {
 		return v.c.Nodes.CPUModels(ctx, node)
 	})
 }
 
-var permissionsKey = viewKey[Permissions]{viewPlace{what: "permissions"}}
+var permissionsKey = viewKey[Permissions]{viewID{what: "permissions"}}
 
 // Permissions returns the token's own privileges on all paths. The result is shared and must not be
 // modified.
@@ -230,12 +230,12 @@ func (v *View) GuestConfig(ctx context.Context, kind guestconfig.Kind, node stri
 }
 
 func configKey(kind guestconfig.Kind, node string, vmid int) viewKey[*guestconfig.Config] {
-	return viewKey[*guestconfig.Config]{viewPlace{what: "config", node: node, id: string(kind) + "/" + strconv.Itoa(vmid)}}
+	return viewKey[*guestconfig.Config]{viewID{what: "config", node: node, id: string(kind) + "/" + strconv.Itoa(vmid)}}
 }
 
-// Seen is like [View.GuestConfig], but returns only a cached value and makes no call. Every refresh
+// CachedConfig is like [View.GuestConfig], but returns only a cached value and makes no call. Every refresh
 // caches one.
-func (v *View) Seen(kind guestconfig.Kind, node string, vmid int) (config *guestconfig.Config, seen bool) {
+func (v *View) CachedConfig(kind guestconfig.Kind, node string, vmid int) (config *guestconfig.Config, seen bool) {
 	v.mu.Lock()
 	key := configKey(kind, node, vmid)
 	entry, ok := v.entries[key]
@@ -247,8 +247,8 @@ func (v *View) Seen(kind guestconfig.Kind, node string, vmid int) (config *guest
 	return config, seen && entry.err == nil
 }
 
-// keep caches a value that was read outside the view.
-func keep[T any](v *View, key viewKey[T], value T) {
+// cacheValue caches a value that was read outside the view.
+func cacheValue[T any](v *View, key viewKey[T], value T) {
 	entry := &viewEntry{start: v.c.Clock.Now(), sharedRead: &sharedRead{done: make(chan struct{}), value: value}}
 	close(entry.done)
 	v.mu.Lock()
@@ -285,7 +285,7 @@ func (v *View) dropGuest(node string, vmid int) {
 func (v *View) dropTask(upid codec.UPID) {
 	vmid, _ := strconv.Atoi(upid.ID)
 	v.dropGuest(upid.Node, vmid)
-	if slices.Contains(slices.Concat(makers[guestconfig.KindVM], makers[guestconfig.KindContainer]), upid.Type) {
+	if slices.Contains(slices.Concat(createTaskTypes[guestconfig.KindVM], createTaskTypes[guestconfig.KindContainer]), upid.Type) {
 		v.dropPermissions()
 	}
 }
@@ -305,7 +305,7 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	v.mu.Lock()
 	now := v.c.Clock.Now()
 	entry, ok := v.entries[key]
-	proving := wire.IsProving(ctx)
+	proving := wire.RequiresQuorum(ctx)
 	if !ok || !entry.fresh(key, now) || entry.ended() && entry.err != nil || proving && !entry.proven {
 		v.sweep(now)
 		entry = &viewEntry{beginRead(ctx, nil, load), now, proving}
@@ -315,10 +315,10 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	return awaitRead[T](ctx, entry.sharedRead)
 }
 
-// sweep removes expired entries, at most once per viewLife, so that a long-running provider does
+// sweep removes expired entries, at most once per viewTTL, so that a long-running provider does
 // not keep the configuration of every guest that it ever read.
 func (v *View) sweep(now time.Time) {
-	if now.Sub(v.swept) < viewLife {
+	if now.Sub(v.swept) < viewTTL {
 		return
 	}
 	v.swept = now
@@ -327,7 +327,7 @@ func (v *View) sweep(now time.Time) {
 
 // fresh reports whether the entry has not expired.
 func (e *viewEntry) fresh(key anyKey, now time.Time) bool {
-	return now.Sub(e.start) < cmp.Or(key.of().life, viewLife)
+	return now.Sub(e.start) < cmp.Or(key.of().ttl, viewTTL)
 }
 
 // flight shares a read among all callers that arrive before it starts, so that no result is older
@@ -418,7 +418,7 @@ type Aliases interface {
 	IsPlanned(node, volid string) bool
 }
 
-func plannedPlace(node, volid string) viewPlace { return viewPlace{node: node, id: volid} }
+func plannedPlace(node, volid string) viewID { return viewID{node: node, id: volid} }
 
 // PlanFile records that this run will create a file.
 func (v *View) PlanFile(file PlannedFile) {

@@ -79,9 +79,9 @@ func TestOffers(t *testing.T) {
 	}
 }
 
-// TestPermissionsOfAGuestJustMade checks that privileges are read again after a create. PVE lists
+// TestPermissionsAreRereadAfterCreate checks that privileges are read again after a create. PVE lists
 // each pool member separately, so an earlier read lacks the new guest.
-func TestPermissionsOfAGuestJustMade(t *testing.T) {
+func TestPermissionsAreRereadAfterCreate(t *testing.T) {
 	t.Parallel()
 	const task = "UPID:pve1:00002148:0003D6F1:6B0CC050:qmclone:9000:root@pam!lab:"
 	const start = "UPID:pve1:00002149:0003D6F1:6B0CC050:qmstart:110:root@pam!lab:"
@@ -170,9 +170,9 @@ func TestViewIsSwept(t *testing.T) {
 	for _, vmid := range []int{110, 111} {
 		read(second(c.View.drives(t.Context(), "pve1", vmid)))
 	}
-	clock.advance(drivesLife)
+	clock.advance(drivesTTL)
 	read(second(c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM)))
-	clock.advance(viewLife - drivesLife)
+	clock.advance(viewTTL - drivesTTL)
 	read(second(c.View.Guests(t.Context())))
 	c.View.mu.Lock()
 	defer c.View.mu.Unlock()
@@ -186,7 +186,7 @@ func TestViewIsSwept(t *testing.T) {
 	}
 }
 
-func TestViewForgetsErrors(t *testing.T) {
+func TestViewDoesNotCacheErrors(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(listCall, failure(500, "something"), data(listData))
 	c := pve.client(t)

@@ -13,14 +13,14 @@ import (
 // VMService reads and changes VMs.
 type VMService struct{ GuestService }
 
-// MakeTemplate irreversibly converts a stopped VM to a template, and its volumes to base images.
+// ConvertToTemplate irreversibly converts a stopped VM to a template, and its volumes to base images.
 // Proxmox VE renames every volume, so the permission must cover them all.
-func (s *VMService) MakeTemplate(ctx context.Context, volumes *OwnedVolumes) (codec.UPID, error) {
+func (s *VMService) ConvertToTemplate(ctx context.Context, volumes *OwnedVolumes) (codec.UPID, error) {
 	own, slots := volumes.open()
 	if own == nil || len(slots) != len(own.Config().Volumes()) {
 		return codec.UPID{}, ErrNoPermission
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{}, undigested)
+	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{}, withoutDigest)
 }
 
 // CreateVMRequest describes a new VM that is not a clone.
@@ -44,7 +44,7 @@ func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, 
 	for key, value := range r.Settings {
 		params.Set(key, value)
 	}
-	setGiven(params, "pool", r.Pool)
+	setNonEmpty(params, "pool", r.Pool)
 	defer s.c.View.Drop(r.Node)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindVM)), params)
 }
@@ -56,7 +56,7 @@ func (s *VMService) UpdateAsync(ctx context.Context, own *Owned, u ConfigUpdate)
 	if err != nil {
 		return codec.UPID{}, err
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, digested)
+	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, withDigest)
 }
 
 // RegenerateCloudInit rebuilds the image in a VM's cloud-init drive from the current configuration,
@@ -77,8 +77,8 @@ func (s *VMService) RegenerateCloudInit(ctx context.Context, own *Owned) error {
 func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, format string) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
-	setGiven(params, "format", format)
-	return s.task(ctx, own, http.MethodPost, []string{"move_disk"}, params, digested)
+	setNonEmpty(params, "format", format)
+	return s.task(ctx, own, http.MethodPost, []string{"move_disk"}, params, withDigest)
 }
 
 // DeleteVolumes removes disks, attached or unused, and deletes their volumes. The same call sets
@@ -92,5 +92,5 @@ func (s *VMService) DeleteVolumes(ctx context.Context, volumes *OwnedVolumes, se
 	if len(slots) > 0 {
 		params.Set("force", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, digested)
+	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, withDigest)
 }

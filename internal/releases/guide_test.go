@@ -24,7 +24,7 @@ func TestAccUpgradingGuide(t *testing.T) {
 		t.Fatal("the guide does not show -remove-stale-marks")
 	}
 	target, workspace := exampleOf(t, markedRelease, "configurations/sensitive-marks.tf").open(t)
-	acctest.Says(t, acctest.MustRun(t, workspace, "plan"), "terraform_data.provision will be replaced", "1 to add, 2 to change, 1 to destroy")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan"), "terraform_data.provision will be replaced", "1 to add, 2 to change, 1 to destroy")
 
 	bin := filepath.Dir(workspace.ProviderPath())
 	acctest.Must(t, os.Symlink(os.Getenv("TF_ACC_TERRAFORM_PATH"), filepath.Join(bin, "terraform")))

@@ -85,8 +85,8 @@ func isCloudConfig(content string) bool {
 	return strings.EqualFold(strings.TrimSpace(first), cloudConfig)
 }
 
-// isMessage reports whether the content is a multipart MIME message.
-func isMessage(content string) bool {
+// isMIME reports whether the content is a multipart MIME message.
+func isMIME(content string) bool {
 	lower := strings.ToLower(strings.TrimSpace(content))
 	return strings.HasPrefix(lower, "content-type: multipart/") || strings.HasPrefix(lower, "mime-version:")
 }
@@ -97,7 +97,7 @@ func isForCloudInit(content string) bool {
 		return isCloudConfig(content)
 	}
 	// cloud-init ran upstart jobs until version 22.
-	return typeOf(content) != "" || isMessage(content) || strings.HasPrefix(strings.ToLower(strings.TrimSpace(content)), "#upstart-job")
+	return typeOf(content) != "" || isMIME(content) || strings.HasPrefix(strings.ToLower(strings.TrimSpace(content)), "#upstart-job")
 }
 
 // cloudConfigKey matches a line that starts with a cloud-config key.

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-func TestChecks(t *testing.T) {
+func TestChecksRejectInvalidFiles(t *testing.T) {
 	t.Parallel()
 	const secret = "hunter2secret"
 	for name, test := range map[string]struct {
@@ -67,7 +67,7 @@ func TestChecks(t *testing.T) {
 	}
 }
 
-func TestRendering(t *testing.T) {
+func TestMetaDataAndNetworkRendering(t *testing.T) {
 	t.Parallel()
 	meta, err := seed.MetaData("iid-1", "web-1")
 	if err != nil || meta != "instance-id: iid-1\nlocal-hostname: web-1\n" {

@@ -59,8 +59,8 @@ func TestYAMLIsReadAsWritten(t *testing.T) {
 	}
 }
 
-// TestCloudInit validates the generated files with the real cloud-init.
-func TestCloudInit(t *testing.T) {
+// TestCloudInitAcceptsSeed validates the generated files with the real cloud-init.
+func TestCloudInitAcceptsSeed(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
 		t.Skip("cloud-init is not installed: apt-get install cloud-init")

@@ -145,7 +145,7 @@ func layOut(files []file) (head []byte, err error) {
 	if err := writer.WriteTo(first, Label); err != nil {
 		return nil, err
 	}
-	normalise(first.head)
+	normalize(first.head)
 	return first.head, nil
 }
 
@@ -174,9 +174,9 @@ const (
 	noExpiryIndex = 2
 )
 
-// normalise makes the descriptors depend only on the files, by overwriting the time and operating
+// normalize makes the descriptors depend only on the files, by overwriting the time and operating
 // system that the library writes.
-func normalise(head []byte) {
+func normalize(head []byte) {
 	copy(head[systemAt:systemAt+systemLength], fmt.Sprintf("%-*s", systemLength, "LINUX"))
 	for index := range 4 { // Creation, modification, expiration and effective dates.
 		date := "2000010100000000\x00"

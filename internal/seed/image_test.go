@@ -69,9 +69,9 @@ func TestImageIsAFunctionOfItsFiles(t *testing.T) {
 	}
 }
 
-// TestImageByECMA119 parses the image according to the standard, independently of the code that
+// TestImageConformsToECMA119 parses the image according to the standard, independently of the code that
 // wrote it.
-func TestImageByECMA119(t *testing.T) {
+func TestImageConformsToECMA119(t *testing.T) {
 	t.Parallel()
 	image := read(t, example)
 	descriptor := image[16*2048:]
@@ -108,8 +108,8 @@ func TestImageByECMA119(t *testing.T) {
 	}
 }
 
-// TestImageByOthers reads the image with common third-party tools.
-func TestImageByOthers(t *testing.T) {
+// TestImageIsReadByStandardTools reads the image with common third-party tools.
+func TestImageIsReadByStandardTools(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "seed.iso")
 	if err := os.WriteFile(path, read(t, example), 0o600); err != nil {

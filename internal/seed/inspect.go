@@ -73,9 +73,9 @@ func inspectUserData(content string) *inspection {
 	switch {
 	case hasVersion && typeOf(content) == "" && mimeStart.MatchString(content):
 		in.message(content)
-	case isMessage(content) && hasVersion:
+	case isMIME(content) && hasVersion:
 		in.warn(1, "there is whitespace before the MIME headers, so all of it is ignored", "Remove it; an indented heredoc begins with <<-")
-	case isMessage(content):
+	case isMIME(content):
 		in.warn(1, "the MIME message has no MIME-Version header, so all of it is ignored", "Add the line MIME-Version: 1.0")
 	default:
 		in.content(typeOf(content), content, "")
@@ -206,7 +206,7 @@ func whyIgnored(content string) *InputError {
 	}
 	text := textfile.Decode(content)
 	trimmed := strings.TrimSpace(text)
-	hasHeader := typeOf(text) != "" || isMessage(text)
+	hasHeader := typeOf(text) != "" || isMIME(text)
 	switch {
 	case trimmed == "", !hasHeader && otherSystem.MatchString(text):
 		return nil

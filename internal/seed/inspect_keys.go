@@ -21,8 +21,8 @@ var (
 	baseSixty = regexp.MustCompile(`^[1-9][0-9]*(:[0-5]?[0-9])+$`)
 )
 
-// misspelt warns about keys that differ from a known one only in case, separators or a plural.
-func (in *inspection) misspelt(root *yaml.Node, known []string) {
+// misspelled warns about keys that differ from a known one only in case, separators or a plural.
+func (in *inspection) misspelled(root *yaml.Node, known []string) {
 	stem := func(key string) string { return strings.TrimSuffix(separators.Replace(strings.ToLower(key)), "s") }
 	meant := map[string]string{}
 	for _, key := range known {
@@ -46,7 +46,7 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 		return
 	}
 	in.configs = append(in.configs, root)
-	in.misspelt(root, configKeys)
+	in.misspelled(root, configKeys)
 	merges := mergeType != "" || valueOf(root, "merge_how") != nil || valueOf(root, "merge_type") != nil
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key, value := root.Content[i], root.Content[i+1]
@@ -84,7 +84,7 @@ func (in *inspection) list(key, value *yaml.Node) {
 func InspectMetaData(content string) Report {
 	in := newInspection()
 	if root := in.yaml(content); root != nil && root.Kind == yaml.MappingNode {
-		in.misspelt(root, []string{"instance-id", "local-hostname", "public-keys", "network-interfaces"})
+		in.misspelled(root, []string{"instance-id", "local-hostname", "public-keys", "network-interfaces"})
 	}
 	return in.Report
 }
@@ -112,7 +112,7 @@ func InspectNetworkConfig(content string) Report {
 	case version.Value == "2" && valueOf(root, "config") != nil:
 		in.warn(version.Line, "version 2 has no key config, so its entries are ignored", "If you use a config list, set version: 1")
 	default:
-		in.misspelt(root, []string{"ethernets", "bonds", "bridges", "vlans", "wifis"})
+		in.misspelled(root, []string{"ethernets", "bonds", "bridges", "vlans", "wifis"})
 	}
 	walk(root, nil, func(node, _ *yaml.Node) {
 		if isPlain(node) && baseSixty.MatchString(node.Value) {

@@ -231,7 +231,7 @@ func TestInspectMetaDataAndNetworkConfig(t *testing.T) {
 	}
 }
 
-func TestLoginBesidePackedUserData(t *testing.T) {
+func TestLoginWithCompressedUserData(t *testing.T) {
 	t.Parallel()
 	user := seed.Login{User: "ops"}
 	if err := seed.CheckLogin(gzipped(config), user, true); err != nil {

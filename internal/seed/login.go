@@ -61,7 +61,7 @@ func joinParts(first, second string) string {
 	const boundary = "==parts-of-the-seed=="
 	message := "Content-Type: multipart/mixed; boundary=\"" + boundary + "\"\nMIME-Version: 1.0\n"
 	for _, part := range []string{first, second} {
-		if !isMessage(part) {
+		if !isMIME(part) {
 			part = "Content-Type: text/plain; charset=\"utf-8\"\nContent-Transfer-Encoding: base64\n\n" + base64.StdEncoding.EncodeToString([]byte(part))
 		}
 		message += "\n--" + boundary + "\n" + strings.TrimSpace(part) + "\n"

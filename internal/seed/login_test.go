@@ -43,8 +43,8 @@ func TestCheckLogin(t *testing.T) {
 	}
 }
 
-// TestPasswords compares the hashes with the output of `openssl passwd -6`.
-func TestPasswords(t *testing.T) {
+// TestPasswordHashesMatchOpenSSL compares the hashes with the output of `openssl passwd -6`.
+func TestPasswordHashesMatchOpenSSL(t *testing.T) {
 	t.Parallel()
 	for password, want := range map[string]string{
 		"a":                       "$6$ag/tg/PI0bkC.0/w$xKp68ponqdQ69OHeqTwTcg7hXjWHvkTq.IA9MqVVWutEhf4CakNV5A2uym9cesAIVyQw7Ytv5JiCFwbVhwD7z1",

@@ -13,13 +13,13 @@ import (
 // Draft holds the inputs for planning a seed.
 type Draft struct {
 	Config, State Model
-	// There is set if the image in the state exists.
-	There bool
+	// Exists is set if the image in the state exists.
+	Exists bool
 	// Moved is set if the image must be uploaded to a new location, regardless of its contents.
 	Moved bool
-	// WasGiven is set if the instance ID in the state was configured, so that it changes when it is
+	// HadInstanceID is set if the instance ID in the state was configured, so that it changes when it is
 	// removed from the configuration.
-	WasGiven bool
+	HadInstanceID bool
 	// Context holds the image's other inputs, or is nil if they are not known yet.
 	Context *Context
 	// SameContext is set if the image in the state was built with the same Context.
@@ -32,10 +32,10 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 	planned := d.Config
 	planned.hideSecrets()
 	planned.VolumeID, planned.SHA256, planned.Size = d.State.VolumeID, d.State.SHA256, d.State.Size
-	if d.There && d.same() {
+	if d.Exists && d.same() {
 		planned.InstanceID = d.State.InstanceID
 		if d.Moved {
-			planned.forget()
+			planned.markImageUnknown()
 		}
 		return planned, nil
 	}
@@ -46,9 +46,9 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 	if err != nil {
 		return planned, err
 	}
-	stays := d.There && !d.Moved && image.Digest != "" && image.Digest == d.State.SHA256.ValueString()
+	stays := d.Exists && !d.Moved && image.Digest != "" && image.Digest == d.State.SHA256.ValueString()
 	if !stays {
-		planned.forget()
+		planned.markImageUnknown()
 	}
 	switch {
 	case !d.Config.InstanceID.IsNull():
@@ -64,15 +64,15 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 // same reports whether all inputs of the image are unchanged.
 func (d Draft) same() bool {
 	given := !d.Config.InstanceID.IsNull()
-	if given && !d.Config.InstanceID.Equal(d.State.InstanceID) || !given && d.WasGiven {
+	if given && !d.Config.InstanceID.Equal(d.State.InstanceID) || !given && d.HadInstanceID {
 		return false
 	}
-	return (d.SameContext || d.unread()) && d.Config.SameInputs(d.State)
+	return (d.SameContext || d.importedWithoutContent()) && d.Config.SameInputs(d.State)
 }
 
-// unread reports whether the image was imported and no contents are configured. An import cannot
+// importedWithoutContent reports whether the image was imported and no contents are configured. An import cannot
 // read the contents, so a generated configuration has none. Such an image is kept.
-func (d Draft) unread() bool {
+func (d Draft) importedWithoutContent() bool {
 	silent := !slices.ContainsFunc(d.Config.content(), func(value attr.Value) bool { return !value.IsNull() })
 	return silent && d.State.InstanceID.IsNull()
 }
@@ -85,20 +85,20 @@ func (d Draft) image(ctx context.Context) (Image, error) {
 	return d.Config.Image(*d.Context)
 }
 
-// Settle fills in the planned seed's computed values once its image is built.
-func (m *Model) Settle(name Name, instanceID string, size int64) {
+// SetImage fills in the planned seed's computed values once its image is built.
+func (m *Model) SetImage(name Name, instanceID string, size int64) {
 	m.VolumeID, m.SHA256, m.Size = types.StringValue(name.String()), types.StringValue(name.Digest), types.Int64Value(size)
 	if m.InstanceID.IsUnknown() {
 		m.InstanceID = tfbase.TextOrNull(instanceID)
 	}
 }
 
-// Lose records that there is no image.
-func (m *Model) Lose() {
+// ClearImage records that there is no image.
+func (m *Model) ClearImage() {
 	m.VolumeID, m.SHA256, m.Size = types.StringNull(), types.StringNull(), types.Int64Null()
 }
 
-// forget marks the values that depend on the image as unknown.
-func (m *Model) forget() {
+// markImageUnknown marks the values that depend on the image as unknown.
+func (m *Model) markImageUnknown() {
 	m.VolumeID, m.SHA256, m.Size = types.StringUnknown(), types.StringUnknown(), types.Int64Unknown()
 }

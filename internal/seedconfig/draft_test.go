@@ -26,11 +26,11 @@ func placed(t *testing.T, config Model) Model {
 	if state.InstanceID.IsNull() {
 		state.InstanceID = types.StringUnknown()
 	}
-	state.Settle(Name{"seeds", "uid", image.Digest}, image.InstanceID, image.Size())
+	state.SetImage(Name{"seeds", "uid", image.Digest}, image.InstanceID, image.Size())
 	return state
 }
 
-func TestDraft(t *testing.T) {
+func TestDraftPlansImageAndInstanceID(t *testing.T) {
 	t.Parallel()
 	const script, other = "#!/bin/sh\n", "#!/bin/sh\ntrue\n"
 	secret := func(content string, version int64) Model {
@@ -79,7 +79,7 @@ func TestDraft(t *testing.T) {
 		"a secret's next version":  {config: secret(other, 2), state: placed(t, secret(script, 1)), sameContext: true, image: fresh, instance: "unknown"},
 		"a version, the same data": {config: secret(script, 2), state: placed(t, secret(script, 1)), sameContext: true, image: same},
 	} {
-		d := Draft{Config: test.config, State: test.state, There: !test.gone, Moved: test.moved, WasGiven: test.wasGiven, Context: &Context{}, SameContext: test.sameContext}
+		d := Draft{Config: test.config, State: test.state, Exists: !test.gone, Moved: test.moved, HadInstanceID: test.wasGiven, Context: &Context{}, SameContext: test.sameContext}
 		if test.noContext {
 			d.Context = nil
 		}
@@ -118,9 +118,9 @@ func TestDraft(t *testing.T) {
 	}
 }
 
-// TestDigestOfAPassword checks that the digest in the state and the image's name cannot be used to
+// TestDigestDoesNotDependOnPassword checks that the digest in the state and the image's name cannot be used to
 // test password guesses.
-func TestDigestOfAPassword(t *testing.T) {
+func TestDigestDoesNotDependOnPassword(t *testing.T) {
 	t.Parallel()
 	made := func(password string, version int64) (digest, checksum string) {
 		m := given("#cloud-config\n")
@@ -146,7 +146,7 @@ func TestDigestOfAPassword(t *testing.T) {
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestParseName(t *testing.T) {
 	t.Parallel()
 	const sum = "d6f30a588ce990f0dbffc04bae62059b401dabc676f329228c3c70d4a1b57c40"
 	name := Name{"seeds", "3f0c1f0e-6a4e-4d7e-9a53-0f6c2b1d9a77", sum}

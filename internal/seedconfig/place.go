@@ -62,13 +62,13 @@ func CheckStorage(ctx context.Context, client *proxmox.Client, node, storage str
 	}
 	use := tfbase.Use{
 		Capability: "seed_iso", Action: "store seeds on " + storage, Scope: privileges.Scope{"iso": {storage}},
-		Spare: func(need privileges.Need) bool { return !strings.HasPrefix(need.Path, "/storage/") },
+		Skip: func(need privileges.Need) bool { return !strings.HasPrefix(need.Path, "/storage/") },
 	}
 	use.Check(ctx, client, diags)
 }
 
 // Users lists the VMs that refer to an image. If some VMs could not be read, it returns the users
-// found along with an error that satisfies [proxmox.IsUnasked].
+// found along with an error that satisfies [proxmox.IsUncheckedVMs].
 func Users(ctx context.Context, client *proxmox.Client, node, volid string) ([]proxmox.VolumeUser, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
@@ -91,9 +91,9 @@ func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser)
 		". Eject it from their CD-ROM drives, or stop them if that change is pending, and apply again.")
 }
 
-// Look returns an image as its storage lists it. If the image or the storage does not exist, the
+// Lookup returns an image as its storage lists it. If the image or the storage does not exist, the
 // size is 0.
-func Look(ctx context.Context, client *proxmox.Client, node, volid string) (proxmox.Volume, error) {
+func Lookup(ctx context.Context, client *proxmox.Client, node, volid string) (proxmox.Volume, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
 		return proxmox.Volume{}, err
@@ -113,8 +113,8 @@ func Look(ctx context.Context, client *proxmox.Client, node, volid string) (prox
 	return proxmox.Volume{}, nil
 }
 
-// Size returns the size in bytes of the image that [Look] finds.
+// Size returns the size in bytes of the image that [Lookup] finds.
 func Size(ctx context.Context, client *proxmox.Client, node, volid string) (int64, error) {
-	image, err := Look(ctx, client, node, volid)
+	image, err := Lookup(ctx, client, node, volid)
 	return int64(image.Size), err
 }

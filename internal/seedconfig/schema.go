@@ -92,7 +92,7 @@ func addLogin(attributes map[string]schema.Attribute) {
 		MarkdownDescription: "The user's public SSH keys, in addition to those in `user_data`. A string may contain several, one per line, with blank lines and comments between them.",
 	}
 	attributes[secret] = schema.StringAttribute{
-		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), along(version(secret)), login{seed.Login{Password: given}}},
+		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), alsoRequires(version(secret)), login{seed.Login{Password: given}}},
 		MarkdownDescription: "The user's password. It is write-only: it is not stored in the state or plan, and the image contains its " +
 			"hash. A value that begins with `$6$` is used as a hash. The guest gets a new password when `" + version(secret) + "` changes.",
 	}
@@ -105,13 +105,13 @@ func addText(attributes map[string]schema.Attribute, name string, check fileVali
 	secret := name + "_wo"
 	checks := []validator.String{check}
 	for _, other := range others {
-		checks = append(checks, exclusive(other))
+		checks = append(checks, conflictsWith(other))
 	}
 	attributes[name] = schema.StringAttribute{
-		Optional: true, Validators: append(slices.Clone(checks), exclusive(secret)), MarkdownDescription: doc,
+		Optional: true, Validators: append(slices.Clone(checks), conflictsWith(secret)), MarkdownDescription: doc,
 	}
 	attributes[secret] = schema.StringAttribute{
-		Optional: true, WriteOnly: true, Validators: append(checks, along(version(secret))), MarkdownDescription: secretDoc(name),
+		Optional: true, WriteOnly: true, Validators: append(checks, alsoRequires(version(secret))), MarkdownDescription: secretDoc(name),
 	}
 	addVersion(attributes, secret)
 }
@@ -192,7 +192,7 @@ func address(family string, cidr, ip validator.String, example string, methods .
 				MarkdownDescription: "A static address with its prefix length, such as `" + example + "`.",
 			},
 			"gateway": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{ip, along("address")}, MarkdownDescription: "The gateway of a static address.",
+				Optional: true, Validators: []validator.String{ip, alsoRequires("address")}, MarkdownDescription: "The gateway of a static address.",
 			},
 			"method": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf(methods...), stringvalidator.AtLeastOneOf(sibling("address"), sibling("method")), method{}},
@@ -204,9 +204,9 @@ func address(family string, cidr, ip validator.String, example string, methods .
 
 func sibling(name string) path.Expression { return path.MatchRelative().AtParent().AtName(name) }
 
-func exclusive(name string) validator.String { return stringvalidator.ConflictsWith(sibling(name)) }
+func conflictsWith(name string) validator.String { return stringvalidator.ConflictsWith(sibling(name)) }
 
-func along(name string) validator.String { return stringvalidator.AlsoRequires(sibling(name)) }
+func alsoRequires(name string) validator.String { return stringvalidator.AlsoRequires(sibling(name)) }
 
 var (
 	userData      = fileValidator{"user data", seed.CheckUserData, seed.InspectUserData}

@@ -56,7 +56,7 @@ func DeleteUnused(ctx context.Context, client *proxmox.Client, guest proxmox.Gue
 		if err == nil && len(users) == 0 {
 			err = client.Storage.Delete(ctx, own.Config().Node, volid)
 		}
-		if !proxmox.IsUnasked(err) {
+		if !proxmox.IsUncheckedVMs(err) {
 			explain.AddWarning(diags, "delete the outdated seed "+volid, err)
 		}
 	}

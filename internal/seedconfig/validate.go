@@ -43,7 +43,7 @@ func (v fileValidator) ValidateString(_ context.Context, req validator.StringReq
 		return
 	}
 	err := v.check(content)
-	v.refuse(req.Path, err, &resp.Diagnostics)
+	v.reject(req.Path, err, &resp.Diagnostics)
 	if err == nil {
 		v.warn(req.Path, v.inspect(content), &resp.Diagnostics)
 	}
@@ -66,7 +66,7 @@ func (v fileValidator) warn(at path.Path, report seed.Report, diags *diag.Diagno
 	diags.AddAttributeWarning(at, "cloud-init would ignore all or part of the "+v.what, detail.String()+"\nThe seed contains it unchanged.")
 }
 
-func (v fileValidator) refuse(at path.Path, err error, diags *diag.Diagnostics) {
+func (v fileValidator) reject(at path.Path, err error, diags *diag.Diagnostics) {
 	if err != nil {
 		diags.AddAttributeError(at, "cloud-init would not accept the "+v.what, fmt.Sprintf("%s: %v.", at, err))
 	}
@@ -145,7 +145,7 @@ func (v networkValidator) ValidateDynamic(ctx context.Context, req validator.Dyn
 	if errors.As(err, &problem) {
 		problem.Line = 0 // An object has no lines.
 	}
-	v.refuse(req.Path, err, &resp.Diagnostics)
+	v.reject(req.Path, err, &resp.Diagnostics)
 	if err == nil {
 		report := v.inspect(written)
 		for _, each := range report.Warnings {

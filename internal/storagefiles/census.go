@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Census finds files across the cluster. Files on a shared storage are found once.
-type Census struct {
+// Inventory finds files across the cluster. Files on a shared storage are found once.
+type Inventory struct {
 	Client *proxmox.Client
 	// Node and Storage restrict the search, unless empty.
 	Node, Storage string
@@ -34,7 +34,7 @@ type missed struct {
 
 // Search returns the files, sorted by node and volume ID, and an error for each place that could
 // not be read.
-func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err error) {
+func (c *Inventory) Search(ctx context.Context) (found []Found, gaps []error, err error) {
 	c.shared = map[string]bool{}
 	nodes, err := c.Client.View.Nodes(ctx)
 	if err != nil {
@@ -46,7 +46,7 @@ func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err e
 		if c.Node != "" && c.Node != node.Node {
 			continue
 		}
-		if err := c.on(ctx, node); err != nil {
+		if err := c.searchNode(ctx, node); err != nil {
 			gaps = append(gaps, fmt.Errorf("images that only node %s can read are not listed: %w", node.Node, err))
 		}
 	}
@@ -65,10 +65,10 @@ func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err e
 }
 
 // Shared reports whether a storage is shared and has been read.
-func (c *Census) Shared(storage string) bool { return c.shared[storage] }
+func (c *Inventory) Shared(storage string) bool { return c.shared[storage] }
 
-// on searches the storages of a node that may contain such files.
-func (c *Census) on(ctx context.Context, node proxmox.Node) error {
+// searchNode searches the storages of a node that may contain such files.
+func (c *Inventory) searchNode(ctx context.Context, node proxmox.Node) error {
 	if !node.Online() {
 		return errors.New("it is offline")
 	}
@@ -77,7 +77,7 @@ func (c *Census) on(ctx context.Context, node proxmox.Node) error {
 		return err
 	}
 	for _, storage := range storages {
-		if !c.holds(storage) || c.shared[storage.Storage] {
+		if !c.matches(storage) || c.shared[storage.Storage] {
 			continue
 		}
 		files, err := c.read(ctx, node.Node, storage)
@@ -92,12 +92,12 @@ func (c *Census) on(ctx context.Context, node proxmox.Node) error {
 	return nil
 }
 
-func (c *Census) holds(storage proxmox.NodeStorage) bool {
+func (c *Inventory) matches(storage proxmox.NodeStorage) bool {
 	return bool(storage.Enabled) && slices.ContainsFunc(c.Contents, storage.Allows) && (c.Storage == "" || c.Storage == storage.Storage)
 }
 
 // read lists the files of one storage through a node.
-func (c *Census) read(ctx context.Context, node string, storage proxmox.NodeStorage) ([]Found, error) {
+func (c *Inventory) read(ctx context.Context, node string, storage proxmox.NodeStorage) ([]Found, error) {
 	if !storage.Active {
 		return nil, errors.New("the storage is not active")
 	}

@@ -24,9 +24,9 @@ type ProviderData struct {
 	// VMIDRange limits which guests may be created or changed.
 	VMIDRange proxmox.VMIDRange
 	// Templates is the provider data for the template resource. It uses the template range and has
-	// OfTemplates set.
-	Templates   *ProviderData
-	OfTemplates bool
+	// ForTemplates set.
+	Templates    *ProviderData
+	ForTemplates bool
 	// Defaults apply to attributes that a resource omits.
 	Defaults Defaults
 	// Timeouts apply if a resource sets none.
@@ -41,8 +41,8 @@ type ProviderData struct {
 	reuse reuse
 	// claims is the set of objects that this run plans to create.
 	claims sync.Map
-	// held is the set of objects that this run has read for its resources.
-	held sync.Map
+	// managed is the set of objects that this run has read for its resources.
+	managed sync.Map
 	// perRun stores the values of [PerRun] by type.
 	perRun sync.Map
 	quorum quorum
@@ -62,12 +62,12 @@ func (d *ProviderData) Claim(object string) bool {
 	return !taken
 }
 
-// Hold records that a resource of this run manages the object.
-func (d *ProviderData) Hold(object string) { d.held.Store(object, true) }
+// NoteManaged records that a resource of this run manages the object.
+func (d *ProviderData) NoteManaged(object string) { d.managed.Store(object, true) }
 
-// IsHeld reports whether a resource of this run manages the object.
-func (d *ProviderData) IsHeld(object string) bool {
-	_, held := d.held.Load(object)
+// IsManaged reports whether a resource of this run manages the object.
+func (d *ProviderData) IsManaged(object string) bool {
+	_, held := d.managed.Load(object)
 	return held
 }
 
@@ -106,7 +106,7 @@ func (d *ProviderData) RequireVMIDRange(diags *diag.Diagnostics) bool {
 	if d.VMIDRange.Configured() {
 		return true
 	}
-	if d.OfTemplates {
+	if d.ForTemplates {
 		diags.AddError("No VMID range for templates is configured", templateRangeRemedy)
 		return false
 	}
@@ -145,12 +145,12 @@ func (d *ProviderData) client(diags *diag.Diagnostics) *proxmox.Client {
 	return nil
 }
 
-// OwnTimeout reads one of a resource's timeouts, such as plan.Timeouts.Create.
-type OwnTimeout func(ctx context.Context, otherwise time.Duration) (time.Duration, diag.Diagnostics)
+// TimeoutFunc reads one of a resource's timeouts, such as plan.Timeouts.Create.
+type TimeoutFunc func(ctx context.Context, otherwise time.Duration) (time.Duration, diag.Diagnostics)
 
-// Bounded returns a context with the resource's own timeout, falling back to the provider's. The
+// WithTimeout returns a context with the resource's own timeout, falling back to the provider's. The
 // caller must call cancel.
-func Bounded(ctx context.Context, own OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) (bounded context.Context, cancel context.CancelFunc) {
+func WithTimeout(ctx context.Context, own TimeoutFunc, otherwise time.Duration, diags *diag.Diagnostics) (bounded context.Context, cancel context.CancelFunc) {
 	timeout, problems := own(ctx, otherwise)
 	diags.Append(problems...)
 	return context.WithTimeout(ctx, timeout)

@@ -41,7 +41,7 @@ func TestResourceBase(t *testing.T) {
 	}
 }
 
-func TestRequire(t *testing.T) {
+func TestRequireNodeAndVMIDRange(t *testing.T) {
 	t.Parallel()
 
 	var diags diag.Diagnostics

@@ -11,25 +11,25 @@ import (
 // attempt that failed partway, finds guests already stopped that it must restore later.
 type FenceRun struct {
 	mu        sync.Mutex
-	seen      map[string]fencing.Before
+	recorded  map[string]fencing.Before
 	performed map[string]bool
 }
 
-// Saw records what a fence in the state has taken down. Records for the same target are merged.
-func (r *FenceRun) Saw(target string, before fencing.Before) {
+// Record records what a fence in the state has taken down. Records for the same target are merged.
+func (r *FenceRun) Record(target string, before fencing.Before) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.seen == nil {
-		r.seen = map[string]fencing.Before{}
+	if r.recorded == nil {
+		r.recorded = map[string]fencing.Before{}
 	}
-	r.seen[target] = r.seen[target].With(before)
+	r.recorded[target] = r.recorded[target].Merge(before)
 }
 
-// Seen returns what the fences in the state have taken down on the target.
-func (r *FenceRun) Seen(target string) fencing.Before {
+// Recorded returns what the fences in the state have taken down on the target.
+func (r *FenceRun) Recorded(target string) fencing.Before {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.seen[target]
+	return r.recorded[target]
 }
 
 // Performed records that the target was fenced in this run.

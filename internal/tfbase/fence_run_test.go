@@ -10,16 +10,16 @@ import (
 
 // Two fences may share a target. The later one finds the guests that the earlier one stopped
 // already down.
-func TestFenceRunForgetsNothing(t *testing.T) {
+func TestFenceRunMergesRecordsOfOneTarget(t *testing.T) {
 	t.Parallel()
 	took := fencing.Before{Guests: []fencing.Guest{{Kind: guestconfig.KindVM, VMID: 101}}, LinksUp: []string{}}
 	for name, order := range map[string][]fencing.Before{"first": {took, {}}, "last": {{}, took}} {
 		var run FenceRun
 		for _, each := range order {
-			run.Saw("here", each)
+			run.Record("here", each)
 		}
-		run.Saw("elsewhere", fencing.Before{})
-		if got := run.Seen("here"); !reflect.DeepEqual(got.Guests, took.Guests) || !run.Seen("elsewhere").IsEmpty() {
+		run.Record("elsewhere", fencing.Before{})
+		if got := run.Recorded("here"); !reflect.DeepEqual(got.Guests, took.Guests) || !run.Recorded("elsewhere").IsEmpty() {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -22,7 +22,7 @@ func (p private) SetKey(_ context.Context, key string, value []byte) diag.Diagno
 	return nil
 }
 
-func TestPrivate(t *testing.T) {
+func TestPrivateStateRoundTrip(t *testing.T) {
 	t.Parallel()
 
 	ctx, state, diags := t.Context(), private{}, diag.Diagnostics{}

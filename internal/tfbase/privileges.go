@@ -21,8 +21,8 @@ type Use struct {
 	// Scope lists the known objects. A guest that does not exist yet is omitted, because only its
 	// pool determines the token's privileges on it.
 	Scope privileges.Scope
-	// Spare reports whether a need does not apply to this plan. It may be nil.
-	Spare func(privileges.Need) bool
+	// Skip reports whether a need does not apply to this plan. It may be nil.
+	Skip func(privileges.Need) bool
 }
 
 // Check fails the plan if the token definitely lacks a privilege, and lists all missing privileges
@@ -34,7 +34,7 @@ func (u Use) Check(ctx context.Context, client *proxmox.Client, diags *diag.Diag
 		explain.AddError(diags, "read the API token's privileges", err)
 		return false
 	}
-	return !explain.AddLacks(diags, u.Action, held, lacks)
+	return !explain.AddMissingPrivileges(diags, u.Action, held, lacks)
 }
 
 // lacks returns the token's permissions and the required privileges that are missing or cannot be
@@ -44,8 +44,8 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 	if !known {
 		return nil, nil, fmt.Errorf("%q is not a capability: this is a bug in the provider", u.Capability)
 	}
-	if u.Spare != nil {
-		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), u.Spare)
+	if u.Skip != nil {
+		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), u.Skip)
 	}
 	held, err := client.View.Permissions(ctx)
 	if err != nil {

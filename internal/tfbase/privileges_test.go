@@ -8,7 +8,7 @@ import (
 )
 
 // An unknown capability must not be treated as one that needs no privileges.
-func TestUseOfNoCapability(t *testing.T) {
+func TestUnknownCapabilityIsRejected(t *testing.T) {
 	t.Parallel()
 	var diags diag.Diagnostics
 	if (Use{Capability: "vm.fly", Action: "fly"}).Check(t.Context(), nil, &diags) {

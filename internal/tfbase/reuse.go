@@ -16,7 +16,7 @@ type reuse struct{ once sync.Once }
 // planning to create a guest without an explicit VMID. If the guest sets its own pool and
 // defaults.pool is unset, that is treated as a deliberate choice and there is no warning.
 func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.Diagnostics) {
-	if d.OfTemplates {
+	if d.ForTemplates {
 		return // Template VMIDs are meant to be reused.
 	}
 	if d.Client == nil || ownPool && d.Defaults.Pool == "" {
@@ -30,11 +30,11 @@ func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.
 					"affects the new one. Set defaults.pool to a pool, which proxmox_connection can create. VMIDs are then reserved in it.")
 			return
 		}
-		d.warnNoLedger(ctx, diags)
+		d.warnCannotReserve(ctx, diags)
 	})
 }
 
-func (d *ProviderData) warnNoLedger(ctx context.Context, diags *diag.Diagnostics) {
+func (d *ProviderData) warnCannotReserve(ctx context.Context, diags *diag.Diagnostics) {
 	ledger := Use{Capability: "id-ledger", Scope: privileges.Scope{"pool": {d.Defaults.Pool}}}
 	_, lacks, err := ledger.lacks(ctx, d.Client)
 	if err != nil {

@@ -129,6 +129,6 @@ func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use 
 	return Use{
 		Capability: "volume.attach", Action: "attach " + volid,
 		Scope: privileges.Scope{"images": {storage}, "source": {strconv.Itoa(codec.VolumeOwner(volid))}},
-		Spare: func(need privileges.Need) bool { return spared && need.Object() != "vmid" },
+		Skip:  func(need privileges.Need) bool { return spared && need.Object() != "vmid" },
 	}
 }

@@ -118,7 +118,7 @@ func (h *Hand) Call(ctx context.Context, method, path string, params Params, out
 	}
 	for end := time.Now().Add(time.Minute); ; {
 		err := h.do(request, out)
-		if !unheard(method, err) || time.Now().After(end) {
+		if !canRetry(method, err) || time.Now().After(end) {
 			return err
 		}
 		select {
@@ -132,25 +132,25 @@ func (h *Hand) Call(ctx context.Context, method, path string, params Params, out
 	}
 }
 
-// unheard reports whether a call had no effect and can be retried. That happens on a busy node:
+// canRetry reports whether a call had no effect and can be retried. That happens on a busy node:
 // PVE's proxy did not reach its daemon, the daemon started no task, or something else held the
 // guest's lock. A broken pipe means that the daemon had already closed the connection. After any
 // other 596, the daemon may have received the call, so only reads are retried.
-func unheard(method string, err error) bool {
+func canRetry(method string, err error) bool {
 	var answer *StatusError
 	if !errors.As(err, &answer) {
 		return false
 	}
 	if answer.Status != 596 {
-		return strings.Contains(answer.Text, "got no worker upid") || locked(answer.Text)
+		return strings.Contains(answer.Text, "got no worker upid") || isLockTimeout(answer.Text)
 	}
 
 	return method == http.MethodGet || strings.Contains(answer.Text, "Broken pipe")
 }
 
-// locked reports whether PVE timed out waiting for a guest's lock. The cleanup after a VM stops may
+// isLockTimeout reports whether PVE timed out waiting for a guest's lock. The cleanup after a VM stops may
 // hold that lock for half a minute.
-func locked(text string) bool {
+func isLockTimeout(text string) bool {
 	return strings.Contains(text, "can't lock file") && strings.Contains(text, "got timeout")
 }
 
@@ -207,7 +207,7 @@ func (h *Hand) Task(ctx context.Context, method, path string, params Params) err
 			return err
 		}
 		err := h.Wait(ctx, upid)
-		if err == nil || tries == 0 || !locked(err.Error()) {
+		if err == nil || tries == 0 || !isLockTimeout(err.Error()) {
 			return err
 		}
 	}

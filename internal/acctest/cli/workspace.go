@@ -18,12 +18,12 @@ import (
 
 // Workspace is a directory with a configuration and its state.
 type Workspace struct {
-	dir    string
-	binary string
-	env    []string
-	output func(line []byte)
-	here   func(string) string
-	attach string
+	dir       string
+	binary    string
+	env       []string
+	output    func(line []byte)
+	translate func(string) string
+	attach    string
 }
 
 // Options configures a workspace.
@@ -41,8 +41,8 @@ type Options struct {
 	Env []string
 	// Output, if set, receives the CLI's output as it is printed.
 	Output func([]byte)
-	// Here, if set, transforms configurations before they are written.
-	Here func(string) string
+	// Translate, if set, transforms configurations before they are written.
+	Translate func(string) string
 	// Attach, if set, is the TF_REATTACH_PROVIDERS value of a provider that is already running. It
 	// saves [Workspace.Run] from starting provider processes, which costs more than all their work.
 	// A process is still started if the provider's environment matters.
@@ -74,20 +74,20 @@ func New(o Options) (*Workspace, error) {
 	}
 
 	return &Workspace{
-		dir:    o.Dir,
-		binary: o.CLI,
-		output: o.Output,
-		here:   o.Here,
-		attach: o.Attach,
+		dir:       o.Dir,
+		binary:    o.CLI,
+		output:    o.Output,
+		translate: o.Translate,
+		attach:    o.Attach,
 		env: append(append(os.Environ(), o.Env...),
 			"TF_CLI_CONFIG_FILE="+rc, "TF_CLI_ARGS=-no-color", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1"),
 	}, nil
 }
 
-// Forget removes the variables with a prefix, such as PROXMOX_, from the environment of this
+// UnsetEnvPrefix removes the variables with a prefix, such as PROXMOX_, from the environment of this
 // process and thus of later commands. Otherwise the user's settings for a real node would mix with
 // those for the lab.
-func Forget(prefix string) error {
+func UnsetEnvPrefix(prefix string) error {
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(name, prefix) {
@@ -125,8 +125,8 @@ func (w *Workspace) ProviderPath() string {
 
 // Write replaces the configuration.
 func (w *Workspace) Write(configuration string) error {
-	if w.here != nil {
-		configuration = w.here(configuration)
+	if w.translate != nil {
+		configuration = w.translate(configuration)
 	}
 
 	return os.WriteFile(filepath.Join(w.dir, "main.tf"), []byte(configuration), 0o600)

@@ -88,7 +88,7 @@ func live(t *testing.T, g *guest) {
 		switch errors := got.diagnostics.Errors(); {
 		case got.refused && !wantRefused:
 			t.Fatalf("%s: the plan refuses it: %s", step.name, errors)
-		case got.refused && !errors.Mention(step.refused.says):
+		case got.refused && !errors.Contains(step.refused.says):
 			t.Errorf("%s: the refusal does not say %q: %s", step.name, step.refused.says, errors)
 		case !got.refused && len(errors) > 0:
 			t.Errorf("%s: the plan accepts it, and the apply fails: %s", step.name, errors)

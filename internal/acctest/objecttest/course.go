@@ -34,15 +34,15 @@ type Course struct {
 	Config  protocol.Object
 	changes []protocol.Object
 	// drift is a manual change, and shows the attribute in which it appears.
-	drift Call
-	shows string
-	// force is the call that activates the manual change, if one is needed.
-	force Call
+	drift          Call
+	driftAttribute string
+	// activateDrift is the call that activates the manual change, if one is needed.
+	activateDrift Call
 	// scope names the object and what it refers to, for the paths of its privileges.
 	scope privileges.Scope
-	// always is set for an object that always exists, so it is never created and cannot conflict
+	// alwaysExists is set for an object that always exists, so it is never created and cannot conflict
 	// with an unmanaged one.
-	always bool
+	alwaysExists bool
 	// root is set if PVE accepts the calls only from root@pam.
 	root bool
 	// NotImported lists the attributes that an import cannot recover.
@@ -65,12 +65,12 @@ func (c Call) Send(t *testing.T, lab *protocol.Lab) {
 	}
 }
 
-// interfere makes the manual change.
-func (c Course) interfere(t *testing.T, lab *protocol.Lab) {
+// causeDrift makes the manual change.
+func (c Course) causeDrift(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
 	c.drift.Send(t, lab)
-	if c.force.Path != "" {
-		c.force.Send(t, lab)
+	if c.activateDrift.Path != "" {
+		c.activateDrift.Send(t, lab)
 	}
 }
 
@@ -80,9 +80,9 @@ var Courses = []Course{
 	NetworkCourse,
 	ZoneCourse, VnetCourse, ControllerCourse, SubnetCourse,
 	storageCourse, BackupCourse, ReplicationCourse,
-	GroupHACourse, RuleCourse, TogetherCourse,
+	GroupHACourse, RuleCourse, AffinityRuleCourse,
 	nodeCourse, RepositoryCourse, AccountCourse, pluginCourse, CertificateCourse,
-	PCICourse, USBCourse, SharesCourse,
+	PCICourse, USBCourse, DirectoryMappingCourse,
 	optionsCourse, matcherCourse, metricCourse, targetCourse,
 }
 
@@ -108,7 +108,7 @@ func each(t *testing.T, chosen []Course, test func(t *testing.T, c Course, lab *
 					c.Prepare(t, lab)
 				}
 				if c.root {
-					lab.ByRoot(t)
+					lab.LoginAsRoot(t)
 				}
 				test(t, c, lab)
 			})

@@ -12,14 +12,14 @@ var roleCourse = Course{
 	Kind: "proxmox_role", ID: "Ops",
 	Config:  protocol.Object{"name": "Ops", "privileges": []any{"VM.Audit", "VM.Console"}},
 	changes: []protocol.Object{{"privileges": []any{"VM.Audit", "VM.PowerMgmt"}}, {"privileges": []any{}}},
-	drift:   Call{http.MethodPut, "/access/roles/Ops", byhand.Params{"privs": "VM.Audit"}}, shows: "privileges",
+	drift:   Call{http.MethodPut, "/access/roles/Ops", byhand.Params{"privs": "VM.Audit"}}, driftAttribute: "privileges",
 }
 
 var groupCourse = Course{
 	Kind: "proxmox_group", ID: "ops",
 	Config:  protocol.Object{"name": "ops", "comment": "Who is called at night"},
 	changes: []protocol.Object{{"comment": "Others"}, {"comment": nil}},
-	drift:   Call{http.MethodPut, "/access/groups/ops", byhand.Params{"comment": "Mine"}}, shows: "comment",
+	drift:   Call{http.MethodPut, "/access/groups/ops", byhand.Params{"comment": "Mine"}}, driftAttribute: "comment",
 }
 
 var userCourse = Course{
@@ -34,7 +34,7 @@ var userCourse = Course{
 		{"groups": nil, "email": nil, "comment": nil},
 		{"enabled": true},
 	},
-	drift: Call{http.MethodPut, "/access/users/ann@pve", byhand.Params{"enable": 0}}, shows: "enabled",
+	drift: Call{http.MethodPut, "/access/users/ann@pve", byhand.Params{"enable": 0}}, driftAttribute: "enabled",
 	NotImported: []string{"password_wo_version"},
 }
 
@@ -45,7 +45,7 @@ var tokenCourse = Course{
 	changes: []protocol.Object{
 		{"privilege_separation": false, "expires_at": "2037-01-31T00:00:00Z"}, {"comment": "Others"},
 	},
-	drift: Call{http.MethodPut, "/access/users/ann@pve/token/ci", byhand.Params{"comment": "Mine"}}, shows: "comment",
+	drift: Call{http.MethodPut, "/access/users/ann@pve/token/ci", byhand.Params{"comment": "Mine"}}, driftAttribute: "comment",
 	NotImported: []string{"secret"},
 }
 
@@ -55,7 +55,7 @@ var aclCourse = Course{
 	Before:  []Call{{http.MethodPost, "/access/groups", byhand.Params{"groupid": "ops"}}},
 	Config:  protocol.Object{"principal": "@ops", "role": "PVEAuditor", "path": "/pool/web"},
 	changes: []protocol.Object{{"propagate": false}, {"propagate": true}},
-	drift:   Call{http.MethodPut, "/access/acl", byhand.Params{"groups": "ops", "roles": "PVEAuditor", "path": "/pool/web", "propagate": 0}}, shows: "propagate",
+	drift:   Call{http.MethodPut, "/access/acl", byhand.Params{"groups": "ops", "roles": "PVEAuditor", "path": "/pool/web", "propagate": 0}}, driftAttribute: "propagate",
 }
 
 var realmCourse = Course{
@@ -67,7 +67,7 @@ var realmCourse = Course{
 		{"comment": "Single sign-on", "default": true},
 		{"openid": protocol.Object{"issuer_url": "https://id.example.com", "client_id": "other", "username_claim": "email", "autocreate": true, "query_userinfo": false, "scopes": "email"}},
 	},
-	drift: Call{http.MethodPut, "/access/domains/sso", byhand.Params{"comment": "Mine"}}, shows: "comment",
+	drift: Call{http.MethodPut, "/access/domains/sso", byhand.Params{"comment": "Mine"}}, driftAttribute: "comment",
 	NotImported: []string{"openid"},
 }
 
@@ -79,7 +79,7 @@ var directoryCourse = Course{
 	changes: []protocol.Object{{"ldap": protocol.Object{
 		"server": "ldap.example.com", "base_dn": "dc=example,dc=com", "user_attr": "mail", "mode": "ldaps", "port": 3636, "verify": true,
 	}}},
-	drift: Call{http.MethodPut, "/access/domains/people", byhand.Params{"comment": "Mine"}}, shows: "comment",
+	drift: Call{http.MethodPut, "/access/domains/people", byhand.Params{"comment": "Mine"}}, driftAttribute: "comment",
 	NotImported: []string{"ldap"},
 }
 
@@ -89,5 +89,5 @@ var poolCourse = Course{
 	Before:  []Call{{http.MethodPost, "/pools", byhand.Params{"poolid": "prod"}}},
 	Config:  protocol.Object{"name": "prod/web", "comment": "Web servers"},
 	changes: []protocol.Object{{"comment": "The front"}, {"comment": nil}, {"comment": "ends\n"}},
-	drift:   Call{http.MethodPut, "/pools", byhand.Params{"poolid": "prod/web", "comment": "Mine"}}, shows: "comment",
+	drift:   Call{http.MethodPut, "/pools", byhand.Params{"poolid": "prod/web", "comment": "Mine"}}, driftAttribute: "comment",
 }

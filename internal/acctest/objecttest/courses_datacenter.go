@@ -14,7 +14,7 @@ var (
 		changes: []protocol.Object{
 			{"port": 8087, "enabled": false}, {"influxdb": protocol.Object{"protocol": "https", "organization": "ops"}},
 		},
-		drift: Call{http.MethodPut, "/cluster/metrics/server/influx", byhand.Params{"server": "192.0.2.6", "port": 8086}}, shows: "server",
+		drift: Call{http.MethodPut, "/cluster/metrics/server/influx", byhand.Params{"server": "192.0.2.6", "port": 8086}}, driftAttribute: "server",
 	}
 	targetCourse = Course{
 		Kind: "proxmox_notification_target", ID: "ops", Versions: []string{"9.2", "8.4"},
@@ -32,7 +32,7 @@ var (
 )
 
 var optionsCourse = Course{
-	Kind: "proxmox_cluster_options", ID: "cluster", always: true,
+	Kind: "proxmox_cluster_options", ID: "cluster", alwaysExists: true,
 	Config: protocol.Object{
 		"keyboard": "de", "registered_tags": []any{"prod", "dev"}, "migration": protocol.Object{"network": "10.99.0.0/24"},
 		"tag_style": protocol.Object{"shape": "full", "color_map": []any{"prod:ff0000:ffffff", "dev:00ff00"}},
@@ -40,5 +40,5 @@ var optionsCourse = Course{
 	changes: []protocol.Object{
 		{"keyboard": nil, "description": "Ours", "migration": protocol.Object{"type": "insecure"}, "tag_style": nil}, {"next_id": protocol.Object{"lower": 5000}, "max_workers": 3, "registered_tags": nil},
 	},
-	drift: Call{http.MethodPut, "/cluster/options", byhand.Params{"keyboard": "fr"}}, shows: "keyboard",
+	drift: Call{http.MethodPut, "/cluster/options", byhand.Params{"keyboard": "fr"}}, driftAttribute: "keyboard",
 }

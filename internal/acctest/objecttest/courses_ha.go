@@ -22,16 +22,16 @@ var RuleCourse = Course{
 	changes: []protocol.Object{
 		{"guests": []any{9000}, "nodes": protocol.Object{"pve3": 1}, "strict": true}, {"enabled": false, "comment": "For now"}, {"enabled": true},
 	},
-	drift: Call{http.MethodPut, "/cluster/ha/rules/near-storage", byhand.Params{"type": "node-affinity", "nodes": "pve2"}}, shows: "nodes",
+	drift: Call{http.MethodPut, "/cluster/ha/rules/near-storage", byhand.Params{"type": "node-affinity", "nodes": "pve2"}}, driftAttribute: "nodes",
 }
 
-// TogetherCourse is the course of an HA affinity rule.
-var TogetherCourse = Course{
+// AffinityRuleCourse is the course of an HA affinity rule.
+var AffinityRuleCourse = Course{
 	Kind: "proxmox_ha_rule", ID: "apart", Versions: []string{"9.2"}, Before: UnderHA,
 	scope:   privileges.Scope{"vmid": {"9000", "9001"}},
 	Config:  protocol.Object{"name": "apart", "guests": []any{9000, 9001}, "affinity": "negative"},
 	changes: []protocol.Object{{"affinity": "positive"}},
-	drift:   Call{http.MethodPut, "/cluster/ha/rules/apart", byhand.Params{"type": "resource-affinity", "disable": 1}}, shows: "enabled",
+	drift:   Call{http.MethodPut, "/cluster/ha/rules/apart", byhand.Params{"type": "resource-affinity", "disable": 1}}, driftAttribute: "enabled",
 }
 
 // GroupHACourse is the course of an HA group.
@@ -39,5 +39,5 @@ var GroupHACourse = Course{
 	Kind: "proxmox_ha_group", ID: "near-storage", Versions: []string{"8.4"},
 	Config:  protocol.Object{"name": "near-storage", "nodes": protocol.Object{"pve1": 2, "pve2": 1}},
 	changes: []protocol.Object{{"nodes": protocol.Object{"pve1": 0}, "restricted": true}, {"failback": false, "comment": "Theirs"}, {"failback": true}},
-	drift:   Call{http.MethodPut, "/cluster/ha/groups/near-storage", byhand.Params{"nofailback": 1}}, shows: "failback",
+	drift:   Call{http.MethodPut, "/cluster/ha/groups/near-storage", byhand.Params{"nofailback": 1}}, driftAttribute: "failback",
 }

@@ -19,7 +19,7 @@ var PCICourse = Course{
 		{"comment": nil, "mediated": true, "devices": []any{protocol.Object{"node": "pve1", "path": "0000:03:00.0", "id": "10de:2236"}}},
 		{"devices": []any{protocol.Object{"node": "pve1", "path": "0000:02:00.0", "id": "10de:2204", "subsystem_id": "10de:1454", "iommu_group": 14}}},
 	},
-	drift: Call{http.MethodPut, "/cluster/mapping/pci/gpus", byhand.Params{"map": "node=pve1,path=0000:01:00.0,id=10de:2204"}}, shows: "devices",
+	drift: Call{http.MethodPut, "/cluster/mapping/pci/gpus", byhand.Params{"map": "node=pve1,path=0000:01:00.0,id=10de:2204"}}, driftAttribute: "devices",
 }
 
 // USBCourse is the course of a USB mapping.
@@ -29,8 +29,8 @@ var USBCourse = Course{
 	changes: []protocol.Object{{"comment": "GSM"}, {"devices": []any{protocol.Object{"node": "pve1", "id": "1a86:7523", "path": "1-2"}}}},
 }
 
-// SharesCourse is the course of a directory mapping.
-var SharesCourse = Course{
+// DirectoryMappingCourse is the course of a directory mapping.
+var DirectoryMappingCourse = Course{
 	Kind: "proxmox_directory_mapping", ID: "data",
 	Config:  protocol.Object{"name": "data", "directories": []any{protocol.Object{"node": "pve1", "path": "/srv/data"}}},
 	changes: []protocol.Object{{"comment": "Common data"}, {"directories": []any{protocol.Object{"node": "pve1", "path": "/srv/a"}, protocol.Object{"node": "pve2", "path": "/srv/b"}}}},

@@ -16,8 +16,8 @@ var (
 	Reload = Call{http.MethodPut, NetworkPath, nil}
 	// Port adds a network card to pve1.
 	Port = Call{http.MethodPost, NetworkPath, byhand.Params{"iface": "eth1", "type": "eth"}}
-	// Mine creates an interface manually, without applying it.
-	Mine = Call{http.MethodPost, NetworkPath, byhand.Params{"iface": "vmbr9", "type": "bridge", "autostart": 1}}
+	// PendingManualBridge creates an interface manually, without applying it.
+	PendingManualBridge = Call{http.MethodPost, NetworkPath, byhand.Params{"iface": "vmbr9", "type": "bridge", "autostart": 1}}
 )
 
 // NetworkCourse is the course of a network interface.
@@ -33,6 +33,6 @@ var NetworkCourse = Course{
 		{"bridge": protocol.Object{}},
 		{"autostart": false},
 	},
-	drift: Call{http.MethodPut, NetworkPath + "/vmbr7", byhand.Params{"type": "bridge", "comments": "Mine", "autostart": 1, "bridge_vlan_aware": 1}},
-	force: Reload, shows: "comment",
+	drift:         Call{http.MethodPut, NetworkPath + "/vmbr7", byhand.Params{"type": "bridge", "comments": "Mine", "autostart": 1, "bridge_vlan_aware": 1}},
+	activateDrift: Reload, driftAttribute: "comment",
 }

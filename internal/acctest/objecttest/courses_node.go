@@ -32,7 +32,7 @@ var (
 		changes: []protocol.Object{
 			{"dns": protocol.Object{"api": "cf", "data_wo": "CF_Token=neu", "data_wo_version": 2, "validation_delay_seconds": 60}}, {"enabled": false, "nodes": []any{"pve1"}},
 		},
-		drift: Call{http.MethodPut, "/cluster/acme/plugins/cloudflare", byhand.Params{"disable": 1}}, shows: "enabled",
+		drift: Call{http.MethodPut, "/cluster/acme/plugins/cloudflare", byhand.Params{"disable": 1}}, driftAttribute: "enabled",
 		NotImported: []string{"dns"},
 	}
 	// CertificateCourse is the course of a certificate.
@@ -43,9 +43,9 @@ var (
 	}
 	// RepositoryCourse is the course of an APT repository.
 	RepositoryCourse = Course{
-		Kind: "proxmox_apt_repository", ID: "pve1/no-subscription", always: true, scope: privileges.Scope{"node": {"pve1"}},
+		Kind: "proxmox_apt_repository", ID: "pve1/no-subscription", alwaysExists: true, scope: privileges.Scope{"node": {"pve1"}},
 		Config: protocol.Object{"node": "pve1", "handle": "no-subscription"}, changes: []protocol.Object{{"enabled": false}},
-		drift: Call{http.MethodPost, "/nodes/pve1/apt/repositories", byhand.Params{"path": "/etc/apt/sources.list.d/proxmox.sources", "index": 0, "enabled": 0}}, shows: "enabled",
+		drift: Call{http.MethodPost, "/nodes/pve1/apt/repositories", byhand.Params{"path": "/etc/apt/sources.list.d/proxmox.sources", "index": 0, "enabled": 0}}, driftAttribute: "enabled",
 	}
 )
 
@@ -57,9 +57,9 @@ func Register(t *testing.T, lab *protocol.Lab) {
 	protocol.Must(t, root.Task(t.Context(), http.MethodPost, "/cluster/acme/account", byhand.Params{"contact": "a@example.com"}))
 }
 
-// Signed returns a self-signed certificate and its key. The certificate includes the lab's address,
+// SelfSigned returns a self-signed certificate and its key. The certificate includes the lab's address,
 // unless name starts with "other".
-func Signed(t *testing.T, name string) (certificate, key string) {
+func SelfSigned(t *testing.T, name string) (certificate, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	protocol.Must(t, err)
@@ -76,7 +76,7 @@ func Signed(t *testing.T, name string) (certificate, key string) {
 }
 
 var nodeCourse = Course{
-	Kind: "proxmox_node_settings", ID: "pve1", always: true, scope: privileges.Scope{"node": {"pve1"}},
+	Kind: "proxmox_node_settings", ID: "pve1", alwaysExists: true, scope: privileges.Scope{"node": {"pve1"}},
 	Config: protocol.Object{
 		"node": "pve1", "timezone": "Europe/Berlin", "dns": protocol.Object{"servers": []any{"192.0.2.1", "192.0.2.2"}, "search_domain": "example.com"},
 		"hosts": []any{"192.0.2.10 nas.example.com nas"}, "options": protocol.Object{"description": "The first", "start_delay_seconds": 30},
@@ -85,5 +85,5 @@ var nodeCourse = Course{
 		{"dns": protocol.Object{"servers": []any{"192.0.2.2"}, "search_domain": "example.com"}, "hosts": []any{"192.0.2.10  nas", "2001:db8::1 v6"}},
 		{"hosts": nil, "options": protocol.Object{"ballooning_target_percent": 90, "wake_on_lan_mac": "bc:24:11:00:00:01"}, "timezone": "Etc/UTC"},
 	},
-	drift: Call{http.MethodPut, "/nodes/pve1/dns", byhand.Params{"search": "example.com", "dns1": "192.0.2.9"}}, shows: "dns",
+	drift: Call{http.MethodPut, "/nodes/pve1/dns", byhand.Params{"search": "example.com", "dns1": "192.0.2.9"}}, driftAttribute: "dns",
 }

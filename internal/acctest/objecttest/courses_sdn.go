@@ -13,7 +13,7 @@ var ZoneCourse = Course{
 	NotImported: []string{"ipam"}, // An import reads the default.
 	Config:      protocol.Object{"name": "lab", "vlan": protocol.Object{"bridge": "vmbr0"}},
 	changes:     []protocol.Object{{"mtu": 1496, "nodes": []any{"pve1"}}, {"vlan": protocol.Object{"bridge": "vmbr1"}}},
-	drift:       Call{http.MethodPut, "/cluster/sdn/zones/lab", byhand.Params{"mtu": 1400}}, shows: "mtu",
+	drift:       Call{http.MethodPut, "/cluster/sdn/zones/lab", byhand.Params{"mtu": 1400}}, driftAttribute: "mtu",
 }
 
 // ControllerCourse is the course of an SDN controller.
@@ -41,5 +41,5 @@ var SubnetCourse = Course{
 	changes: []protocol.Object{
 		{"gateway": "10.7.0.2", "snat": nil}, {"dhcp_ranges": []any{protocol.Object{"first": "10.7.0.10", "last": "10.7.0.20"}, protocol.Object{"first": "10.7.0.50", "last": "10.7.0.60"}}, "dhcp_dns_server": "10.7.0.1"}, {"dhcp_ranges": nil},
 	},
-	drift: Call{http.MethodPut, "/cluster/sdn/vnets/web/subnets/front-10.7.0.0-24", byhand.Params{"gateway": "10.7.0.9"}}, shows: "gateway",
+	drift: Call{http.MethodPut, "/cluster/sdn/vnets/web/subnets/front-10.7.0.0-24", byhand.Params{"gateway": "10.7.0.9"}}, driftAttribute: "gateway",
 }

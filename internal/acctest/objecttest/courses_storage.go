@@ -21,18 +21,18 @@ var BackupCourse = Course{
 		{"pool": nil, "guests": []any{9000}, "retention": nil, "notes_template": nil, "enabled": false, "mode": "stop", "compress": "zstd"},
 		{"schedule": "sat 03:00", "comment": "Weekly", "fleecing": protocol.Object{"enabled": true, "storage": "local-lvm"}, "protected": true},
 	},
-	drift: Call{http.MethodPut, "/cluster/backup/nightly", byhand.Params{"prune-backups": "keep-daily=1"}}, shows: "retention",
+	drift: Call{http.MethodPut, "/cluster/backup/nightly", byhand.Params{"prune-backups": "keep-daily=1"}}, driftAttribute: "retention",
 }
 
-// Theirs creates an unmanaged guest with a volume that can be replicated.
-var Theirs = []Call{{http.MethodPost, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "local-zfs:1"}}}
+// UnmanagedZFSGuest creates an unmanaged guest with a volume that can be replicated.
+var UnmanagedZFSGuest = []Call{{http.MethodPost, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "local-zfs:1"}}}
 
 // ReplicationCourse is the course of a replication job.
 var ReplicationCourse = Course{
-	Kind: "proxmox_replication_job", ID: "110-0", Before: Theirs, scope: privileges.Scope{"vmid": {"110"}},
+	Kind: "proxmox_replication_job", ID: "110-0", Before: UnmanagedZFSGuest, scope: privileges.Scope{"vmid": {"110"}},
 	Config:  protocol.Object{"id": "110-0", "target": "pve2", "schedule": "*/5"},
 	changes: []protocol.Object{{"schedule": nil, "rate_mbps": 10, "comment": "Slowly"}, {"enabled": false}, {"enabled": true}},
-	drift:   Call{http.MethodPut, "/cluster/replication/110-0", byhand.Params{"rate": 3}}, shows: "rate_mbps",
+	drift:   Call{http.MethodPut, "/cluster/replication/110-0", byhand.Params{"rate": 3}}, driftAttribute: "rate_mbps",
 }
 
 var storageCourse = Course{
@@ -45,6 +45,6 @@ var storageCourse = Course{
 		{"content": []any{"images"}, "retention": nil, "max_protected_backups": nil, "nodes": []any{"pve1", "pve2"}},
 		{"enabled": false, "nfs": protocol.Object{"server": "192.0.2.1", "export": "/srv/pve"}},
 	},
-	drift: Call{http.MethodPut, "/storage/nas", byhand.Params{"disable": 1}}, shows: "enabled",
+	drift: Call{http.MethodPut, "/storage/nas", byhand.Params{"disable": 1}}, driftAttribute: "enabled",
 	NotImported: []string{"shared"}, // An import reads the value that PVE reports.
 }

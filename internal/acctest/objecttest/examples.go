@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// own renames the objects in the examples so that they do not collide with anything on a node.
-var own = strings.NewReplacer(
+// uniqueNames renames the objects in the examples so that they do not collide with anything on a node.
+var uniqueNames = strings.NewReplacer(
 	`"prod"`, `"acc-prod"`, `"Operator"`, `"acc-Operator"`, `"operators"`, `"acc-operators"`, `"staff"`, `"acc-staff"`,
 	`"sso"`, `"acc-sso"`, `"directory"`, `"acc-directory"`, `"auditors"`, `"acc-auditors"`, `"@auditors"`, `"@acc-auditors"`, `"ann@`, `"acc-ann@`, `"ci@`, `"acc-ci@`, `"backup@`, `"acc-backup@`,
 	"ephemeral = true\n}\n\nresource \"proxmox_realm\"", "ephemeral = true\n  default = \"secret\"\n}\n\nresource \"proxmox_realm\"",
@@ -30,5 +30,5 @@ func Examples(t *testing.T, prefix string, kinds []string) string {
 		acctest.Must(t, err)
 		all.Write(source)
 	}
-	return strings.ReplaceAll(own.Replace(all.String()), "acc-", prefix)
+	return strings.ReplaceAll(uniqueNames.Replace(all.String()), "acc-", prefix)
 }

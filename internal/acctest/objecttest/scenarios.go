@@ -28,8 +28,8 @@ func Run(t *testing.T, kinds []*objects.Kind) {
 	}
 	for name, check := range map[string]func(*testing.T, []Course){
 		"Course":          checkCourse,
-		"Unmanaged":       checkStranger,
-		"LostResponses":   checkLostAnswers,
+		"Unmanaged":       checkUnmanaged,
+		"LostResponses":   checkLostResponses,
 		"Killed":          checkKilled,
 		"LeastPrivilege":  checkLeastPrivilege,
 		"RefreshTogether": checkRefreshTogether,
@@ -56,17 +56,17 @@ func checkCourse(t *testing.T, chosen []Course) {
 			Settle(t, lab, object, With(c.Config, change))
 			Settle(t, lab, object, c.Config)
 		}
-		if c.shows != "" {
-			c.interfere(t, lab)
+		if c.driftAttribute != "" {
+			c.causeDrift(t, lab)
 			lab.NextRun(t)
 			object.Refresh(t)
-			if plan, _ := object.Plan(t, c.Config); !slices.Equal(plan.Changes(t), []string{c.shows}) {
+			if plan, _ := object.Plan(t, c.Config); !slices.Equal(plan.Changes(t), []string{c.driftAttribute}) {
 				t.Errorf("the drift shows in %v", plan.Changes(t))
 			}
 			Settle(t, lab, object, c.Config)
 		}
 		for id, identity := range map[string]protocol.Object{c.ID: nil, "": object.Identity(t)} {
-			if c.always {
+			if c.alwaysExists {
 				_, diagnostics := lab.Import(t, c.Kind, id, identity)
 				diagnostics.Single(t, "There is nothing to import")
 				continue
@@ -85,11 +85,11 @@ func checkCourse(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkStranger checks that both plan and apply refuse to create an object that already exists, and
+// checkUnmanaged checks that both plan and apply refuse to create an object that already exists, and
 // that an object which changed since it was last read is not deleted.
-func checkStranger(t *testing.T, chosen []Course) {
+func checkUnmanaged(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
-		if c.always {
+		if c.alwaysExists {
 			t.Skip("the object always exists")
 		}
 		early := lab.Manage(t, c.Kind)
@@ -108,19 +108,19 @@ func checkStranger(t *testing.T, chosen []Course) {
 		diagnostics.Single(t, "exists already", "terraform import <address> '"+c.ID+"'")
 		planned.Apply(t).Single(t, "exists already")
 		WantSettled(t, lab, object, c.Config)
-		if c.shows == "" {
+		if c.driftAttribute == "" {
 			return
 		}
-		c.interfere(t, lab)
+		c.causeDrift(t, lab)
 		lab.NextRun(t)
-		object.Apply(t, nil).Single(t, "was changed since it was last read", c.shows)
+		object.Apply(t, nil).Single(t, "was changed since it was last read", c.driftAttribute)
 		object.Refresh(t)
 		Settle(t, lab, object, nil)
 	})
 }
 
-// checkLostAnswers drops each request and each response of every change.
-func checkLostAnswers(t *testing.T, chosen []Course) {
+// checkLostResponses drops each request and each response of every change.
+func checkLostResponses(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		steps := []protocol.Object{c.Config, nil}
 		if len(c.changes) > 0 {
@@ -156,7 +156,7 @@ func checkLostAnswers(t *testing.T, chosen []Course) {
 // the object.
 func checkKilled(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
-		if c.always {
+		if c.alwaysExists {
 			t.Skip("the next run simply applies it again")
 		}
 		Settle(t, lab, lab.Manage(t, c.Kind), c.Config)
@@ -185,7 +185,7 @@ func checkLeastPrivilege(t *testing.T, chosen []Course) {
 		isUsed := func(name string) bool {
 			return slices.ContainsFunc(append(c.changes, c.Config), func(config protocol.Object) bool { return config[name] != nil })
 		}
-		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), func(n privileges.Need) bool { return n.Only != "" && !isUsed(n.Only) })
+		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), func(n privileges.Need) bool { return n.OnlyFor != "" && !isUsed(n.OnlyFor) })
 		for without := -1; without < len(capability.Needs); without++ {
 			rights := map[string]string{}
 			for i, need := range capability.Needs {

@@ -78,8 +78,8 @@ func (l *Lab) Through(t testing.TB, node string, fallbacks ...string) {
 	l.NextRun(t)
 }
 
-// ByRoot makes the provider log in as root@pam, who may do more than any token.
-func (l *Lab) ByRoot(t testing.TB) {
+// LoginAsRoot makes the provider log in as root@pam, who may do more than any token.
+func (l *Lab) LoginAsRoot(t testing.TB) {
 	t.Helper()
 
 	delete(l.config, "token_id")

@@ -72,8 +72,8 @@ func (r *Resource) Forget(t *testing.T, names ...string) {
 	r.keep(t, upgraded.UpgradedState, r.private, r.identity)
 }
 
-// GivePrivate sets a key in the private state, as an earlier release would have.
-func (r *Resource) GivePrivate(t *testing.T, key string, kept any) {
+// SetPrivate sets a key in the private state, as an earlier release would have.
+func (r *Resource) SetPrivate(t *testing.T, key string, kept any) {
 	t.Helper()
 
 	all := map[string][]byte{}

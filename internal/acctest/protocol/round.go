@@ -38,15 +38,15 @@ func (r *Resource) Round(t testing.TB, config Object) Round {
 	}
 }
 
-// Asked is one call of a round, with its allocation budget.
-type Asked struct {
+// BudgetedCall is one call of a round, with its allocation budget.
+type BudgetedCall struct {
 	Call   func(Round, context.Context) error
 	Budget float64
 }
 
 // CheckAllocations checks each call against its budget. Unlike timings, allocations are reliable on
 // a busy machine.
-func (r Round) CheckAllocations(t *testing.T, all map[string]Asked) {
+func (r Round) CheckAllocations(t *testing.T, all map[string]BudgetedCall) {
 	t.Helper()
 	for name, each := range all {
 		allocations := testing.AllocsPerRun(5, func() { Must(t, each.Call(r, t.Context())) })
@@ -58,7 +58,7 @@ func (r Round) CheckAllocations(t *testing.T, all map[string]Asked) {
 }
 
 // Benchmark benchmarks the same calls.
-func (r Round) Benchmark(b *testing.B, all map[string]Asked) {
+func (r Round) Benchmark(b *testing.B, all map[string]BudgetedCall) {
 	b.Helper()
 	for name, each := range all {
 		b.Run(name, func(b *testing.B) {

@@ -38,15 +38,15 @@ func Outlast(t testing.TB, attempt func(timeout string) (waited bool)) {
 	t.Error("no timeout expired during the wait")
 }
 
-// Mention reports whether a diagnostic contains words.
-func (d Diagnostics) Mention(words string) bool { return strings.Contains(d.String(), words) }
+// Contains reports whether a diagnostic contains words.
+func (d Diagnostics) Contains(words string) bool { return strings.Contains(d.String(), words) }
 
-// Says fails the test for each of words that no diagnostic contains.
-func (d Diagnostics) Says(t testing.TB, words ...string) {
+// WantContains fails the test for each of words that no diagnostic contains.
+func (d Diagnostics) WantContains(t testing.TB, words ...string) {
 	t.Helper()
 
 	for _, each := range words {
-		if !d.Mention(each) {
+		if !d.Contains(each) {
 			t.Errorf("no diagnostic contains %q: %s", each, d)
 		}
 	}
@@ -59,7 +59,7 @@ func (d Diagnostics) Single(t testing.TB, words ...string) {
 	if len(d) != 1 {
 		t.Errorf("want exactly one diagnostic, got: %s", d)
 	}
-	d.Says(t, words...)
+	d.WantContains(t, words...)
 }
 
 // Apply plans and applies a configuration, and returns the diagnostics of both. A nil config
@@ -74,17 +74,17 @@ func (r *Resource) Apply(t testing.TB, config Object) Diagnostics {
 	return append(diagnostics, plan.Apply(t)...)
 }
 
-// Spoil injects a fault until the returned function is called. The test fails if the fault never
+// InjectFault injects a fault until the returned function is called. The test fails if the fault never
 // fires.
-func (l *Lab) Spoil(t testing.TB, fault pvelab.Fault) (mend func()) {
+func (l *Lab) InjectFault(t testing.TB, fault pvelab.Fault) (mend func()) {
 	t.Helper()
 
 	return labtest.Inject(t, l.Lab, fault)
 }
 
-// KeepsPromise plans with unknown values, and again once they are known, as the CLI does. It checks
+// WantConsistentFinalPlan plans with unknown values, and again once they are known, as the CLI does. It checks
 // that the final plan keeps every value that the first one knew.
-func (r *Resource) KeepsPromise(t testing.TB, unknown, known Object) {
+func (r *Resource) WantConsistentFinalPlan(t testing.TB, unknown, known Object) {
 	t.Helper()
 
 	first, diagnostics := r.Plan(t, unknown)
@@ -95,10 +95,10 @@ func (r *Resource) KeepsPromise(t testing.TB, unknown, known Object) {
 	if final == nil {
 		t.Fatal(diagnostics)
 	}
-	wantPromised(t, r.name, first.After, final.After)
+	wantConsistent(t, r.name, first.After, final.After)
 }
 
-func wantPromised(t testing.TB, at string, first, final any) {
+func wantConsistent(t testing.TB, at string, first, final any) {
 	t.Helper()
 	promised, isObject := first.(Object)
 	kept, _ := final.(Object)
@@ -108,7 +108,7 @@ func wantPromised(t testing.TB, at string, first, final any) {
 		t.Errorf("%s was planned as %v, but is %v in the final plan", at, first, final)
 	default:
 		for name := range promised {
-			wantPromised(t, at+"."+name, promised[name], kept[name])
+			wantConsistent(t, at+"."+name, promised[name], kept[name])
 		}
 	}
 }
@@ -125,13 +125,13 @@ func (r *Resource) WantEmpty(t testing.TB, config Object) {
 	}
 }
 
-// WantRefused checks that a data source fails with an error that contains words.
-func (l *Lab) WantRefused(t *testing.T, dataSource string, config Object, words ...string) {
+// WantDataSourceError checks that a data source fails with an error that contains words.
+func (l *Lab) WantDataSourceError(t *testing.T, dataSource string, config Object, words ...string) {
 	t.Helper()
 
 	_, diagnostics := l.ReadDataSource(t, dataSource, config)
 	if len(diagnostics.Errors()) == 0 {
 		t.Fatalf("%v is accepted", config)
 	}
-	diagnostics.Says(t, words...)
+	diagnostics.WantContains(t, words...)
 }

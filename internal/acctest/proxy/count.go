@@ -54,8 +54,8 @@ func (c Count) Since(earlier Count) Count {
 // shortLived matches the reads on which the gate's permissions and the quorum check are based.
 var shortLived = regexp.MustCompile(`/(config|pending)$|^/nodes$|^/cluster/status$`)
 
-// life returns the minimum time for which the provider reuses the result of a read.
-func life(path string) time.Duration {
+// cacheLifetime returns the minimum time for which the provider reuses the result of a read.
+func cacheLifetime(path string) time.Duration {
 	if shortLived.MatchString(path) {
 		return 2 * time.Second
 	}
@@ -88,12 +88,12 @@ func renewals(calls []Call) (again []Call) {
 			continue
 		}
 		read := call.Path + "?" + call.query
-		if last, known := asked[read]; known && call.Time.Sub(last) >= life(call.Path) {
+		if last, known := asked[read]; known && call.Time.Sub(last) >= cacheLifetime(call.Path) {
 			again = append(again, call)
 		}
 		// A response ages from the time of its request, which may be right after the previous call.
 		asked[read] = calls[max(0, i-1)].Time
-		if strings.HasPrefix(call.Answer, "5") {
+		if strings.HasPrefix(call.Response, "5") {
 			asked[read] = time.Time{}
 		}
 	}
@@ -101,10 +101,10 @@ func renewals(calls []Call) (again []Call) {
 	return again
 }
 
-// BesidesPolls returns the number of requests, excluding task polls, whose number depends on the
+// ExcludingPolls returns the number of requests, excluding task polls, whose number depends on the
 // task's duration, and the calls that a run makes once for all resources: the login check and the
 // cluster-wide lists.
-func (c Count) BesidesPolls() int {
+func (c Count) ExcludingPolls() int {
 	calls := c.Total
 	for _, call := range []string{
 		"GET /nodes/{node}/tasks/{upid}/status", "GET /nodes/{node}/tasks/{upid}/log",
@@ -127,15 +127,15 @@ func (p *Proxy) counted(method, path string) {
 type Call struct {
 	Time         time.Time
 	Method, Path string
-	// Answer is the status line that the client received, or empty if it received nothing.
-	Answer string
+	// Response is the status line that the client received, or empty if it received nothing.
+	Response string
 
 	query string
 }
 
 // String formats the call as one line.
 func (c Call) String() string {
-	return fmt.Sprintf("%s %s %s: %s", c.Time.Format("15:04:05.000"), c.Method, c.Path, c.Answer)
+	return fmt.Sprintf("%s %s %s: %s", c.Time.Format("15:04:05.000"), c.Method, c.Path, c.Response)
 }
 
 // keptCalls is the minimum number of calls that are remembered.

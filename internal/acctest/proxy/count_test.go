@@ -14,7 +14,7 @@ func TestRenewals(t *testing.T) {
 	renewed, another := at(4, "GET", "/config"), at(7, "GET", "/config")
 	another.query = "current=1"
 	failed, repeated := at(12, "GET", "/content"), at(13, "GET", "/content")
-	failed.Answer = firstLine([]byte("HTTP/1.1 500 Could not open\r\n"))
+	failed.Response = firstLine([]byte("HTTP/1.1 500 Could not open\r\n"))
 	calls := []Call{
 		at(0, "GET", "/pools"), at(0, "GET", "/config"), at(1, "GET", "/config"), renewed, another,
 		at(7, "GET", "/pools"), at(8, "PUT", "/config"), at(11, "GET", "/config"), failed, repeated, repeated,

@@ -39,7 +39,7 @@ type Fault struct {
 	Done   bool   `json:"done,omitempty"`
 	// Then is called after PVE has processed the call, before the response is forwarded.
 	Then func() `json:"-"`
-	// Hold withholds the response, after PVE has processed the call, until [Broken.Mend].
+	// Hold withholds the response, after PVE has processed the call, until [InjectedFault.Remove].
 	Hold bool `json:"hold,omitempty"`
 	// Optional excludes the fault from [Proxy.Unfired], for example if it was chosen at random.
 	Optional bool `json:"-"`
@@ -57,8 +57,8 @@ func LockTimeout(method, path string, vmid int) Fault {
 	return Fault{Method: method, Path: path, Status: said.Status, Text: said.Text}
 }
 
-// Broken is an injected fault.
-type Broken struct {
+// InjectedFault is an injected fault.
+type InjectedFault struct {
 	Fault
 	path  *regexp.Regexp
 	proxy *Proxy
@@ -70,11 +70,11 @@ type Broken struct {
 	isMended        chan struct{}
 }
 
-// Break injects a fault. It panics if the path is not a valid regular expression.
-func (p *Proxy) Break(fault Fault) *Broken {
+// Inject injects a fault. It panics if the path is not a valid regular expression.
+func (p *Proxy) Inject(fault Fault) *InjectedFault {
 	fault.Path = cmp.Or(fault.Path, ".*")
 	fault.Times = cmp.Or(fault.Times, 1)
-	b := &Broken{
+	b := &InjectedFault{
 		Fault: fault, path: regexp.MustCompile("^(?:" + fault.Path + ")$"), proxy: p,
 		left: fault.Times, isReached: make(chan struct{}), isMended: make(chan struct{}),
 	}
@@ -85,8 +85,8 @@ func (p *Proxy) Break(fault Fault) *Broken {
 	return b
 }
 
-// MendAll removes all faults.
-func (p *Proxy) MendAll() {
+// RemoveAllFaults removes all faults.
+func (p *Proxy) RemoveAllFaults() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, b := range p.faults {
@@ -96,7 +96,7 @@ func (p *Proxy) MendAll() {
 }
 
 // Unfired returns the faults that no call has triggered, except optional ones and those that
-// MendAll has removed.
+// RemoveAllFaults has removed.
 func (p *Proxy) Unfired() []Fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -119,7 +119,7 @@ func (p *Proxy) Paused(do func()) {
 
 // Hits returns how often the fault has fired. The caller now checks that number, so the fault
 // becomes optional.
-func (b *Broken) Hits() int {
+func (b *InjectedFault) Hits() int {
 	b.proxy.mu.Lock()
 	defer b.proxy.mu.Unlock()
 	b.Optional = true
@@ -128,7 +128,7 @@ func (b *Broken) Hits() int {
 }
 
 // Reached waits until the fault has withheld a response.
-func (b *Broken) Reached(ctx context.Context) error {
+func (b *InjectedFault) Reached(ctx context.Context) error {
 	select {
 	case <-b.isReached:
 		return nil
@@ -137,18 +137,18 @@ func (b *Broken) Reached(ctx context.Context) error {
 	}
 }
 
-// Mend removes the fault and releases any withheld response.
-func (b *Broken) Mend() {
+// Remove removes the fault and releases any withheld response.
+func (b *InjectedFault) Remove() {
 	b.proxy.mu.Lock()
 	defer b.proxy.mu.Unlock()
 	b.left = 0
 	b.release()
 }
 
-func (b *Broken) release() { b.mended.Do(func() { close(b.isMended) }) }
+func (b *InjectedFault) release() { b.mended.Do(func() { close(b.isMended) }) }
 
-// meet returns the earliest injected fault that matches a call, or nil.
-func (p *Proxy) meet(method, path string) *Broken {
+// matchFault returns the earliest injected fault that matches a call, or nil.
+func (p *Proxy) matchFault(method, path string) *InjectedFault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, b := range p.faults {
@@ -170,7 +170,7 @@ func (p *Proxy) meet(method, path string) *Broken {
 
 // through applies the fault to a call, using pass to forward it to PVE. It returns what the client
 // receives. An error closes the connection afterward.
-func (b *Broken) through(pass func() ([]byte, error)) ([]byte, error) {
+func (b *InjectedFault) through(pass func() ([]byte, error)) ([]byte, error) {
 	if b == nil {
 		return pass()
 	}
@@ -184,7 +184,7 @@ func (b *Broken) through(pass func() ([]byte, error)) ([]byte, error) {
 	case b.Drop == pvelab.DropBefore:
 		return nil, errLost
 	case b.Status != 0 && !b.Done:
-		return b.own(), errEnd
+		return b.ownResponse(), errEnd
 	}
 
 	answer, err := pass()
@@ -205,15 +205,15 @@ func (b *Broken) through(pass func() ([]byte, error)) ([]byte, error) {
 		body := bytes.Index(answer, []byte("\r\n\r\n")) + 4
 		return answer[:body+(len(answer)-body)/2], errLost
 	case b.Status != 0:
-		return b.own(), errEnd
+		return b.ownResponse(), errEnd
 	}
 
 	return answer, nil
 }
 
-// own returns the fault's own response, formatted as PVE would. Responses from PVE's proxy (502 and
+// ownResponse returns the fault's own response, formatted as PVE would. Responses from PVE's proxy (502 and
 // above) have no body.
-func (b *Broken) own() []byte {
+func (b *InjectedFault) ownResponse() []byte {
 	head := fmt.Sprintf("HTTP/1.1 %d %s\r\nConnection: close\r\n", b.Status, b.Text)
 	if b.Status >= http.StatusBadGateway {
 		return []byte(head + "\r\n")

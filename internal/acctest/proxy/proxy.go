@@ -43,7 +43,7 @@ type Proxy struct {
 	mu     sync.Mutex
 	away   bool
 	conns  map[net.Conn]bool
-	faults []*Broken
+	faults []*InjectedFault
 	count  Count
 	calls  []Call
 }
@@ -86,16 +86,16 @@ func (p *Proxy) CAPEM() []byte { return p.identity.pem }
 // Close closes all connections.
 func (p *Proxy) Close() error {
 	err := p.listener.Close()
-	p.MendAll()
-	p.Away(true)
+	p.RemoveAllFaults()
+	p.SetOffline(true)
 	p.running.Wait()
 
 	return err
 }
 
-// Away(true) aborts all connections and rejects new ones, like a node without power, until
+// SetOffline(true) aborts all connections and rejects new ones, like a node without power, until
 // Away(false).
-func (p *Proxy) Away(away bool) {
+func (p *Proxy) SetOffline(away bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.away = away
@@ -240,8 +240,8 @@ func (p *Proxy) exchange(client, pve *side) error {
 	path := strings.TrimPrefix(request.URL.Path, "/api2/json")
 	p.counted(request.Method, path)
 	begun := time.Now()
-	answer, err := p.meet(request.Method, path).through(pass)
-	p.remember(Call{Time: begun, Method: request.Method, Path: path, Answer: firstLine(answer), query: request.URL.RawQuery})
+	answer, err := p.matchFault(request.Method, path).through(pass)
+	p.remember(Call{Time: begun, Method: request.Method, Path: path, Response: firstLine(answer), query: request.URL.RawQuery})
 	if _, err := client.Write(answer); err != nil {
 		return err
 	}

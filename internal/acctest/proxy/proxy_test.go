@@ -65,7 +65,7 @@ func TestFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab, between, hand := start(t)
-			between.Break(c.fault)
+			between.Inject(c.fault)
 			err := makePool(t, hand, "test")
 			if c.says == "" {
 				must(t, err)
@@ -94,10 +94,10 @@ func saysOne(err error, texts []string) bool {
 }
 
 // A fault with Changes set does not match reads.
-func TestChanges(t *testing.T) {
+func TestChangesOnlyMatchWrites(t *testing.T) {
 	t.Parallel()
 	_, between, hand := start(t)
-	fault := between.Break(proxy.Fault{Changes: true, Drop: pvelab.DropBefore})
+	fault := between.Inject(proxy.Fault{Changes: true, Drop: pvelab.DropBefore})
 	must(t, hand.Call(t.Context(), http.MethodGet, "/pools", nil, nil))
 	if err := makePool(t, hand, "test"); err == nil || fault.Hits() != 1 {
 		t.Errorf("the change got %v, after %d hits", err, fault.Hits())
@@ -105,11 +105,11 @@ func TestChanges(t *testing.T) {
 }
 
 // A held response waits until the fault is removed, and Then runs at the call.
-func TestHold(t *testing.T) {
+func TestHoldWithholdsResponse(t *testing.T) {
 	t.Parallel()
 	_, between, hand := start(t)
 	acted := make(chan bool, 1)
-	held := between.Break(proxy.Fault{Method: "POST", Path: "/pools", Hold: true, Then: func() { acted <- true }})
+	held := between.Inject(proxy.Fault{Method: "POST", Path: "/pools", Hold: true, Then: func() { acted <- true }})
 	answer := make(chan error, 1)
 	go func() {
 		answer <- hand.Call(context.Background(), http.MethodPost, "/pools", byhand.Params{"poolid": "test"}, nil)
@@ -121,7 +121,7 @@ func TestHold(t *testing.T) {
 		t.Fatalf("the answer was not held: %v", err)
 	default:
 	}
-	held.Mend()
+	held.Remove()
 	must(t, <-answer)
 	if held.Hits() != 1 {
 		t.Errorf("it happened %d times", held.Hits())
@@ -129,7 +129,7 @@ func TestHold(t *testing.T) {
 }
 
 // PVE's messages and closed connections pass through, and are counted.
-func TestPassing(t *testing.T) {
+func TestTrafficPassesThroughAndIsCounted(t *testing.T) {
 	t.Parallel()
 	lab, between, hand := start(t)
 	for range 150 { // More than PVE serves on one connection.
@@ -153,14 +153,14 @@ func TestPassing(t *testing.T) {
 }
 
 // An offline proxy aborts open connections and rejects new ones.
-func TestAway(t *testing.T) {
+func TestOfflineProxyRejectsConnections(t *testing.T) {
 	t.Parallel()
 	_, between, hand := start(t)
 	must(t, makePool(t, hand, "one"))
-	between.Away(true)
+	between.SetOffline(true)
 	if err := makePool(t, hand, "two"); err == nil {
 		t.Error("an endpoint that is away answers")
 	}
-	between.Away(false)
+	between.SetOffline(false)
 	must(t, makePool(t, hand, "two"))
 }

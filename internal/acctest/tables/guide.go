@@ -45,18 +45,18 @@ func (k Table) guide() string {
 	k.writeSettings(page, k.Group, "", "")
 	for _, g := range k.Groups {
 		if !g.AllLocal() {
-			fmt.Fprintf(page, "\n## `%s`\n%s", g.Name, k.comesAndGoes(g))
+			fmt.Fprintf(page, "\n## `%s`\n%s", g.Name, k.deviceNote(g))
 			k.writeGroup(page, g, "", "")
 		}
 	}
 	return page.String()
 }
 
-// comesAndGoes describes when adding or removing a group's devices takes effect.
-func (k Table) comesAndGoes(g *settings.Group) string {
+// deviceNote describes when adding or removing a group's devices takes effect.
+func (k Table) deviceNote(g *settings.Group) string {
 	const taken = "Removing it from the configuration removes it from the guest"
 	switch {
-	case g.Lasting:
+	case g.NeverRemoved:
 		return "\nIt always exists. Removing it from the configuration leaves it on the guest.\n"
 	case g.Slots != nil:
 		return fmt.Sprintf("\nAdding or removing a device takes effect: %s. %s%s.\n", running(g.Live), taken, k.Removals[g.Name])
@@ -141,11 +141,11 @@ func word(value attr.Value) string {
 
 func running(l settings.Live) string {
 	switch l {
-	case settings.AtOnce:
+	case settings.Immediate:
 		return "at once"
-	case settings.Unnoticed:
+	case settings.AtRestartUnlisted:
 		return "next start; not shown as pending"
-	case settings.MostlyAtOnce:
+	case settings.MostlyImmediate:
 		return "mostly at once, see its description"
 	case settings.HotplugDisk:
 		return "at once with `disk`, for `scsi` and `virtio`; else next start"
@@ -167,7 +167,7 @@ func notes(s *settings.Setting) []string {
 	var notes []string
 	_, isFlag := s.Form.(settings.Boolean)
 	switch {
-	case isRoots(s):
+	case isRootOnly(s):
 		notes = append(notes, "root@pam only")
 	case s.Root == nil, isFlag && !s.Root("1"):
 	case isFlag:
@@ -199,12 +199,12 @@ func (k Table) guideKeys(t *testing.T) string {
 	page := new(strings.Builder)
 	fmt.Fprintf(page, "\n## PVE's keys\n\nThe attribute for each parameter that PVE accepts when it creates or updates a %s.\n\n| in PVE | here |\n|---|---|\n", k.Kind)
 	for _, key := range k.parameters(t, 9) {
-		fmt.Fprintf(page, "| `%s` | %s |\n", key.name, k.hereIs(key.name, attributes[key.name]))
+		fmt.Fprintf(page, "| `%s` | %s |\n", key.name, k.attributeCell(key.name, attributes[key.name]))
 	}
 	return page.String()
 }
 
-func (k Table) hereIs(key string, paths []string) string {
+func (k Table) attributeCell(key string, paths []string) string {
 	switch {
 	case k.Otherwise[key] != "":
 		return "`" + k.Otherwise[key] + "`"

@@ -75,7 +75,7 @@ func (k Table) all() []placed {
 			case s.Key != "":
 				all = append(all, placed{at + s.Name, []string{s.Key}, s})
 			default:
-				all = append(all, placed{at + s.Name, slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !s.KnownTo(bus(key)) }), s})
+				all = append(all, placed{at + s.Name, slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !s.SupportedOnBus(bus(key)) }), s})
 			}
 		}
 		for _, sub := range g.Groups {
@@ -125,7 +125,7 @@ func (k Table) TestKeys(t *testing.T) {
 			for _, name := range p.keys {
 				key, there := known[name]
 				there = there && key.has(p.properties())
-				if since := p.setting.KnownIn(version); there != since && (since || !key.isNamed) {
+				if since := p.setting.SupportedIn(version); there != since && (since || !key.isNamed) {
 					t.Errorf("PVE %d has %s, which is %s %v: %t; since %q", version.Major, p.path, name, p.properties(), there, p.setting.Since)
 				}
 			}
@@ -154,7 +154,7 @@ func (k Table) TestRoot(t *testing.T) {
 				found[name] = true
 				return slices.Contains(k.Root, name)
 			})
-			if always := isRoots(p.setting); always != want && p.setting.Source != settings.Reported {
+			if always := isRootOnly(p.setting); always != want && p.setting.Source != settings.Reported {
 				t.Errorf("%s (%s): root only: %t, want %t", p.path, key, always, want)
 			}
 		}
@@ -166,7 +166,7 @@ func (k Table) TestRoot(t *testing.T) {
 	}
 }
 
-// isRoots reports whether only root may set a setting, whatever its value.
-func isRoots(s *settings.Setting) bool {
+// isRootOnly reports whether only root may set a setting, whatever its value.
+func isRootOnly(s *settings.Setting) bool {
 	return s.Root != nil && !slices.ContainsFunc([]string{"socket", "spice"}, func(value string) bool { return !s.Root(value) })
 }

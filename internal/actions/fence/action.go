@@ -102,12 +102,12 @@ func (a *fenceAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	}
 	f := config.Fence(ctx, &resp.Diagnostics)
 	f.Progress = tfbase.Progress(resp)
-	ctx, cancel := config.Within(ctx)
+	ctx, cancel := config.WithTimeout(ctx)
 	defer cancel()
 	proof, before, err := fencing.Fence(ctx, client, f)
-	fenceconfig.WarnWanted(before, &resp.Diagnostics)
+	fenceconfig.WarnHAStateChanged(before, &resp.Diagnostics)
 	if err != nil {
-		explain.AddError(&resp.Diagnostics, fenceconfig.Doing(f), err)
+		explain.AddError(&resp.Diagnostics, fenceconfig.Describe(f), err)
 		return
 	}
 	f.Progress("fence state: " + string(proof.State))

@@ -64,7 +64,7 @@ func TestFenceAction(t *testing.T) {
 	})
 }
 
-func TestFenceActionRefused(t *testing.T) {
+func TestFenceActionRejectsBeforeStopping(t *testing.T) {
 	t.Parallel()
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
@@ -108,16 +108,16 @@ func has(t *testing.T, progress []string, wanted ...string) {
 	}
 }
 
-// TestFenceActionTellsHA checks that a guest whose requested HA state is started is reported and
+// TestFenceActionReportsHAStateChange checks that a guest whose requested HA state is started is reported and
 // stopped.
-func TestFenceActionTellsHA(t *testing.T) {
+func TestFenceActionReportsHAStateChange(t *testing.T) {
 	t.Parallel()
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
 		has(t, progress, "HA wants VM 101 started", "proven: fenced")
-		diagnostics.Warnings().Says(t, "The fence changed the requested HA state of these guests", "VM 101")
+		diagnostics.Warnings().WantContains(t, "The fence changed the requested HA state of these guests", "VM 101")
 		if got := status(t, lab, 101); got != "stopped" {
 			t.Errorf("the VM is %s", got)
 		}
@@ -134,12 +134,12 @@ func TestFenceActionInterrupted(t *testing.T) {
 		protocol.Must(t, err)
 		progress, diagnostics := lab.InterruptAction(t, "proxmox_fence", node, func(line string) bool { return strings.Contains(line, "VM 101") })
 		has(t, progress, "VM 101")
-		diagnostics.Errors().Says(t, "the result could not be verified", "VM 102 \"VM 102\" runs", "context canceled", "Stopped by now, and left so: VM 101")
+		diagnostics.Errors().WantContains(t, "the result could not be verified", "VM 102 \"VM 102\" runs", "context canceled", "Stopped by now, and left so: VM 101")
 	})
 }
 
-// TestFenceActionFails has one stop fail and another time out.
-func TestFenceActionFails(t *testing.T) {
+// TestFenceActionReportsFailedStop has one stop fail and another time out.
+func TestFenceActionReportsFailedStop(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -148,7 +148,7 @@ func TestFenceActionFails(t *testing.T) {
 		protocol.Must(t, err)
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
 		has(t, progress, "stopping VM 101 on pve2")
-		diagnostics.Errors().Says(t, "unable to read PID file", "trying to stop", "Nothing is stopped by now")
+		diagnostics.Errors().WantContains(t, "unable to read PID file", "trying to stop", "Nothing is stopped by now")
 
 		protocol.Outlast(t, func(timeout string) bool {
 			lab = newLab(t, version)
@@ -156,18 +156,18 @@ func TestFenceActionFails(t *testing.T) {
 			late := maps.Clone(stop)
 			late["timeout"] = timeout
 			_, diagnostics = lab.InvokeAction(t, "proxmox_fence", late)
-			return diagnostics.Mention("may still be running")
+			return diagnostics.Contains("may still be running")
 		})
-		diagnostics.Errors().Says(t, "may still be running", "deadline", "Nothing is stopped by now")
+		diagnostics.Errors().WantContains(t, "may still be running", "deadline", "Nothing is stopped by now")
 		if got := status(t, lab, 101); got != "running" {
 			t.Errorf("the VM is %s", got)
 		}
 	})
 }
 
-// TestFenceActionRights checks each action's minimum privileges. With one missing, the error names
+// TestFenceActionMinimumPrivileges checks each action's minimum privileges. With one missing, the error names
 // it and nothing is stopped.
-func TestFenceActionRights(t *testing.T) {
+func TestFenceActionMinimumPrivileges(t *testing.T) {
 	t.Parallel()
 
 	vm := map[string]string{"/vms/101": "VM.Audit VM.PowerMgmt"}
@@ -194,7 +194,7 @@ func TestFenceActionRights(t *testing.T) {
 			if tc.lacks == "" && len(diagnostics.Errors()) > 0 {
 				t.Errorf("%s: %s", tc.config["action"], diagnostics)
 			}
-			if diagnostics.Errors().Says(t, tc.lacks); tc.lacks == "" {
+			if diagnostics.Errors().WantContains(t, tc.lacks); tc.lacks == "" {
 				continue
 			}
 			if status(t, lab, 101) != "running" || status(t, lab, 102) != "running" {

@@ -22,7 +22,7 @@ func TestAccActions(t *testing.T) {
 	target := acctest.New(t)
 	ctx, workspace := context.Background(), target.Workspace(t)
 	acctest.NeedActions(t, workspace)
-	acctest.Must(t, workspace.Write(target.Here(target.Provider()+target.VMWithSnapshot("acc-actions")+fmt.Sprintf(`
+	acctest.Must(t, workspace.Write(target.Translate(target.Provider()+target.VMWithSnapshot("acc-actions")+fmt.Sprintf(`
 resource "proxmox_container" "web" {
   hostname    = "acc-actions-ct"
   node        = %[1]q

@@ -33,11 +33,11 @@ var (
 // guestAction is the common implementation of the actions.
 type guestAction struct {
 	tfbase.ActionBase
-	*work
+	*operation
 }
 
-// work is the part that is specific to one action.
-type work struct {
+// operation is the part that is specific to one action.
+type operation struct {
 	// verb names the operation in errors. doc is the action's description.
 	verb, doc string
 	// timeout is the default timeout.
@@ -68,15 +68,15 @@ func (a *guestAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 	resp.Schema = schema.Schema{MarkdownDescription: a.doc, Attributes: attributes}
 }
 
-// text returns a string attribute, or "" if it is null or unknown.
-func text(ctx context.Context, config tfsdk.Config, name string) string {
+// stringAttr returns a string attribute, or "" if it is null or unknown.
+func stringAttr(ctx context.Context, config tfsdk.Config, name string) string {
 	var value types.String
 	config.GetAttribute(ctx, path.Root(name), &value)
 	return value.ValueString()
 }
 
-// flag returns a boolean attribute.
-func flag(ctx context.Context, config tfsdk.Config, name string) bool {
+// boolAttr returns a boolean attribute.
+func boolAttr(ctx context.Context, config tfsdk.Config, name string) bool {
 	var value types.Bool
 	config.GetAttribute(ctx, path.Root(name), &value)
 	return value.ValueBool()
@@ -104,7 +104,7 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 	}
 	ctx, cancel := a.WithReadTimeout(ctx)
 	defer cancel()
-	found, err := lifecycle.Find(ctx, a.Data.Client, id, text(ctx, req.Config, "uid"))
+	found, err := lifecycle.Find(ctx, a.Data.Client, id, stringAttr(ctx, req.Config, "uid"))
 	if proxmox.HasOwnership(err, proxmox.Gone) {
 		return
 	}
@@ -136,7 +136,7 @@ func (a *guestAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("timeout"), &timeout)...)
 	ctx, cancel := context.WithTimeout(ctx, fenceconfig.Duration(timeout, a.timeout))
 	defer cancel()
-	found, err := lifecycle.Find(ctx, client, id, text(ctx, req.Config, "uid"))
+	found, err := lifecycle.Find(ctx, client, id, stringAttr(ctx, req.Config, "uid"))
 	if err == nil {
 		err = a.run(ctx, client, req.Config, found, tfbase.Progress(resp))
 	}

@@ -34,8 +34,8 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 	return lab
 }
 
-// done invokes an action that must succeed, and returns its last progress message.
-func done(t *testing.T, lab *protocol.Lab, name string, config protocol.Object) string {
+// mustInvoke invokes an action that must succeed, and returns its last progress message.
+func mustInvoke(t *testing.T, lab *protocol.Lab, name string, config protocol.Object) string {
 	t.Helper()
 
 	if d := lab.PlanAction(t, name, config); len(d) != 0 {
@@ -54,14 +54,14 @@ func TestBackup(t *testing.T) {
 		lab := newLab(t, version)
 		for vmid, file := range map[int]string{vm: "vzdump-qemu-20000-", container: "vzdump-lxc-20001-"} {
 			config := protocol.Object{"vmid": vmid, "uid": uid, "storage": "local", "notes": "of {{vmid}}\nby hand", "keep": protocol.Object{"last": 1}}
-			said := done(t, lab, "proxmox_backup", config)
+			said := mustInvoke(t, lab, "proxmox_backup", config)
 			if !strings.Contains(said, "is backed up: local:backup/"+file) || !strings.HasSuffix(said, ".zst") {
 				t.Errorf("it says %q", said)
 			}
 		}
 		// A lost response does not cause a second backup.
-		lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/vzdump", Drop: pvelab.DropAfter})
-		done(t, lab, "proxmox_backup", protocol.Object{"vmid": vm, "storage": "local", "protected": true})
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/vzdump", Drop: pvelab.DropAfter})
+		mustInvoke(t, lab, "proxmox_backup", protocol.Object{"vmid": vm, "storage": "local", "protected": true})
 		if made := lab.Counters().Snapshot().Requests["POST /nodes/{node}/vzdump"]; made != 3 {
 			t.Errorf("PVE was asked for %d backups", made)
 		}
@@ -77,7 +77,7 @@ func TestRollback(t *testing.T) {
 			protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, path+"/snapshot", byhand.Params{"snapname": "before"}))
 			protocol.Must(t, lab.Hand.Call(ctx, http.MethodPut, path+"/config", byhand.Params{"cores": 2}, nil))
 			protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, path+"/status/start", nil))
-			done(t, lab, "proxmox_rollback", protocol.Object{"vmid": vmid, "snapshot": "before"})
+			mustInvoke(t, lab, "proxmox_rollback", protocol.Object{"vmid": vmid, "snapshot": "before"})
 			var config struct{ Cores int }
 			var status struct{ Status string }
 			protocol.Must(t, lab.Hand.Call(ctx, http.MethodGet, path+"/config", nil, &config))
@@ -96,16 +96,16 @@ func TestMigrate(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	for _, vmid := range []int{vm, container} {
-		done(t, lab, "proxmox_migrate", protocol.Object{"vmid": vmid, "node": "pve2"})
+		mustInvoke(t, lab, "proxmox_migrate", protocol.Object{"vmid": vmid, "node": "pve2"})
 		if node, err := lab.Hand.Node(t.Context(), vmid); err != nil || node != "pve2" {
 			t.Errorf("guest %d is on %s: %v", vmid, node, err)
 		}
 	}
 }
 
-// TestRefused checks that impossible actions are rejected at plan time, and that unmanaged guests
+// TestInvalidActionsAreRejectedAtPlan checks that impossible actions are rejected at plan time, and that unmanaged guests
 // are left alone.
-func TestRefused(t *testing.T) {
+func TestInvalidActionsAreRejectedAtPlan(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	for name, test := range map[string]struct {

@@ -32,7 +32,7 @@ func NewBackup() action.Action {
 // periods are the attributes of keep, each named after a PVE retention option.
 var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
 
-var backup = &work{
+var backup = &operation{
 	verb: "back up", timeout: "4h",
 	doc: "Backs up a VM or a container.\n\n" +
 		"The action reports its progress and the backup's volume id, which `restore_from` of `proxmox_vm` and `proxmox_container` restores. Backups on the " +
@@ -62,7 +62,7 @@ var backup = &work{
 		},
 	},
 	uses: func(ctx context.Context, config tfsdk.Config, _ *proxmox.Guest) []tfbase.Use {
-		scope := privileges.Scope{"backup": {text(ctx, config, "storage")}}
+		scope := privileges.Scope{"backup": {stringAttr(ctx, config, "storage")}}
 		uses := []tfbase.Use{{Capability: "backup", Action: "back up the guest", Scope: scope}}
 		if retention(ctx, config) != "" {
 			uses = append(uses, tfbase.Use{Capability: "backup.prune", Action: "remove older backups", Scope: privileges.Scope{"backup": scope["backup"]}})
@@ -75,18 +75,18 @@ var backup = &work{
 			explain.AddError(diags, "list the storages of node "+guest.Node, err)
 			return
 		}
-		if name := text(ctx, config, "storage"); name != "" {
+		if name := stringAttr(ctx, config, "storage"); name != "" {
 			tfbase.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags)
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
-		compress := map[string]string{"": "zstd", "none": "0"}[text(ctx, config, "compress")]
+		compress := map[string]string{"": "zstd", "none": "0"}[stringAttr(ctx, config, "compress")]
 		if compress == "" {
-			compress = text(ctx, config, "compress")
+			compress = stringAttr(ctx, config, "compress")
 		}
 		made, err := lifecycle.BackUp(ctx, client, guest, proxmox.BackupRequest{
-			Storage: text(ctx, config, "storage"), Mode: text(ctx, config, "mode"), Compress: compress,
-			Notes: text(ctx, config, "notes"), Protected: flag(ctx, config, "protected"), Keep: retention(ctx, config),
+			Storage: stringAttr(ctx, config, "storage"), Mode: stringAttr(ctx, config, "mode"), Compress: compress,
+			Notes: stringAttr(ctx, config, "notes"), Protected: boolAttr(ctx, config, "protected"), Keep: retention(ctx, config),
 		}, say)
 		if err == nil {
 			say(fmt.Sprintf("%s is backed up: %s", guest, cmp.Or(made, "the storage does not list the backup to this token")))

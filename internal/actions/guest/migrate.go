@@ -28,7 +28,7 @@ func NewMigrate() action.Action {
 	return &guestAction{tfbase.ActionBase{Name: "migrate"}, migrate}
 }
 
-var migrate = &work{
+var migrate = &operation{
 	verb: "migrate", timeout: "1h",
 	doc: "Migrates a VM or a container to another node.\n\n" +
 		"A running VM is migrated live. A container is shut down, moved and started again. If the guest's resource sets another `node`, the next apply moves " +
@@ -47,11 +47,11 @@ var migrate = &work{
 		return []tfbase.Use{{Capability: strings.ToLower(guest.GuestKind().String()) + ".migrate", Action: "migrate the guest"}}
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
-		target := text(ctx, config, "node")
+		target := stringAttr(ctx, config, "node")
 		if target == "" || target == guest.Node || !tfbase.CheckNode(ctx, client, target, path.Root("node"), diags) {
 			return
 		}
-		if err := checkTargetStorage(ctx, client, guest, text(ctx, config, "storage")); err != nil {
+		if err := checkTargetStorage(ctx, client, guest, stringAttr(ctx, config, "storage")); err != nil {
 			explain.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
 			return
 		}
@@ -63,18 +63,18 @@ var migrate = &work{
 			explain.AddError(diags, fmt.Sprintf("check whether %s can be migrated to %s", guest, target), err)
 			return
 		}
-		if refusal := migration.Refusal(target, text(ctx, config, "storage")); refusal != "" {
+		if refusal := migration.Refusal(target, stringAttr(ctx, config, "storage")); refusal != "" {
 			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot migrate %s to %s", guest, target), "Proxmox VE would reject the migration: "+refusal+".")
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
-		target := text(ctx, config, "node")
+		target := stringAttr(ctx, config, "node")
 		if target != guest.Node {
-			if err := checkTargetStorage(ctx, client, guest, text(ctx, config, "storage")); err != nil {
+			if err := checkTargetStorage(ctx, client, guest, stringAttr(ctx, config, "storage")); err != nil {
 				return err
 			}
 		}
-		_, err := lifecycle.Migrate(ctx, client, guest, nil, target, text(ctx, config, "storage"), lifecycle.PowerOptions{
+		_, err := lifecycle.Migrate(ctx, client, guest, nil, target, stringAttr(ctx, config, "storage"), lifecycle.PowerOptions{
 			ShutdownTimeout: lifecycle.DefaultShutdownTimeout, Progress: say,
 		})
 		if err == nil {

@@ -77,7 +77,7 @@ func TestStopOfStoppedVMDuringBackup(t *testing.T) {
 
 	lab := newLab(t, "9.2")
 	backup := labtest.Backup{VMID: vm, Phase: pvelab.BackupCopying}.Hold(t, lab.Lab)
-	if said := done(t, lab, "proxmox_vm_power", protocol.Object{"vmid": vm, "command": "stop", "timeout": "1m"}); said != "VM 20000 is stopped" {
+	if said := mustInvoke(t, lab, "proxmox_vm_power", protocol.Object{"vmid": vm, "command": "stop", "timeout": "1m"}); said != "VM 20000 is stopped" {
 		t.Errorf("it says %q", said)
 	}
 	backup.Finish(t)
@@ -95,10 +95,10 @@ func TestRollbackToOlderSnapshot(t *testing.T) {
 			for _, name := range []string{"older", "newer"} {
 				protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/snapshot", byhand.Params{"snapname": name}))
 			}
-			done(t, lab, "proxmox_rollback", protocol.Object{"vmid": vm, "snapshot": "newer"})
+			mustInvoke(t, lab, "proxmox_rollback", protocol.Object{"vmid": vm, "snapshot": "newer"})
 			older := protocol.Object{"vmid": vm, "snapshot": "older"}
 			if !refused {
-				done(t, lab, "proxmox_rollback", older)
+				mustInvoke(t, lab, "proxmox_rollback", older)
 				return
 			}
 			lab.PlanAction(t, "proxmox_rollback", older).Errors().Single(t, `"older" is not its most recent snapshot`, "local-zfs:vm-20000-disk-", ": newer.")

@@ -24,7 +24,7 @@ func NewRollback() action.Action {
 	return &guestAction{tfbase.ActionBase{Name: "rollback"}, rollback}
 }
 
-var rollback = &work{
+var rollback = &operation{
 	verb: "roll back", timeout: "30m",
 	doc: "Rolls a VM or a container back to a snapshot: **all data written since is lost**.\n\n" +
 		"Disks and configuration are restored. Proxmox VE stops a running guest, and the action starts it again; it resumes where it was if the snapshot " +
@@ -37,7 +37,7 @@ var rollback = &work{
 		return []tfbase.Use{{Capability: "snapshot.rollback", Action: "roll back the guest"}}
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
-		name := text(ctx, config, "snapshot")
+		name := stringAttr(ctx, config, "snapshot")
 		if name == "" {
 			return
 		}
@@ -54,7 +54,7 @@ var rollback = &work{
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
-		name := text(ctx, config, "snapshot")
+		name := stringAttr(ctx, config, "snapshot")
 		err := lifecycle.Rollback(ctx, client, guest, name, say)
 		if err == nil {
 			say(fmt.Sprintf("%s was rolled back to the snapshot %s", guest, name))

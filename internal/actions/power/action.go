@@ -104,7 +104,7 @@ func (a *powerAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	ctx, cancel := context.WithTimeout(ctx, fenceconfig.Duration(config.Timeout, fenceconfig.DefaultTimeout))
 	defer cancel()
 	command := lifecycle.PowerCommand{
-		Verb: lifecycle.PowerVerb(config.Command.ValueString()), VMID: int(config.VMID.ValueInt64()), UID: config.UID.ValueString(), Foreign: foreign.ValueBool(),
+		Verb: lifecycle.PowerVerb(config.Command.ValueString()), VMID: int(config.VMID.ValueInt64()), UID: config.UID.ValueString(), AllowUnmanaged: foreign.ValueBool(),
 		PowerOptions: lifecycle.PowerOptions{
 			ShutdownTimeout: fenceconfig.Duration(config.ShutdownTimeout, lifecycle.DefaultShutdownTimeout.String()),
 			ForceStop:       config.ForceStop.ValueBool(), Progress: tfbase.Progress(resp),

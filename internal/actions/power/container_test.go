@@ -69,7 +69,7 @@ func TestContainerPowerUnderHA(t *testing.T) {
 	}
 }
 
-func TestContainerPowerRefused(t *testing.T) {
+func TestContainerPowerRejectsInvalidCommands(t *testing.T) {
 	t.Parallel()
 
 	lab := newContainerLab(t)

@@ -91,7 +91,7 @@ func TestPowerUnderHA(t *testing.T) {
 	})
 }
 
-func TestPowerRefused(t *testing.T) {
+func TestPowerRejectsInvalidCommands(t *testing.T) {
 	t.Parallel()
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
@@ -118,9 +118,9 @@ func TestPowerRefused(t *testing.T) {
 	})
 }
 
-// TestPowerPlan checks that the plan rejects a guest outside the range or the fence scope, without
+// TestPowerPlanChecksRangeAndScope checks that the plan rejects a guest outside the range or the fence scope, without
 // any request.
-func TestPowerPlan(t *testing.T) {
+func TestPowerPlanChecksRangeAndScope(t *testing.T) {
 	t.Parallel()
 
 	lab := newLab(t, "9.2")
@@ -142,8 +142,8 @@ func TestPowerPlan(t *testing.T) {
 	}
 }
 
-// TestPowerFails has a command fail, time out, and be interrupted.
-func TestPowerFails(t *testing.T) {
+// TestPowerReportsFailures has a command fail, time out, and be interrupted.
+func TestPowerReportsFailures(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -160,13 +160,13 @@ func TestPowerFails(t *testing.T) {
 			if !slices.Contains(progress, "start VM 20000 on pve2") {
 				t.Errorf("progress is %q", progress)
 			}
-			diagnostics.Errors().Says(t, wanted...)
+			diagnostics.Errors().WantContains(t, wanted...)
 		}
 		start(pvelab.TaskFault{Type: "qmstart", Exit: "start failed: QEMU exited with code 1", Log: []string{"kvm: no such bridge"}}, "5m")
 		failed("QEMU exited", "no such bridge")
 		protocol.Outlast(t, func(timeout string) bool {
 			start(pvelab.TaskFault{Type: "qmstart", Hold: true}, timeout)
-			return diagnostics.Mention("may still be running")
+			return diagnostics.Contains("may still be running")
 		})
 		failed("may still be running", "deadline")
 	})
@@ -181,8 +181,8 @@ func TestPowerFails(t *testing.T) {
 	}
 }
 
-// TestPowerRights checks a command's minimum privileges, and that the error names a missing one.
-func TestPowerRights(t *testing.T) {
+// TestPowerMinimumPrivileges checks a command's minimum privileges, and that the error names a missing one.
+func TestPowerMinimumPrivileges(t *testing.T) {
 	t.Parallel()
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {

@@ -182,7 +182,7 @@ func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 }
 
 func newBackup(node string, v proxmox.Volume) backup {
-	kind := map[guestconfig.Kind]string{guestconfig.KindVM: "vm", guestconfig.KindContainer: "container"}[proxmox.KindOf(v.VolID)]
+	kind := map[guestconfig.Kind]string{guestconfig.KindVM: "vm", guestconfig.KindContainer: "container"}[proxmox.BackupKind(v.VolID)]
 	return backup{
 		VolumeID: v.VolID, VMID: int64(v.VMID), Kind: kind, Node: node, Created: time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339),
 		SizeBytes: int64(v.Size), Notes: v.Notes, Protected: bool(v.Protected),

@@ -52,7 +52,7 @@ func TestBackups(t *testing.T) {
 }
 
 // A token that may see neither backups nor jobs gets an empty result.
-func TestWithoutSight(t *testing.T) {
+func TestBackupsAreEmptyWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "nothing", nil)
 	state, d := lab.ReadDataSource(t, "proxmox_backups", protocol.Object{})

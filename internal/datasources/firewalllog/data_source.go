@@ -91,13 +91,13 @@ func (m *model) scope(ctx context.Context, client *proxmox.Client) (proxmox.Fire
 	return proxmox.FirewallScope{Kind: kind, VMID: vmid, Node: guest.Node}, nil
 }
 
-// usual is the default number of lines.
-const usual = 50
+// defaultLines is the default number of lines.
+const defaultLines = 50
 
 // read reads the last lines. PVE cannot filter by text, so with a filter it fetches all lines in
 // the time range.
 func (m *model) read(ctx context.Context, client *proxmox.Client, scope proxmox.FirewallScope, query proxmox.FirewallLogQuery) error {
-	last := usual
+	last := defaultLines
 	if m.Last != nil {
 		last = int(*m.Last)
 	}

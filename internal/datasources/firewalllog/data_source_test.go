@@ -64,7 +64,7 @@ func TestFirewallLog(t *testing.T) {
 
 func stamp(from time.Duration) string { return time.Now().Add(from).UTC().Format(time.RFC3339) }
 
-func TestFirewallLogRefused(t *testing.T) {
+func TestFirewallLogReportsErrors(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "full")
 	for says, config := range map[string]protocol.Object{

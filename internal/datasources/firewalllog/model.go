@@ -41,7 +41,7 @@ func fromLine(line proxmox.FirewallLogLine) lineModel {
 		return m
 	}
 	vmid, err := strconv.ParseInt(fields[0], 10, 64)
-	at, err2 := time.Parse(proxmox.FirewallLogTimeForm, fields[3]+" "+fields[4])
+	at, err2 := time.Parse(proxmox.FirewallLogTimeLayout, fields[3]+" "+fields[4])
 	if err != nil || err2 != nil {
 		return m
 	}

@@ -94,7 +94,7 @@ func (m *model) probe(ctx context.Context, client *proxmox.Client) error {
 	if err != nil {
 		return err
 	}
-	answers, err := client.VMs.AgentAnswers(ctx, target)
+	answers, err := client.VMs.AgentResponds(ctx, target)
 	if err != nil {
 		return err
 	}

@@ -67,7 +67,7 @@ func TestProbe(t *testing.T) {
 	})
 }
 
-func TestProbeRefused(t *testing.T) {
+func TestProbeRejectsInvalidTargets(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -90,9 +90,9 @@ func TestProbeRefused(t *testing.T) {
 	})
 }
 
-// TestProbeRights checks the privileges that the agent requires. PVE 9 has separate ones for ping
+// TestProbeRequiresAgentPrivileges checks the privileges that the agent requires. PVE 9 has separate ones for ping
 // and for running a command; PVE 8 does not.
-func TestProbeRights(t *testing.T) {
+func TestProbeRequiresAgentPrivileges(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {

@@ -36,7 +36,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	if err != nil {
 		return err
 	}
-	listed = slices.DeleteFunc(slices.Clone(listed), func(r proxmox.Resource) bool { return !m.wants(r) })
+	listed = slices.DeleteFunc(slices.Clone(listed), func(r proxmox.Resource) bool { return !m.matches(r) })
 	slices.SortFunc(listed, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
 	for i, r := range listed {
 		listed[i].Status = ownStatus(ctx, client, r)
@@ -52,8 +52,8 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	if err != nil {
 		return err
 	}
-	m.take(found)
-	return m.askHA(ctx, client)
+	m.setGuests(found)
+	return m.readHAStates(ctx, client)
 }
 
 // ownStatus returns a guest's own power state. The cluster lists the temporary state that a backup,
@@ -71,9 +71,9 @@ func ownStatus(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 
 const statusUnknown = "unknown"
 
-// askHA adds the requested HA state of all guests with one call. It stays null if the token lacks
+// readHAStates adds the requested HA state of all guests with one call. It stays null if the token lacks
 // the privilege.
-func (m *model) askHA(ctx context.Context, client *proxmox.Client) error {
+func (m *model) readHAStates(ctx context.Context, client *proxmox.Client) error {
 	if len(m.Guests) == 0 {
 		return nil
 	}
@@ -82,14 +82,14 @@ func (m *model) askHA(ctx context.Context, client *proxmox.Client) error {
 		return nil
 	}
 	for i := range m.Guests {
-		m.Guests[i].wanted(ha.Services)
+		m.Guests[i].setHARequested(ha.Services)
 	}
 	return err
 }
 
-// take stores the guests that match the marked filter. Entries are nil for guests deleted in the
+// setGuests stores the guests that match the marked filter. Entries are nil for guests deleted in the
 // meantime.
-func (m *model) take(found []*guest) {
+func (m *model) setGuests(found []*guest) {
 	m.Guests = []guest{}
 	for _, g := range found {
 		if g == nil || !m.Marked.IsNull() && (g.Marked == nil || *g.Marked != m.Marked.ValueBool()) {
@@ -99,14 +99,14 @@ func (m *model) take(found []*guest) {
 	}
 }
 
-// atOnce is the number of configurations read concurrently. The client's request limit also
+// concurrency is the number of configurations read concurrently. The client's request limit also
 // applies.
-const atOnce = 16
+const concurrency = 16
 
 // readAll reads the guests' configurations concurrently.
 func readAll(ctx context.Context, client *proxmox.Client, listed []proxmox.Resource, found []*guest) error {
 	var all errgroup.Group
-	all.SetLimit(atOnce)
+	all.SetLimit(concurrency)
 	for i, r := range listed {
 		all.Go(func() (err error) {
 			found[i], err = readGuest(ctx, client, r)
@@ -128,12 +128,12 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 	case err != nil:
 		return nil, err
 	}
-	g.details(config)
+	g.setDetails(config)
 	return g, nil
 }
 
-// wants applies the filters that do not need the guest's configuration.
-func (m *model) wants(r proxmox.Resource) bool {
+// matches applies the filters that do not need the guest's configuration.
+func (m *model) matches(r proxmox.Resource) bool {
 	kind := kindWord(r)
 	return bool(r.Template) == m.Templates.ValueBool() && (m.Kind.IsNull() || m.Kind.ValueString() == kind) &&
 		(m.Node.IsNull() || m.Node.ValueString() == r.Node) && (m.Pool.IsNull() || m.Pool.ValueString() == r.Pool) && m.hasTags(r)

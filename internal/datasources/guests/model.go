@@ -28,20 +28,20 @@ type model struct {
 
 // guest is an entry of PVE's guest list. Fields that were not read are nil.
 type guest struct {
-	VMID    int64          `tfsdk:"vmid"`
-	Kind    string         `tfsdk:"kind"`
-	Node    string         `tfsdk:"node"`
-	Name    string         `tfsdk:"name"`
-	Status  string         `tfsdk:"status"`
-	Pool    string         `tfsdk:"pool"`
-	Tags    []string       `tfsdk:"tags"`
-	HAState string         `tfsdk:"ha_state"`
-	HAWants *string        `tfsdk:"ha_requested"`
-	Marked  *bool          `tfsdk:"marked"`
-	UID     *string        `tfsdk:"uid"`
-	HeldFor *int64         `tfsdk:"holds_volumes_of"`
-	OnBoot  *bool          `tfsdk:"onboot"`
-	NICs    map[string]nic `tfsdk:"nics"`
+	VMID        int64          `tfsdk:"vmid"`
+	Kind        string         `tfsdk:"kind"`
+	Node        string         `tfsdk:"node"`
+	Name        string         `tfsdk:"name"`
+	Status      string         `tfsdk:"status"`
+	Pool        string         `tfsdk:"pool"`
+	Tags        []string       `tfsdk:"tags"`
+	HAState     string         `tfsdk:"ha_state"`
+	HARequested *string        `tfsdk:"ha_requested"`
+	Marked      *bool          `tfsdk:"marked"`
+	UID         *string        `tfsdk:"uid"`
+	HeldFor     *int64         `tfsdk:"holds_volumes_of"`
+	OnBoot      *bool          `tfsdk:"onboot"`
+	NICs        map[string]nic `tfsdk:"nics"`
 }
 
 type nic struct {
@@ -62,18 +62,18 @@ func newGuest(r proxmox.Resource) *guest {
 	}
 }
 
-// wanted sets the requested HA state, which is "" if the guest is not an HA resource.
-func (g *guest) wanted(ha map[string]proxmox.HAResource) {
+// setHARequested sets the requested HA state, which is "" if the guest is not an HA resource.
+func (g *guest) setHARequested(ha map[string]proxmox.HAResource) {
 	kind := guestconfig.KindVM
 	if g.Kind == kindContainer {
 		kind = guestconfig.KindContainer
 	}
-	g.HAWants = new(ha[proxmox.HASID(kind, int(g.VMID))].Requested)
+	g.HARequested = new(ha[proxmox.HASID(kind, int(g.VMID))].Requested)
 }
 
-// details sets the fields that come from a guest's configuration. Holders, whether of another
+// setDetails sets the fields that come from a guest's configuration. Holders, whether of another
 // container's volumes or of a proxmox_volume, have a marker but do not count as managed guests.
-func (g *guest) details(config *guestconfig.Config) {
+func (g *guest) setDetails(config *guestconfig.Config) {
 	marker, marked := config.Marker()
 	onBoot := config.Wanted("onboot") == "1"
 	g.Marked, g.OnBoot, g.NICs = &marked, &onBoot, map[string]nic{}

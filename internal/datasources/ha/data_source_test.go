@@ -29,7 +29,7 @@ func TestHA(t *testing.T) {
 }
 
 // There is no manager until HA has a guest, and then only that guest's node is active.
-func TestManager(t *testing.T) {
+func TestManagerStartsWithFirstGuest(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
 	read := func() protocol.Object {
@@ -57,9 +57,9 @@ func TestManager(t *testing.T) {
 	}
 }
 
-func TestHARefused(t *testing.T) {
+func TestHARequiresSysAudit(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
 	lab.Restrict(t, map[string]string{"/vms": "VM.Audit"})
-	lab.WantRefused(t, "proxmox_ha", protocol.Object{}, "read the HA status", "Sys.Audit")
+	lab.WantDataSourceError(t, "proxmox_ha", protocol.Object{}, "read the HA status", "Sys.Audit")
 }

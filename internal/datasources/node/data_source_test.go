@@ -37,7 +37,7 @@ func TestNode(t *testing.T) {
 	})
 }
 
-func TestNodeThatIsNone(t *testing.T) {
+func TestUnknownNodeIsAnError(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -48,8 +48,8 @@ func TestNodeThatIsNone(t *testing.T) {
 	})
 }
 
-// TestNodeWithoutRights checks that values which the token may not read are null.
-func TestNodeWithoutRights(t *testing.T) {
+// TestNodeValuesAreNullWithoutPrivileges checks that values which the token may not read are null.
+func TestNodeValuesAreNullWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {

@@ -45,17 +45,17 @@ func fromNode(node proxmox.Node) model {
 	return model{
 		Name:            node.Node,
 		Status:          node.Status,
-		TLSFingerprint:  unlessZero(node.SSLFingerprint),
-		CPUs:            unlessZero(int64(node.MaxCPU)),
-		MemoryBytes:     unlessZero(int64(node.MaxMem)),
-		MemoryUsedBytes: unlessZero(int64(node.Mem)),
+		TLSFingerprint:  nilIfZero(node.SSLFingerprint),
+		CPUs:            nilIfZero(int64(node.MaxCPU)),
+		MemoryBytes:     nilIfZero(int64(node.MaxMem)),
+		MemoryUsedBytes: nilIfZero(int64(node.Mem)),
 	}
 }
 
 func fromInterfaces(interfaces []proxmox.Interface) map[string]bridgeModel {
 	bridges := map[string]bridgeModel{}
 	for _, i := range interfaces {
-		bridges[i.Name] = bridgeModel{Type: i.Type, Active: i.Active, CIDR: unlessZero(i.CIDR), VLANAware: i.VLANAware}
+		bridges[i.Name] = bridgeModel{Type: i.Type, Active: i.Active, CIDR: nilIfZero(i.CIDR), VLANAware: i.VLANAware}
 	}
 	return bridges
 }
@@ -78,7 +78,7 @@ func fromStorage(s proxmox.NodeStorage) storageModel {
 	return storage
 }
 
-func unlessZero[T comparable](value T) *T {
+func nilIfZero[T comparable](value T) *T {
 	var zero T
 	if value == zero {
 		return nil

@@ -14,8 +14,8 @@ import (
 // reader reads nodes.
 type reader struct {
 	client *proxmox.Client
-	// answering is the name of the node that serves the API, or "" if the token may not read it.
-	answering string
+	// apiNode is the name of the node that serves the API, or "" if the token may not read it.
+	apiNode string
 }
 
 // newReader determines which node serves the API. Only /cluster/status reports that, and it
@@ -29,7 +29,7 @@ func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnost
 	explain.AddError(diags, "identify the node that serves the API", err)
 	for _, member := range status.Nodes {
 		if member.Local {
-			r.answering = member.Name
+			r.apiNode = member.Name
 		}
 	}
 	return r
@@ -39,13 +39,13 @@ func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnost
 // null, with a warning if the cluster lists it as online.
 func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnostics) model {
 	m := fromNode(node)
-	if r.answering != "" {
-		m.AnswersAPI = new(node.Node == r.answering)
+	if r.apiNode != "" {
+		m.AnswersAPI = new(node.Node == r.apiNode)
 	}
 	if !node.Online() {
 		return m
 	}
-	err := r.ask(ctx, node.Node, &m)
+	err := r.readDetails(ctx, node.Node, &m)
 	action := fmt.Sprintf("read node %q", node.Node)
 	if apierrors.IsUnavailable(err) {
 		explain.AddWarning(diags, action, err)
@@ -55,7 +55,7 @@ func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnos
 	return m
 }
 
-func (r reader) ask(ctx context.Context, name string, m *model) error {
+func (r reader) readDetails(ctx context.Context, name string, m *model) error {
 	version, err := r.client.Nodes.Version(ctx, name)
 	if err != nil {
 		return fmt.Errorf("version: %w", err)
@@ -68,7 +68,7 @@ func (r reader) ask(ctx context.Context, name string, m *model) error {
 	if err != nil {
 		return fmt.Errorf("storages: %w", err)
 	}
-	m.Version = unlessZero(version.String())
+	m.Version = nilIfZero(version.String())
 	m.Bridges = fromInterfaces(bridges)
 	m.Storages = fromStorages(storages)
 	return nil

@@ -40,7 +40,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	ready := true
 	m.Jobs = []job{}
 	for _, c := range configured {
-		if !m.wants(c) {
+		if !m.matches(c) {
 			continue
 		}
 		node := c.Source
@@ -52,7 +52,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 				return err
 			}
 		}
-		one := nodes[node].judge(c, maxLag)
+		one := nodes[node].evaluate(c, maxLag)
 		ready = ready && one.Ready
 		m.Jobs = append(m.Jobs, one)
 	}
@@ -60,7 +60,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	return nil
 }
 
-func (m *model) wants(j proxmox.ReplicationJob) bool {
+func (m *model) matches(j proxmox.ReplicationJob) bool {
 	return (m.VMID.IsNull() || m.VMID.ValueInt64() == int64(j.Guest)) && (m.Job.IsNull() || m.Job.ValueString() == j.ID)
 }
 
@@ -88,8 +88,8 @@ func readNode(ctx context.Context, client *proxmox.Client, node string) (*nodeJo
 	return n, err
 }
 
-// judge evaluates whether a job's replica is ready. A job without a state is not.
-func (n *nodeJobs) judge(configured proxmox.ReplicationJob, maxLag time.Duration) job {
+// evaluate evaluates whether a job's replica is ready. A job without a state is not.
+func (n *nodeJobs) evaluate(configured proxmox.ReplicationJob, maxLag time.Duration) job {
 	state, known := n.states[configured.ID]
 	switch {
 	case n.problem != nil:

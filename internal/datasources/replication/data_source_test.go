@@ -78,9 +78,9 @@ func TestReplicationReady(t *testing.T) {
 	})
 }
 
-// TestReplicationFailingSince checks that a job that failed since its last success is not ready,
+// TestFailingReplicationIsNotReady checks that a job that failed since its last success is not ready,
 // regardless of its lag.
-func TestReplicationFailingSince(t *testing.T) {
+func TestFailingReplicationIsNotReady(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {

@@ -55,14 +55,14 @@ func TestStorageVolumes(t *testing.T) {
 	}
 }
 
-func TestStorageRefused(t *testing.T) {
+func TestStorageReportsErrors(t *testing.T) {
 	t.Parallel()
 
 	lab := newLab(t, "full")
-	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "nope", "node": "pve1"}, "no such storage", "nope")
-	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "local"}, "No node is configured", "PROXMOX_NODE")
-	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve1", "content": "films"}, "films")
-	newLab(t, "nothing").WantRefused(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve1"}, "lacks Datastore.Audit or Datastore.AllocateSpace on /storage/local")
+	lab.WantDataSourceError(t, "proxmox_storage", protocol.Object{"name": "nope", "node": "pve1"}, "no such storage", "nope")
+	lab.WantDataSourceError(t, "proxmox_storage", protocol.Object{"name": "local"}, "No node is configured", "PROXMOX_NODE")
+	lab.WantDataSourceError(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve1", "content": "films"}, "films")
+	newLab(t, "nothing").WantDataSourceError(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve1"}, "lacks Datastore.Audit or Datastore.AllocateSpace on /storage/local")
 }
 
 func TestStorageOfANodeThatIsDown(t *testing.T) {
@@ -72,7 +72,7 @@ func TestStorageOfANodeThatIsDown(t *testing.T) {
 	if err := lab.Faults().NodeOffline("pve3"); err != nil {
 		t.Fatal(err)
 	}
-	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve3"}, "cannot be reached")
+	lab.WantDataSourceError(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve3"}, "cannot be reached")
 }
 
 func newLab(t *testing.T, token string) *protocol.Lab {

@@ -55,7 +55,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 }
 
 // request reads the search criteria from the configuration.
-func request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagnostics) wanted {
+func request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagnostics) criteria {
 	var (
 		vmid       types.Int64
 		name, node types.String
@@ -67,7 +67,7 @@ func request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagno
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("vmid"), &vmid)...)
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("name"), &name)...)
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("node"), &node)...)
-	return wanted{vmid: int(vmid.ValueInt64()), name: name.ValueString(), tags: tags, node: node.ValueString(), mostRecent: mostRecent.ValueBool()}
+	return criteria{vmid: int(vmid.ValueInt64()), name: name.ValueString(), tags: tags, node: node.ValueString(), mostRecent: mostRecent.ValueBool()}
 }
 
 func storages(ctx context.Context, client *proxmox.Client, node string, diags *diag.Diagnostics) []proxmox.NodeStorage {

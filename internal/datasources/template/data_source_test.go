@@ -52,15 +52,15 @@ func TestTemplateThatBootsFromVirtIO(t *testing.T) {
 	read(t, newLab(t, "full"), protocol.Object{"vmid": 9001}).Want(t, protocol.Object{"boot_disk": "virtio0", "shared": false})
 }
 
-// TestTemplateWithFewRights checks that the privileges needed to create VMs are enough to find the
+// TestTemplateIsFoundWithLeastPrivileges checks that the privileges needed to create VMs are enough to find the
 // template.
-func TestTemplateWithFewRights(t *testing.T) {
+func TestTemplateIsFoundWithLeastPrivileges(t *testing.T) {
 	t.Parallel()
 
 	read(t, newLab(t, "least"), protocol.Object{"vmid": 9000}).Want(t, protocol.Object{"boot_disk": "scsi0", "name": "debian-13"})
 }
 
-func TestTemplateRefused(t *testing.T) {
+func TestTemplateReportsErrors(t *testing.T) {
 	t.Parallel()
 
 	lab := newLab(t, "full")
@@ -92,7 +92,7 @@ func TestTemplateRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab.WantRefused(t, "proxmox_template", test.config, test.says...)
+			lab.WantDataSourceError(t, "proxmox_template", test.config, test.says...)
 		})
 	}
 }
@@ -108,20 +108,20 @@ func TestTemplateByTags(t *testing.T) {
 		}
 	}
 	tags := []any{"stable", "DEBIAN"}
-	lab.WantRefused(t, "proxmox_template", protocol.Object{"with_tags": tags}, "VM 9100", "VM 9101", "most_recent")
-	lab.WantRefused(t, "proxmox_template", protocol.Object{"with_tags": []any{"stable", "ubuntu"}, "most_recent": true}, "with the tags stable, ubuntu")
+	lab.WantDataSourceError(t, "proxmox_template", protocol.Object{"with_tags": tags}, "VM 9100", "VM 9101", "most_recent")
+	lab.WantDataSourceError(t, "proxmox_template", protocol.Object{"with_tags": []any{"stable", "ubuntu"}, "most_recent": true}, "with the tags stable, ubuntu")
 	read(t, lab, protocol.Object{"with_tags": tags, "most_recent": true}).Want(t, protocol.Object{"vmid": float64(9101), "most_recent": true})
 	read(t, lab, protocol.Object{"name": "debian-13", "most_recent": true}).Want(t, protocol.Object{"vmid": float64(9000)})
 }
 
-// TestTemplateUnseen checks that a template which the token may not see is not reported as
+// TestHiddenTemplateIsNotReportedAsMissing checks that a template which the token may not see is not reported as
 // nonexistent.
-func TestTemplateUnseen(t *testing.T) {
+func TestHiddenTemplateIsNotReportedAsMissing(t *testing.T) {
 	t.Parallel()
 
 	lab := newLab(t, "nothing")
-	lab.WantRefused(t, "proxmox_template", protocol.Object{"vmid": 9000}, "exists", "VM.Audit", "/vms/9000")
-	lab.WantRefused(t, "proxmox_template", protocol.Object{"vmid": 8999}, "No guest in the cluster has the id 8999")
+	lab.WantDataSourceError(t, "proxmox_template", protocol.Object{"vmid": 9000}, "exists", "VM.Audit", "/vms/9000")
+	lab.WantDataSourceError(t, "proxmox_template", protocol.Object{"vmid": 8999}, "No guest in the cluster has the id 8999")
 }
 
 func newLab(t *testing.T, token string) *protocol.Lab {

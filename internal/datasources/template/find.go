@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// wanted contains the search criteria. Zero values match everything.
-type wanted struct {
+// criteria contains the search criteria. Zero values match everything.
+type criteria struct {
 	vmid int
 	name string
 	tags []string
@@ -21,7 +21,7 @@ type wanted struct {
 	mostRecent bool
 }
 
-func (w wanted) String() string {
+func (w criteria) String() string {
 	text := "template"
 	if w.vmid != 0 {
 		text += fmt.Sprintf(" %d", w.vmid)
@@ -39,7 +39,7 @@ func (w wanted) String() string {
 }
 
 // matches reports whether an entry of the cluster's list may be the requested template.
-func (w wanted) matches(guest proxmox.Resource) bool {
+func (w criteria) matches(guest proxmox.Resource) bool {
 	if w.vmid != 0 {
 		return guest.VMID == w.vmid
 	}
@@ -47,12 +47,12 @@ func (w wanted) matches(guest proxmox.Resource) bool {
 }
 
 // mayMatch checks only the fields that are never stale in the cluster's list.
-func (w wanted) mayMatch(guest proxmox.Resource) bool {
+func (w criteria) mayMatch(guest proxmox.Resource) bool {
 	return guest.Type == string(guestconfig.KindVM) && (w.node == "" || guest.Node == w.node) && w.tagged(guest.Tags)
 }
 
 // tagged reports whether a guest has all requested tags, ignoring case.
-func (w wanted) tagged(list string) bool {
+func (w criteria) tagged(list string) bool {
 	has := tags(strings.ToLower(list))
 	return !slices.ContainsFunc(w.tags, func(tag string) bool { return !slices.Contains(has, strings.ToLower(tag)) })
 }
@@ -64,7 +64,7 @@ func (e *notFoundError) Error() string { return e.why }
 
 // find returns the one template that matches. The cluster's list is up to ten seconds old, so it
 // only selects candidates; their configurations decide.
-func find(ctx context.Context, client *proxmox.Client, w wanted) (*guestconfig.Config, error) {
+func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig.Config, error) {
 	guests, err := client.View.Guests(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the guests: %w", err)
@@ -100,7 +100,7 @@ func find(ctx context.Context, client *proxmox.Client, w wanted) (*guestconfig.C
 	case len(candidates) > 0:
 		return nil, &notFoundError{listed(candidates) + " is not a template. `qm template` converts a VM to one; that cannot be undone."}
 	default:
-		return nil, w.absent(ctx, client)
+		return nil, w.explainNotFound(ctx, client)
 	}
 }
 
@@ -111,7 +111,7 @@ func byAge(a, b *guestconfig.Config) int {
 }
 
 // check rejects a guest that has the requested VMID but is a container or on another node.
-func (w wanted) check(guest proxmox.Resource) error {
+func (w criteria) check(guest proxmox.Resource) error {
 	if guest.Type != string(guestconfig.KindVM) {
 		return &notFoundError{fmt.Sprintf("%d is a container, not a VM.", guest.VMID)}
 	}
@@ -121,9 +121,9 @@ func (w wanted) check(guest proxmox.Resource) error {
 	return nil
 }
 
-// absent returns an error that distinguishes a guest that does not exist from one that the token
+// explainNotFound returns an error that distinguishes a guest that does not exist from one that the token
 // may not see, which lists silently omit.
-func (w wanted) absent(ctx context.Context, client *proxmox.Client) error {
+func (w criteria) explainNotFound(ctx context.Context, client *proxmox.Client) error {
 	if w.vmid == 0 {
 		return &notFoundError{fmt.Sprintf("The API token sees no %s. Lists show only guests on which the token has VM.Audit.", w)}
 	}

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Found contains the IP addresses of a guest's network devices, by slot.
-type Found struct {
+// FoundAddresses contains the IP addresses of a guest's network devices, by slot.
+type FoundAddresses struct {
 	// Stale is set if the guest was not queried or did not respond. Slots then contains at most the
 	// configured addresses.
 	Stale bool
@@ -30,8 +30,8 @@ type Addressing struct {
 	Static []netip.Addr
 	// Leases4 and Leases6 are set if the device gets an address by DHCP or SLAAC.
 	Leases4, Leases6 bool
-	// Told is set if the device has addresses that only the guest can report.
-	Told bool
+	// Dynamic is set if the device has addresses that only the guest can report.
+	Dynamic bool
 }
 
 // AddressingOf parses the "ip" and "ip6" properties of a PVE property string.
@@ -49,15 +49,15 @@ func ParseAddressing(ipv4, ipv6 string) Addressing {
 		if prefix, err := netip.ParsePrefix(text); err == nil {
 			a.Static = append(a.Static, prefix.Addr())
 		} else if text != "" {
-			a.Told = true
+			a.Dynamic = true
 		}
 	}
 	return a
 }
 
-// Configured returns the static addresses in the configuration.
-func Configured(given map[string]Addressing) Found {
-	found := Found{Slots: map[string][]netip.Prefix{}, Given: given}
+// ConfiguredAddresses returns the static addresses in the configuration.
+func ConfiguredAddresses(given map[string]Addressing) FoundAddresses {
+	found := FoundAddresses{Slots: map[string][]netip.Prefix{}, Given: given}
 	for slot, addressing := range given {
 		for _, address := range addressing.Static {
 			found.Slots[slot] = append(found.Slots[slot], netip.PrefixFrom(address, address.BitLen()))
@@ -68,7 +68,7 @@ func Configured(given map[string]Addressing) Found {
 
 // AddByMAC adds the addresses that a guest reports to the matching devices. slots maps uppercase
 // MAC addresses to slots. Interface names are ignored, because the guest chooses them.
-func (f Found) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInterface) {
+func (f FoundAddresses) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInterface) {
 	for _, each := range interfaces {
 		if slot, ours := slots[strings.ToUpper(each.MAC)]; ours {
 			f.Slots[slot] = append(f.Slots[slot], each.IPs...)
@@ -78,7 +78,7 @@ func (f Found) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInter
 
 // Complete reports whether every device has its configured addresses. If none are configured, it
 // reports whether any device has an IPv4 address.
-func (f Found) Complete() bool {
+func (f FoundAddresses) Complete() bool {
 	for slot, given := range f.Given {
 		ipv4, ipv6 := f.reachable(slot)
 		for _, address := range given.Static {
@@ -104,7 +104,7 @@ func (f Found) Complete() bool {
 // reachable returns a slot's addresses by family, omitting those that cannot be reached from
 // outside. Configured addresses come first, then the rest in reported order. Host addresses (/32,
 // /128) come last, because they are usually floating addresses such as keepalived's.
-func (f Found) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
+func (f FoundAddresses) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
 	rank := func(prefix netip.Prefix) int {
 		switch {
 		case slices.Contains(f.Given[slot].Static, prefix.Addr()):
@@ -133,12 +133,12 @@ var addressType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"mac": types.StringType, "ipv4": types.ListType{ElemType: types.StringType}, "ipv6": types.ListType{ElemType: types.StringType},
 }}
 
-// addressesUnknown lists the attributes that report addresses.
-var addressesUnknown = []string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}
+// addressAttributes lists the attributes that report addresses.
+var addressAttributes = []string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}
 
 // device returns the addresses element for a slot. If f is stale, the last known addresses are
 // kept.
-func (f Found) device(slot, mac string, last attr.Value) attr.Value {
+func (f FoundAddresses) device(slot, mac string, last attr.Value) attr.Value {
 	list := func(family string, addresses []netip.Addr) attr.Value {
 		var texts []string
 		for _, address := range addresses {
@@ -157,9 +157,9 @@ func (f Found) device(slot, mac string, last attr.Value) attr.Value {
 
 // reportAddresses writes the addresses to state; last is their previous value. With settle, it
 // fills in only the values that were unknown in the plan.
-func (k *Kind) reportAddresses(state settings.Document, config *guestconfig.Config, found Found, last attr.Value, settle bool) {
+func (k *Kind) reportAddresses(state settings.Document, config *guestconfig.Config, found FoundAddresses, last attr.Value, settle bool) {
 	devices := map[string]attr.Value{}
-	for key, value := range Wanted(config) {
+	for key, value := range EffectiveValues(config) {
 		if slot, isNIC := k.Network.Slots.SlotOf(key, value); isNIC {
 			mac, _ := k.MAC(value)
 			devices[slot] = found.device(slot, mac, settings.Entries(last)[slot])

@@ -55,8 +55,8 @@ type Apply struct {
 	result   *tfsdk.State
 	identity *tfsdk.ResourceIdentity
 	// task is the creation task, which may still be running. made is set once the guest exists.
-	task codec.UPID
-	made bool
+	task    codec.UPID
+	created bool
 	// permission has been granted and not yet used.
 	permission *proxmox.Owned
 	// unspent is the permission of the last configuration write, if that had nothing to change.
@@ -67,20 +67,20 @@ type Apply struct {
 	// it.
 	reached string
 	// found caches the addresses if they were read before the apply ended.
-	found *Found
-	// rests is set if a recreated guest stays stopped because, according to its marker, it was not
+	found *FoundAddresses
+	// staysStopped is set if a recreated guest stays stopped because, according to its marker, it was not
 	// running before.
-	rests bool
+	staysStopped bool
 	// marked is set once the apply has written the marker to a guest that had none.
 	marked bool
 	// released is set if the guest was removed from HA and replication in order to be recreated.
 	released bool
-	// around contains the HA and replication attributes that were written.
-	around map[string]attr.Value
+	// writtenServices contains the HA and replication attributes that were written.
+	writtenServices map[string]attr.Value
 	// placements is shared by the whole run. It is nil in an update.
 	placements *placements
-	// unread is the error for settings that could not be read into the state.
-	unread error
+	// readErr is the error for settings that could not be read into the state.
+	readErr error
 }
 
 // BeginCreate starts the Apply for a create request. It returns nil on error.
@@ -96,7 +96,7 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 		result: &resp.State, identity: resp.Identity, Private: resp.Private, placements: tfbase.PerRun[placements](r.Data),
 	}
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
-	return a.within(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
+	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
 
 // BeginUpdate starts the Apply for an existing guest, provisioned or not. It returns nil on error.
@@ -117,10 +117,10 @@ func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, 
 	if a.First = !a.State.Provisioned(); a.First {
 		a.task = loadTask(ctx, req.Private, diags)
 	}
-	return a.within(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
+	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
 }
 
-func (a *Apply) within(timeout time.Duration, problems diag.Diagnostics) *Apply {
+func (a *Apply) withTimeout(timeout time.Duration, problems diag.Diagnostics) *Apply {
 	a.timeout = timeout
 	a.Diags.Append(problems...)
 	if a.Diags.HasError() {
@@ -173,7 +173,7 @@ const OnTimeoutFail = "fail"
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	err := a.placed(bounded, work)
+	err := a.withPlacement(bounded, work)
 	var waited *WaitError
 	var unwritten *lastWriteError
 	begun := a.First && a.Guest.VMID != 0
@@ -200,22 +200,22 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 			"It is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes it. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
 	default:
-		explain.AddError(a.Diags, a.action, err, a.wayOut()...)
+		explain.AddError(a.Diags, a.action, err, a.untaintAdvice()...)
 	}
 	return false
 }
 
-// wayOut returns advice on how to keep a new guest whose apply failed after it was created.
-func (a *Apply) wayOut() []string {
-	if !a.made || a.State.Exists() {
+// untaintAdvice returns advice on how to keep a new guest whose apply failed after it was created.
+func (a *Apply) untaintAdvice() []string {
+	if !a.created || a.State.Exists() {
 		return nil
 	}
 	return []string{fmt.Sprintf("%[1]s %[2]d was created and is kept. Terraform has marked it as tainted, so the next apply would destroy and recreate it. "+
 		"To keep it instead, fix the cause, run `terraform untaint` with the resource's address, and apply again.", a.Kind.title(), a.Guest.VMID)}
 }
 
-// Take records a guest that was fully or partly created, and returns err.
-func (a *Apply) Take(created lifecycle.Created, err error) error {
+// RecordCreated records a guest that was fully or partly created, and returns err.
+func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	if created.Guest.VMID != 0 {
 		a.Guest = created.Guest
 	}
@@ -225,24 +225,24 @@ func (a *Apply) Take(created lifecycle.Created, err error) error {
 	case errors.As(err, &interrupted):
 		a.task = interrupted.UPID
 	case err == nil:
-		a.task, a.made = codec.UPID{}, true
+		a.task, a.created = codec.UPID{}, true
 	}
 	summary := fmt.Sprintf("%s %d was created with warnings", a.Kind.title(), a.Guest.VMID)
 	if err != nil {
 		summary = fmt.Sprintf("Proxmox VE reported warnings while creating the %s", a.Kind)
 	}
 	warn(a.Diags, summary, created.Warnings)
-	if len(created.Namesakes) > 0 {
+	if len(created.SameName) > 0 {
 		a.Diags.AddWarning(fmt.Sprintf("Another %s has the name of %s %d", a.Kind, a.Kind, a.Guest.VMID),
 			fmt.Sprintf("This provider created that one too: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
-				"If it is in no state, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.Namesakes, "; ")))
+				"If it is in no state, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.SameName, "; ")))
 	}
 	return err
 }
 
 // Resume waits for a creation that an earlier run started.
 func (a *Apply) Resume(ctx context.Context) error {
-	return a.Take(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task))
+	return a.RecordCreated(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task))
 }
 
 // Complete marks a new guest as finished in its marker. It must be the last call, so that a run
@@ -255,7 +255,7 @@ func (a *Apply) Complete(ctx context.Context) error {
 	if err != nil {
 		return &lastWriteError{a.Kind.Kind, err}
 	}
-	a.note(before)
+	a.recordIdentity(before)
 	a.Latest = before
 	return nil
 }
@@ -278,17 +278,17 @@ func (a *Apply) Moves() bool {
 	return target != "" && a.Guest.Node != "" && target != a.Guest.Node
 }
 
-// Reach moves the guest to the planned pool and node, obtains a permission for the next change, and
+// Relocate moves the guest to the planned pool and node, obtains a permission for the next change, and
 // returns the configuration that the gate read. storage is the target for volumes that must be
 // copied; "" means the storage of the same name.
-func (a *Apply) Reach(ctx context.Context, storage string) (*guestconfig.Config, error) {
+func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
 	if pool := a.Plan.Text("pool"); a.State.Exists() && pool != "" && pool != a.State.Text("pool") {
 		if err := lifecycle.JoinPool(ctx, a.Client, a.Guest, pool); err != nil {
 			return nil, fmt.Errorf("move it to the pool %s: %w", pool, err)
 		}
 	}
 	if target := a.Plan.Text("node"); a.Moves() {
-		if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.Spend(), target, storage, a.PowerOptions(ctx)); err != nil {
+		if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.TakePermission(), target, storage, a.PowerOptions(ctx)); err != nil {
 			return nil, err
 		}
 		a.Guest.Node = target
@@ -298,7 +298,7 @@ func (a *Apply) Reach(ctx context.Context, storage string) (*guestconfig.Config,
 		return nil, err
 	}
 	marker, _ := config.Marker()
-	a.rests = marker.Rests
+	a.staysStopped = marker.Stopped
 	a.First = a.First && marker.Source != lifecycle.Reopened
 	return config, a.checkRestored(config)
 }
@@ -313,19 +313,19 @@ func (a *Apply) Permit(ctx context.Context) (*guestconfig.Config, error) {
 		}
 		a.permission = granted
 	}
-	a.note(a.permission.Config())
+	a.recordIdentity(a.permission.Config())
 	return a.permission.Config(), nil
 }
 
-// Spend returns the unused permission, if any, and clears it.
-func (a *Apply) Spend() *proxmox.Owned {
+// TakePermission returns the unused permission, if any, and clears it.
+func (a *Apply) TakePermission() *proxmox.Owned {
 	permission := a.permission
 	a.permission = nil
 	return permission
 }
 
-// note records the guest's node and fallback identity.
-func (a *Apply) note(config *guestconfig.Config) {
+// recordIdentity records the guest's node and fallback identity.
+func (a *Apply) recordIdentity(config *guestconfig.Config) {
 	a.Guest.Node = config.Node
 	a.Guest.SMBIOSUUID, a.Guest.CTime, a.Guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
 }
@@ -336,7 +336,7 @@ func (a *Apply) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.note(config)
+	a.recordIdentity(config)
 	a.Latest = config
 	return nil
 }

@@ -17,7 +17,7 @@ func (a *Apply) Start(ctx context.Context) error {
 	if err := a.start(ctx); err != nil {
 		return err
 	}
-	return a.surround(ctx)
+	return a.applyServices(ctx)
 }
 
 // start sets a new guest's initial power state. A newly created guest is stopped; one left by an
@@ -25,7 +25,7 @@ func (a *Apply) Start(ctx context.Context) error {
 func (a *Apply) start(ctx context.Context) error {
 	want := lifecycle.PowerState(a.Plan.Text("power"))
 	switch {
-	case want == "" && (a.rests || haPower(a.Plan) == PowerStopped), want == lifecycle.PowerStopped && !a.State.Exists():
+	case want == "" && (a.staysStopped || haPower(a.Plan) == PowerStopped), want == lifecycle.PowerStopped && !a.State.Exists():
 		a.reached = PowerStopped
 		return nil
 	case want == "":
@@ -71,7 +71,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
 	}
-	if powers(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped {
+	if changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped {
 		return a.Power(ctx, lifecycle.PowerStopped)
 	}
 	return nil
@@ -81,12 +81,12 @@ func (a *Apply) Prepare(ctx context.Context) error {
 // HA and replication. If changes are pending, it reboots the guest if the plan allows that, and
 // otherwise warns about them.
 func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
-	if want := a.Plan.Text("power"); powers(a.Plan, a.State) && want != PowerStopped {
+	if want := a.Plan.Text("power"); changesPower(a.Plan, a.State) && want != PowerStopped {
 		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
 			return false, err
 		}
 	}
-	if err := a.surround(ctx); err != nil {
+	if err := a.applyServices(ctx); err != nil {
 		return false, err
 	}
 	if err := a.read(ctx); err != nil {
@@ -95,7 +95,7 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	waiting := a.Latest.PendingKeys()
 	if len(waiting) == 0 || !a.Kind.Restarts(a.Plan, a.State) {
 		if a.Status() == PowerRunning {
-			a.Kind.warnWaiting(a.Diags, a.Guest.VMID, waiting)
+			a.Kind.warnPending(a.Diags, a.Guest.VMID, waiting)
 		}
 		return false, nil
 	}
@@ -120,7 +120,7 @@ func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
 // PowerOptions returns the planned options for power changes.
 func (a *Apply) PowerOptions(ctx context.Context) lifecycle.PowerOptions {
 	options := lifecycle.PowerOptions{Progress: progress(ctx)}
-	options.ShutdownTimeout, options.ForceStop = Stopping(a.Plan)
+	options.ShutdownTimeout, options.ForceStop = StopOptions(a.Plan)
 	return options
 }
 

@@ -23,13 +23,13 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	state := a.Plan.Clone()
 	r := &settings.Reader{Purpose: settings.Settling}
 	if a.Latest != nil {
-		r.Values = Wanted(a.Latest)
+		r.Values = EffectiveValues(a.Latest)
 	}
 	if a.Latest != nil && a.Defaults.ReportInherited {
 		a.Kind.inherit(state, a.Latest, attr.Value.IsUnknown)
 	}
 	state.Put(r.Object(a.Kind.Table, "", state.Object()))
-	a.unread = r.Err()
+	a.readErr = r.Err()
 	if a.Latest != nil {
 		a.Kind.report(state, a.Latest, true)
 		a.saveAddresses(ctx, state)
@@ -40,19 +40,19 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	state.Values["vmid"] = types.Int64Value(int64(a.Guest.VMID))
 	state.Values["uid"] = types.StringValue(a.Guest.UID)
 	state.Values["provisioned"], state.Values["marked"] = types.BoolValue(finished), types.BoolValue(true)
-	Settle(state, "node", a.Guest.Node)
+	SetIfUnknown(state, "node", a.Guest.Node)
 	return state
 }
 
 // Save writes a result to the response. It leaves no unknown values, whatever the outcome of the
 // apply.
 func (a *Apply) Save(ctx context.Context, state settings.Document) {
-	Settle(state, "status", a.Status())
+	SetIfUnknown(state, "status", a.Status())
 	if state.Values[settings.AppliedName].IsUnknown() {
 		a.saveApplied(state)
 	}
-	state.SetNull()
-	explain.AddWarning(a.Diags, "read all settings of "+a.Kind.Describe(state), a.unread)
+	state.SetUnknownsNull()
+	explain.AddWarning(a.Diags, "read all settings of "+a.Kind.Describe(state), a.readErr)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx)
 	ownership := proxmox.Ours
@@ -88,7 +88,7 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 
 // findAddresses queries a running guest for its addresses. It skips the query if the guest was just
 // started without a wait, since it has none yet.
-func (a *Apply) findAddresses(ctx context.Context) Found {
+func (a *Apply) findAddresses(ctx context.Context) FoundAddresses {
 	asks := a.Status() == PowerRunning && (Waits(a.Plan) || !a.Started)
 	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
 }
@@ -104,13 +104,13 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 		state.Values["uid"], state.Values["marked"] = types.StringValue(a.Guest.UID), types.BoolValue(true)
 	}
 	a.saveApplied(state)
-	maps.Copy(state.Values, a.around)
+	maps.Copy(state.Values, a.writtenServices)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx)
 }
 
-// Settle sets a string attribute if it is unknown and value is not empty.
-func Settle(d settings.Document, name, value string) {
+// SetIfUnknown sets a string attribute if it is unknown and value is not empty.
+func SetIfUnknown(d settings.Document, name, value string) {
 	if d.Values[name].IsUnknown() && value != "" {
 		d.Values[name] = types.StringValue(value)
 	}
@@ -129,13 +129,13 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 	} else {
 		tfbase.SetPrivate(ctx, a.Private, privateTask, a.task.String(), a.Diags)
 	}
-	saveBirth(ctx, a.Private, a.Guest, a.Diags)
+	saveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
 }
 
 // saveApplied records which settings were applied, for the next run.
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
-		state.Values[settings.AppliedName] = a.Kind.given(a.Config).Value(a.knownDisks())
+		state.Values[settings.AppliedName] = a.Kind.configuredPaths(a.Config).Value(a.knownDisks())
 	}
 }
 
@@ -149,7 +149,7 @@ func (a *Apply) knownDisks() []string {
 		}
 	}
 	if a.First && a.Latest != nil {
-		known = append(known, a.Kind.volumeSlots(Everything(a.Latest))...)
+		known = append(known, a.Kind.volumeSlots(AllValues(a.Latest))...)
 	}
 	slices.Sort(known)
 	return slices.Compact(known)
@@ -184,7 +184,7 @@ func (k *Kind) report(state settings.Document, config *guestconfig.Config, settl
 		}
 	}
 	devices := map[string]attr.Value{}
-	for key, value := range Wanted(config) {
+	for key, value := range EffectiveValues(config) {
 		if k.isDevice(key) {
 			devices[key] = types.StringValue(value)
 		}

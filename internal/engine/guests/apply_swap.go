@@ -21,7 +21,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
 	// started.
-	wasUp, err := lifecycle.StopIfUp(ctx, a.Client, a.Guest, a.Spend(), a.PowerOptions(ctx))
+	wasUp, err := lifecycle.StopIfUp(ctx, a.Client, a.Guest, a.TakePermission(), a.PowerOptions(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop it for its new disks: %w", err)
 	}
@@ -36,7 +36,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 func (a *Apply) StartAfterSwap(ctx context.Context, swap lifecycle.Swap) error {
 	want := a.Plan.Text("power")
 	switch {
-	case powers(a.Plan, a.State):
+	case changesPower(a.Plan, a.State):
 	case swap.Stopped:
 		want = a.Status()
 	case want != PowerPaused:
@@ -54,7 +54,7 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap lifecycle.Swap) error {
 			return err
 		}
 	}
-	return a.surround(ctx)
+	return a.applyServices(ctx)
 }
 
 // FinishSwap deletes the disks that a reinstall has replaced. It is the last call of the apply.

@@ -100,14 +100,14 @@ func nic(mac string, ipv4, ipv6 []string) attr.Value {
 	})
 }
 
-func TestAddresses(t *testing.T) {
+func TestAddressOrderAndStaleFallback(t *testing.T) {
 	t.Parallel()
-	told := Found{Slots: map[string][]netip.Prefix{"net0": prefixes("10.0.0.10/24", "10.0.0.9/24", "10.0.0.2/32", "127.0.0.1/8", "fe80::1/64", "ff02::1/128", "2001:db8::5/64")}}
-	configured := Found{Slots: told.Slots, Given: map[string]Addressing{"net0": ParseAddressing("10.0.0.9/24", "")}}
-	stale := Configured(map[string]Addressing{"net0": ParseAddressing("10.0.0.7/24", "auto")})
+	told := FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes("10.0.0.10/24", "10.0.0.9/24", "10.0.0.2/32", "127.0.0.1/8", "fe80::1/64", "ff02::1/128", "2001:db8::5/64")}}
+	configured := FoundAddresses{Slots: told.Slots, Given: map[string]Addressing{"net0": ParseAddressing("10.0.0.9/24", "")}}
+	stale := ConfiguredAddresses(map[string]Addressing{"net0": ParseAddressing("10.0.0.7/24", "auto")})
 	stale.Stale = true
 	for name, test := range map[string]struct {
-		found      Found
+		found      FoundAddresses
 		last, want attr.Value
 	}{
 		"what is told, in its order, those that wander last": {
@@ -123,7 +123,7 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-func TestAddressesAfterAnApply(t *testing.T) {
+func TestSettleAddressesFillsOnlyUnknowns(t *testing.T) {
 	t.Parallel()
 	unknown := types.ListUnknown(types.StringType)
 	before, now := nic("AA", []string{"10.0.0.5"}, nil), nic("BB", []string{"10.0.0.6"}, []string{"2001:db8::6"})
@@ -175,7 +175,7 @@ func TestAddressesAreComplete(t *testing.T) {
 		"another address":                  {"10.0.0.6/24", "", "10.0.0.5/24", false},
 		"the static one":                   {"10.0.0.5/24", "", "10.0.0.5/24", true},
 	} {
-		found := Found{Slots: map[string][]netip.Prefix{"net0": prefixes(test.told)}}
+		found := FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes(test.told)}}
 		if test.ipv4 != "" || test.ipv6 != "" {
 			found.Given = map[string]Addressing{"net0": ParseAddressing(test.ipv4, test.ipv6)}
 		}
@@ -185,7 +185,7 @@ func TestAddressesAreComplete(t *testing.T) {
 	}
 }
 
-func TestStopping(t *testing.T) {
+func TestStopOptionsAndDefaults(t *testing.T) {
 	t.Parallel()
 	stop := func(timeout string, force attr.Value) attr.Value {
 		return StopGroup("VM", "it").Object(map[string]attr.Value{"shutdown_timeout": types.StringValue(timeout), "force": force})
@@ -199,7 +199,7 @@ func TestStopping(t *testing.T) {
 		"configured": {stop("5m", types.BoolValue(false)), 5 * time.Minute, false},
 		"at once":    {stop("0s", types.BoolNull()), 0, true},
 	} {
-		timeout, force := Stopping(settings.Document{Values: map[string]attr.Value{"stop": test.stop}})
+		timeout, force := StopOptions(settings.Document{Values: map[string]attr.Value{"stop": test.stop}})
 		if timeout != test.timeout || force != test.force {
 			t.Errorf("%s: %s, %t", name, timeout, force)
 		}

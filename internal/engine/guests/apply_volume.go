@@ -24,7 +24,7 @@ func (a *Apply) Grow(ctx context.Context, config *guestconfig.Config, sizes map[
 	}
 	for _, slot := range slots {
 		size := settings.BytesOf(sizes[slot])
-		before, err := lifecycle.Grow(ctx, a.Client, a.Guest, a.Spend(), slot, size, progress(ctx))
+		before, err := lifecycle.Grow(ctx, a.Client, a.Guest, a.TakePermission(), slot, size, progress(ctx))
 		if err == nil {
 			err = a.checkSize(ctx, before, slot, size)
 		}
@@ -71,7 +71,7 @@ func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot 
 // Move moves a volume to another storage or converts it to another format, and checks the
 // result. An empty storage or format stays as it is.
 func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
-	if _, err := lifecycle.Move(ctx, a.Client, a.Guest, a.Spend(), slot, storage, format, progress(ctx)); err != nil {
+	if _, err := lifecycle.Move(ctx, a.Client, a.Guest, a.TakePermission(), slot, storage, format, progress(ctx)); err != nil {
 		return fmt.Errorf("move %s: %w", slot, err)
 	}
 	config, err := a.Permit(ctx)

@@ -17,9 +17,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Wanted returns a configuration's values with pending changes merged in and the marker removed
+// EffectiveValues returns a configuration's values with pending changes merged in and the marker removed
 // from the description.
-func Wanted(config *guestconfig.Config) map[string]string {
+func EffectiveValues(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Current)
 	if values == nil {
 		values = map[string]string{}
@@ -35,13 +35,13 @@ func Wanted(config *guestconfig.Config) map[string]string {
 // Configure writes the configuration. The caller interprets the error if PVE rejects a value or the
 // node does not know a key.
 func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
-	own := a.Spend()
+	own := a.TakePermission()
 	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, own, build)
 	if a.unspent = nil; own != nil && !own.Spent() {
 		a.unspent = own
 	}
 	if before != nil {
-		a.note(before)
+		a.recordIdentity(before)
 	}
 	return err
 }
@@ -49,8 +49,8 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 // Writer compares the Terraform configuration with the guest's. It calls create for the initial
 // value of a slot that the guest lacks.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
-	real := Wanted(config)
-	w := &settings.Writer{Applied: a.applied(), Real: real, Now: maps.Clone(real), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+	real := EffectiveValues(config)
+	w := &settings.Writer{Applied: a.applied(), Actual: real, Desired: maps.Clone(real), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		return create(g, slot, settings.Fields(planned))
 	}}
 	w.Object(a.Kind.Table, path.Empty(), "", a.Config.Object(), a.Plan.Object())
@@ -74,14 +74,14 @@ func (a *Apply) applied() settings.Applied {
 // ConfigUpdate turns the result of a comparison into one update, keeps the marker in the
 // description, and records the volumes that the update creates.
 func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker codec.Marker) (proxmox.ConfigUpdate, error) {
-	description, err := codec.JoinDescription(w.Now["description"], marker)
+	description, err := codec.JoinDescription(w.Desired["description"], marker)
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
 	if a.State.Exists() && !a.First && a.State.Values[tagsName].Equal(a.Plan.Values[tagsName]) {
-		w.Now[tagsName] = w.Real[tagsName] // PVE may have lowercased them.
+		w.Desired[tagsName] = w.Actual[tagsName] // PVE may have lowercased them.
 	}
-	w.Now["description"], w.Real["description"] = description, strings.TrimRight(config.Description(), "\n")
+	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
 	update := w.Update()
 	a.Known = append(a.Known, a.Kind.volumeSlots(update.Set)...)
 	return update, nil

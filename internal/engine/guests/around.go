@@ -16,9 +16,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// around groups the settings that PVE stores outside a guest's configuration: HA and replication.
+// clusterServices groups the settings that PVE stores outside a guest's configuration: HA and replication.
 // They have their own API calls, and are read only for guests that have them in the state.
-var around = &settings.Group{Groups: []*settings.Group{haGroup, replicationGroup}}
+var clusterServices = &settings.Group{Groups: []*settings.Group{haGroup, replicationGroup}}
 
 var haGroup = &settings.Group{
 	Name: "ha", Device: "ha",
@@ -83,14 +83,14 @@ var replicationGroup = &settings.Group{
 	},
 }
 
-// hasAround reports whether a document has HA and replication attributes. A template has none.
-func hasAround(d settings.Document) bool { return d.Types[haGroup.Name] != nil }
+// hasServices reports whether a document has HA and replication attributes. A template has none.
+func hasServices(d settings.Document) bool { return d.Types[haGroup.Name] != nil }
 
-// given returns the paths that are set in a configuration.
-func (k *Kind) given(config settings.Document) settings.Applied {
-	given := k.Table.Given(config)
-	if hasAround(config) {
-		maps.Copy(given, around.Given(config))
+// configuredPaths returns the paths that are set in a configuration.
+func (k *Kind) configuredPaths(config settings.Document) settings.Applied {
+	given := k.Table.ConfiguredPaths(config)
+	if hasServices(config) {
+		maps.Copy(given, clusterServices.ConfiguredPaths(config))
 	}
 	return given
 }
@@ -100,9 +100,9 @@ func replicas(d settings.Document) []string {
 	return slices.Sorted(maps.Keys(settings.Entries(d.Values[replicationGroup.Name])))
 }
 
-// readAround reads a guest's HA and replication settings into its state. Unless all is set, it
+// readServices reads a guest's HA and replication settings into its state. Unless all is set, it
 // reads only those that the state already has.
-func readAround(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, all bool) error {
+func readServices(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, all bool) error {
 	r := &settings.Reader{Purpose: settings.Refreshing}
 	if all {
 		r.Purpose = settings.Importing

@@ -15,31 +15,31 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// surround applies the planned replication and HA settings. It runs once the guest has its volumes
+// applyServices applies the planned replication and HA settings. It runs once the guest has its volumes
 // and power state, because HA takes over the guest as it is.
-func (a *Apply) surround(ctx context.Context) error {
-	if a.changesAround(replicationGroup) {
+func (a *Apply) applyServices(ctx context.Context) error {
+	if a.serviceChanged(replicationGroup) {
 		if err := a.replicate(ctx); err != nil {
 			return err
 		}
-		a.keepAround(replicationGroup)
+		a.recordService(replicationGroup)
 	}
-	if !a.changesAround(haGroup) {
+	if !a.serviceChanged(haGroup) {
 		return nil
 	}
 	if settings.IsNull(a.Config.Values[haGroup.Name]) {
 		if err := lifecycle.ReleaseHA(ctx, a.Client, a.Guest); err != nil {
 			return err
 		}
-		a.keepAround(haGroup)
+		a.recordService(haGroup)
 		return nil
 	}
 	return a.setHA(ctx)
 }
 
-// changesAround reports whether g must be written. For a guest that is being created it is always
+// serviceChanged reports whether g must be written. For a guest that is being created it is always
 // written, although an earlier run may already have done so.
-func (a *Apply) changesAround(g *settings.Group) bool {
+func (a *Apply) serviceChanged(g *settings.Group) bool {
 	config, held := a.Config.Values[g.Name], a.State.Values[g.Name]
 	if a.First || a.released {
 		return !settings.IsNull(config) || !settings.IsNull(held)
@@ -47,12 +47,12 @@ func (a *Apply) changesAround(g *settings.Group) bool {
 	return !settings.IsSame(a.Plan.Values[g.Name], held)
 }
 
-// keepAround records that g was written, so that the state has it if the apply fails later.
-func (a *Apply) keepAround(g *settings.Group) {
-	if a.around == nil {
-		a.around = map[string]attr.Value{}
+// recordService records that g was written, so that the state has it if the apply fails later.
+func (a *Apply) recordService(g *settings.Group) {
+	if a.writtenServices == nil {
+		a.writtenServices = map[string]attr.Value{}
 	}
-	a.around[g.Name] = a.Plan.Values[g.Name]
+	a.writtenServices[g.Name] = a.Plan.Values[g.Name]
 }
 
 // setHA puts the guest under HA and waits until it reaches the requested power state. If no state
@@ -65,28 +65,28 @@ func (a *Apply) setHA(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("configure HA: %w", err)
 		}
-		a.reach(own)
+		a.recordPower(own)
 	}
 	power, err := lifecycle.SetHA(ctx, a.Client, a.Guest, func(has map[string]string) (proxmox.ConfigUpdate, error) {
-		update, err := a.compareAround(haGroup, settings.At(haGroup.Name), has, a.Config.Values[haGroup.Name], a.Plan.Values[haGroup.Name])
+		update, err := a.diffService(haGroup, settings.At(haGroup.Name), has, a.Config.Values[haGroup.Name], a.Plan.Values[haGroup.Name])
 		if has == nil && update.Set["state"] == "" {
 			update.Set["state"] = proxmox.HAStarted
 			if a.Status() == PowerStopped {
 				update.Set["state"] = proxmox.HAStopped
 			}
 		}
-		a.keepAround(haGroup)
+		a.recordService(haGroup)
 		return update, err
 	}, a.PowerOptions(ctx))
 	if err != nil {
 		return fmt.Errorf("configure HA: %w", err)
 	}
-	a.reach(power)
+	a.recordPower(power)
 	return nil
 }
 
-// reach records that the guest is running or stopped, if that differs from its last known state.
-func (a *Apply) reach(power lifecycle.PowerState) {
+// recordPower records that the guest is running or stopped, if that differs from its last known state.
+func (a *Apply) recordPower(power lifecycle.PowerState) {
 	if power != "" && (power == lifecycle.PowerStopped) != (a.Status() == PowerStopped) {
 		a.reached, a.Started = string(power), power == lifecycle.PowerRunning
 	}
@@ -103,7 +103,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 	}
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
-			return a.compareAround(replicationGroup, here.AtMapKey(target), has, config[target], planned[target])
+			return a.diffService(replicationGroup, here.AtMapKey(target), has, config[target], planned[target])
 		})
 		if err != nil {
 			return err
@@ -112,11 +112,11 @@ func (a *Apply) replicate(ctx context.Context) error {
 	return nil
 }
 
-// compareAround returns the update for an HA resource or replication job. has is its current
+// diffService returns the update for an HA resource or replication job. has is its current
 // settings in PVE, or nil if it does not exist.
-func (a *Apply) compareAround(g *settings.Group, at path.Path, has map[string]string, config, planned attr.Value) (proxmox.ConfigUpdate, error) {
-	w := &settings.Writer{Applied: a.Applied, Real: has, Now: map[string]string{}}
-	maps.Copy(w.Now, has)
+func (a *Apply) diffService(g *settings.Group, at path.Path, has map[string]string, config, planned attr.Value) (proxmox.ConfigUpdate, error) {
+	w := &settings.Writer{Applied: a.Applied, Actual: has, Desired: map[string]string{}}
+	maps.Copy(w.Desired, has)
 	if has == nil {
 		w.Applied = nil // Whatever was applied before no longer exists.
 	}

@@ -15,10 +15,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// planAround plans HA and replication.
-func (d *Draft) planAround(p settings.Planner, config, state attr.Value) {
-	if hasAround(d.Plan) {
-		d.Plan.Put(p.Object(around, path.Empty(), config, state))
+// planServices plans HA and replication.
+func (d *Draft) planServices(p settings.Planner, config, state attr.Value) {
+	if hasServices(d.Plan) {
+		d.Plan.Put(p.Object(clusterServices, path.Empty(), config, state))
 	}
 }
 
@@ -33,15 +33,15 @@ func haPower(d settings.Document) string {
 	return ""
 }
 
-// changesAround reports whether the plan changes g, which is the HA or the replication group.
-func (d *Draft) changesAround(g *settings.Group) bool {
-	return hasAround(d.Plan) && !settings.IsSame(d.Plan.Values[g.Name], d.State.Values[g.Name])
+// serviceChanged reports whether the plan changes g, which is the HA or the replication group.
+func (d *Draft) serviceChanged(g *settings.Group) bool {
+	return hasServices(d.Plan) && !settings.IsSame(d.Plan.Values[g.Name], d.State.Values[g.Name])
 }
 
-// haActs reports whether the new HA settings will make HA start or stop the guest.
-func (d *Draft) haActs() bool {
+// haChangesPower reports whether the new HA settings will make HA start or stop the guest.
+func (d *Draft) haChangesPower() bool {
 	want := haPower(d.Plan)
-	return d.State.Exists() && d.changesAround(haGroup) && want != "" && (want == PowerStopped) != (d.State.Text("status") == PowerStopped)
+	return d.State.Exists() && d.serviceChanged(haGroup) && want != "" && (want == PowerStopped) != (d.State.Text("status") == PowerStopped)
 }
 
 // checkHAPower rejects a power that conflicts with ha.state.
@@ -57,11 +57,11 @@ func (d *Draft) checkHAPower() {
 // haVerbs maps a power state to HA's action, for messages.
 var haVerbs = map[string]string{PowerRunning: "starts", PowerStopped: "stops"}
 
-// tellHA warns if HA will start or stop the guest during the apply. HA acts every ten seconds.
-func (d *Draft) tellHA() {
+// warnHAPowerChange warns if HA will start or stop the guest during the apply. HA acts every ten seconds.
+func (d *Draft) warnHAPowerChange() {
 	at, want := settings.At("power"), ""
 	switch {
-	case d.haActs():
+	case d.haChangesPower():
 		at, want = settings.At(haGroup.Name).AtName("state"), haPower(d.Plan)
 	case !settings.IsNull(d.State.Values[haGroup.Name]):
 		want = d.Plan.Text("power")
@@ -72,24 +72,24 @@ func (d *Draft) tellHA() {
 	}
 }
 
-// usesAround returns the capabilities that the HA and replication changes require.
-func (d *Draft) usesAround() []tfbase.Use {
+// serviceUses returns the capabilities that the HA and replication changes require.
+func (d *Draft) serviceUses() []tfbase.Use {
 	var uses []tfbase.Use
-	if d.changesAround(haGroup) {
+	if d.serviceChanged(haGroup) {
 		uses = append(uses, tfbase.Use{Capability: "guest.ha", Action: "configure HA for the " + d.Kind.String()})
 	}
-	if d.changesAround(replicationGroup) {
+	if d.serviceChanged(replicationGroup) {
 		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "replicate the " + d.Kind.String()})
 	}
 	return uses
 }
 
-// checkAround checks the HA and replication settings against the cluster.
-func (c *Checker) checkAround(ctx context.Context) {
-	if c.draft.changesAround(haGroup) && !settings.IsNull(c.draft.Config.Values[haGroup.Name]) {
+// checkServices checks the HA and replication settings against the cluster.
+func (c *Checker) checkServices(ctx context.Context) {
+	if c.draft.serviceChanged(haGroup) && !settings.IsNull(c.draft.Config.Values[haGroup.Name]) {
 		c.checkHA(ctx)
 	}
-	if c.draft.changesAround(replicationGroup) {
+	if c.draft.serviceChanged(replicationGroup) {
 		c.checkReplication(ctx)
 	}
 	if len(c.storages) > 0 && (len(replicas(c.draft.Config)) > 0 || c.staysReplicated(ctx)) {
@@ -187,9 +187,9 @@ func (c *Checker) knowsStorages() bool {
 	return false
 }
 
-// leavesOut reports whether the volume whose storage attribute is at the path has replicate =
+// skipsReplication reports whether the volume whose storage attribute is at the path has replicate =
 // false.
-func (c *Checker) leavesOut(at path.Path) bool {
+func (c *Checker) skipsReplication(at path.Path) bool {
 	value := c.draft.Config.Object()
 	for _, step := range at.Steps() {
 		switch step := step.(type) {

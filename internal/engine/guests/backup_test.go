@@ -143,7 +143,7 @@ func TestPowerChangeTimesOutDuringBackup(t *testing.T) {
 			t.Fatal("the container is reported stopped")
 		}
 		g.State.Want(t, protocol.Object{"power": "running", "status": "running"})
-		return d.Mention("waiting for the backup to end") && d.Mention("Sys.Audit on /nodes/pve1")
+		return d.Contains("waiting for the backup to end") && d.Contains("Sys.Audit on /nodes/pve1")
 	})
 }
 

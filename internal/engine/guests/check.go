@@ -31,9 +31,9 @@ type Checker struct {
 	objects privileges.Scope
 	// storages maps each storage that the plan creates volumes on to the attribute that names it.
 	storages map[string]path.Path
-	// told lists the privileges already checked, so that one shared by several uses is reported
+	// checked lists the privileges already checked, so that one shared by several uses is reported
 	// once.
-	told []told
+	checked []checkedNeed
 }
 
 // NewChecker returns nil if the cluster cannot be queried, or if the guest is being replaced, in
@@ -49,16 +49,16 @@ func (r *Resource) NewChecker(ctx context.Context, d *Draft, objects privileges.
 	}
 }
 
-// MayMake reports whether a guest that does not exist yet could be a template that this run
+// MayBePlannedTemplate reports whether a guest that does not exist yet could be a template that this run
 // creates.
-func (c *Checker) MayMake(vmid int) bool {
+func (c *Checker) MayBePlannedTemplate(vmid int) bool {
 	return c.data.Templates != nil && c.data.Templates.VMIDRange.Contains(vmid)
 }
 
 // CheckNew checks a new guest's VMID and pool. It reports whether further checks are possible.
 func (c *Checker) CheckNew(ctx context.Context) bool {
 	d := c.draft
-	if !c.data.RequireVMIDRange(d.Diags) || !c.CanMake(ctx) {
+	if !c.data.RequireVMIDRange(d.Diags) || !c.CanCreate(ctx) {
 		return false
 	}
 	if settings.IsNull(d.Config.Values["vmid"]) {
@@ -79,10 +79,10 @@ func (c *Checker) CheckValues(ctx context.Context) {
 // guest's node. uses lists operations other than setting changes. It reports whether the node is
 // known.
 func (c *Checker) CheckPlaced(ctx context.Context, uses []tfbase.Use) bool {
-	for _, use := range slices.Concat(uses, c.draft.uses(), c.draft.usesAround()) {
+	for _, use := range slices.Concat(uses, c.draft.uses(), c.draft.serviceUses()) {
 		c.can(ctx, use)
 	}
-	c.checkAround(ctx)
+	c.checkServices(ctx)
 	bridges := c.newBridges()
 	if c.Node == "" {
 		return false
@@ -144,7 +144,7 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	d := c.draft
 	vmid := d.Config.Values["vmid"]
 	if settings.IsNull(vmid) {
-		explain.AddError(d.Diags, fmt.Sprintf("allocate a VMID for the %s", d.Kind), c.Client.IDs.Room(ctx))
+		explain.AddError(d.Diags, fmt.Sprintf("allocate a VMID for the %s", d.Kind), c.Client.IDs.CheckAvailable(ctx))
 		return
 	}
 	if vmid.IsUnknown() {
@@ -163,7 +163,7 @@ func (c *Checker) checkVMID(ctx context.Context) {
 		return
 	}
 	if !free {
-		c.refuseTaken(ctx, id)
+		c.rejectTakenVMID(ctx, id)
 		return
 	}
 	if skipped, left, err := c.Client.IDs.Skipped(ctx, id); err == nil && skipped > left {
@@ -173,10 +173,10 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	}
 }
 
-// refuseTaken rejects a VMID that another guest has. A guest with a marker is tolerated: it may be
+// rejectTakenVMID rejects a VMID that another guest has. A guest with a marker is tolerated: it may be
 // the one being replaced, which is destroyed before the VMID is needed. If not, PVE rejects the
 // VMID during the apply.
-func (c *Checker) refuseTaken(ctx context.Context, vmid int) {
+func (c *Checker) rejectTakenVMID(ctx context.Context, vmid int) {
 	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
 	if err == nil && listed {
@@ -245,11 +245,11 @@ func (c *Checker) checkSince(ctx context.Context) {
 				return
 			}
 		}
-		if s.KnownIn(version) {
+		if s.SupportedIn(version) {
 			return
 		}
 		report, latest := d.Diags.AddAttributeError, version
-		if latest.Minor = math.MaxInt; s.KnownIn(latest) {
+		if latest.Minor = math.MaxInt; s.SupportedIn(latest) {
 			report = d.Diags.AddAttributeWarning
 		}
 		report(at, fmt.Sprintf("PVE %s does not support %s", version.Release, at), fmt.Sprintf("It requires PVE %s. Remove it, or upgrade the cluster.", s.Since))

@@ -59,7 +59,7 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 	from, target := d.State.Text("node"), d.Plan.Text("node")
 	here := settings.At("node")
 	if err == nil && refusal == "" {
-		refusal = c.boundByHA(ctx, target)
+		refusal = c.haPlacementConflict(ctx, target)
 	}
 	switch {
 	case apierrors.IsLocked(err):
@@ -78,10 +78,10 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 	return false
 }
 
-// boundByHA explains why the HA manager would move the guest back from target, or returns "". PVE
+// haPlacementConflict explains why the HA manager would move the guest back from target, or returns "". PVE
 // lists such a node as allowed, and does migrate the guest there first. If the token cannot read
 // the binding, the problem only shows up later.
-func (c *Checker) boundByHA(ctx context.Context, target string) string {
+func (c *Checker) haPlacementConflict(ctx context.Context, target string) string {
 	d := c.draft
 	vmid := d.State.Integer("vmid")
 	if listed, ok, err := c.Client.View.Guest(ctx, vmid); err != nil || !ok || listed.HAState == "" {
@@ -125,11 +125,11 @@ func (c *Checker) checkStorages(ctx context.Context) {
 	}
 }
 
-// sees rejects a bridge that the token is not allowed to use. PVE omits such bridges from its list.
-func (c *Checker) sees(ctx context.Context, bridge string) bool {
+// canUseBridge rejects a bridge that the token is not allowed to use. PVE omits such bridges from its list.
+func (c *Checker) canUseBridge(ctx context.Context, bridge string) bool {
 	use := tfbase.Use{
 		Capability: c.draft.Kind.capability("create"), Action: "attach the " + c.draft.Kind.String() + " to " + bridge, Scope: privileges.Scope{"bridge": {bridge}},
-		Spare: func(need privileges.Need) bool { return need.Object() != "bridge" },
+		Skip: func(need privileges.Need) bool { return need.Object() != "bridge" },
 	}
 	return use.Check(ctx, c.Client, c.draft.Diags)
 }
@@ -140,8 +140,8 @@ func (c *Checker) newBridges() map[string]path.Path {
 	d := c.draft
 	wanted := map[string]path.Path{}
 	held := settings.Entries(d.State.Values["network"])
-	inherited, seen := settings.Entries(settings.Fields(d.Has)["network"]), !d.Creates() || d.Has != nil || !d.Kind.Clones(d.Config)
-	if !d.Creates() && d.Has != nil {
+	inherited, seen := settings.Entries(settings.Fields(d.Actual)["network"]), !d.Creates() || d.Actual != nil || !d.Kind.Clones(d.Config)
+	if !d.Creates() && d.Actual != nil {
 		held = inherited
 	}
 	for slot, device := range d.Elements("network") {
@@ -198,7 +198,7 @@ func (c *Checker) checkBridges(ctx context.Context, wanted map[string]path.Path)
 		all = append(all, each.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if !slices.Contains(all, name) && !c.Client.View.Expects("bridge", name, c.Node) && c.sees(ctx, name) {
+		if !slices.Contains(all, name) && !c.Client.View.Expects("bridge", name, c.Node) && c.canUseBridge(ctx, name) {
 			d.Diags.AddAttributeError(wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
 				"The token can use these bridges on that node: "+strings.Join(all, ", ")+".")
 		}

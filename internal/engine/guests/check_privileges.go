@@ -30,7 +30,7 @@ func (d *Draft) uses() []tfbase.Use {
 			}
 		}
 	}
-	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.had(), visit)
+	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.current(), visit)
 	return uses
 }
 
@@ -40,7 +40,7 @@ func addUse(uses []tfbase.Use, use settings.Use, device map[string]attr.Value) [
 	if i < 0 {
 		i = len(uses)
 		scope := privileges.Scope{}
-		uses = append(uses, tfbase.Use{Capability: use.Capability, Action: use.Action, Scope: scope, Spare: func(need privileges.Need) bool {
+		uses = append(uses, tfbase.Use{Capability: use.Capability, Action: use.Action, Scope: scope, Skip: func(need privileges.Need) bool {
 			// An empty drive needs no image, and an unknown value could be anything.
 			return use.Object != "" && need.Object() == use.Object && len(scope[use.Object]) == 0
 		}})
@@ -54,8 +54,8 @@ func addUse(uses []tfbase.Use, use settings.Use, device map[string]attr.Value) [
 	return uses
 }
 
-// CanMake rejects the plan if the token cannot create the guest.
-func (c *Checker) CanMake(ctx context.Context) bool {
+// CanCreate rejects the plan if the token cannot create the guest.
+func (c *Checker) CanCreate(ctx context.Context) bool {
 	kind := c.draft.Kind
 	return c.can(ctx, tfbase.Use{Capability: kind.capability("create"), Action: "create the " + kind.String()})
 }
@@ -63,40 +63,40 @@ func (c *Checker) CanMake(ctx context.Context) bool {
 // can rejects the plan if the token definitely lacks a privilege for use. The scope of use is added
 // to the plan's scope.
 func (c *Checker) can(ctx context.Context, use tfbase.Use) bool {
-	scope, spare := c.scope(ctx), use.Spare
+	scope, spare := c.scope(ctx), use.Skip
 	maps.Copy(scope, use.Scope)
 	use.Scope = scope
-	use.Spare = func(need privileges.Need) bool {
-		return c.spares(need) || spare != nil && spare(need) || !c.tells(need, scope)
+	use.Skip = func(need privileges.Need) bool {
+		return c.skipsNeed(need) || spare != nil && spare(need) || !c.firstCheck(need, scope)
 	}
 	return use.Check(ctx, c.Client, c.draft.Diags)
 }
 
-// spares reports whether the plan does not require need. Bridges are skipped, because PVE lists
+// skipsNeed reports whether the plan does not require need. Bridges are skipped, because PVE lists
 // only those that the token may use.
-func (c *Checker) spares(need privileges.Need) bool {
-	return need.Only != "" && settings.IsNull(c.draft.Config.Values[need.Only]) || need.Privilege == "SDN.Use"
+func (c *Checker) skipsNeed(need privileges.Need) bool {
+	return need.OnlyFor != "" && settings.IsNull(c.draft.Config.Values[need.OnlyFor]) || need.Privilege == "SDN.Use"
 }
 
-// tells records that need was checked for the objects in scope, and reports whether that was the
+// firstCheck records that need was checked for the objects in scope, and reports whether that was the
 // first check for any of them.
-func (c *Checker) tells(need privileges.Need, scope privileges.Scope) bool {
+func (c *Checker) firstCheck(need privileges.Need, scope privileges.Scope) bool {
 	objects := scope[need.Object()]
 	if len(objects) == 0 {
 		objects = []string{""} // Any object of its kind.
 	}
 	fresh := false
 	for _, object := range objects {
-		this := told{need.Path, object, need.Privilege}
-		if !slices.Contains(c.told, this) {
-			c.told, fresh = append(c.told, this), true
+		this := checkedNeed{need.Path, object, need.Privilege}
+		if !slices.Contains(c.checked, this) {
+			c.checked, fresh = append(c.checked, this), true
 		}
 	}
 	return fresh
 }
 
-// told is a privilege that was checked for one object.
-type told struct{ path, object, privilege string }
+// checkedNeed is a privilege that was checked for one object.
+type checkedNeed struct{ path, object, privilege string }
 
 // scope returns the objects that the plan touches, as far as they are known.
 func (c *Checker) scope(ctx context.Context) privileges.Scope {

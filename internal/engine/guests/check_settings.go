@@ -16,7 +16,7 @@ import (
 // EachChange visits the configured settings that are known and differ from the guest's current
 // values or, for a new guest, its inherited ones.
 func (d *Draft) EachChange(visit settings.Visitor) {
-	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.had(), func(s *settings.Setting, at path.Path, planned, held attr.Value) {
+	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.current(), func(s *settings.Setting, at path.Path, planned, held attr.Value) {
 		if changes(s, planned, held) {
 			visit(s, at, planned, held)
 		}
@@ -28,10 +28,10 @@ func changes(s *settings.Setting, planned, held attr.Value) bool {
 	return settings.IsKnown(planned) && (!settings.IsKnown(held) || !s.Form.Same(planned, held))
 }
 
-// had returns the guest's current settings, as far as they are known.
-func (d *Draft) had() attr.Value {
-	if d.Has != nil {
-		return d.Has
+// current returns the guest's current settings, as far as they are known.
+func (d *Draft) current() attr.Value {
+	if d.Actual != nil {
+		return d.Actual
 	}
 	return d.State.Object()
 }
@@ -69,8 +69,8 @@ func (d *Draft) eachRemoval(visit settings.Visitor) {
 // CheckTexts rejects strings that would break out of their field in the guest's configuration.
 func (d *Draft) CheckTexts() {
 	d.Kind.Table.CheckTexts(d.Config, d.State, d.Diags)
-	if hasAround(d.Config) {
-		around.CheckTexts(d.Config, d.State, d.Diags)
+	if hasServices(d.Config) {
+		clusterServices.CheckTexts(d.Config, d.State, d.Diags)
 	}
 }
 
@@ -126,7 +126,7 @@ func (d *Draft) CheckDescription(source string) {
 	if !settings.IsKnown(description) {
 		return
 	}
-	longest := codec.Marker{UID: codec.NewUID(), VMID: validators.MaxVMID, Creating: true, Source: source, Rests: true}
+	longest := codec.Marker{UID: codec.NewUID(), VMID: validators.MaxVMID, Creating: true, Source: source, Stopped: true}
 	if _, err := codec.JoinDescription(settings.TextOf(description), longest); err != nil {
 		d.Diags.AddAttributeError(settings.At("description"), "Invalid description", err.Error())
 	}

@@ -64,7 +64,7 @@ func (c *Checker) ReplicationTargets(ctx context.Context) ([]string, error) {
 // replication, or by a job that is configured elsewhere.
 func (c *Checker) staysReplicated(ctx context.Context) bool {
 	d := c.draft
-	if !hasAround(d.Plan) || d.Creates() {
+	if !hasServices(d.Plan) || d.Creates() {
 		return false
 	}
 	if len(replicas(d.Plan)) > 0 {
@@ -92,7 +92,7 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 		case !used || storage.Type == proxmox.ZFS:
 		case bool(storage.Shared) && d.Creates():
 			shared++
-		case c.leavesOut(at):
+		case c.skipsReplication(at):
 		case bool(storage.Shared):
 			d.Diags.AddAttributeWarning(at, "Volumes on a shared storage are not replicated",
 				fmt.Sprintf("Replication of %s skips its volumes on %s, which all nodes can reach.", d.Kind.Describe(d.State), storage.Storage))

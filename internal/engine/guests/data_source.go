@@ -42,12 +42,12 @@ func NewDataSource(k *Kind) *DataSource {
 // Schema returns the settings of the resource's table, plus the computed attributes.
 func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := map[string]schema.Attribute{}
-	for _, table := range []*settings.Group{d.table, around.Effective()} {
+	for _, table := range []*settings.Group{d.table, clusterServices.Effective()} {
 		for name, attribute := range table.ComputedAttributes() {
 			attributes[name] = attribute
 		}
 	}
-	for name, attribute := range Attributes(Words{}) {
+	for name, attribute := range Attributes(SchemaTexts{}) {
 		if slices.Contains([]string{"addresses", "ipv4_address", "ipv6_address", "reboot_required"}, name) {
 			attributes[name] = attribute
 		}
@@ -111,10 +111,10 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		return
 	}
 	state.Values = state.Nulls()
-	r := &settings.Reader{Values: Wanted(config), Purpose: settings.Importing}
+	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Importing}
 	state.Put(r.Object(d.table, "", nil))
 	guest := proxmox.Guest{Kind: d.kind.Kind, VMID: listed.VMID, Node: listed.Node}
-	explain.AddWarning(&resp.Diagnostics, fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readAround(ctx, client, state, guest, true)))
+	explain.AddWarning(&resp.Diagnostics, fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readServices(ctx, client, state, guest, true)))
 	d.kind.report(state, config, false)
 	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)

@@ -39,7 +39,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 		return ctx, nil, func() {}
 	}
 	r.Data.NoteReplaced(d.State.Integer("vmid"))
-	ctx, cancel := tfbase.Bounded(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
@@ -57,20 +57,20 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		// Check the disks again right before destroying them.
 		Check: func(config *guestconfig.Config) error {
 			if marker, _ := config.Marker(); marker.Source == lifecycle.Reopened {
-				return k.CheckUnknown(state, Everything(config), known)
+				return k.CheckUnknown(state, AllValues(config), known)
 			}
-			return k.checkVolumes(state, Everything(config), known)
+			return k.checkVolumes(state, AllValues(config), known)
 		},
 	}
-	options.ShutdownTimeout, options.ForceStop = Stopping(state)
+	options.ShutdownTimeout, options.ForceStop = StopOptions(state)
 	options.HA, options.Replicas = !settings.IsNull(state.Values[haGroup.Name]), replicas(state)
 	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest, options)
 	if err != nil {
 		explain.AddError(diags, "destroy "+k.Describe(state), err)
 		return false
 	}
-	if destroyed.Stranger != nil {
-		diags.AddWarning(k.Describe(state)+" was already deleted", destroyed.Stranger.Error())
+	if destroyed.Unmanaged != nil {
+		diags.AddWarning(k.Describe(state)+" was already deleted", destroyed.Unmanaged.Error())
 	}
 	warn(diags, k.Describe(state)+" was destroyed with warnings", destroyed.Warnings)
 	return true
@@ -110,7 +110,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 	if client == nil || onDestroy(state, "purge") {
 		return
 	}
-	if reason := managedBy(ctx, client, state); reason != "" {
+	if reason := unmanagedServices(ctx, client, state); reason != "" {
 		diags.AddError(summary+"it is under HA or replicated", reason+" That is not configured here. Nothing was stopped or destroyed. "+
 			"Remove it in Proxmox VE first, or set on_destroy = { purge = true } and apply that first.")
 	}
@@ -120,7 +120,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 // an API call.
 func (k *Kind) isProtected(client *proxmox.Client, state settings.Document) bool {
 	if client != nil {
-		if config, seen := client.View.Seen(k.Kind, state.Text("node"), state.Integer("vmid")); seen {
+		if config, seen := client.View.CachedConfig(k.Kind, state.Text("node"), state.Integer("vmid")); seen {
 			return config.Get("protection") == "1"
 		}
 	}
@@ -216,9 +216,9 @@ func (e *UnknownDisksError) Error() string {
 		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
 }
 
-// Everything returns all values of a configuration, current or pending. Current values take
+// AllValues returns all values of a configuration, current or pending. Current values take
 // precedence.
-func Everything(config *guestconfig.Config) map[string]string {
+func AllValues(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Pending)
 	if values == nil {
 		values = map[string]string{}
@@ -227,9 +227,9 @@ func Everything(config *guestconfig.Config) map[string]string {
 	return values
 }
 
-// managedBy describes the guest's HA resource and replication jobs that are not in its state. Read
+// unmanagedServices describes the guest's HA resource and replication jobs that are not in its state. Read
 // errors are ignored, because PVE rejects the destroy as well.
-func managedBy(ctx context.Context, client *proxmox.Client, state settings.Document) string {
+func unmanagedServices(ctx context.Context, client *proxmox.Client, state settings.Document) string {
 	var reasons []string
 	guest := proxmox.Guest{VMID: state.Integer("vmid"), Node: state.Text("node")}
 	listed, ok, err := client.View.Guest(ctx, guest.VMID)

@@ -105,7 +105,7 @@ func (k *Kind) readopt(ctx context.Context, client *proxmox.Client, state settin
 		return guest // The next read reports the problem.
 	}
 	seen := state.Clone()
-	k.reportAddresses(seen, config, Found{}, nil, false)
+	k.reportAddresses(seen, config, FoundAddresses{}, nil, false)
 	if macs := MACs(state); len(macs) > 0 && maps.Equal(MACs(seen), macs) {
 		guest.SMBIOSUUID, guest.CTime, guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
 		saveAdoption(ctx, private, guest, diags)
@@ -116,7 +116,7 @@ func (k *Kind) readopt(ctx context.Context, client *proxmox.Client, state settin
 // saveAdoption saves the identity by which a guest is recognized until its marker is written.
 func saveAdoption(ctx context.Context, private tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
 	tfbase.SetPrivate(ctx, private, privateAdopting, guest.UID, diags)
-	saveBirth(ctx, private, guest, diags)
+	saveFallbackIdentity(ctx, private, guest, diags)
 }
 
 // search finds the guest that an import ID refers to.
@@ -182,18 +182,18 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 		return proxmox.Guest{}, err
 	}
 	switch {
-	case config.Template() && !s.client.OfTemplates():
+	case config.Template() && !s.client.ManagesTemplates():
 		return proxmox.Guest{}, fmt.Errorf("%s %d is a template, not a regular guest", s.kind, vmid)
-	case s.adopts && s.client.OfTemplates():
+	case s.adopts && s.client.ManagesTemplates():
 		return proxmox.Guest{}, fmt.Errorf("%s %d is in the template_range, and templates cannot be adopted: clone it without importing it", s.kind, vmid)
-	case !config.Template() && s.client.OfTemplates() && !isBeingMade(config):
+	case !config.Template() && s.client.ManagesTemplates() && !isCreating(config):
 		return proxmox.Guest{}, fmt.Errorf("%s %d is not a template", s.kind, vmid)
 	}
 	return s.claim(config)
 }
 
-// isBeingMade reports whether a guest's marker shows its creation as unfinished.
-func isBeingMade(config *guestconfig.Config) bool {
+// isCreating reports whether a guest's marker shows its creation as unfinished.
+func isCreating(config *guestconfig.Config) bool {
 	marker, marked := config.Marker()
 	return marked && marker.Creating
 }
@@ -218,9 +218,9 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 			"the marker, and until then nothing is changed", who, adopt+strconv.Itoa(config.VMID))
 	case marked && s.adopts:
 		return guest, fmt.Errorf("%s already has a marker, uid %s: import it as %d", who, marker.UID, config.VMID)
-	case s.adopts && !guest.Known():
+	case s.adopts && !guest.HasFallbackIdentity():
 		return guest, fmt.Errorf("%s cannot be adopted without its %s, which the provider needs to recognize it until the marker is "+
-			"written: set that in Proxmox VE first", who, s.kind.Birthmark)
+			"written: set that in Proxmox VE first", who, s.kind.FallbackIdentity)
 	case s.adopts:
 		marker.UID = codec.NewUID()
 	}
@@ -239,16 +239,16 @@ func (s *search) absent(ctx context.Context, vmid int) error {
 	return fmt.Errorf("guest %d exists, but the token cannot see it: the privilege VM.Audit on /vms/%d is missing", vmid, vmid)
 }
 
-// SpareConfig removes defaults from a configuration that is generated from a state. Most of a
+// OmitDefaults removes defaults from a configuration that is generated from a state. Most of a
 // guest's settings are at their defaults, and omitted ones are inherited.
-func (r *Resource) SpareConfig(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics) {
+func (r *Resource) OmitDefaults(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics) {
 	d := settings.Load(ctx, *config, diags)
 	if diags.HasError() || !d.Exists() {
 		return
 	}
-	d.Put(r.Kind.Table.Spare(ctx, d.Object()))
-	if hasAround(d) {
-		d.Put(around.Spare(ctx, d.Object()))
+	d.Put(r.Kind.Table.OmitDefaults(ctx, d.Object()))
+	if hasServices(d) {
+		d.Put(clusterServices.OmitDefaults(ctx, d.Object()))
 	}
 	if template, ok := d.Values["template"].(types.Int64); ok && template.ValueInt64() == 0 {
 		d.Values["template"] = types.Int64Null() // An import cannot know the template.

@@ -32,5 +32,5 @@ func (d *Draft) Save(ctx context.Context, resp *resource.ModifyPlanResponse) {
 
 // inherit sets the settings that isOpen selects to the guest's actual values.
 func (k *Kind) inherit(state settings.Document, config *guestconfig.Config, isOpen func(attr.Value) bool) {
-	state.Put(k.Table.Inherit(k.Table.Own(state), k.Everything(Wanted(config)), isOpen))
+	state.Put(k.Table.Inherit(k.Table.Own(state), k.AllSettings(EffectiveValues(config)), isOpen))
 }

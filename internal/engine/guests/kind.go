@@ -22,8 +22,8 @@ type Kind struct {
 	guestconfig.Kind
 	// NameAttribute is the attribute that contains the guest's name.
 	NameAttribute string
-	// Birthmark describes, for messages, what identifies a guest that has no marker.
-	Birthmark string
+	// FallbackIdentity describes, for messages, what identifies a guest that has no marker.
+	FallbackIdentity string
 	// Table contains the settings.
 	Table *settings.Group
 	// Network is the group of network devices. MAC extracts a device's MAC address.
@@ -35,7 +35,7 @@ type Kind struct {
 	Content string
 	// Addresses returns the addresses of a guest's network devices. If asks is set, it queries the
 	// guest once, without waiting. d is the guest's plan or state.
-	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) Found
+	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) FoundAddresses
 	// AddressSources returns the values that a network device's addresses depend on.
 	AddressSources func(d settings.Document, slot string) []attr.Value
 }
@@ -61,8 +61,8 @@ func (k *Kind) isVolume(key, value string) bool {
 	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool { return g.Volume != nil && g.Has(key) && g.Volume(value) })
 }
 
-// Everything reads all settings in a configuration's values into an object of the table's type.
-func (k *Kind) Everything(values map[string]string) attr.Value {
+// AllSettings reads all settings in a configuration's values into an object of the table's type.
+func (k *Kind) AllSettings(values map[string]string) attr.Value {
 	return (&settings.Reader{Values: values, Purpose: settings.Importing}).Object(k.Table, "", nil)
 }
 
@@ -71,9 +71,9 @@ func (k *Kind) Describe(state settings.Document) string {
 	return fmt.Sprintf("%s %d %q", k, state.Integer("vmid"), state.Text(k.NameAttribute))
 }
 
-// waiting returns the sorted names of the attributes whose change from held to planned stays
+// pendingAttributes returns the sorted names of the attributes whose change from held to planned stays
 // pending until the guest's next start.
-func (k *Kind) waiting(planned, held map[string]attr.Value, waits func(settings.Live) bool) []string {
+func (k *Kind) pendingAttributes(planned, held map[string]attr.Value, waits func(settings.Live) bool) []string {
 	var names []string
 	for i := range k.Table.Settings {
 		s := &k.Table.Settings[i]
@@ -92,11 +92,11 @@ func (k *Kind) waiting(planned, held map[string]attr.Value, waits func(settings.
 
 // Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
-	stops := plan.Text("power") == PowerStopped && powers(plan, state)
+	stops := plan.Text("power") == PowerStopped && changesPower(plan, state)
 	if plan.Text("reboot") != rebootAuto || state.Text("status") != PowerRunning || !state.Provisioned() || stops {
 		return false
 	}
-	return len(state.List("reboot_required")) > 0 || len(k.waiting(plan.Values, state.Values, settings.MayWait)) > 0
+	return len(state.List("reboot_required")) > 0 || len(k.pendingAttributes(plan.Values, state.Values, settings.MayWait)) > 0
 }
 
 // progress returns a function that forwards task log lines to Terraform's log.

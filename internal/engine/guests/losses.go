@@ -196,7 +196,7 @@ func (l loss) haRules(ctx context.Context) ([]string, error) {
 	for _, rule := range rules {
 		members := strings.Split(rule["resources"], ",")
 		if slices.Contains(members, sid) && !l.data.IsDestroyed("ha_rule", rule["rule"]) {
-			found = append(found, "HA rule "+rule["rule"]+fate(members))
+			found = append(found, "HA rule "+rule["rule"]+removalEffect(members))
 		}
 	}
 	return found, err
@@ -215,7 +215,7 @@ func (l loss) backupJobs(ctx context.Context) ([]string, error) {
 		switch members := strings.Split(job["vmid"], ","); {
 		case l.data.IsDestroyed("backup_job", job["id"]):
 		case slices.Contains(members, id) && l.guest.Purge:
-			found = append(found, "backup job "+job["id"]+fate(members))
+			found = append(found, "backup job "+job["id"]+removalEffect(members))
 		case slices.Contains(members, id):
 			found = append(found, "backup job "+job["id"]+" (stays, and misses the new guest if that gets another id)")
 		case slices.Contains(strings.Split(job["exclude"], ","), id) && l.replaced:
@@ -225,8 +225,8 @@ func (l loss) backupJobs(ctx context.Context) ([]string, error) {
 	return found, err
 }
 
-// fate describes what happens to a rule or job with these members when one of them is removed.
-func fate(members []string) string {
+// removalEffect describes what happens to a rule or job with these members when one of them is removed.
+func removalEffect(members []string) string {
 	if len(members) == 1 {
 		return " (deleted: this is its only guest)"
 	}

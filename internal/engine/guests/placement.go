@@ -110,7 +110,7 @@ func (r *Resource) CheckNodes(d *Draft, check func()) {
 		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
 			fmt.Sprintf("%s\n\nThe %s is created on %s.", strings.Join(reasons, "\n"), d.Kind, strings.Join(fit, " or ")))
 	}
-	tfbase.PerRun[placements](r.Data).plan(keyOf(d.Config), candidates{nodes: fit, memory: cmp.Or(memoryOf(d.Will()), defaultMemory)})
+	tfbase.PerRun[placements](r.Data).plan(keyOf(d.Config), candidates{nodes: fit, memory: cmp.Or(memoryOf(d.PlannedSettings()), defaultMemory)})
 }
 
 // isAboutNode reports whether a diagnostic applies only to the node that was checked.
@@ -138,8 +138,8 @@ func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
 	return found
 }
 
-// placed calls work, after choosing the node if the guest is new.
-func (a *Apply) placed(ctx context.Context, work func(context.Context) error) error {
+// withPlacement calls work, after choosing the node if the guest is new.
+func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) error) error {
 	if _, isGuest := a.Config.Values[placementName]; !isGuest || a.State.Exists() {
 		return work(ctx)
 	}
@@ -164,7 +164,7 @@ func (a *Apply) place(ctx context.Context) (*placement, error) {
 		planned := run.planned[keyOf(a.Config)]
 		guest.memory = planned.memory
 		var err error
-		if guest.node, err = run.emptiest(ctx, a.Client, planned); err != nil {
+		if guest.node, err = run.leastLoaded(ctx, a.Client, planned); err != nil {
 			return nil, fmt.Errorf("choose its node: %w", err)
 		}
 		a.Plan.Values["node"] = types.StringValue(guest.node)
@@ -182,9 +182,9 @@ func (p *placements) forget(guest *placement) {
 	p.created = slices.DeleteFunc(p.created, func(other *placement) bool { return other == guest })
 }
 
-// emptiest returns the candidate with the lowest share of its memory allocated once it has the
+// leastLoaded returns the candidate with the lowest share of its memory allocated once it has the
 // guest. If the token cannot read the memory of all nodes, they are treated as equal in size.
-func (p *placements) emptiest(ctx context.Context, client *proxmox.Client, of candidates) (string, error) {
+func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of candidates) (string, error) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
 		return "", err

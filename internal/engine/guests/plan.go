@@ -33,9 +33,9 @@ type Draft struct {
 	Imported bool
 	// Adopting is the uid assigned to a guest that is being adopted.
 	Adopting string
-	// Has contains all settings of the guest or, for a new guest, of its source. It is an object of
+	// Actual contains all settings of the guest or, for a new guest, of its source. It is an object of
 	// the table's type, or nil while unknown.
-	Has attr.Value
+	Actual attr.Value
 	// Rebuilds is set if the update recreates the guest under the same VMID.
 	Rebuilds bool
 	// Replaces lists the attributes that force replacement.
@@ -110,8 +110,8 @@ func (d *Draft) NeedsCheck() bool {
 	if d.isGone() || !d.Changes() {
 		return false
 	}
-	if d.ownership == proxmox.Damaged.String() && !d.marks() {
-		d.refuseDamaged()
+	if d.ownership == proxmox.Damaged.String() && !d.writesMarker() {
+		d.rejectLostMarker()
 		return false
 	}
 	return true
@@ -151,22 +151,22 @@ func (d *Draft) PlanSettings() {
 	d.checkHAPower()
 }
 
-// Look loads the guest's actual settings into Has, because the state contains only the configured
+// LoadActual loads the guest's actual settings into Has, because the state contains only the configured
 // ones. Usually the refresh has just read them. Without a refresh, it makes an API call only for a
 // newly configured setting, which may already be in effect.
-func (d *Draft) Look(ctx context.Context) {
+func (d *Draft) LoadActual(ctx context.Context) {
 	if d.Client == nil || d.Plan.Equal(d.State) {
 		return
 	}
 	node, vmid := d.State.Text("node"), d.State.Integer("vmid")
-	config, seen := d.Client.View.Seen(d.Kind.Kind, node, vmid)
+	config, seen := d.Client.View.CachedConfig(d.Kind.Kind, node, vmid)
 	if !seen && d.configuresMore() {
 		var err error
 		config, err = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid)
 		seen = err == nil // On error, the checks are left to PVE.
 	}
 	if seen {
-		d.Has = d.Kind.Everything(Wanted(config))
+		d.Actual = d.Kind.AllSettings(EffectiveValues(config))
 	}
 }
 
@@ -179,14 +179,14 @@ func (d *Draft) configuresMore() bool {
 	return more
 }
 
-// marks reports whether the update writes the marker to an unmarked guest.
-func (d *Draft) marks() bool {
+// writesMarker reports whether the update writes the marker to an unmarked guest.
+func (d *Draft) writesMarker() bool {
 	lost := d.State.Exists() && !settings.IsNull(d.State.Values["marked"]) && !settings.IsTrue(d.State.Values["marked"])
 	return lost && (d.Adopting != "" || settings.IsTrue(d.Plan.Values["restore_marker"]))
 }
 
 func (d *Draft) planMarker() {
-	if !d.marks() {
+	if !d.writesMarker() {
 		return
 	}
 	d.Plan.Values["marked"] = types.BoolValue(true)
@@ -206,17 +206,17 @@ func (d *Draft) planTable(keepLocal bool) {
 	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal}
 	config, state := d.Config.Object(), d.State.Object() // Each call type-checks every value.
 	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), config, state))
-	d.planAround(p, config, state)
+	d.planServices(p, config, state)
 	if d.sameTags {
 		d.Plan.Values[tagsName] = d.State.Values[tagsName]
 	}
 }
 
-// Will returns all settings that the guest will have, configured or not, by attribute name. Those
+// PlannedSettings returns all settings that the guest will have, configured or not, by attribute name. Those
 // that cannot be predicted are unknown.
-func (d *Draft) Will() map[string]attr.Value {
+func (d *Draft) PlannedSettings() map[string]attr.Value {
 	p := settings.Planner{Applied: d.Applied, Whole: true}
-	return settings.Fields(p.Object(d.Kind.Table, path.Empty(), d.Config.Object(), d.Has))
+	return settings.Fields(p.Object(d.Kind.Table, path.Empty(), d.Config.Object(), d.Actual))
 }
 
 func (d *Draft) planPower() {
@@ -253,13 +253,13 @@ func (d *Draft) Device(slot string) string {
 	return settings.TextOf(settings.Entries(d.State.Values["devices"])[slot])
 }
 
-func (d *Draft) refuseDamaged() {
+func (d *Draft) rejectLostMarker() {
 	vmid := d.State.Integer("vmid")
 	marker := codec.Marker{UID: d.State.Text("uid"), VMID: vmid}
 	d.Diags.AddError(fmt.Sprintf("Cannot update %s %d: it has lost its marker", d.Kind.title(), vmid),
 		fmt.Sprintf("It is still the %s that this resource created, judging by its %s, but the marker line is missing from its notes. "+
 			"Set restore_marker = true to rewrite it, or put this line back into the notes in Proxmox VE, and apply again:\n\n%s",
-			d.Kind, d.Kind.Birthmark, marker))
+			d.Kind, d.Kind.FallbackIdentity, marker))
 }
 
 // WarnReplacedImages warns about images that the guest refers to and that this run replaces under

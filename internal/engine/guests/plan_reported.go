@@ -18,25 +18,25 @@ import (
 // PlanReported loads the guest's actual settings, and marks the computed attributes that the
 // changes may affect as unknown.
 func (d *Draft) PlanReported(ctx context.Context) {
-	d.Look(ctx)
+	d.LoadActual(ctx)
 	if d.Unfinished() || d.Rebuilds {
 		d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required", "devices")
-		d.Plan.SetUnknown(addressesUnknown...)
+		d.Plan.SetUnknown(addressAttributes...)
 		return
 	}
-	if len(d.Kind.waiting(d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
+	if len(d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
 		d.Plan.SetUnknown("reboot_required")
 	}
 	if slices.ContainsFunc(d.Kind.Table.Groups, d.changesDevices) {
 		d.planDevices()
 	}
 	if d.Moves() {
-		d.forgetDevices(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values["devices"])))...)
+		d.setDevicesUnknown(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values["devices"])))...)
 		d.Plan.SetUnknown("status")
 	}
-	if d.powers() {
+	if d.changesPower() {
 		d.Plan.SetUnknown("status", "reboot_required")
-		d.tellHA()
+		d.warnHAPowerChange()
 	}
 	d.planAddresses()
 }
@@ -49,13 +49,13 @@ func (d *Draft) PlanApplied(ctx context.Context) {
 	}
 	config, err := d.Config.Object().ToTerraformValue(ctx)
 	decided := err == nil && config.IsFullyKnown() && !d.Rebuilds && !d.Unfinished()
-	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.Kind.given(d.Config), d.Applied) {
+	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.Kind.configuredPaths(d.Config), d.Applied) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 }
 
-// readdressed reports whether a network device's addresses may change.
-func (d *Draft) readdressed(slot string) bool {
+// addressesMayChange reports whether a network device's addresses may change.
+func (d *Draft) addressesMayChange(slot string) bool {
 	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.State, slot), settings.IsSame)
 }
 
@@ -103,7 +103,7 @@ func (d *Draft) planDevices() {
 			return
 		}
 	}
-	d.forgetDevices(changed...)
+	d.setDevicesUnknown(changed...)
 }
 
 // CloudInitDrive returns the slot of PVE's cloud-init drive, or "".
@@ -116,8 +116,8 @@ func CloudInitDrive(devices map[string]attr.Value) string {
 	return ""
 }
 
-// forgetDevices marks devices as unknown.
-func (d *Draft) forgetDevices(slots ...string) {
+// setDevicesUnknown marks devices as unknown.
+func (d *Draft) setDevicesUnknown(slots ...string) {
 	planned := d.Plan.Values["devices"]
 	if !settings.IsKnown(planned) {
 		d.Plan.SetUnknown("devices")
@@ -160,18 +160,18 @@ func (d *Draft) MACsChange() bool {
 	})
 }
 
-// powers reports whether the update changes the guest's power state: when the configured value
+// changesPower reports whether the update changes the guest's power state: when the configured value
 // changes or, with enforce_power, when the actual state differs from it.
-func powers(plan, state settings.Document) bool {
+func changesPower(plan, state settings.Document) bool {
 	power := plan.Values["power"]
 	enforced := settings.IsTrue(plan.Values["enforce_power"]) && !power.Equal(state.Values["status"])
 	return settings.IsKnown(power) && (!power.Equal(state.Values["power"]) || enforced)
 }
 
-// powers reports whether the plan may change the power state, including through an unknown value or
+// changesPower reports whether the plan may change the power state, including through an unknown value or
 // HA.
-func (d *Draft) powers() bool {
-	return d.Plan.Values["power"].IsUnknown() || powers(d.Plan, d.State) || d.haActs()
+func (d *Draft) changesPower() bool {
+	return d.Plan.Values["power"].IsUnknown() || changesPower(d.Plan, d.State) || d.haChangesPower()
 }
 
 // PlanRestart warns that the update may reboot the guest, or else about changes that will stay
@@ -181,41 +181,41 @@ func (d *Draft) PlanRestart() {
 		return
 	}
 	if !d.Kind.Restarts(d.Plan, d.State) {
-		d.planWaiting()
+		d.planPending()
 		return
 	}
 	d.Plan.SetUnknown("reboot_required")
 	why := "pending: " + strings.Join(d.State.List("reboot_required"), ", ")
-	if names := d.Kind.waiting(d.Plan.Values, d.State.Values, settings.MayWait); len(names) > 0 {
+	if names := d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.MayWait); len(names) > 0 {
 		why = "changing: " + strings.Join(names, ", ")
 	}
 	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("%s %d may be restarted", d.Kind.title(), d.State.Integer("vmid")),
 		fmt.Sprintf("The %[1]s is running, and reboot is %[2]q: it is restarted if Proxmox VE cannot apply the change to the running %[1]s (%[3]s).", d.Kind, rebootAuto, why))
 }
 
-// planWaiting warns about changes that stay pending on a running guest. The next plan will be
+// planPending warns about changes that stay pending on a running guest. The next plan will be
 // empty, as if they were in effect.
-func (d *Draft) planWaiting() {
+func (d *Draft) planPending() {
 	if d.State.Text("status") != PowerRunning || d.Plan.Text("power") == PowerStopped {
 		return
 	}
 	planned, held, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits
-	if d.Has != nil {
-		planned, held = d.Will(), settings.Fields(d.Has)
+	if d.Actual != nil {
+		planned, held = d.PlannedSettings(), settings.Fields(d.Actual)
 		waits = settings.WaitsWithout(settings.ItemsOf(held["hotplug"]))
 	}
 	waiting := d.State.List("reboot_required")
-	for _, name := range d.Kind.waiting(planned, held, waits) {
+	for _, name := range d.Kind.pendingAttributes(planned, held, waits) {
 		if !slices.Contains(waiting, name) {
 			waiting = append(waiting, name)
 		}
 	}
-	d.Kind.warnWaiting(d.Diags, d.State.Integer("vmid"), waiting)
+	d.Kind.warnPending(d.Diags, d.State.Integer("vmid"), waiting)
 }
 
-// warnWaiting warns about changes that are pending until the guest's next start. Terraform shows
+// warnPending warns about changes that are pending until the guest's next start. Terraform shows
 // only one of several warnings with the same summary.
-func (k *Kind) warnWaiting(diags *diag.Diagnostics, vmid int, waiting []string) {
+func (k *Kind) warnPending(diags *diag.Diagnostics, vmid int, waiting []string) {
 	// The boot order only matters at the next start anyway.
 	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
 	if len(waiting) == 0 {
@@ -230,15 +230,15 @@ func (k *Kind) warnWaiting(diags *diag.Diagnostics, vmid int, waiting []string) 
 // power state changes.
 func (d *Draft) planAddresses() {
 	if d.nicsChange() {
-		d.Plan.SetUnknown(addressesUnknown...)
+		d.Plan.SetUnknown(addressAttributes...)
 		return
 	}
-	starts, devices, changed := d.powers(), settings.Entries(d.Plan.Values["addresses"]), false
+	starts, devices, changed := d.changesPower(), settings.Entries(d.Plan.Values["addresses"]), false
 	for slot, device := range devices {
 		mac := settings.Fields(device)["mac"]
 		if !d.newMAC(slot).IsNull() {
 			mac = types.StringUnknown()
-		} else if !starts && !d.readdressed(slot) {
+		} else if !starts && !d.addressesMayChange(slot) {
 			continue
 		}
 		unknown := types.ListUnknown(types.StringType)
@@ -246,7 +246,7 @@ func (d *Draft) planAddresses() {
 		changed = true
 	}
 	if changed {
-		d.Plan.SetUnknown(addressesUnknown...)
+		d.Plan.SetUnknown(addressAttributes...)
 		d.Plan.Values["addresses"] = types.MapValueMust(addressType, devices)
 	}
 }

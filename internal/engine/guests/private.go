@@ -30,8 +30,8 @@ const (
 	privateAdopting = "adopting"
 	// privateOwnership stores the guest's ownership state at the last refresh.
 	privateOwnership = "standing"
-	// privateBirth stores the fallback identity, which identifies the guest if its marker is lost.
-	privateBirth = "birth"
+	// privateFallbackIdentity stores the fallback identity, which identifies the guest if its marker is lost.
+	privateFallbackIdentity = "birth"
 	// privateApplied and privateDisks are the legacy location of the applied settings and known
 	// volumes, which are now in the state.
 	privateApplied = "applied"
@@ -52,23 +52,23 @@ func appliedIn(ctx context.Context, state settings.Document, from tfbase.Private
 	return applied, volumes
 }
 
-// birth is a guest's fallback identity: for a VM, values that PVE assigns at creation and never
+// fallbackIdentity is a guest's fallback identity: for a VM, values that PVE assigns at creation and never
 // changes; for a container, its MAC addresses.
-type birth struct {
+type fallbackIdentity struct {
 	SMBIOSUUID string `json:"smbios_uuid,omitempty"`
 	CTime      int64  `json:"ctime,omitempty"`
 	MACs       string `json:"macs,omitempty"`
 }
 
-// SaveBirth saves the fallback identity of the guest that config belongs to.
-func SaveBirth(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
-	saveBirth(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
+// SaveFallbackIdentity saves the fallback identity of the guest that config belongs to.
+func SaveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
+	saveFallbackIdentity(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
 }
 
-func saveBirth(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
-	known := birth{SMBIOSUUID: guest.SMBIOSUUID, CTime: guest.CTime, MACs: guest.MACs}
+func saveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
+	known := fallbackIdentity{SMBIOSUUID: guest.SMBIOSUUID, CTime: guest.CTime, MACs: guest.MACs}
 	if known.SMBIOSUUID != "" || known.MACs != "" {
-		tfbase.SetPrivate(ctx, to, privateBirth, known, diags)
+		tfbase.SetPrivate(ctx, to, privateFallbackIdentity, known, diags)
 	}
 }
 
@@ -85,7 +85,7 @@ func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagno
 
 // GuestOf returns the guest as recorded in state and private state.
 func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
-	born, _ := tfbase.GetPrivate[birth](ctx, private, privateBirth, diags)
+	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)
 	uid := state.Text("uid")
 	if uid == "" {
 		uid, _ = tfbase.GetPrivate[string](ctx, private, privateAdopting, diags)

@@ -20,10 +20,10 @@ type Refresh struct {
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
 	// State is the prior state. Look is the result of inspecting the guest.
-	State   settings.Document
-	Guest   proxmox.Guest
-	Look    proxmox.Look
-	Private PrivateState
+	State      settings.Document
+	Guest      proxmox.Guest
+	Inspection proxmox.Inspection
+	Private    PrivateState
 	// Importing is set for the first read of an imported guest.
 	Importing bool
 	// Inherited is set if settings that are not configured are reported too.
@@ -31,8 +31,8 @@ type Refresh struct {
 
 	kind *Kind
 	resp *resource.ReadResponse
-	// unread is the error for settings that could not be read.
-	unread error
+	// readErr is the error for settings that could not be read.
+	readErr error
 }
 
 // BeginRead inspects the guest within the resource's read timeout. The caller must call the cancel
@@ -49,20 +49,20 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 		SaveIdentity(ctx, resp.Identity, state, diags)
 		return ctx, nil, func() {}
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
-	f := lookFor(ctx, client, r.Kind, state, resp)
+	f := inspectGuest(ctx, client, r.Kind, state, resp)
 	if f != nil {
 		f.Inherited = r.Data.Defaults.ReportInherited
 	}
 	return ctx, f, cancel
 }
 
-// lookFor inspects the guest of a state. It returns nil if the state is to be kept: the guest is
+// inspectGuest inspects the guest of a state. It returns nil if the state is to be kept: the guest is
 // still being created or, with a warning, is unreachable or has lost its marker.
-func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
+func inspectGuest(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
 	diags := &resp.Diagnostics
 	guest := k.GuestOf(ctx, state, resp.Private, diags)
 	if guest.UID == "" {
@@ -74,17 +74,17 @@ func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state setting
 		return nil
 	}
 	f := &Refresh{
-		Client: client, Diags: diags, State: state, Guest: guest, Look: look, Private: resp.Private,
+		Client: client, Diags: diags, State: state, Guest: guest, Inspection: look, Private: resp.Private,
 		Importing: settings.IsNull(state.Values["provisioned"]), kind: k, resp: resp,
 	}
 	tfbase.SetPrivate(ctx, f.Private, privateOwnership, look.Ownership.String(), diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
 	who, problem := k.Describe(state), look.Err(guest)
 	switch look.Ownership {
-	case proxmox.Gone, proxmox.Stranger, proxmox.Ours:
+	case proxmox.Gone, proxmox.Unmanaged, proxmox.Ours:
 		return f
 	case proxmox.Unfinished:
-		if !f.beingMade() {
+		if !f.isBeingCreated() {
 			return f
 		}
 	case proxmox.Damaged:
@@ -106,27 +106,27 @@ func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state setting
 
 // Gone reports whether the guest was deleted, or another guest has its VMID.
 func (f *Refresh) Gone() bool {
-	return f.Look.Ownership == proxmox.Gone || f.Look.Ownership == proxmox.Stranger
+	return f.Inspection.Ownership == proxmox.Gone || f.Inspection.Ownership == proxmox.Unmanaged
 }
 
-// Lost describes what happened to a guest that is gone.
-func (f *Refresh) Lost() string { return f.Look.Err(f.Guest).Error() }
+// GoneReason describes what happened to a guest that is gone.
+func (f *Refresh) GoneReason() string { return f.Inspection.Err(f.Guest).Error() }
 
-// beingMade reports whether PVE is still copying or unpacking volumes. Until it finishes, the
+// isBeingCreated reports whether PVE is still copying or unpacking volumes. Until it finishes, the
 // configuration lacks some of them, so the state keeps the planned values.
-func (f *Refresh) beingMade() bool {
-	lock := f.Look.Config.Lock()
+func (f *Refresh) isBeingCreated() bool {
+	lock := f.Inspection.Config.Lock()
 	return !f.Importing && (lock == "clone" || lock == "create")
 }
 
 // Read returns the refreshed state for the attributes that VMs and containers share.
 func (f *Refresh) Read(ctx context.Context) settings.Document {
-	state, config := f.State.Clone(), f.Look.Config
-	r := &settings.Reader{Values: Wanted(config), Purpose: settings.Refreshing}
+	state, config := f.State.Clone(), f.Inspection.Config
+	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Refreshing}
 	if f.Importing {
 		r.Purpose = settings.Importing
 		_, reinstalling := lifecycle.SwapOf(config)
-		state.Values["provisioned"] = types.BoolValue(f.Look.Ownership != proxmox.Unfinished || reinstalling)
+		state.Values["provisioned"] = types.BoolValue(f.Inspection.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
 	state.Put(r.Object(f.kind.Table, "", f.State.Object()))
@@ -138,10 +138,10 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		state.Values[tagsName] = held
 	}
 	found := f.Guest
-	found.Node = f.Look.Node
-	f.unread = errors.Join(r.Err(), readAround(ctx, f.Client, state, found, f.Importing))
+	found.Node = f.Inspection.Node
+	f.readErr = errors.Join(r.Err(), readServices(ctx, f.Client, state, found, f.Importing))
 	f.kind.report(state, config, false)
-	state.Values["node"] = types.StringValue(f.Look.Node)
+	state.Values["node"] = types.StringValue(f.Inspection.Node)
 	status := f.power(ctx)
 	state.Values["status"] = types.StringValue(status)
 	f.readMarker(ctx, state)
@@ -150,7 +150,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		adopting, _ := settings.AppliedIn(state)
 		state.Values[settings.AppliedName] = adopting.Value(f.kind.Attached(config.Current)) // These volumes were imported with the guest.
 	}
-	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Look.Status.Running())
+	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
 	f.kind.reportAddresses(state, config, addresses, f.State.Values["addresses"], false)
 	f.kind.reportDeprecated(state, nil)
 	return state
@@ -158,13 +158,13 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 
 // Save writes the state that was read.
 func (f *Refresh) Save(ctx context.Context, state settings.Document) {
-	explain.AddWarning(f.Diags, "read all settings of "+f.kind.Describe(state), f.unread)
+	explain.AddWarning(f.Diags, "read all settings of "+f.kind.Describe(state), f.readErr)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
-	SaveBirth(ctx, f.Private, f.Look.Config, f.Diags)
+	SaveFallbackIdentity(ctx, f.Private, f.Inspection.Config, f.Diags)
 }
 
 func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
-	marked := f.Look.Ownership != proxmox.Damaged
+	marked := f.Inspection.Ownership != proxmox.Damaged
 	state.Values["marked"] = types.BoolValue(marked)
 	if marked && settings.IsNull(state.Values["uid"]) {
 		// The adopting run was killed right after writing the marker.
@@ -181,13 +181,13 @@ func (f *Refresh) power(ctx context.Context) string {
 	if last != "" && last != PowerStopped {
 		last = PowerRunning
 	}
-	if f.Client.OwnPower(ctx, f.Look.Config, f.Look.Status, last) == PowerStopped {
+	if f.Client.OwnPower(ctx, f.Inspection.Config, f.Inspection.Status, last) == PowerStopped {
 		return PowerStopped
 	}
 	if f.State.Text("power") != PowerPaused {
 		return PowerRunning
 	}
-	status, err := f.Client.Status(ctx, f.kind.Kind, f.Look.Node, f.Guest.VMID)
+	status, err := f.Client.Status(ctx, f.kind.Kind, f.Inspection.Node, f.Guest.VMID)
 	if err == nil && !status.Paused() {
 		return PowerRunning
 	}

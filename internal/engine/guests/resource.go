@@ -42,8 +42,8 @@ func (r *Resource) defaults() tfbase.Defaults {
 	return r.Data.Defaults
 }
 
-// Stopping returns the guest's shutdown timeout, and whether to force a stop after it.
-func Stopping(d settings.Document) (timeout time.Duration, force bool) {
+// StopOptions returns the guest's shutdown timeout, and whether to force a stop after it.
+func StopOptions(d settings.Document) (timeout time.Duration, force bool) {
 	attributes := settings.Fields(d.Values["stop"])
 	// The value is already validated. It is missing after an import, where the default is fine.
 	timeout, err := time.ParseDuration(settings.TextOf(attributes["shutdown_timeout"]))

@@ -75,7 +75,7 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.
 		return nil
 	}
 	volid := d.Config.Text(restoreFrom)
-	if kind := proxmox.KindOf(volid); kind != d.Kind.Kind {
+	if kind := proxmox.BackupKind(volid); kind != d.Kind.Kind {
 		found := fmt.Sprintf("%q is not a backup", volid)
 		if kind != "" {
 			found = fmt.Sprintf("%s is the backup of a %s", volid, kind)
@@ -96,13 +96,13 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.
 		return nil
 	}
 	if storage == "" {
-		c.checkOrigins(ctx, backup)
+		c.checkOriginalStorages(ctx, backup)
 	}
 	return backup
 }
 
-// checkOrigins checks that the original storages of the backed-up guest still exist.
-func (c *Checker) checkOrigins(ctx context.Context, backup *guestconfig.Config) {
+// checkOriginalStorages checks that the original storages of the backed-up guest still exist.
+func (c *Checker) checkOriginalStorages(ctx context.Context, backup *guestconfig.Config) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
 		c.ExplainNode(ctx, err)
@@ -118,8 +118,8 @@ func (c *Checker) checkOrigins(ctx context.Context, backup *guestconfig.Config) 
 	}
 }
 
-// WarnLacking warns about configured volumes that are missing from the backup.
-func (c *Checker) WarnLacking(slots []string) {
+// WarnMissingFromBackup warns about configured volumes that are missing from the backup.
+func (c *Checker) WarnMissingFromBackup(slots []string) {
 	if len(slots) > 0 {
 		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for "+strings.Join(slots, ", "),
 			"It was excluded from the backup, or added later. It is created empty.")
@@ -132,7 +132,7 @@ func (c *Checker) useOfBackup(volid string) tfbase.Use {
 	storage, _, _ := codec.SplitVolID(volid)
 	return tfbase.Use{
 		Capability: kind.capability("restore"), Action: fmt.Sprintf("restore the %s from its backup", kind),
-		Scope: privileges.Scope{"backup": {storage}, "source": {proxmox.OwnerOf(volid)}},
+		Scope: privileges.Scope{"backup": {storage}, "source": {proxmox.BackupVMID(volid)}},
 	}
 }
 
@@ -153,7 +153,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		// PVE defaults to "local", regardless of the container's original storage.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
-	return a.Take(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
+	return a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
 		Name: a.Plan.Text(a.Kind.NameAttribute), Description: description,
 		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),

@@ -39,16 +39,16 @@ const (
 	removalDestroy = "destroy"
 )
 
-// Words contains the kind-specific phrases for the descriptions of shared attributes.
-type Words struct {
+// SchemaTexts contains the kind-specific phrases for the descriptions of shared attributes.
+type SchemaTexts struct {
 	// Kind is "VM" or "container".
 	Kind string
-	// Made lists the provisioning steps, as participles.
-	Made string
-	// MadeOn describes the default node.
-	MadeOn string
-	// Moves describes how the guest migrates.
-	Moves string
+	// ProvisioningSteps lists the provisioning steps, as participles.
+	ProvisioningSteps string
+	// DefaultNode describes the default node.
+	DefaultNode string
+	// Migration describes how the guest migrates.
+	Migration string
 }
 
 // Recreates returns the sentence for the description of an attribute that
@@ -59,8 +59,8 @@ func Recreates(noun string) string {
 
 // Attributes returns the shared attributes that are not in a kind's table: the guest's location, HA
 // and replication, and computed values.
-func Attributes(w Words) map[string]schema.Attribute {
-	attributes := around.Attributes()
+func Attributes(w SchemaTexts) map[string]schema.Attribute {
+	attributes := clusterServices.Attributes()
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
@@ -69,7 +69,7 @@ func Attributes(w Words) map[string]schema.Attribute {
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s. "+
-				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates it to this one, %s. Migration requires `VM.Migrate`.", w.MadeOn, w.Moves),
+				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates it to this one, %s. Migration requires `VM.Migrate`.", w.DefaultNode, w.Migration),
 		},
 		"allowed_nodes": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
@@ -85,7 +85,7 @@ func Attributes(w Words) map[string]schema.Attribute {
 		},
 		"uid": computed.String("The random id in the guest's marker, the line in its notes that proves that this resource owns it."),
 		"provisioned": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.Made),
+			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
 		},
 		"marked": computed.Bool("Whether the guest's notes contain its marker. A guest without it stays in the state but is not changed; see `restore_marker`."),
 		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration, " +
@@ -109,7 +109,7 @@ func Attributes(w Words) map[string]schema.Attribute {
 // Description returns the description setting.
 func Description(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.AtOnce,
+		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.Immediate,
 		// PVE trims trailing whitespace.
 		Form: settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
 		Doc: fmt.Sprintf("The %s's notes, in Markdown. The provider adds its marker line (`terraform-proxmox-uid=…`), "+
@@ -120,7 +120,7 @@ func Description(kind string) settings.Setting {
 // Tags returns the tags setting.
 func Tags(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "tags", Key: "tags", Place: settings.Whole{}, Live: settings.AtOnce,
+		Name: "tags", Key: "tags", Place: settings.Whole{}, Live: settings.Immediate,
 		Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
 		Doc:  fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
 	}
@@ -132,7 +132,7 @@ var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN, omit it
 // OnBoot returns the on_boot setting.
 func OnBoot(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
+		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.Immediate,
 		Doc: fmt.Sprintf("Whether the %s starts when its node boots.", kind),
 	}
 }
@@ -140,7 +140,7 @@ func OnBoot(kind string) settings.Setting {
 // Protection returns the protection setting. what names the things that it protects.
 func Protection(what string) settings.Setting {
 	return settings.Setting{
-		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
+		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.Immediate,
 		Doc: fmt.Sprintf("Whether to protect %s from deletion.", what),
 	}
 }
@@ -148,7 +148,7 @@ func Protection(what string) settings.Setting {
 // HookScript returns the hook_script setting.
 func HookScript(doc string) settings.Setting {
 	return settings.Setting{
-		Name: "hook_script", Key: "hookscript", Place: settings.Whole{}, Live: settings.AtOnce, Root: settings.Always,
+		Name: "hook_script", Key: "hookscript", Place: settings.Whole{}, Live: settings.Immediate, Root: settings.Always,
 		Form: settings.Text{
 			Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
 			Formats: []settings.Format{settings.Matching(`[A-Za-z][\w.-]*:.*\S`, `the volume id of a snippet, such as "local:snippets/hook.sh"`)},
@@ -243,7 +243,7 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 	turn := func(name, property, doc string) settings.Setting {
 		return settings.Setting{
-			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order"}, Form: settings.Integer{}, Live: settings.AtOnce, Doc: doc,
+			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order"}, Form: settings.Integer{}, Live: settings.Immediate, Doc: doc,
 		}
 	}
 	return &settings.Group{

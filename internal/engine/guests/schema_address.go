@@ -31,15 +31,15 @@ func addressGroup(name, title, example, suffix string, address, gateway validato
 		Name: name, Arrange: arrangeAddress, Doc: "The " + title + " address.",
 		Settings: []settings.Setting{
 			{
-				Name: "address", Live: settings.AtOnce, Place: settings.IPAddress{Prop: ip}, Form: settings.Text{Validators: []validator.String{address}},
+				Name: "address", Live: settings.Immediate, Place: settings.IPAddress{Prop: ip}, Form: settings.Text{Validators: []validator.String{address}},
 				Doc: "A static address with its prefix length, such as `" + example + "`.",
 			},
 			{
-				Name: "gateway", Live: settings.AtOnce, Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
+				Name: "gateway", Live: settings.Immediate, Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
 				Doc: "The gateway of a static address.",
 			},
 			{
-				Name: "method", Live: settings.AtOnce, Place: settings.IPMethod{Prop: ip, Gateway: gw},
+				Name: "method", Live: settings.Immediate, Place: settings.IPMethod{Prop: ip, Gateway: gw},
 				Form: settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
 				Doc:  "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
 			},

@@ -48,8 +48,8 @@ func Waits(d settings.Document) bool {
 	return what != "" && what != WaitNone
 }
 
-// waitPause is the polling interval while waiting for a guest.
-const waitPause = time.Second
+// pollInterval is the polling interval while waiting for a guest.
+const pollInterval = time.Second
 
 // Poll calls ask until it returns true, and keeps waiting while the guest or its agent is
 // unavailable. A permission error or a command that the agent rejects ends the wait with a
@@ -65,7 +65,7 @@ func (a *Apply) Poll(ctx context.Context, what string, ask func() (bool, error))
 		case err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err):
 			return err
 		}
-		if err := a.Client.Clock.Sleep(ctx, waitPause); err != nil {
+		if err := a.Client.Clock.Sleep(ctx, pollInterval); err != nil {
 			return &WaitError{What: what, Err: err}
 		}
 	}

@@ -21,7 +21,7 @@ func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, 
 		seen := make([]proxmox.Object, len(all))
 		for i, each := range all {
 			line := maps.Clone(each)
-			SeenLine(line)
+			NormalizeACLEntry(line)
 			seen[i] = proxmox.Object{"path": line["path"], "role": line["role"], "principal": line["principal"], "propagate": line["propagate"]}
 		}
 		return seen
@@ -43,7 +43,7 @@ func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names
 	if len(going) > 0 {
 		// All objects share one summary, so that the CLI collapses these warnings.
 		c.Diags.AddWarning("ACL entries are deleted with the object that they refer to", "Proxmox VE deletes these with the "+what+", and a new one of that name does not get them back: "+
-			objects.Listed(going)+". You can ignore entries whose proxmox_acl this run also destroys.")
+			objects.JoinNames(going)+". You can ignore entries whose proxmox_acl this run also destroys.")
 	}
 }
 
@@ -56,8 +56,8 @@ var UserIDBytes = settings.Matching(`[^\x{85}\x{a0}]+`, "free of characters that
 // ACLPath is the API path of the ACL entries.
 const ACLPath = "/access/acl"
 
-// SeenLine adds the role and principal attributes to an ACL entry, in the form that users write.
-func SeenLine(line proxmox.Object) {
+// NormalizeACLEntry adds the role and principal attributes to an ACL entry, in the form that users write.
+func NormalizeACLEntry(line proxmox.Object) {
 	line["role"], line["principal"] = line["roleid"], line["ugid"]
 	if line["type"] == "group" {
 		line["principal"] = "@" + line["ugid"]

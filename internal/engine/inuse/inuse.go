@@ -87,7 +87,7 @@ func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, 
 	guests, err := u.guests(ctx, c.Client)
 	explain.AddWarning(c.Diags, "check which guests use "+object, err)
 	if len(guests) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.Listed(guests), outcome))
+		c.Diags.AddWarning(summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.JoinNames(guests), outcome))
 	}
 }
 
@@ -100,9 +100,9 @@ func MoveGuestsFirst(c *objects.Change) string {
 		"move to the new one first. That does not work if the new one has the same name."
 }
 
-// LeftOut returns a predicate for the nodes that a change of the "nodes" attribute removes the
+// RemovedNodes returns a predicate for the nodes that a change of the "nodes" attribute removes the
 // object from, or nil if there are none. An empty set means all nodes.
-func LeftOut(c *objects.Change) func(node string) bool {
+func RemovedNodes(c *objects.Change) func(node string) bool {
 	before, after := c.State.List("nodes"), c.Plan.List("nodes")
 	if !c.State.Exists() || c.Deletes || len(after) == 0 || slices.Contains(after, "") || slices.Equal(before, after) {
 		return nil

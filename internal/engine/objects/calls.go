@@ -11,8 +11,8 @@ import (
 // Calls replace the standard requests for a kind whose API differs from the usual list and item.
 // They must handle lost responses themselves.
 type Calls struct {
-	// Always is set if the object always exists, and only its settings change.
-	Always bool
+	// AlwaysExists is set if the object always exists, and only its settings change.
+	AlwaysExists bool
 	// Read lists objects, each with its identifying keys. With nil names it returns all; otherwise
 	// at least the named one. With refresh set it may use responses cached in this run.
 	Read func(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error)
@@ -23,5 +23,7 @@ type Calls struct {
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error
 }
 
-// IsAlways reports whether the object always exists, so that it is neither created nor imported.
-func (k *Kind) IsAlways() bool { return k.Sections != nil || k.Calls != nil && k.Calls.Always }
+// AlwaysExists reports whether the object always exists, so that it is neither created nor imported.
+func (k *Kind) AlwaysExists() bool {
+	return k.Sections != nil || k.Calls != nil && k.Calls.AlwaysExists
+}

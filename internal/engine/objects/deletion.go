@@ -39,8 +39,8 @@ type Deletion struct {
 // receives the old state, in which the attribute may still be false.
 const privateAllowed = "deletion_allowed"
 
-// checks reports whether there is anything to check.
-func (d *Deletion) checks() bool { return d.Refuse != nil || d.Warn != nil || d.UsedBy != nil }
+// hasChecks reports whether there is anything to check.
+func (d *Deletion) hasChecks() bool { return d.Refuse != nil || d.Warn != nil || d.UsedBy != nil }
 
 // allows reports whether the object's attributes turn [Deletion.Refuse] off.
 func (d *Deletion) allows(object settings.Document) bool {
@@ -71,7 +71,7 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 		return
 	}
 	users, err := k.Deletion.UsedBy(ctx, c)
-	explain.AddWarning(c.Diags, "check what uses "+k.called(c.State), err)
+	explain.AddWarning(c.Diags, "check what uses "+k.describe(c.State), err)
 	if len(users) == 0 {
 		return
 	}
@@ -83,7 +83,7 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 	outcome := cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")
 	c.Diags.AddWarning("Replacing "+k.withArticle()+" that is in use",
 		fmt.Sprintf("The %s is used by %s. Terraform deletes it before it updates what uses it. %s\n\n%s",
-			k.called(c.State), Listed(users), outcome, cmp.Or(k.Deletion.Remedy, remedy)))
+			k.describe(c.State), JoinNames(users), outcome, cmp.Or(k.Deletion.Remedy, remedy)))
 }
 
 const createFirst = "Unless it is set already, add this to the resource, so that its users move to the new one first:\n  lifecycle { create_before_destroy = true }"
@@ -99,26 +99,26 @@ func (k *Kind) mayDelete(ctx context.Context, client *proxmox.Client, state sett
 
 // addDeleteError reports a deletion that PVE rejected, and names the objects that use this one.
 func (k *Kind) addDeleteError(ctx context.Context, client *proxmox.Client, state settings.Document, refusal error, diags *diag.Diagnostics) {
-	action := "delete " + k.called(state)
-	if refusal != nil && k.Deletion.UsedBy != nil && k.Deletion.Breaks == "" && !apierrors.IsPermission(refusal) && !apierrors.IsLostAnswer(refusal) {
+	action := "delete " + k.describe(state)
+	if refusal != nil && k.Deletion.UsedBy != nil && k.Deletion.Breaks == "" && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
 		users, _ := k.Deletion.UsedBy(ctx, &Change{Client: client, State: state, Diags: diags, Deletes: true, kind: k})
 		if len(users) > 0 {
 			diags.AddError("Cannot "+action+": it is in use",
 				fmt.Sprintf("%v\n\nIt is used by %s. To destroy it, remove these first. To rename or replace it: %s",
-					refusal, Listed(users), cmp.Or(k.Deletion.Remedy, createFirst)))
+					refusal, JoinNames(users), cmp.Or(k.Deletion.Remedy, createFirst)))
 			return
 		}
 	}
 	explain.AddError(diags, action, refusal)
 }
 
-// mostListed is the maximum number of names in a message.
-const mostListed = 20
+// maxListed is the maximum number of names in a message.
+const maxListed = 20
 
-// Listed joins names for a message, and abbreviates a long list with a count.
-func Listed(names []string) string {
-	if len(names) > mostListed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostListed], ", "), len(names)-mostListed)
+// JoinNames joins names for a message, and abbreviates a long list with a count.
+func JoinNames(names []string) string {
+	if len(names) > maxListed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
 	}
 	return strings.Join(names, ", ")
 }

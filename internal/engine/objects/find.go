@@ -17,12 +17,12 @@ import (
 // see.
 func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Document, refresh bool) (found proxmox.Object, there bool, err error) {
 	if k.Sections != nil {
-		return k.gather(ctx, client, k.names(d), k.keysOf(d), refresh)
+		return k.readSections(ctx, client, k.names(d), k.keysOf(d), refresh)
 	}
 	names := k.names(d)
 	if k.Calls != nil {
 		all, err := k.Calls.Read(ctx, client, names, refresh)
-		found, there = k.among(all, names)
+		found, there = k.findIn(all, names)
 		return found, there, err
 	}
 	if k.List != "" && (k.Lookup == InList || k.Lookup == ItemOnChange && refresh) {
@@ -36,7 +36,7 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 	}
 	if strings.Contains(string(k.Item), "{type}") && names["type"] == "" {
 		all, err := client.Objects.Read(ctx, k.List, names, nil) // An import id has no type.
-		entry, listed := k.among(all, names)
+		entry, listed := k.findIn(all, names)
 		if err != nil || !listed {
 			return nil, false, err
 		}
@@ -57,15 +57,15 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 	if len(all) == 1 {
 		maps.Copy(all[0], names) // The response may omit the identifying keys.
 	}
-	found, there = k.among(all, names)
+	found, there = k.findIn(all, names)
 	return found, there, nil
 }
 
-// among returns the object with the given identifying keys.
-func (k *Kind) among(all []proxmox.Object, names map[string]string) (proxmox.Object, bool) {
+// findIn returns the object with the given identifying keys.
+func (k *Kind) findIn(all []proxmox.Object, names map[string]string) (proxmox.Object, bool) {
 	for _, each := range all {
 		for _, object := range k.parts(each) {
-			if has(object, names) {
+			if hasKeys(object, names) {
 				return object, true
 			}
 		}
@@ -73,7 +73,7 @@ func (k *Kind) among(all []proxmox.Object, names map[string]string) (proxmox.Obj
 	return nil, false
 }
 
-func has(object proxmox.Object, names map[string]string) bool {
+func hasKeys(object proxmox.Object, names map[string]string) bool {
 	for key, name := range names {
 		if object[key] != name {
 			return false
@@ -115,7 +115,7 @@ func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, di
 	d.Put(reader.Object(&k.Settings, "", d.Object()))
 	k.onlyType(d, found)
 	if err := reader.Err(); err != nil {
-		diags.AddError("Cannot read "+k.called(d)+": unexpected value in the response of Proxmox VE", err.Error())
+		diags.AddError("Cannot read "+k.describe(d)+": unexpected value in the response of Proxmox VE", err.Error())
 	}
 	return d
 }

@@ -43,7 +43,7 @@ func (k *Kind) index(listing *proxmox.Listing, keys []string) map[string]proxmox
 func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) (found proxmox.Object, there bool, err error) {
 	if !refresh {
 		all, err := client.Objects.Read(ctx, k.List, names, k.Query)
-		found, there = k.among(all, names)
+		found, there = k.findIn(all, names)
 		return found, there, err
 	}
 	listing, err := client.View.Listing(ctx, k.List, names, k.Query)
@@ -55,25 +55,25 @@ func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[str
 	return found, there, nil
 }
 
-// knownFacts caches the entries of a PutOnly kind as this run has read and changed them, because
+// entryCache caches the entries of a PutOnly kind as this run has read and changed them, because
 // PVE has no request that reads a single one. The cache only ever lets a change proceed, which is
 // safe because adding and removing an entry are idempotent. Anything that would stop a change is
 // read again.
-type knownFacts struct {
+type entryCache struct {
 	mu    sync.Mutex
 	byKey map[string]proxmox.Object
 }
 
-// withFacts calls use with the cached entries, locked, and the key of the document's entry.
-func (k *Kind) withFacts(ctx context.Context, client *proxmox.Client, d settings.Document, use func(facts map[string]proxmox.Object, key string)) error {
+// withCachedEntries calls use with the cached entries, locked, and the key of the document's entry.
+func (k *Kind) withCachedEntries(ctx context.Context, client *proxmox.Client, d settings.Document, use func(facts map[string]proxmox.Object, key string)) error {
 	names := k.names(d)
 	keys := slices.Sorted(maps.Keys(names))
-	known, err := proxmox.Remember(ctx, client.View, k.Name, func(ctx context.Context) (*knownFacts, error) {
+	known, err := proxmox.Remember(ctx, client.View, k.Name, func(ctx context.Context) (*entryCache, error) {
 		listing, err := client.View.Listing(ctx, k.List, nil, k.Query)
 		if err != nil {
 			return nil, err
 		}
-		return &knownFacts{byKey: maps.Clone(k.index(listing, keys))}, nil
+		return &entryCache{byKey: maps.Clone(k.index(listing, keys))}, nil
 	})
 	if err != nil {
 		return err
@@ -84,17 +84,17 @@ func (k *Kind) withFacts(ctx context.Context, client *proxmox.Client, d settings
 	return nil
 }
 
-// noteFact records in the cache that this run adds or removes an entry.
-func (k *Kind) noteFact(ctx context.Context, client *proxmox.Client, d settings.Document, holds bool) error {
-	return k.withFacts(ctx, client, d, func(facts map[string]proxmox.Object, key string) {
+// cacheEntry records in the cache that this run adds or removes an entry.
+func (k *Kind) cacheEntry(ctx context.Context, client *proxmox.Client, d settings.Document, holds bool) error {
+	return k.withCachedEntries(ctx, client, d, func(facts map[string]proxmox.Object, key string) {
 		if delete(facts, key); holds {
 			facts[key] = k.names(d)
 		}
 	})
 }
 
-func (k *Kind) knownFact(ctx context.Context, client *proxmox.Client, d settings.Document) (found proxmox.Object, err error) {
-	err = k.withFacts(ctx, client, d, func(facts map[string]proxmox.Object, key string) { found = facts[key] })
+func (k *Kind) cachedEntry(ctx context.Context, client *proxmox.Client, d settings.Document) (found proxmox.Object, err error) {
+	err = k.withCachedEntries(ctx, client, d, func(facts map[string]proxmox.Object, key string) { found = facts[key] })
 	return found, err
 }
 
@@ -105,7 +105,7 @@ func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.D
 		return false, nil // This run restored the entry itself.
 	}
 	if k.Updates == PutOnly {
-		if known, err := k.knownFact(ctx, client, d); known == nil {
+		if known, err := k.cachedEntry(ctx, client, d); known == nil {
 			return false, err
 		}
 	}
@@ -118,11 +118,11 @@ func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.D
 func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state settings.Document) (found proxmox.Object, there bool, err error) {
 	if k.Updates == PutOnly {
 		var unread diag.Diagnostics
-		if known, _ := k.knownFact(ctx, client, state); known != nil && len(k.changedSince(state, k.read(state, known, false, &unread))) == 0 {
+		if known, _ := k.cachedEntry(ctx, client, state); known != nil && len(k.changedSince(state, k.read(state, known, false, &unread))) == 0 {
 			return known, true, nil
 		}
 	}
-	return k.find(client.Proving(ctx), client, state, false)
+	return k.find(client.RequireQuorum(ctx), client, state, false)
 }
 
 // mayChange checks the token's privileges. An apply plans each resource again after every change,

@@ -223,12 +223,12 @@ func (k *Kind) id(d settings.Document) string {
 	return id
 }
 
-// quoted matches a placeholder after [regexp.QuoteMeta].
-var quoted = regexp.MustCompile(`\\\{\w+\\\}`)
+// quotedPlaceholder matches a placeholder after [regexp.QuoteMeta].
+var quotedPlaceholder = regexp.MustCompile(`\\\{\w+\\\}`)
 
 // parseID extracts the identifying attributes from an import id.
 func (k *Kind) parseID(id string) (values map[string]string, ok bool) {
-	form := quoted.ReplaceAllString(regexp.QuoteMeta(k.ID), "(.+?)")
+	form := quotedPlaceholder.ReplaceAllString(regexp.QuoteMeta(k.ID), "(.+?)")
 	form = strings.Replace(form, "(.+?)!", "(.+)!", 1) // A user id may contain "!" too.
 	found := regexp.MustCompile("^" + form + "$").FindStringSubmatch(id)
 	if found == nil {

@@ -62,7 +62,7 @@ func TestBackupJobIsComparedAsPVEStoresIt(t *testing.T) {
 	}
 }
 
-func TestWhatOnlyPVE9HasIsRefusedInThePlan(t *testing.T) {
+func TestPVE9SettingsFailThePlanOnPVE8(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.LabOf(t, "8.4")
 	_, diagnostics := lab.Manage(t, "proxmox_cluster_options").Plan(t, o{"replication": o{"type": "insecure"}})

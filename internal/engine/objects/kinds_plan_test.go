@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestSayingNothing expects no diff for empty values, and for values that PVE normalizes.
-func TestSayingNothing(t *testing.T) {
+// TestEmptyValuesCauseNoDiff expects no diff for empty values, and for values that PVE normalizes.
+func TestEmptyValuesCauseNoDiff(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	job := protocol.Object{"id": "nightly", "schedule": "02:30", "storage": "local", "all": true}
@@ -29,9 +29,9 @@ func TestSayingNothing(t *testing.T) {
 	}
 }
 
-// TestRefusedEarly expects the plan to reject values that PVE would reject at apply, or replace
+// TestInvalidValuesFailThePlan expects the plan to reject values that PVE would reject at apply, or replace
 // with its default.
-func TestRefusedEarly(t *testing.T) {
+func TestInvalidValuesFailThePlan(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	for says, devices := range map[string][]any{

@@ -12,9 +12,9 @@ import (
 // inRange configures a provider that may create guests.
 var inRange = protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20999}}
 
-// TestMadeInTheSameRun plans and applies resources that use a storage or network of the same run.
+// TestReferenceToObjectOfTheSameRun plans and applies resources that use a storage or network of the same run.
 // Without that storage or network the plan must fail.
-func TestMadeInTheSameRun(t *testing.T) {
+func TestReferenceToObjectOfTheSameRun(t *testing.T) {
 	t.Parallel()
 	type made struct {
 		kind   string
@@ -80,9 +80,9 @@ func TestMadeInTheSameRun(t *testing.T) {
 	}
 }
 
-// TestWaitingVNet checks that guests may use a pending VNet of an earlier run if this run applies
+// TestPendingVNetNeedsSDNApply checks that guests may use a pending VNet of an earlier run if this run applies
 // it.
-func TestWaitingVNet(t *testing.T) {
+func TestPendingVNetNeedsSDNApply(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", inRange)
 	objecttest.Settle(t, lab, lab.Manage(t, "proxmox_sdn_zone"), protocol.Object{"name": "lab", "vlan": protocol.Object{"bridge": "vmbr0"}})

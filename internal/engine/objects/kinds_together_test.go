@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestDeletedTogether deletes a user after its group, which PVE has removed from the user's groups.
-func TestDeletedTogether(t *testing.T) {
+// TestDeleteUserAfterItsGroup deletes a user after its group, which PVE has removed from the user's groups.
+func TestDeleteUserAfterItsGroup(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	group, user := lab.Manage(t, "proxmox_group"), lab.Manage(t, "proxmox_user")
@@ -21,8 +21,8 @@ func TestDeletedTogether(t *testing.T) {
 	objecttest.Settle(t, lab, user, nil)
 }
 
-// TestUnseenIsNotGone keeps an ACL entry in the state when the token may no longer see it.
-func TestUnseenIsNotGone(t *testing.T) {
+// TestHiddenACLEntryStaysInState keeps an ACL entry in the state when the token may no longer see it.
+func TestHiddenACLEntryStaysInState(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	objecttest.Settle(t, lab, lab.Manage(t, "proxmox_user"), protocol.Object{"user_id": "ann@pve"})
@@ -37,8 +37,8 @@ func TestUnseenIsNotGone(t *testing.T) {
 	objecttest.Settle(t, lab, line, nil)
 }
 
-// TestSecretFile checks that secret_file never overwrites an unrelated file.
-func TestSecretFile(t *testing.T) {
+// TestSecretFileDoesNotOverwrite checks that secret_file never overwrites an unrelated file.
+func TestSecretFileDoesNotOverwrite(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	file := filepath.Join(t.TempDir(), "notes")

@@ -29,10 +29,10 @@ func (l *List) List(ctx context.Context, req list.ListRequest, stream *list.List
 		return
 	}
 	search := listing.Search{
-		Kind: &l.Resource, Doing: "list " + l.Kind.plural(), Timeout: l.Data.Timeouts.Read,
+		Kind: &l.Resource, Action: "list " + l.Kind.plural(), Timeout: l.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) { return l.Kind.candidates(ctx, client) },
 	}
-	search.Into(ctx, req, stream)
+	search.Stream(ctx, req, stream)
 }
 
 func (k *Kind) candidates(ctx context.Context, client *proxmox.Client) ([]listing.Candidate, error) {

@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// privateHeld records the id of the resource's object, so that a forced replacement can recognize
+// privateObjectID records the id of the resource's object, so that a forced replacement can recognize
 // it.
-const privateHeld = "held"
+const privateObjectID = "held"
 
 // ModifyPlan plans the configured attributes and no others. A plan without changes sends no
 // request.
@@ -43,13 +43,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	change.reapplies = r.planReapply(req, &change)
 	change.Plan.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
 	if change.State.Exists() {
-		resp.RequiresReplace = append(resp.RequiresReplace, replaced(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
+		resp.RequiresReplace = append(resp.RequiresReplace, forcingReplacement(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
 		change.Deletes = len(resp.RequiresReplace) > 0
 	}
-	held, _ := tfbase.GetPrivate[string](ctx, req.Private, privateHeld, &resp.Diagnostics)
+	held, _ := tfbase.GetPrivate[string](ctx, req.Private, privateObjectID, &resp.Diagnostics)
 	if change.State.Exists() {
 		held = r.Kind.id(change.State)
-		tfbase.SetPrivate(ctx, resp.Private, privateHeld, held, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateObjectID, held, &resp.Diagnostics)
 	}
 	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
 		tfbase.SetPrivate(ctx, resp.Private, privateAllowed, true, &resp.Diagnostics)
@@ -74,7 +74,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 		return
 	}
 	change.Client = r.Client(change.Diags)
-	if r.Kind.Versions.Since+r.Kind.Versions.Until > 0 && !r.isKnown(ctx, change) {
+	if r.Kind.Versions.Since+r.Kind.Versions.Until > 0 && !r.isSupported(ctx, change) {
 		return
 	}
 	object := change.Plan
@@ -96,7 +96,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 // checkForcedReplacement checks the deletion of an object that is tainted, or named by -replace or
 // replace_triggered_by. The CLI plans these without their state, so the object is read from PVE.
 func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
-	if !r.Kind.Deletion.checks() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+	if !r.Kind.Deletion.hasChecks() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
 	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete checks again, and reports any error.
@@ -109,18 +109,20 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 
 // use returns the privileges that managing the object needs.
 func (k *Kind) use(object settings.Document) tfbase.Use {
-	use := tfbase.Use{Capability: k.Name, Action: "manage " + k.called(object), Scope: privileges.Scope{}}
+	use := tfbase.Use{Capability: k.Name, Action: "manage " + k.describe(object), Scope: privileges.Scope{}}
 	for scope, name := range k.Scopes {
 		if text := object.Text(name); text != "" {
 			use.Scope[scope] = []string{text}
 		}
 	}
-	use.Spare = func(need privileges.Need) bool { return need.Only != "" && settings.IsNull(object.Values[need.Only]) }
+	use.Skip = func(need privileges.Need) bool {
+		return need.OnlyFor != "" && settings.IsNull(object.Values[need.OnlyFor])
+	}
 	return use
 }
 
-// isKnown reports whether the cluster's version supports the kind, and adds an error if not.
-func (r *Resource) isKnown(ctx context.Context, change *Change) bool {
+// isSupported reports whether the cluster's version supports the kind, and adds an error if not.
+func (r *Resource) isSupported(ctx context.Context, change *Change) bool {
 	version, err := change.Client.Cluster.Version(ctx)
 	if err != nil {
 		explain.AddError(change.Diags, "read the version of Proxmox VE", err)
@@ -146,7 +148,7 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 		if s.Since == "" || settings.IsKnown(planned) && s.Form.Print(planned) == "" {
 			return
 		}
-		if version, err := c.Client.Cluster.Version(ctx); err == nil && !s.KnownIn(version) {
+		if version, err := c.Client.Cluster.Version(ctx); err == nil && !s.SupportedIn(version) {
 			c.Diags.AddAttributeError(at, "Attribute not supported by this version of Proxmox VE",
 				fmt.Sprintf("%s needs Proxmox VE %s or later, and this is %s. Remove it, or upgrade the cluster.", at, s.Since, version))
 		}
@@ -157,22 +159,22 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 // it may be this same resource: the CLI plans a tainted resource as a plain create. That gets a
 // warning, and the apply fails if the object still exists.
 func (r *Resource) checkNew(ctx context.Context, change *Change) {
-	if r.Kind.IsAlways() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+	if r.Kind.AlwaysExists() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
 	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
-	if there && !r.Data.IsHeld(r.Kind.called(change.Plan)) {
+	if there && !r.Data.IsManaged(r.Kind.describe(change.Plan)) {
 		r.Kind.addExists(change.Diags, change.Plan)
 		return
 	}
 	if there {
 		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), "An existing "+r.Kind.Noun+" is planned to be created again",
-			"A resource manages the "+r.Kind.called(change.Plan)+" already. If it is this one and is tainted, the object is destroyed first; `terraform untaint` keeps it. "+
+			"A resource manages the "+r.Kind.describe(change.Plan)+" already. If it is this one and is tainted, the object is destroyed first; `terraform untaint` keeps it. "+
 				"If the resource has only changed its address, add a moved block, and nothing is recreated.")
 		r.checkForcedReplacement(ctx, change)
 	}
-	explain.AddError(change.Diags, "check whether "+r.Kind.called(change.Plan)+" exists", err)
-	if err == nil && !r.Data.Claim(r.Kind.called(change.Plan)) {
+	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)
+	if err == nil && !r.Data.Claim(r.Kind.describe(change.Plan)) {
 		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources would create the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be managed by one resource only. Remove one of them.")
 	}
 }

@@ -29,11 +29,11 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 	return reapplies
 }
 
-// changeOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
-func (r *Resource) changeOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+// updateOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
+func (r *Resource) updateOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	k := r.Kind
 	if k.Updates == PutOnly {
-		_, err := k.make(ctx, client, config, plan) // The same PUT updates and restores.
+		_, err := k.create(ctx, client, config, plan) // The same PUT updates and restores.
 		return err
 	}
 	if k.Guests != nil && (r.IsReplaced(k.Guests(state)...) || !slices.Equal(k.Guests(state), k.Guests(plan))) {
@@ -42,9 +42,9 @@ func (r *Resource) changeOrRestore(ctx context.Context, client *proxmox.Client, 
 			return err
 		}
 		if !there {
-			_, err := k.make(ctx, client, config, plan)
+			_, err := k.create(ctx, client, config, plan)
 			return err
 		}
 	}
-	return k.change(ctx, client, config, plan, state)
+	return k.update(ctx, client, config, plan, state)
 }

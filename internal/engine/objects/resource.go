@@ -62,12 +62,12 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts().Create, r.Data.Timeouts.Create, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts().Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
-	action := "create " + r.Kind.called(plan)
+	action := "create " + r.Kind.describe(plan)
 	there, err := r.Kind.isTaken(ctx, client, plan, false)
-	if there && !r.Kind.IsAlways() {
+	if there && !r.Kind.AlwaysExists() {
 		r.Kind.addExists(&resp.Diagnostics, plan)
 		return
 	}
@@ -75,22 +75,22 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	told, err := r.Kind.make(ctx, client, config, plan)
+	told, err := r.Kind.create(ctx, client, config, plan)
 	if apierrors.IsExists(err) {
 		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
 		return
 	}
-	lost := apierrors.IsLostAnswer(err) && r.Kind.KeepResponse == nil
-	if err != nil && (!lost || !r.Kind.holds(ctx, client, plan)) {
+	lost := apierrors.IsLostResponse(err) && r.Kind.KeepResponse == nil
+	if err != nil && (!lost || !r.Kind.matchesPlan(ctx, client, plan)) {
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	made := r.Kind.settle(ctx, client, plan, told, &resp.Diagnostics)
+	made := r.Kind.resolveUnknown(ctx, client, plan, told, &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
-	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.called(made), r.Kind.after(ctx, client, made))
+	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), r.Kind.after(ctx, client, made))
 	if r.Kind.KeepResponse != nil {
-		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.called(made), r.Kind.KeepResponse(made, told))
+		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.describe(made), r.Kind.KeepResponse(made, told))
 	}
 	r.Kind.inspect(ctx, client, made, &resp.Diagnostics)
 }
@@ -112,27 +112,27 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
 	imported, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
 	var found proxmox.Object
-	there, err := client.Seek(ctx, func(ctx context.Context) (there bool, err error) {
+	there, err := client.FindWithQuorum(ctx, func(ctx context.Context) (there bool, err error) {
 		found, there, err = r.Kind.find(ctx, client, state, true)
 		return there, err
 	})
 	switch {
 	case apierrors.IsUnavailable(err) && !imported:
-		explain.AddWarning(&resp.Diagnostics, "read "+r.Kind.called(state)+"; its last known state is kept", err)
+		explain.AddWarning(&resp.Diagnostics, "read "+r.Kind.describe(state)+"; its last known state is kept", err)
 	case err != nil:
-		explain.AddError(&resp.Diagnostics, "read "+r.Kind.called(state), err)
-	case !there && r.Kind.mayHide(ctx, client, state):
-		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.called(state)+" still exists: the token lacks privileges",
+		explain.AddError(&resp.Diagnostics, "read "+r.Kind.describe(state), err)
+	case !there && r.Kind.mayBeHidden(ctx, client, state):
+		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.describe(state)+" still exists: the token lacks privileges",
 			"Proxmox VE hides it from a token without the privileges to manage it. Grant them again. The last known state is kept.")
 	case !there:
 		resp.State.RemoveResource(ctx)
 	default:
-		r.Data.Hold(r.Kind.called(state))
+		r.Data.NoteManaged(r.Kind.describe(state))
 		tfbase.DropPrivate(ctx, resp.Private, privateImported, &resp.Diagnostics)
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
@@ -142,9 +142,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 }
 
-// mayHide reports whether an object that no list contains may still exist. PVE omits what the token
+// mayBeHidden reports whether an object that no list contains may still exist. PVE omits what the token
 // may not see, and some kinds can only be read from lists.
-func (k *Kind) mayHide(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
+func (k *Kind) mayBeHidden(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
 	if k.Updates != PutOnly && k.Calls == nil {
 		return false
 	}
@@ -161,19 +161,19 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
-	err := r.changeOrRestore(ctx, client, config, plan, state)
-	if err != nil && (!apierrors.IsLostAnswer(err) || !r.Kind.holds(ctx, client, plan)) {
-		explain.AddError(&resp.Diagnostics, "update "+r.Kind.called(plan), err)
+	err := r.updateOrRestore(ctx, client, config, plan, state)
+	if err != nil && (!apierrors.IsLostResponse(err) || !r.Kind.matchesPlan(ctx, client, plan)) {
+		explain.AddError(&resp.Diagnostics, "update "+r.Kind.describe(plan), err)
 		return
 	}
 	if err := r.Kind.after(ctx, client, plan); err != nil {
-		explain.AddError(&resp.Diagnostics, "finish updating "+r.Kind.called(plan), err)
+		explain.AddError(&resp.Diagnostics, "finish updating "+r.Kind.describe(plan), err)
 		return // The next plan shows the change again, and the next apply finishes it.
 	}
-	changed := r.Kind.settle(ctx, client, plan, nil, &resp.Diagnostics)
+	changed := r.Kind.resolveUnknown(ctx, client, plan, nil, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
 	r.Kind.inspect(ctx, client, changed, &resp.Diagnostics)
@@ -187,10 +187,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
 
-	action := "delete " + r.Kind.called(state)
+	action := "delete " + r.Kind.describe(state)
 	found, there, err := r.Kind.findToDelete(ctx, client, state)
 	if err == nil && !there {
 		err = r.Kind.after(ctx, client, state)
@@ -209,7 +209,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err = r.Kind.remove(ctx, client, state)
-	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
+	if apierrors.IsLostResponse(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
 		unfinished := r.Kind.awaitTasks(ctx, client)
 		if unfinished == nil {
 			unfinished = r.Kind.after(ctx, client, state)
@@ -228,7 +228,7 @@ const privateImported = "imported"
 
 // ImportState imports an existing object by id or by identity.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	if r.Kind.IsAlways() {
+	if r.Kind.AlwaysExists() {
 		resp.Diagnostics.AddError("There is nothing to import for proxmox_"+r.Kind.Name, "These settings always exist. Apply the resource instead: it takes over the configured settings, and no others.")
 		return
 	}
@@ -264,8 +264,8 @@ func (k *Kind) identity(d settings.Document) map[string]attr.Value {
 	return values
 }
 
-// called returns the object's name in messages, such as "pool web".
-func (k *Kind) called(d settings.Document) string { return k.Noun + " " + k.id(d) }
+// describe returns the object's name in messages, such as "pool web".
+func (k *Kind) describe(d settings.Document) string { return k.Noun + " " + k.id(d) }
 
 // setting returns a top-level setting by name.
 func (k *Kind) setting(name string) *settings.Setting {
@@ -277,22 +277,22 @@ func (k *Kind) setting(name string) *settings.Setting {
 // ones.
 func (k *Kind) owned(state settings.Document) settings.Applied {
 	written := k.Settings.Without(func(s *settings.Setting) bool { return s.Source == settings.Reported })
-	return written.Given(state)
+	return written.ConfiguredPaths(state)
 }
 
 // addConflict reports a create that PVE rejected because something already exists. That may be
 // something other than the object: a default gateway, a keyring, a job with the same target.
 func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan settings.Document, refusal error, diags *diag.Diagnostics) {
-	if _, there, _ := k.find(ctx, client, plan, false); there && !k.IsAlways() {
+	if _, there, _ := k.find(ctx, client, plan, false); there && !k.AlwaysExists() {
 		k.addExists(diags, plan)
 		return
 	}
-	diags.AddError("Cannot create "+k.called(plan)+": it conflicts with an existing object or setting",
+	diags.AddError("Cannot create "+k.describe(plan)+": it conflicts with an existing object or setting",
 		fmt.Sprintf("%v\n\nRemove what this error names, or change the configuration so that the two do not conflict.", refusal))
 }
 
 func (k *Kind) addExists(diags *diag.Diagnostics, plan settings.Document) {
-	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("Cannot create %s: it exists already", k.called(plan)),
+	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("Cannot create %s: it exists already", k.describe(plan)),
 		"The provider never takes over an existing object.\n\nIf it is the one you want, for example because the run that created it was killed, import it with the address of this resource:\n"+
 			"  terraform import <address> '"+k.id(plan)+"'\n"+
 			"If its resource was renamed, add a moved block. Otherwise choose another name.")

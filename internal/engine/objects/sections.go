@@ -31,8 +31,8 @@ func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains
 // digest returns the key under which gather stores the section's digest.
 func (s *Section) digest() string { return "digest of " + string(s.Path) }
 
-// gather reads the sections that contain the given keys.
-func (k *Kind) gather(ctx context.Context, client *proxmox.Client, names map[string]string, keys []string, refresh bool) (found proxmox.Object, there bool, err error) {
+// readSections reads the sections that contain the given keys.
+func (k *Kind) readSections(ctx context.Context, client *proxmox.Client, names map[string]string, keys []string, refresh bool) (found proxmox.Object, there bool, err error) {
 	found = maps.Clone(names)
 	for i := range k.Sections {
 		section := &k.Sections[i]
@@ -74,13 +74,13 @@ func keysOf(g *settings.Group, object attr.Value) []string {
 	return keys
 }
 
-// adjust sends what differs to each section. An attribute that was removed from the configuration
+// updateSections sends what differs to each section. An attribute that was removed from the configuration
 // returns to PVE's default. After a lost response it compares and sends again. It does the same
 // after a concurrent change, because another resource may manage the section's other keys.
-func (k *Kind) adjust(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+func (k *Kind) updateSections(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	for lost := 0; ; {
-		err := k.adjustOnce(ctx, client, config, plan, state)
-		if apierrors.IsLostAnswer(err) {
+		err := k.updateSectionsOnce(ctx, client, config, plan, state)
+		if apierrors.IsLostResponse(err) {
 			lost++
 		} else if !apierrors.IsDigestMismatch(err) {
 			return err
@@ -91,20 +91,20 @@ func (k *Kind) adjust(ctx context.Context, client *proxmox.Client, config, plan,
 	}
 }
 
-func (k *Kind) adjustOnce(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	names := k.names(plan)
-	found, _, err := k.gather(ctx, client, names, append(k.keysOf(plan), k.keysOf(state)...), false)
+	found, _, err := k.readSections(ctx, client, names, append(k.keysOf(plan), k.keysOf(state)...), false)
 	if err != nil {
 		return err
 	}
-	w := settings.Writer{Applied: k.owned(state), Real: found, Now: maps.Clone(found)}
+	w := settings.Writer{Applied: k.owned(state), Actual: found, Desired: maps.Clone(found)}
 	w.Object(&k.Settings, path.Empty(), "", config.Object(), plan.Object())
 	if len(w.Problems) > 0 {
 		return w.Problems[0]
 	}
 	for i := range k.Sections {
 		section := &k.Sections[i]
-		params := section.params(w.Update(), w.Now, k.keysWhere(isAlwaysSent))
+		params := section.params(w.Update(), w.Desired, k.keysWhere(isAlwaysSent))
 		if len(params) == 0 {
 			continue
 		}

@@ -85,7 +85,7 @@ func (s textSubject) try(t *testing.T, attributes []*tfprotov6.SchemaAttribute, 
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000, Version: s.version}, provider.New("test")(), "full", o{
 		"vmid_range": o{"first": 20000, "last": 20999}, "template_range": o{"first": 21000, "last": 21999}, "defaults": o{"node": "pve1"},
 	})
-	lab.ByRoot(t)
+	lab.LoginAsRoot(t)
 	if s.prepare != nil {
 		s.config = objecttest.With(s.config, s.prepare(t, lab))
 		lab.NextRun(t)

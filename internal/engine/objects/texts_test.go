@@ -19,7 +19,7 @@ func textsInFiles(name, text string) map[string]o {
 	}
 }
 
-func TestTextOutsideLatin1LeavesItsNeighboursAlone(t *testing.T) {
+func TestNonLatin1TextDoesNotCorruptOtherObjects(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.GuestLab(t)
 	for kind, first := range textsInFiles("one", "Büro") {
@@ -53,11 +53,11 @@ func TestTextsOfEarlierReleasesPlanEmpty(t *testing.T) {
 	}
 }
 
-func TestLineBreakIsRefusedInThePlan(t *testing.T) {
+func TestLineBreakFailsThePlan(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.GuestLab(t)
 	for kind, config := range textsInFiles("one", "Managed by Terraform\n") {
-		if plan, diagnostics := lab.Manage(t, kind).Plan(t, config); plan != nil || !diagnostics.Mention("contains a line break") {
+		if plan, diagnostics := lab.Manage(t, kind).Plan(t, config); plan != nil || !diagnostics.Contains("contains a line break") {
 			t.Errorf("%s: %s", kind, diagnostics)
 		}
 	}

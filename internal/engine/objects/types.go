@@ -67,9 +67,9 @@ func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 	}
 }
 
-// replaced returns the changed attributes that force replacement: the type, and settings that PVE
+// forcingReplacement returns the changed attributes that force replacement: the type, and settings that PVE
 // cannot update.
-func replaced(g *settings.Group, at path.Path, types []string, planned, held map[string]attr.Value) path.Paths {
+func forcingReplacement(g *settings.Group, at path.Path, types []string, planned, held map[string]attr.Value) path.Paths {
 	var paths path.Paths
 	for i := range g.Settings {
 		if s := &g.Settings[i]; s.Fixed && !meansSame(s, planned[s.Name], held[s.Name]) {
@@ -83,7 +83,7 @@ func replaced(g *settings.Group, at path.Path, types []string, planned, held map
 				paths = append(paths, at.AtName(sub.Name))
 			}
 		case sub.Slots == nil:
-			paths = append(paths, replaced(sub, at.AtName(sub.Name), nil, settings.Fields(after), settings.Fields(before))...)
+			paths = append(paths, forcingReplacement(sub, at.AtName(sub.Name), nil, settings.Fields(after), settings.Fields(before))...)
 		}
 	}
 	return paths
@@ -92,7 +92,7 @@ func replaced(g *settings.Group, at path.Path, types []string, planned, held map
 // documented returns a copy of a group whose descriptions say which attributes force replacement.
 func (k *Kind) documented(g *settings.Group) *settings.Group {
 	consequence := " forces replacement: the " + k.shortNoun() + " is destroyed and recreated."
-	if k.IsAlways() {
+	if k.AlwaysExists() {
 		consequence = " forces replacement of the resource."
 	}
 	copied := *g

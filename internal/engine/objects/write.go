@@ -20,15 +20,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// make creates the object and returns PVE's response.
-func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (proxmox.Object, error) {
+// create creates the object and returns PVE's response.
+func (k *Kind) create(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (proxmox.Object, error) {
 	if k.Sections != nil {
-		return nil, k.adjust(ctx, client, config, plan, settings.Document{})
+		return nil, k.updateSections(ctx, client, config, plan, settings.Document{})
 	}
 	method, at := http.MethodPost, k.List
 	if k.Updates == PutOnly {
 		method = http.MethodPut
-		if err := k.noteFact(ctx, client, plan, true); err != nil {
+		if err := k.cacheEntry(ctx, client, plan, true); err != nil {
 			return nil, err
 		}
 	}
@@ -43,7 +43,7 @@ func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan se
 		return nil, k.Calls.Write(ctx, client, plan, nil, params)
 	}
 	told, err := client.Objects.Change(ctx, method, at, k.names(plan), params)
-	if k.KeepResponse == nil || !apierrors.IsLostAnswer(err) || !k.holds(ctx, client, plan) {
+	if k.KeepResponse == nil || !apierrors.IsLostResponse(err) || !k.matchesPlan(ctx, client, plan) {
 		return told, err
 	}
 	if err := k.remove(ctx, client, plan); err != nil {
@@ -52,11 +52,11 @@ func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan se
 	return client.Objects.Change(ctx, method, at, k.names(plan), params)
 }
 
-// change sends what differs. A digest covers all objects of the kind, so the update is sent again
+// update sends what differs. A digest covers all objects of the kind, so the update is sent again
 // if only another object was changed meanwhile.
-func (k *Kind) change(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+func (k *Kind) update(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	if k.Sections != nil {
-		return k.adjust(ctx, client, config, plan, state)
+		return k.updateSections(ctx, client, config, plan, state)
 	}
 	var before proxmox.Object
 	var refused error
@@ -99,7 +99,7 @@ func (k *Kind) same(d settings.Document, before, now proxmox.Object) bool {
 // remove deletes the object.
 func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state settings.Document) error {
 	if k.Sections != nil {
-		return k.adjust(ctx, client, settings.Document{}, state, state)
+		return k.updateSections(ctx, client, settings.Document{}, state, state)
 	}
 	if k.Calls != nil {
 		return k.Calls.Delete(ctx, client, state)
@@ -119,7 +119,7 @@ func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state setting
 	if _, err = client.Objects.Change(ctx, http.MethodPut, k.Item, names, params); err != nil {
 		return err
 	}
-	return k.noteFact(ctx, client, state, false)
+	return k.cacheEntry(ctx, client, state, false)
 }
 
 func (k *Kind) after(ctx context.Context, client *proxmox.Client, object settings.Document) error {
@@ -133,7 +133,7 @@ func (k *Kind) after(ctx context.Context, client *proxmox.Client, object setting
 func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, found proxmox.Object, config, plan, state settings.Document) (url.Values, error) {
 	now := map[string]string{}
 	maps.Copy(now, found)
-	w := settings.Writer{Applied: k.owned(state), Real: found, Now: now}
+	w := settings.Writer{Applied: k.owned(state), Actual: found, Desired: now}
 	w.Object(&k.Settings, path.Empty(), "", config.Object(), plan.Object())
 	if len(w.Problems) > 0 {
 		return nil, w.Problems[0]
@@ -193,8 +193,8 @@ func (k *Kind) defaultOf(key string) string {
 	return ""
 }
 
-// settle fills in the plan's unknown values from the response to the change and from a new read.
-func (k *Kind) settle(ctx context.Context, client *proxmox.Client, plan settings.Document, told proxmox.Object, diags *diag.Diagnostics) settings.Document {
+// resolveUnknown fills in the plan's unknown values from the response to the change and from a new read.
+func (k *Kind) resolveUnknown(ctx context.Context, client *proxmox.Client, plan settings.Document, told proxmox.Object, diags *diag.Diagnostics) settings.Document {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(plan.Values)), attr.Value.IsUnknown) {
 		return plan
 	}
@@ -202,18 +202,18 @@ func (k *Kind) settle(ctx context.Context, client *proxmox.Client, plan settings
 	if err == nil && !there {
 		err = fmt.Errorf("the %s no longer exists", k.Noun)
 	}
-	explain.AddWarning(diags, "read "+k.called(plan)+" after the change; the next refresh tries again", err)
+	explain.AddWarning(diags, "read "+k.describe(plan)+" after the change; the next refresh tries again", err)
 	values := proxmox.Object{}
 	maps.Copy(values, found)
 	maps.Copy(values, told)
 	reader := settings.Reader{Values: values, Purpose: settings.Settling}
 	plan.Put(reader.Object(&k.Settings, "", plan.Object()))
-	plan.SetNull()
+	plan.SetUnknownsNull()
 	return plan
 }
 
-// holds reports whether the object in PVE matches the plan.
-func (k *Kind) holds(ctx context.Context, client *proxmox.Client, plan settings.Document) bool {
+// matchesPlan reports whether the object in PVE matches the plan.
+func (k *Kind) matchesPlan(ctx context.Context, client *proxmox.Client, plan settings.Document) bool {
 	if k.awaitTasks(ctx, client) != nil {
 		return false
 	}

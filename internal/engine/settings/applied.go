@@ -48,8 +48,8 @@ func (a Applied) Value(volumes []string) attr.Value {
 	return types.StringValue(strings.Join(all, " "))
 }
 
-// Given returns the paths that are set in a configuration.
-func (g *Group) Given(config Document) Applied {
+// ConfiguredPaths returns the paths that are set in a configuration.
+func (g *Group) ConfiguredPaths(config Document) Applied {
 	given := Applied{}
 	g.Walk(path.Empty(), config.Object(), func(at path.Path) { given[at.String()] = true })
 	return given

@@ -155,8 +155,8 @@ func (d Document) SetUnknown(names ...string) {
 // SetNullAt sets an attribute to null.
 func (d Document) SetNullAt(name string) { d.Values[name] = valueOf(d.Types[name], nil) }
 
-// SetNull sets every unknown attribute to null, because a state cannot contain unknown values.
-func (d Document) SetNull() {
+// SetUnknownsNull sets every unknown attribute to null, because a state cannot contain unknown values.
+func (d Document) SetUnknownsNull() {
 	for name, value := range d.Values {
 		if value.IsUnknown() {
 			d.Values[name] = valueOf(d.Types[name], nil)

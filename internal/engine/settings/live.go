@@ -8,7 +8,7 @@ import (
 )
 
 // MayWait reports whether PVE may list a change as pending until the next start.
-func MayWait(l Live) bool { return l != AtOnce && l != Unnoticed }
+func MayWait(l Live) bool { return l != Immediate && l != AtRestartUnlisted }
 
 // features maps each hotplug mode to its word in a VM's hotplug setting.
 var features = map[Live]string{
@@ -16,7 +16,7 @@ var features = map[Live]string{
 }
 
 // AlwaysWaits reports whether a change takes effect only at the next start, regardless of hotplug.
-func AlwaysWaits(l Live) bool { return l == AtRestart || l == Unnoticed }
+func AlwaysWaits(l Live) bool { return l == AtRestart || l == AtRestartUnlisted }
 
 // WaitsWithout returns a predicate for the changes that definitely wait for the next start of a
 // guest with these hotplug features.

@@ -50,9 +50,9 @@ type Prop struct {
 	// Head is a bare property that PVE requires alongside this one. If it is missing, its Off value
 	// is written.
 	Head *Prop
-	// Alone is set if the key cannot exist without this property, so that dropping it drops the
+	// Essential is set if the key cannot exist without this property, so that dropping it drops the
 	// key.
-	Alone bool
+	Essential bool
 }
 
 // Get returns the setting's text.
@@ -61,7 +61,7 @@ func (p Prop) Get(value string) (string, bool) {
 	if err != nil {
 		return "", false
 	}
-	return props.Get(p.written(props))
+	return props.Get(p.keyIn(props))
 }
 
 // Put returns value with the setting changed.
@@ -78,7 +78,7 @@ func (p Prop) Put(value, text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := props.Set(p.written(props), text); err != nil {
+	if err := props.Set(p.keyIn(props), text); err != nil {
 		return "", err
 	}
 	return Render(props), nil
@@ -86,14 +86,14 @@ func (p Prop) Put(value, text string) (string, error) {
 
 // Drop returns value without the setting.
 func (p Prop) Drop(value string) (string, error) {
-	if p.Alone {
+	if p.Essential {
 		return "", nil
 	}
 	props, err := codec.ParseProps(value)
 	if err != nil {
 		return "", err
 	}
-	props.Delete(p.written(props))
+	props.Delete(p.keyIn(props))
 	if rest := Render(props); rest == "" || p.Off == "" {
 		return rest, nil
 	}
@@ -103,9 +103,9 @@ func (p Prop) Drop(value string) (string, error) {
 // Properties returns the name and its aliases.
 func (p Prop) Properties() []string { return append([]string{p.Name}, p.Aliases...) }
 
-// written returns the property's key in props: the name or alias that is present, otherwise "" if
+// keyIn returns the property's key in props: the name or alias that is present, otherwise "" if
 // it may be bare, otherwise its name.
-func (p Prop) written(props codec.Props) string {
+func (p Prop) keyIn(props codec.Props) string {
 	for _, name := range p.Properties() {
 		if _, named := props.Get(name); named {
 			return name

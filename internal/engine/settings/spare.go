@@ -8,18 +8,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Spare reduces a group's value to what a configuration needs to set. It removes PVE's defaults,
+// OmitDefaults reduces a group's value to what a configuration needs to set. It removes PVE's defaults,
 // the provider's own defaults, and objects that end up empty.
-func (g *Group) Spare(ctx context.Context, value attr.Value) attr.Value {
+func (g *Group) OmitDefaults(ctx context.Context, value attr.Value) attr.Value {
 	if !IsKnown(value) {
 		return value
 	}
 	if g.Slots == nil {
-		return g.spareObject(ctx, value, g.Device != "" || g.Presence)
+		return g.omitObjectDefaults(ctx, value, g.Device != "" || g.Presence)
 	}
 	elements := map[string]attr.Value{}
 	for slot, element := range Entries(value) {
-		elements[slot] = g.spareObject(ctx, element, true)
+		elements[slot] = g.omitObjectDefaults(ctx, element, true)
 	}
 	if len(elements) == 0 {
 		return g.null()
@@ -27,9 +27,9 @@ func (g *Group) Spare(ctx context.Context, value attr.Value) attr.Value {
 	return g.Mapping(elements)
 }
 
-// spareObject removes the defaults from one object. If kept is set, the object stays even when
+// omitObjectDefaults removes the defaults from one object. If kept is set, the object stays even when
 // empty, because its presence is meaningful.
-func (g *Group) spareObject(ctx context.Context, value attr.Value, kept bool) attr.Value {
+func (g *Group) omitObjectDefaults(ctx context.Context, value attr.Value, kept bool) attr.Value {
 	object, ok := value.(types.Object)
 	if !ok || !IsKnown(value) {
 		return value
@@ -43,7 +43,7 @@ func (g *Group) spareObject(ctx context.Context, value attr.Value, kept bool) at
 		kept = kept || !IsNull(fields[s.Name])
 	}
 	for _, sub := range g.Groups {
-		fields[sub.Name] = sub.Spare(ctx, fields[sub.Name])
+		fields[sub.Name] = sub.OmitDefaults(ctx, fields[sub.Name])
 		kept = kept || !IsNull(fields[sub.Name])
 	}
 	if !kept {

@@ -66,8 +66,8 @@ type Setting struct {
 	Uses []Use
 }
 
-// KnownIn reports whether a PVE version supports the setting.
-func (s *Setting) KnownIn(version proxmox.Version) bool {
+// SupportedIn reports whether a PVE version supports the setting.
+func (s *Setting) SupportedIn(version proxmox.Version) bool {
 	if s.Since == "" {
 		return true
 	}
@@ -84,13 +84,13 @@ type Live int
 const (
 	// AtRestart changes take effect at the guest's next start.
 	AtRestart Live = iota
-	// AtOnce changes take effect immediately, regardless of the hotplug setting.
-	AtOnce
-	// Unnoticed changes take effect at the next start, but PVE treats them as applied immediately
+	// Immediate changes take effect immediately, regardless of the hotplug setting.
+	Immediate
+	// AtRestartUnlisted changes take effect at the next start, but PVE treats them as applied immediately
 	// and does not list them as pending.
-	Unnoticed
-	// MostlyAtOnce changes take effect immediately, unless a device is added or removed.
-	MostlyAtOnce
+	AtRestartUnlisted
+	// MostlyImmediate changes take effect immediately, unless a device is added or removed.
+	MostlyImmediate
 	// HotplugDisk changes take effect immediately if the VM's hotplug setting includes the feature
 	// and the guest OS cooperates.
 	HotplugDisk
@@ -138,8 +138,8 @@ type Group struct {
 	// Volume reports whether a device's value is a volume that was added explicitly and is
 	// destroyed with the guest; nil means none is.
 	Volume func(value string) bool
-	// Lasting devices are never removed: one that is no longer configured stays as it is.
-	Lasting bool
+	// NeverRemoved devices are never removed: one that is no longer configured stays as it is.
+	NeverRemoved bool
 	// Live is when adding or removing a device takes effect in a running VM.
 	Live Live
 	// Uses lists the capabilities that changing anything in the group requires.
@@ -223,7 +223,7 @@ func (g *Group) Attributes() map[string]schema.Attribute {
 // attribute returns the group's schema.
 func (g *Group) attribute() schema.Attribute {
 	if g.Slots == nil {
-		return schema.SingleNestedAttribute{Optional: true, Computed: !g.holdsSecret(), MarkdownDescription: g.Doc, Attributes: g.Attributes()}
+		return schema.SingleNestedAttribute{Optional: true, Computed: !g.hasSecret(), MarkdownDescription: g.Doc, Attributes: g.Attributes()}
 	}
 	return schema.MapNestedAttribute{
 		Optional: true, Computed: true, MarkdownDescription: g.Doc,
@@ -235,17 +235,17 @@ func (g *Group) attribute() schema.Attribute {
 // Effective returns a read-only copy of the group with only the settings that PVE stores.
 func (g *Group) Effective() *Group {
 	effective := g.Without(func(s *Setting) bool { return s.Source == Local || s.Source == Secret || s.IsDerived() })
-	effective.report()
+	effective.makeReadOnly()
 	return effective
 }
 
-// report makes all settings of the group read-only.
-func (g *Group) report() {
+// makeReadOnly makes all settings of the group read-only.
+func (g *Group) makeReadOnly() {
 	for i := range g.Settings {
 		g.Settings[i].Source = Reported
 	}
 	for _, sub := range g.Groups {
-		sub.report()
+		sub.makeReadOnly()
 	}
 }
 

@@ -32,7 +32,7 @@ func (p Planner) group(g *Group, at path.Path, config, state attr.Value) attr.Va
 	switch {
 	case config != nil && config.IsUnknown():
 		return g.unknown()
-	case IsNull(config) && !p.Whole && g.holdsSecret():
+	case IsNull(config) && !p.Whole && g.hasSecret():
 		return g.null()
 	case IsNull(config):
 		return p.inherited(g, at, state)
@@ -47,19 +47,19 @@ func (p Planner) inherited(g *Group, at path.Path, state attr.Value) attr.Value 
 	switch {
 	case state == nil && p.Whole:
 		return g.unknown()
-	case IsNull(state), g.Device != "" && !g.Lasting && p.Applied.Has(at):
+	case IsNull(state), g.Device != "" && !g.NeverRemoved && p.Applied.Has(at):
 		return g.null()
 	case g.Slots != nil:
-		return p.leftSlots(g, at, state)
+		return p.remainingSlots(g, at, state)
 	}
-	if left := p.Object(g, at, nil, state); p.Whole || g.Device != "" || !saysNothing(left) || left.Equal(state) && !g.Presence {
+	if left := p.Object(g, at, nil, state); p.Whole || g.Device != "" || !allNull(left) || left.Equal(state) && !g.Presence {
 		return left
 	}
 	return g.null()
 }
 
-// leftSlots returns the state of a map that is no longer configured, minus the applied slots.
-func (p Planner) leftSlots(g *Group, at path.Path, state attr.Value) attr.Value {
+// remainingSlots returns the state of a map that is no longer configured, minus the applied slots.
+func (p Planner) remainingSlots(g *Group, at path.Path, state attr.Value) attr.Value {
 	applied := p.Applied.Slots(at)
 	if len(applied) == 0 {
 		return state
@@ -74,8 +74,8 @@ func (p Planner) leftSlots(g *Group, at path.Path, state attr.Value) attr.Value 
 	return g.Mapping(left)
 }
 
-// saysNothing reports whether all attributes of an object are null.
-func saysNothing(object attr.Value) bool {
+// allNull reports whether all attributes of an object are null.
+func allNull(object attr.Value) bool {
 	for _, value := range Fields(object) {
 		if !IsNull(value) {
 			return false
@@ -142,11 +142,11 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 	case !IsNull(config):
 		return config
 	}
-	return p.unsaid(s, at, state)
+	return p.unconfigured(s, at, state)
 }
 
-// unsaid plans a setting that is not configured.
-func (p Planner) unsaid(s *Setting, at path.Path, state attr.Value) attr.Value {
+// unconfigured plans a setting that is not configured.
+func (p Planner) unconfigured(s *Setting, at path.Path, state attr.Value) attr.Value {
 	returns := !s.Kept && (s.Source == Local || p.Applied.Has(at) && s.Source != Structural)
 	switch {
 	case returns && p.Whole:
@@ -181,16 +181,16 @@ func (a Applied) Slots(at path.Path) []string {
 // guest's configuration.
 func (s *Setting) IsDerived() bool { return s.Source == Reported && s.Place == nil }
 
-// holdsSecret reports whether the group has a write-only attribute at any depth. Such an object is
+// hasSecret reports whether the group has a write-only attribute at any depth. Such an object is
 // not computed, because terraform test would invent a value for the secret.
-func (g *Group) holdsSecret() bool {
+func (g *Group) hasSecret() bool {
 	for i := range g.Settings {
 		if g.Settings[i].Source == Secret {
 			return true
 		}
 	}
 	for _, sub := range g.Groups {
-		if sub.holdsSecret() {
+		if sub.hasSecret() {
 			return true
 		}
 	}

@@ -43,7 +43,7 @@ func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
 		return r.owned(g, prior)
 	case r.Purpose != Importing && IsNull(prior):
 		return g.null()
-	case g.Presence && r.Purpose == Importing && !r.holdsAny(g):
+	case g.Presence && r.Purpose == Importing && !r.containsAny(g):
 		return g.null()
 	case g.Device != "" && r.Values[g.Device] == "" && (r.Purpose != Settling || !IsKnown(prior)):
 		return g.null()
@@ -59,8 +59,8 @@ func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
 func (r *Reader) owned(g *Group, prior attr.Value) attr.Value {
 	if g.Slots == nil {
 		read := r.Object(g, g.Device, prior)
-		isEmpty := g.Device == "" && saysNothing(prior) || r.Values[g.Device] != ""
-		if !IsNull(prior) && isEmpty || !saysNothing(read) {
+		isEmpty := g.Device == "" && allNull(prior) || r.Values[g.Device] != ""
+		if !IsNull(prior) && isEmpty || !allNull(read) {
 			return read
 		}
 		return g.null()
@@ -143,7 +143,7 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 		return s.None()
 	}
 	real := r.Value(s, slotKey)
-	if r.Purpose == Refreshing && IsKnown(prior) && r.means(s, prior, real) {
+	if r.Purpose == Refreshing && IsKnown(prior) && r.equivalent(s, prior, real) {
 		return prior
 	}
 	return real
@@ -159,7 +159,7 @@ func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 	switch {
 	case s.Source == Local && prior != nil, s.Kept && s.Source == Reported && IsNull(real) && prior != nil:
 		return prior
-	case IsKnown(prior) && r.means(s, prior, real):
+	case IsKnown(prior) && r.equivalent(s, prior, real):
 		return prior
 	case IsNull(prior) && s.Source == Configured && (IsKnown(real) && s.IsAbsent(real) || (s.Kept || s.OnlyIfSet) && !r.Filled):
 		return s.Form.Null()
@@ -167,9 +167,9 @@ func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 	return real
 }
 
-// means reports whether the actual value is equivalent to the prior one. PVE stores an empty string
+// equivalent reports whether the actual value is equivalent to the prior one. PVE stores an empty string
 // or collection as unset.
-func (r *Reader) means(s *Setting, prior, real attr.Value) bool {
+func (r *Reader) equivalent(s *Setting, prior, real attr.Value) bool {
 	if IsNull(real) {
 		return s.Form.Print(prior) == ""
 	}
@@ -196,8 +196,8 @@ func (r *Reader) Value(s *Setting, slotKey string) attr.Value {
 	return value
 }
 
-// holdsAny reports whether the configuration contains any setting of the group.
-func (r *Reader) holdsAny(g *Group) bool {
+// containsAny reports whether the configuration contains any setting of the group.
+func (r *Reader) containsAny(g *Group) bool {
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		if s.Place == nil || s.Key == "" {
@@ -208,7 +208,7 @@ func (r *Reader) holdsAny(g *Group) bool {
 		}
 	}
 	for _, sub := range g.Groups {
-		if sub.Slots != nil && len(sub.Slots.Found(r.Values)) > 0 || sub.Slots == nil && r.holdsAny(sub) {
+		if sub.Slots != nil && len(sub.Slots.Found(r.Values)) > 0 || sub.Slots == nil && r.containsAny(sub) {
 			return true
 		}
 	}

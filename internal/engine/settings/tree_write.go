@@ -15,8 +15,8 @@ import (
 // actual values, so that unchanged settings are not sent.
 type Writer struct {
 	Applied Applied
-	// Real contains the actual values, Now the desired ones.
-	Real, Now map[string]string
+	// Actual contains the actual values, Now the desired ones.
+	Actual, Desired map[string]string
 	// Create returns the initial value of a slot that the guest lacks.
 	Create   func(g *Group, slot string, planned attr.Value) (string, error)
 	Problems []error
@@ -35,7 +35,7 @@ func (w *Writer) group(g *Group, at path.Path, config, planned attr.Value) {
 	wanted := Entries(config)
 	for _, slot := range w.Applied.Slots(at) {
 		if _, kept := wanted[slot]; !kept {
-			w.Now[g.Slots.KeyOf(slot)] = ""
+			w.Desired[g.Slots.KeyOf(slot)] = ""
 		}
 	}
 	for slot, element := range wanted {
@@ -47,8 +47,8 @@ func (w *Writer) device(g *Group, at path.Path, config, planned attr.Value) {
 	switch {
 	case !IsNull(config):
 		w.slot(g, at, g.Device, config, planned)
-	case w.Applied.Has(at) && !g.Lasting:
-		w.Now[g.Device] = ""
+	case w.Applied.Has(at) && !g.NeverRemoved:
+		w.Desired[g.Device] = ""
 	}
 }
 
@@ -57,13 +57,13 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 	if g.Slots != nil {
 		key = g.Slots.KeyOf(slot)
 	}
-	if w.Now[key] == "" && w.Create != nil {
+	if w.Desired[key] == "" && w.Create != nil {
 		value, err := w.Create(g, slot, planned)
 		if err != nil {
 			w.fail(at, err)
 			return
 		}
-		w.Now[key] = value
+		w.Desired[key] = value
 	}
 	w.Object(g, at, key, config, planned)
 }
@@ -96,15 +96,15 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	var value string
 	var err error
 	if isConfigured && IsKnown(planned) && s.Form.Print(planned) != "" {
-		value, err = w.put(s, at, key, w.Now[key], planned)
+		value, err = w.put(s, at, key, w.Desired[key], planned)
 	} else {
-		value, err = s.Place.Drop(w.Now[key])
+		value, err = s.Place.Drop(w.Desired[key])
 	}
 	if err != nil {
 		w.fail(at, err)
 		return
 	}
-	w.Now[key] = value
+	w.Desired[key] = value
 }
 
 // put changes a setting within a key's value, unless that already has an equivalent one. A newly
@@ -112,7 +112,7 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 // configuration, unless PVE might reject it.
 func (w *Writer) put(s *Setting, at path.Path, key, value string, want attr.Value) (string, error) {
 	text, said := s.Place.Get(value)
-	if !said && s.IsAbsent(want) && (w.Applied.Has(at) || s.isPicky(key)) {
+	if !said && s.IsAbsent(want) && (w.Applied.Has(at) || s.mayBeRejected(key)) {
 		return value, nil
 	}
 	if said {
@@ -123,14 +123,14 @@ func (w *Writer) put(s *Setting, at path.Path, key, value string, want attr.Valu
 	return s.Place.Put(value, s.Form.Print(want))
 }
 
-// isPicky reports whether PVE may reject the setting at a key, even with its default value: it is
+// mayBeRejected reports whether PVE may reject the setting at a key, even with its default value: it is
 // for other buses, needs a newer version, or requires root.
-func (s *Setting) isPicky(key string) bool {
-	return s.Root != nil || s.Since != "" || !s.KnownTo(key)
+func (s *Setting) mayBeRejected(key string) bool {
+	return s.Root != nil || s.Since != "" || !s.SupportedOnBus(key)
 }
 
-// KnownTo reports whether PVE supports the setting on a slot's bus.
-func (s *Setting) KnownTo(slot string) bool {
+// SupportedOnBus reports whether PVE supports the setting on a slot's bus.
+func (s *Setting) SupportedOnBus(slot string) bool {
 	return s.Buses == nil || slices.Contains(s.Buses, strings.TrimRight(slot, "0123456789"))
 }
 
@@ -141,8 +141,8 @@ func (w *Writer) fail(at path.Path, err error) {
 // Update returns the difference between the actual and the desired values.
 func (w *Writer) Update() proxmox.ConfigUpdate {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
-	for key, value := range w.Now {
-		switch real, exists := w.Real[key]; {
+	for key, value := range w.Desired {
+		switch real, exists := w.Actual[key]; {
 		case value == real:
 		case value != "":
 			update.Set[key] = value

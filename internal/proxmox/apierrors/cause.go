@@ -72,8 +72,8 @@ var (
 	textNoSpace  = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
 		`|exceeds the size of thin pool|out of space`)
 	// A download does not overwrite an existing file.
-	textFileTaken  = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
-	textFolderGone = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
+	textFileTaken        = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
+	textDirectoryMissing = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
 		`|download failed: /\S+: No such file or directory`)
 	// The transferred data does not match the expected checksum.
 	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
@@ -94,7 +94,7 @@ func texts(err error) []string {
 // that the task recovered from.
 func reasons(err error) []string {
 	var found []string
-	if e, ok := Answer(err); ok {
+	if e, ok := AsResponse(err); ok {
 		found = append(found, e.Message, e.Reason)
 		for _, text := range e.Params {
 			found = append(found, text)
@@ -107,14 +107,14 @@ func reasons(err error) []string {
 	return found
 }
 
-func says(texts []string, pattern *regexp.Regexp) bool {
+func matchesAny(texts []string, pattern *regexp.Regexp) bool {
 	return slices.ContainsFunc(texts, pattern.MatchString)
 }
 
 // IsNotFound reports whether PVE said that something does not exist. That may be the object itself
-// or another one named in the call, but never an unrelated guest: see [IsOfAnother].
+// or another one named in the call, but never an unrelated guest: see [IsAboutOtherGuest].
 func IsNotFound(err error) bool {
-	return HasStatus(err, http.StatusNotFound) || says(reasons(err), textNotFound) && !IsOfAnother(err)
+	return HasStatus(err, http.StatusNotFound) || matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err)
 }
 
 // NotFound returns PVE's own words for what does not exist, or "" if it is a guest's configuration
@@ -130,37 +130,37 @@ func NotFound(err error) string {
 
 // IsLocked reports whether a call or task failed because the guest is locked, either in its
 // configuration ("VM is locked (clone)") or because another call held its lock file too long.
-func IsLocked(err error) bool { return says(reasons(err), textLocked) || IsLockTimeout(err) }
+func IsLocked(err error) bool { return matchesAny(reasons(err), textLocked) || IsLockTimeout(err) }
 
 // IsLockTimeout reports whether a call or task timed out waiting for a lock. It may be retried.
-func IsLockTimeout(err error) bool { return says(reasons(err), textLockTimeout) }
+func IsLockTimeout(err error) bool { return matchesAny(reasons(err), textLockTimeout) }
 
 // IsPermission reports whether PVE rejected a call because a privilege is missing or only root may
 // make it.
 func IsPermission(err error) bool {
-	if says(reasons(err), textRootOnly) {
+	if matchesAny(reasons(err), textRootOnly) {
 		return true
 	}
 	// An unknown pool also results in a 403.
-	return HasStatus(err, http.StatusForbidden) && !says(reasons(err), textNoPool)
+	return HasStatus(err, http.StatusForbidden) && !matchesAny(reasons(err), textNoPool)
 }
 
 // IsSameSize reports whether a container's volume already has the requested size. For a VM, such a
 // resize succeeds.
-func IsSameSize(err error) bool { return says(reasons(err), textSameSize) }
+func IsSameSize(err error) bool { return matchesAny(reasons(err), textSameSize) }
 
 // IsExists reports whether a call or task failed because the object to create already exists.
 // Assume that it is unmanaged until proven otherwise.
-func IsExists(err error) bool { return says(reasons(err), textExists) }
+func IsExists(err error) bool { return matchesAny(reasons(err), textExists) }
 
 // IsRunning reports whether a call or task failed because the guest is running.
-func IsRunning(err error) bool { return says(reasons(err), textRunning) }
+func IsRunning(err error) bool { return matchesAny(reasons(err), textRunning) }
 
 // IsStillRunning reports whether a VM did not shut down in time.
-func IsStillRunning(err error) bool { return says(reasons(err), textStillRunning) }
+func IsStillRunning(err error) bool { return matchesAny(reasons(err), textStillRunning) }
 
 // IsStopped reports whether PVE rejected a call because the guest is not running.
-func IsStopped(err error) bool { return says(reasons(err), textStopped) }
+func IsStopped(err error) bool { return matchesAny(reasons(err), textStopped) }
 
 // IsUnavailable reports whether no node could serve the call: the endpoint or the target node is
 // unreachable, is not a cluster member, or has no quorum. It says nothing about the object.
@@ -169,8 +169,8 @@ func IsUnavailable(err error) bool {
 	if IsConnection(err) || errors.As(err, &cut) {
 		return true
 	}
-	e, ok := Answer(err)
-	return ok && (IsGateway(e.Status) || says(reasons(err), textNoNode))
+	e, ok := AsResponse(err)
+	return ok && (IsGateway(e.Status) || matchesAny(reasons(err), textNoNode))
 }
 
 // IsConnection reports whether a request got no response.
@@ -200,21 +200,21 @@ const StatusNoConnection = 595
 func IsUnauthorized(err error) bool { return HasStatus(err, http.StatusUnauthorized) }
 
 // IsDigestMismatch reports whether someone else changed the configuration after it was read.
-func IsDigestMismatch(err error) bool { return says(reasons(err), textDigest) }
+func IsDigestMismatch(err error) bool { return matchesAny(reasons(err), textDigest) }
 
 // IsNotImplemented reports whether this PVE version does not have the call.
 func IsNotImplemented(err error) bool { return HasStatus(err, http.StatusNotImplemented) }
 
-// IsLostAnswer reports whether the error is a [*LostAnswerError].
-func IsLostAnswer(err error) bool {
-	var e *LostAnswerError
+// IsLostResponse reports whether the error is a [*LostResponseError].
+func IsLostResponse(err error) bool {
+	var e *LostResponseError
 	return errors.As(err, &e)
 }
 
 // IsNoWorker reports whether PVE could not start a task's worker ("got no worker upid", seen with
 // parallel deletes). In the observed cases nothing had started. Read the guest and check its
 // ownership again before retrying.
-func IsNoWorker(err error) bool { return says(reasons(err), textNoWorker) }
+func IsNoWorker(err error) bool { return matchesAny(reasons(err), textNoWorker) }
 
 // IsOverload reports whether a heavy task failed because PVE was overloaded. A timeout on the
 // guest's own lock is indistinguishable from that.
@@ -223,41 +223,41 @@ func IsOverload(err error) bool { return IsLockTimeout(err) || IsNoWorker(err) }
 // IsNoQuorum reports whether the node has no quorum, and so cannot make changes.
 func IsNoQuorum(err error) bool {
 	var e *NoQuorumError
-	return errors.As(err, &e) || says(reasons(err), textNoQuorum)
+	return errors.As(err, &e) || matchesAny(reasons(err), textNoQuorum)
 }
 
 // IsAgentUnavailable reports whether the guest agent did not respond because it is not configured,
 // it is not running, or the guest is stopped.
-func IsAgentUnavailable(err error) bool { return says(reasons(err), textAgent) }
+func IsAgentUnavailable(err error) bool { return matchesAny(reasons(err), textAgent) }
 
 // IsAgentRefusal reports whether the guest agent responded with an error.
-func IsAgentRefusal(err error) bool { return says(reasons(err), textAgentRefused) }
+func IsAgentRefusal(err error) bool { return matchesAny(reasons(err), textAgentRefused) }
 
 // IsNoAgentFile reports whether the file that the agent was asked to read does not exist.
-func IsNoAgentFile(err error) bool { return says(reasons(err), textNoAgentFile) }
+func IsNoAgentFile(err error) bool { return matchesAny(reasons(err), textNoAgentFile) }
 
 // IsNoStorage reports whether a storage does not exist, is unavailable on the node, or is disabled.
-func IsNoStorage(err error) bool { return says(texts(err), textNoStorage) }
+func IsNoStorage(err error) bool { return matchesAny(texts(err), textNoStorage) }
 
 // IsContentRefused reports whether a storage does not accept the content type.
-func IsContentRefused(err error) bool { return says(texts(err), textContentRefused) }
+func IsContentRefused(err error) bool { return matchesAny(texts(err), textContentRefused) }
 
 // IsNoBridge reports whether a bridge or VNet does not exist.
-func IsNoBridge(err error) bool { return says(texts(err), textNoBridge) }
+func IsNoBridge(err error) bool { return matchesAny(texts(err), textNoBridge) }
 
 // IsNoSpace reports whether a storage is full.
-func IsNoSpace(err error) bool { return says(texts(err), textNoSpace) }
+func IsNoSpace(err error) bool { return matchesAny(texts(err), textNoSpace) }
 
 // IsFileTaken reports whether a download failed because a different file has its name.
-func IsFileTaken(err error) bool { return says(reasons(err), textFileTaken) }
+func IsFileTaken(err error) bool { return matchesAny(reasons(err), textFileTaken) }
 
-// IsFolderGone reports whether the target directory of an upload or download was missing. PVE
+// IsDirectoryMissing reports whether the target directory of an upload or download was missing. PVE
 // removes a storage's directory along with its last file, and recreates it on the next call unless
 // create-subdirs is off.
-func IsFolderGone(err error) bool { return says(reasons(err), textFolderGone) }
+func IsDirectoryMissing(err error) bool { return matchesAny(reasons(err), textDirectoryMissing) }
 
 // IsWrongChecksum reports whether a transferred file does not match its expected checksum.
-func IsWrongChecksum(err error) bool { return says(reasons(err), textChecksum) }
+func IsWrongChecksum(err error) bool { return matchesAny(reasons(err), textChecksum) }
 
 // PermissionOf returns the path and privileges named in a permission error. Any one of the
 // privileges is sufficient.
@@ -283,7 +283,7 @@ func RefusedTag(err error) (string, bool) {
 
 // UnknownParams returns the sorted names of the parameters that this PVE version does not know.
 func UnknownParams(err error) []string {
-	e, ok := Answer(err)
+	e, ok := AsResponse(err)
 	if !ok {
 		return nil
 	}
@@ -297,16 +297,16 @@ func UnknownParams(err error) []string {
 	return names
 }
 
-// IsOfAnother reports whether a call failed because of a guest that it did not name, so that the
+// IsAboutOtherGuest reports whether a call failed because of a guest that it did not name, so that the
 // error says nothing about the requested object. PVE lists a node's guests or a storage's volumes
 // one by one, and fails if any of them is destroyed in the meantime.
-func IsOfAnother(err error) bool {
+func IsAboutOtherGuest(err error) bool {
 	var task *TaskError
 	if errors.As(err, &task) {
 		missing, named := missingGuest([]string{task.ExitStatus})
 		return named && missing != task.UPID.ID
 	}
-	e, ok := Answer(err)
+	e, ok := AsResponse(err)
 	if !ok {
 		return false
 	}
@@ -314,7 +314,7 @@ func IsOfAnother(err error) bool {
 	if missing, named := missingGuest(texts); named {
 		return !e.names(missing)
 	}
-	return e.Method == http.MethodGet && strings.HasSuffix(e.Path, "/content") && says(texts, textNoVolume)
+	return e.Method == http.MethodGet && strings.HasSuffix(e.Path, "/content") && matchesAny(texts, textNoVolume)
 }
 
 // missingGuest returns the VMID of the guest whose configuration is reported missing.

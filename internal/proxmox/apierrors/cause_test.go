@@ -52,8 +52,8 @@ func recordings(t *testing.T) []recorded {
 	return all
 }
 
-// TestRecordedRefusals checks the classification of errors recorded from real nodes.
-func TestRecordedRefusals(t *testing.T) {
+// TestRecordedErrorsAreClassified checks the classification of errors recorded from real nodes.
+func TestRecordedErrorsAreClassified(t *testing.T) {
 	t.Parallel()
 	for _, one := range recordings(t) {
 		var got []string
@@ -103,10 +103,10 @@ func TestTextsAreRecorded(t *testing.T) {
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
-		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textFileTaken, textFolderGone, textChecksum,
+		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textFileTaken, textDirectoryMissing, textChecksum,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
-			if !says(said, regexp.MustCompile(alternative)) {
+			if !matchesAny(said, regexp.MustCompile(alternative)) {
 				missing = append(missing, alternative)
 			}
 		}
@@ -140,8 +140,8 @@ func alternatives(pattern string) []string {
 	return parts
 }
 
-// TestWhatIsNotFound checks that the missing object is named in PVE's words, unless it is a guest.
-func TestWhatIsNotFound(t *testing.T) {
+// TestNotFoundNamesMissingObject checks that the missing object is named in PVE's words, unless it is a guest.
+func TestNotFoundNamesMissingObject(t *testing.T) {
 	t.Parallel()
 	named := map[string]string{}
 	for _, one := range recordings(t) {

@@ -67,24 +67,24 @@ func (e *TaskError) Error() string {
 	return fmt.Sprintf("task %s on node %s failed: %s", task, e.UPID.Node, e.ExitStatus)
 }
 
-// LostAnswerError reports that the response to a mutation was lost, so PVE may or may not have
+// LostResponseError reports that the response to a mutation was lost, so PVE may or may not have
 // started it. Check the task list and the object before doing anything else.
-type LostAnswerError struct {
+type LostResponseError struct {
 	Method, Path string
 	Err          error
 }
 
-func (e *LostAnswerError) Error() string {
+func (e *LostResponseError) Error() string {
 	return fmt.Sprintf("%s %s: the response was lost, and Proxmox VE may or may not have started the operation: %v", e.Method, e.Path, e.Err)
 }
 
-func (e *LostAnswerError) Unwrap() error { return e.Err }
+func (e *LostResponseError) Unwrap() error { return e.Err }
 
-// LateError reports that a mutation was not sent because its guest was read so long ago that it may
+// PermissionExpiredError reports that a mutation was not sent because its guest was read so long ago that it may
 // have been replaced. Get a new permission from the gate.
-type LateError struct{ Method, Path string }
+type PermissionExpiredError struct{ Method, Path string }
 
-func (e *LateError) Error() string {
+func (e *PermissionExpiredError) Error() string {
 	return fmt.Sprintf("%s %s was not sent: the guest's ownership check expired before the request could be sent", e.Method, e.Path)
 }
 
@@ -149,8 +149,8 @@ func (e *ClusterMismatchError) Error() string {
 	return fmt.Sprintf("endpoint %s belongs to cluster %q, not to %q", e.Endpoint, e.Got, e.Want)
 }
 
-// Answer returns PVE's error response in err's chain, if there is one.
-func Answer(err error) (*Error, bool) {
+// AsResponse returns PVE's error response in err's chain, if there is one.
+func AsResponse(err error) (*Error, bool) {
 	var e *Error
 	ok := errors.As(err, &e)
 	return e, ok
@@ -158,7 +158,7 @@ func Answer(err error) (*Error, bool) {
 
 // HasStatus reports whether PVE responded with the given HTTP status.
 func HasStatus(err error, status int) bool {
-	e, ok := Answer(err)
+	e, ok := AsResponse(err)
 	return ok && e.Status == status
 }
 
@@ -186,8 +186,8 @@ func (e *NoQuorumError) Error() string {
 	return text
 }
 
-// SignInError reports that a password login failed.
-type SignInError struct {
+// LoginError reports that a password login failed.
+type LoginError struct {
 	User string
 	// SecondFactor is set if PVE requires a second factor, which the provider cannot supply.
 	SecondFactor bool
@@ -195,11 +195,11 @@ type SignInError struct {
 	Err error
 }
 
-func (e *SignInError) Error() string {
+func (e *LoginError) Error() string {
 	if e.SecondFactor {
 		return fmt.Sprintf("%s needs a second factor to log in, which the provider cannot supply: use an API token", e.User)
 	}
 	return fmt.Sprintf("log in as %s: %v", e.User, e.Err)
 }
 
-func (e *SignInError) Unwrap() error { return e.Err }
+func (e *LoginError) Unwrap() error { return e.Err }

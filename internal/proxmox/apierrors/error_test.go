@@ -18,8 +18,8 @@ var predicates = map[string]func(error) bool{
 	"Exists": IsExists, "Running": IsRunning, "StillRunning": IsStillRunning, "Unavailable": IsUnavailable, "Unauthorized": IsUnauthorized,
 	"Digest": IsDigestMismatch, "NotImplemented": IsNotImplemented, "NotBegun": CanResendChange, "NoWorker": IsNoWorker,
 	"Agent": IsAgentUnavailable, "NoStorage": IsNoStorage, "Content": IsContentRefused, "NoBridge": IsNoBridge,
-	"NoSpace": IsNoSpace, "LostAnswer": IsLostAnswer, "NoQuorum": IsNoQuorum, "transient": CanRetryRead,
-	"FileTaken": IsFileTaken, "FolderGone": IsFolderGone, "WrongChecksum": IsWrongChecksum,
+	"NoSpace": IsNoSpace, "LostAnswer": IsLostResponse, "NoQuorum": IsNoQuorum, "transient": CanRetryRead,
+	"FileTaken": IsFileTaken, "FolderGone": IsDirectoryMissing, "WrongChecksum": IsWrongChecksum,
 }
 
 // TestPredicates checks the classification of responses recorded from PVE.
@@ -92,8 +92,8 @@ func TestPredicates(t *testing.T) {
 		{task("clone failed: exit code 1", "qemu-img: error: No space left on device"), "NoSpace"},
 		{&ConnectionError{Err: errors.New("refused")}, "Unavailable NotBegun transient"},
 		{&ConnectionError{Sent: true, Err: errors.New("EOF")}, "Unavailable transient"},
-		{&LostAnswerError{Err: errors.New("EOF")}, "LostAnswer"},
-		{&LostAnswerError{Err: text(596, "Connection timed out")}, "LostAnswer Unavailable transient"},
+		{&LostResponseError{Err: errors.New("EOF")}, "LostAnswer"},
+		{&LostResponseError{Err: text(596, "Connection timed out")}, "LostAnswer Unavailable transient"},
 		{&TLSError{Err: errors.New("x")}, ""},
 		{&InterruptedError{Err: context.Canceled}, ""},
 		{errors.New("something else"), ""},

@@ -10,18 +10,18 @@ import (
 // content: no node was reached, a lock timed out, or the request waited too long to be sent. It may
 // be resent after ownership is checked again. A task that ran counts as started.
 func CanResendChange(err error) bool {
-	var late *LateError
+	var late *PermissionExpiredError
 	if errors.As(err, &late) {
 		return true
 	}
-	if IsLostAnswer(err) {
+	if IsLostResponse(err) {
 		return false
 	}
 	var connection *ConnectionError
 	if errors.As(err, &connection) {
 		return !connection.Sent
 	}
-	e, ok := Answer(err)
+	e, ok := AsResponse(err)
 	return ok && (e.Status == StatusNoConnection || IsLockTimeout(e))
 }
 
@@ -32,14 +32,14 @@ func CanRetryRead(err error) bool {
 	if errors.As(err, &tls) || errors.Is(err, context.Canceled) {
 		return false
 	}
-	e, ok := Answer(err)
-	return IsConnection(err) || ok && (IsGateway(e.Status) || IsLockTimeout(e) || IsOfAnother(e) || says(reasons(e), textInterrupted))
+	e, ok := AsResponse(err)
+	return IsConnection(err) || ok && (IsGateway(e.Status) || IsLockTimeout(e) || IsAboutOtherGuest(e) || matchesAny(reasons(e), textInterrupted))
 }
 
 // CanRetryChange reports whether a change failed for a temporary reason, or may not have
 // failed at all. Read the object first, then try again.
 func CanRetryChange(err error) bool {
-	return IsLocked(err) || IsLockTimeout(err) || CanResendChange(err) || IsNoWorker(err) || IsLostAnswer(err)
+	return IsLocked(err) || IsLockTimeout(err) || CanResendChange(err) || IsNoWorker(err) || IsLostResponse(err)
 }
 
 // CanKeepPolling reports whether a wait may continue after a failed poll: the error says nothing

@@ -25,7 +25,7 @@ func ParseDisk(s string) (Disk, error) {
 		return Disk{}, err
 	}
 	size, err := props.size()
-	return Disk{Props: props, Volume: props.bare("file"), Size: size}, err
+	return Disk{Props: props, Volume: props.defaultValue("file"), Size: size}, err
 }
 
 // NewVolume returns the property string that allocates a volume on a storage. The size is in GiB,
@@ -106,13 +106,13 @@ func ParseNIC(s string) (NIC, error) {
 	if err != nil {
 		return NIC{}, err
 	}
-	n := NIC{Model: props.bare("model"), MAC: props.text("macaddr"), Bridge: props.text("bridge")}
+	n := NIC{Model: props.defaultValue("model"), MAC: props.text("macaddr"), Bridge: props.text("bridge")}
 	for _, prop := range props.list {
 		if slices.Contains(nicModels, prop.Key) {
 			n.Model, n.MAC = prop.Key, &prop.Value
 		}
 	}
-	n.LinkDown, err = props.truth("link_down")
+	n.LinkDown, err = props.boolean("link_down")
 	return n, err
 }
 

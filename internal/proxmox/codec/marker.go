@@ -18,9 +18,9 @@ const MaxDescription = 8192
 const (
 	markerKey      = "terraform-proxmox-uid="
 	markerCreating = " creating"
-	markerRests    = " stopped"
-	// blanks are the characters that PVE trims from the end of a description.
-	blanks = " \t\n\r\f\v"
+	markerStopped  = " stopped"
+	// whitespace are the characters that PVE trims from the end of a description.
+	whitespace = " \t\n\r\f\v"
 )
 
 var uidPattern = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`)
@@ -42,9 +42,9 @@ type Marker struct {
 	// Source identifies what the guest is created from, while Creating is set. It is a word chosen
 	// by the caller, and empty if not needed.
 	Source string
-	// Rests, together with a source, means that the guest replaces one that was not running, so it
+	// Stopped, together with a source, means that the guest replaces one that was not running, so it
 	// should not be started unless something else requires it.
-	Rests bool
+	Stopped bool
 }
 
 // NewUID returns a random UID for a new guest.
@@ -61,8 +61,8 @@ func (m Marker) String() string {
 	if m.Creating {
 		line = strings.TrimRight(line+markerCreating+" "+m.Source, " ")
 	}
-	if m.Creating && m.Rests && m.Source != "" {
-		line += markerRests
+	if m.Creating && m.Stopped && m.Source != "" {
+		line += markerStopped
 	}
 	return line
 }
@@ -88,7 +88,7 @@ func parseMarkerLine(line string) (Marker, bool) {
 		return Marker{}, false
 	}
 	rest, source, creating := cutCreating(rest)
-	source, rests := cutRests(source)
+	source, rests := cutStopped(source)
 	uid, id, ok := strings.Cut(rest, "/")
 	if !ok || !uidPattern.MatchString(uid) {
 		return Marker{}, false
@@ -97,7 +97,7 @@ func parseMarkerLine(line string) (Marker, bool) {
 	if err != nil || vmid <= 0 || strconv.Itoa(vmid) != id {
 		return Marker{}, false
 	}
-	return Marker{UID: uid, VMID: vmid, Creating: creating, Source: source, Rests: rests}, true
+	return Marker{UID: uid, VMID: vmid, Creating: creating, Source: source, Stopped: rests}, true
 }
 
 // cutCreating splits off the "creating" suffix that follows the VMID, and the source after it.
@@ -109,9 +109,9 @@ func cutCreating(text string) (rest, source string, creating bool) {
 	return rest, strings.TrimPrefix(source, " "), creating
 }
 
-// cutRests splits off the "stopped" suffix that follows the source.
-func cutRests(text string) (source string, rests bool) {
-	source, rests = strings.CutSuffix(text, markerRests)
+// cutStopped splits off the "stopped" suffix that follows the source.
+func cutStopped(text string) (source string, rests bool) {
+	source, rests = strings.CutSuffix(text, markerStopped)
 	if source == "" {
 		return text, false
 	}
@@ -122,7 +122,7 @@ func cutRests(text string) (source string, rests bool) {
 func DescriptionLines(description string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for line := range strings.SplitSeq(description, "\n") {
-			if !yield(strings.Trim(line, blanks)) {
+			if !yield(strings.Trim(line, whitespace)) {
 				return
 			}
 		}
@@ -146,7 +146,7 @@ func markerLines(description string) []string {
 // isMarkerLine reports whether a line is a marker, including a copy: user text never contains one.
 // A line that only starts like a marker is user text.
 func isMarkerLine(line string) bool {
-	_, ok := parseMarkerLine(strings.Trim(line, blanks))
+	_, ok := parseMarkerLine(strings.Trim(line, whitespace))
 	return ok
 }
 
@@ -160,7 +160,7 @@ func JoinDescription(user string, m Marker) (string, error) {
 		return "", fmt.Errorf("a description must not contain an ownership marker line (%s…), which the provider writes itself: remove it", markerKey)
 	}
 	whole := m.String()
-	if user = strings.TrimRight(user, blanks); user != "" {
+	if user = strings.TrimRight(user, whitespace); user != "" {
 		whole = user + "\n\n" + whole
 	}
 	if n := utf8.RuneCountInString(whole); n > MaxDescription {
@@ -178,5 +178,5 @@ func SplitDescription(description string) string {
 			kept = append(kept, line)
 		}
 	}
-	return strings.TrimRight(strings.Join(kept, "\n"), blanks)
+	return strings.TrimRight(strings.Join(kept, "\n"), whitespace)
 }

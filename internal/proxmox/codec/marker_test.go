@@ -28,7 +28,7 @@ func TestParseMarker(t *testing.T) {
 		"indented by hand":          {description: "  " + line + "\t", want: owned},
 		"creating":                  {description: "x\n\n" + line + " creating", want: Marker{UID: uidA, VMID: 110, Creating: true}},
 		"with its source":           {description: line + " creating 0abc", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc"}},
-		"resting":                   {description: line + " creating 0abc stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc", Rests: true}},
+		"resting":                   {description: line + " creating 0abc stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc", Stopped: true}},
 		"a source of that name":     {description: line + " creating stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "stopped"}},
 		"empty":                     {description: "", none: true},
 		"a copy":                    {description: "terraform-proxmox-uid=" + uidA + "/111", none: true},
@@ -78,7 +78,7 @@ func TestJoinDescription(t *testing.T) {
 	}
 }
 
-func TestJoinDescriptionRefuses(t *testing.T) {
+func TestJoinDescriptionRejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 
 	m := Marker{UID: uidA, VMID: 110}
@@ -164,7 +164,7 @@ func FuzzJoinDescription(f *testing.F) {
 		if utf8.RuneCountInString(whole) > MaxDescription {
 			t.Fatal("longer than PVE accepts")
 		}
-		if got, want := SplitDescription(whole), strings.TrimRight(user, blanks); got != want {
+		if got, want := SplitDescription(whole), strings.TrimRight(user, whitespace); got != want {
 			t.Fatalf("the user's text %q comes back as %q", want, got)
 		}
 		if got, ok := ParseMarker(whole, vmid); vmid > 0 && (!ok || got != m) {
@@ -173,7 +173,7 @@ func FuzzJoinDescription(f *testing.F) {
 	})
 }
 
-func TestCreatingMarkerTellsItsSource(t *testing.T) {
+func TestCreatingMarkerKeepsItsSource(t *testing.T) {
 	t.Parallel()
 
 	m := Marker{UID: uidA, VMID: 10000, Creating: true, Source: "3f2a91c0"}

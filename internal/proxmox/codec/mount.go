@@ -25,11 +25,11 @@ func ParseMount(s string) Mount {
 		return Mount{Volume: volume}
 	}
 	size, sizeErr := props.size()
-	backup, backupErr := props.truth("backup")
+	backup, backupErr := props.boolean("backup")
 	if sizeErr != nil || backupErr != nil {
 		return Mount{Volume: volume}
 	}
-	return Mount{Props: props, Volume: props.bare("volume"), Path: props.text("mp"), Size: size, Backup: backup}
+	return Mount{Props: props, Volume: props.defaultValue("volume"), Path: props.text("mp"), Size: size, Backup: backup}
 }
 
 // IsVolume reports whether the mount is a storage volume rather than a bind mount or a device.

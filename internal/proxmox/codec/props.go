@@ -103,9 +103,9 @@ func (p *Props) Delete(key string) {
 	p.list = slices.DeleteFunc(p.list, func(prop Prop) bool { return prop.Key == key })
 }
 
-// bare returns the value of a default key, which may be written without its name, or "" if it is
+// defaultValue returns the value of a default key, which may be written without its name, or "" if it is
 // not set.
-func (p *Props) bare(key string) string {
+func (p *Props) defaultValue(key string) string {
 	value, ok := p.Get(key)
 	if !ok {
 		value, _ = p.Get("")
@@ -122,7 +122,7 @@ func (p *Props) text(key string) *string {
 	return &value
 }
 
-func (p *Props) truth(key string) (*bool, error) {
+func (p *Props) boolean(key string) (*bool, error) {
 	value, ok := p.Get(key)
 	if !ok {
 		return nil, nil

@@ -110,7 +110,7 @@ func FuzzSet(f *testing.F) {
 	})
 }
 
-func TestPropsAtTheDefaultKey(t *testing.T) {
+func TestPropsSetDefaultKey(t *testing.T) {
 	t.Parallel()
 	p, err := ParseProps("flags=+aes")
 	if err != nil {
@@ -131,7 +131,7 @@ func TestPropsAtTheDefaultKey(t *testing.T) {
 	}
 }
 
-func TestParsePropsRefuses(t *testing.T) {
+func TestParsePropsRejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	for _, s := range []string{"a=1,a=2", "x,y", "=1", "a=", "a=1,,b="} {
 		if p, err := ParseProps(s); err == nil {

@@ -36,8 +36,8 @@ func (s Slots) Has(key string) bool {
 	return name != key && slices.Contains(s, name)
 }
 
-// Takes reports whether PVE accepts a device in a slot.
-func (s Slots) Takes(slot string) bool {
+// Accepts reports whether PVE accepts a device in a slot.
+func (s Slots) Accepts(slot string) bool {
 	name := slotName(slot)
 	number, err := strconv.Atoi(slot[len(name):])
 	return err == nil && slices.Contains(s, name) && number < slotCounts[name] && slot == name+strconv.Itoa(number)

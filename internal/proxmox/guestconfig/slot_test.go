@@ -8,7 +8,7 @@ func TestSlots(t *testing.T) {
 		"scsi0": {true, true}, "scsi30": {true, true}, "scsi31": {true, false}, "scsi01": {true, false}, "ide4": {true, false}, "scsi99999999999999999999": {true, false},
 		"scsi": {}, "scsihw": {}, "0": {}, "": {}, "net0": {}, "scsi0,": {},
 	} {
-		if has, takes := DiskSlots.Has(slot), DiskSlots.Takes(slot); has != want.has || takes != want.takes {
+		if has, takes := DiskSlots.Has(slot), DiskSlots.Accepts(slot); has != want.has || takes != want.takes {
 			t.Errorf("%q is a disk's slot: %t, and PVE takes a disk there: %t", slot, has, takes)
 		}
 	}

@@ -22,16 +22,16 @@ type Limiter struct {
 	mu       sync.Mutex
 	nodes    map[string]*place
 	storages map[string]*place
-	// begun counts the started tasks, which gives each a sequence number.
-	begun int
+	// started counts the started tasks, which gives each a sequence number.
+	started int
 	// ended is closed and replaced whenever a task ends.
 	ended chan struct{}
 }
 
 // place is a node or a storage.
 type place struct {
-	// most is the maximum number of tasks here, or 0 for no limit.
-	most    int
+	// limit is the maximum number of tasks here, or 0 for no limit.
+	limit   int
 	fixed   bool
 	running int
 	// successes counts the successes since the limit last changed.
@@ -67,7 +67,7 @@ func (l *Limiter) Run(ctx context.Context, at Site, task func(context.Context) e
 	if err != nil {
 		return err
 	}
-	err = task(wire.Impatient(ctx))
+	err = task(wire.WithoutLockRetry(ctx))
 	l.leave(places, number, err)
 	return err
 }
@@ -81,7 +81,7 @@ func (l *Limiter) placesOf(at Site) []*place {
 			return
 		}
 		if known[name] == nil {
-			known[name] = &place{most: most, fixed: most != 0}
+			known[name] = &place{limit: most, fixed: most != 0}
 		}
 		if !slices.Contains(places, known[name]) {
 			places = append(places, known[name])
@@ -114,8 +114,8 @@ func (l *Limiter) enter(ctx context.Context, places []*place) (number int, err e
 	for _, p := range places {
 		p.running++
 	}
-	l.begun++
-	return l.begun, nil
+	l.started++
+	return l.started, nil
 }
 
 func (l *Limiter) leave(places []*place, number int, err error) {
@@ -127,7 +127,7 @@ func (l *Limiter) leave(places []*place, number int, err error) {
 		case err == nil:
 			p.rise()
 		case apierrors.IsOverload(err) && number > p.halvedAt:
-			p.halve(l.begun)
+			p.halve(l.started)
 		}
 		p.running--
 	}
@@ -135,21 +135,21 @@ func (l *Limiter) leave(places []*place, number int, err error) {
 	l.ended = make(chan struct{})
 }
 
-func (p *place) isFull() bool { return p.most != 0 && p.running >= p.most }
+func (p *place) isFull() bool { return p.limit != 0 && p.running >= p.limit }
 
 // halve sets the limit to half the number of running tasks. Tasks that overload PVE together fail
 // together, so those that have already started cannot halve it again. A task that ran alone does
 // not lower the limit.
 func (p *place) halve(begun int) {
 	if p.running > 1 {
-		p.most, p.successes, p.halvedAt = (p.running+1)/2, 0, begun
+		p.limit, p.successes, p.halvedAt = (p.running+1)/2, 0, begun
 	}
 }
 
 func (p *place) rise() {
 	p.successes++
-	if p.most != 0 && p.successes >= successesToRise {
-		p.most, p.successes = p.most+1, 0
+	if p.limit != 0 && p.successes >= successesToRise {
+		p.limit, p.successes = p.limit+1, 0
 	}
 }
 

@@ -76,9 +76,9 @@ func TestLimiterHalvesAndRecovers(t *testing.T) {
 	}
 }
 
-// TestLimiterLearnsOfEachPlace checks that each storage has its own limit, and that the failure of
+// TestLimiterAdaptsPerNodeAndStorage checks that each storage has its own limit, and that the failure of
 // a task that ran alone does not lower it.
-func TestLimiterLearnsOfEachPlace(t *testing.T) {
+func TestLimiterAdaptsPerNodeAndStorage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := New(Limits{})
@@ -103,7 +103,7 @@ func TestLimiterLearnsOfEachPlace(t *testing.T) {
 	})
 }
 
-func TestLimiterKeepsToWhatIsConfigured(t *testing.T) {
+func TestLimiterKeepsConfiguredLimits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := New(Limits{TasksPerNode: 6, TasksPerStorage: 4})
@@ -119,9 +119,9 @@ func TestLimiterKeepsToWhatIsConfigured(t *testing.T) {
 	})
 }
 
-// TestLimiterKeepsNoPlaceInTheQueue checks that a task that is waiting for a storage, or was
+// TestQueuedTaskHoldsNoCapacity checks that a task that is waiting for a storage, or was
 // canceled, does not use the node's capacity.
-func TestLimiterKeepsNoPlaceInTheQueue(t *testing.T) {
+func TestQueuedTaskHoldsNoCapacity(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := New(Limits{TasksPerNode: 2, TasksPerStorage: 1})

@@ -172,8 +172,8 @@ func Respond(w http.ResponseWriter, s Step) {
 type IdleClock struct {
 	mu  sync.Mutex
 	now time.Time
-	// tired cancels the context of [IdleClock.Tire].
-	tired context.CancelFunc
+	// cancel cancels the context of [IdleClock.CancelOnSleep].
+	cancel context.CancelFunc
 }
 
 // NewIdleClock returns a clock set to the year of the recordings.
@@ -191,19 +191,19 @@ func (c *IdleClock) Sleep(ctx context.Context, d time.Duration) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)
-	if c.tired != nil {
-		c.tired()
+	if c.cancel != nil {
+		c.cancel()
 	}
 	return ctx.Err()
 }
 
-// Tire returns a context that is canceled at the next Sleep.
-func (c *IdleClock) Tire(t *testing.T) context.Context {
+// CancelOnSleep returns a context that is canceled at the next Sleep.
+func (c *IdleClock) CancelOnSleep(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.tired = cancel
+	c.cancel = cancel
 	return ctx
 }
 
@@ -304,10 +304,10 @@ var (
 	// Creating is the marker of a managed guest until its creation completes.
 	Creating     = codec.Marker{UID: UIDA, VMID: 10000, Creating: true}
 	OursHere     = On(ReadGuest).Data(ConfigOf(codec.Marker{UID: UIDA, VMID: 10000}))
-	StrangerHere = On(ReadGuest).Data(ConfigOf(codec.Marker{UID: UIDB, VMID: 10000}))
-	// ForeignHere is a VM without a marker.
-	ForeignHere = On(ReadGuest).Data(ConfigOf(codec.Marker{}, "description", ""))
-	GoneNow     = Steps(On(ReadGuest).Fail(500, NotHere), On(ListGuests).Data(nil), On(ProveAbsence).Data("10000"))
+	OtherUIDHere = On(ReadGuest).Data(ConfigOf(codec.Marker{UID: UIDB, VMID: 10000}))
+	// UnmarkedHere is a VM without a marker.
+	UnmarkedHere = On(ReadGuest).Data(ConfigOf(codec.Marker{}, "description", ""))
+	GoneNow      = Steps(On(ReadGuest).Fail(500, NotHere), On(ListGuests).Data(nil), On(ProveAbsence).Data("10000"))
 )
 
 // Found returns the steps by which a command finds VM 10000 without knowing its node.
@@ -364,14 +364,14 @@ const (
 	NewTemplate = "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"
 )
 
-// Hurry is a clock that sleeps for a thousandth of the requested time.
-type Hurry struct{}
+// FastClock is a clock that sleeps for a thousandth of the requested time.
+type FastClock struct{}
 
 // Now returns the real time.
-func (Hurry) Now() time.Time { return time.Now() }
+func (FastClock) Now() time.Time { return time.Now() }
 
 // Sleep sleeps for a thousandth of d.
-func (Hurry) Sleep(ctx context.Context, d time.Duration) error {
+func (FastClock) Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

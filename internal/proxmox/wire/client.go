@@ -29,11 +29,11 @@ const formType = "application/x-www-form-urlencoded"
 // Client sends requests to one cluster. It is safe for concurrent use.
 type Client struct {
 	options Connection
-	silent  *silences
+	outages *outageTracker
 	// http sends a request with retries. endpoints sends it once, to an endpoint chosen by its
 	// node's cluster membership.
 	http        http.RoundTripper
-	endpoints   *failingOver
+	endpoints   *failoverTransport
 	memberships *memberships
 	// host is the placeholder in a request's URL until an endpoint is chosen.
 	host string
@@ -45,7 +45,7 @@ type Client struct {
 func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client {
 	o.setDefaults()
 	hosts := o.endpoints(p)
-	c := &Client{options: o, host: hosts[0], silent: newSilences(o.Retry.Patience)}
+	c := &Client{options: o, host: hosts[0], outages: newOutageTracker(o.Retry.MaxElapsed)}
 	credentials := newCredentials(c, p)
 	config := o.tlsConfig(p)
 	o.presentCertificate(config, p)
@@ -59,17 +59,17 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 	innermost := newTransports(config, requests)
 	innermost.proxy = proxy
 	var chain http.RoundTripper = innermost
-	chain = &logging{next: chain, log: o.Log, clock: o.Clock}
-	chain = &limiting{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
-	chain = &authorizing{next: chain, credentials: credentials}
-	chain = &explaining{next: chain}
-	c.memberships = &memberships{clock: o.Clock, first: o.Cluster != "", ask: func(ctx context.Context, host string) (Membership, error) {
+	chain = &logTransport{next: chain, log: o.Log, clock: o.Clock}
+	chain = &limitTransport{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
+	chain = &authTransport{next: chain, credentials: credentials}
+	chain = &errorTransport{next: chain}
+	c.memberships = &memberships{clock: o.Clock, first: o.Cluster != "", probe: func(ctx context.Context, host string) (Membership, error) {
 		return probe(ctx, Endpoint{Host: host, c: c, chain: chain})
 	}}
-	c.endpoints = &failingOver{next: chain, hosts: hosts, memberships: c.memberships}
-	c.http = &retrying{next: c.endpoints, policy: o.Retry, clock: o.Clock, silent: c.silent, misses: c.misses}
-	if o.Around != nil {
-		c.http = o.Around(c.http)
+	c.endpoints = &failoverTransport{next: chain, hosts: hosts, memberships: c.memberships}
+	c.http = &retryTransport{next: c.endpoints, policy: o.Retry, clock: o.Clock, outages: c.outages, isOffline: c.isOffline}
+	if o.WrapTransport != nil {
+		c.http = o.WrapTransport(c.http)
 	}
 	return c
 }
@@ -117,43 +117,43 @@ func (c *Client) GetOnce(ctx context.Context, path Route, out any) error {
 // GetPage reads one page of a list into out and returns the list's total length. PVE 8 returns an
 // object if there is no list, in which case out is left unchanged.
 func (c *Client) GetPage(ctx context.Context, path Route, query url.Values, out any) (total int, err error) {
-	notes, err := c.getNoted(ctx, path, query, out)
+	notes, err := c.getWithMeta(ctx, path, query, out)
 	return int(notes.Total), err
 }
 
 // GetChanges reads a list into out and returns the diff of its pending changes.
 func (c *Client) GetChanges(ctx context.Context, path Route, out any) (changes string, err error) {
-	notes, err := c.getNoted(ctx, path, nil, out)
+	notes, err := c.getWithMeta(ctx, path, nil, out)
 	return notes.Changes, err
 }
 
-// notes are the fields that PVE returns next to a response's data.
-type notes struct {
+// responseMeta are the fields that PVE returns next to a response's data.
+type responseMeta struct {
 	Total   codec.Int `json:"total"`
 	Changes string    `json:"changes"`
 }
 
-func (c *Client) getNoted(ctx context.Context, path Route, query url.Values, out any) (notes, error) {
+func (c *Client) getWithMeta(ctx context.Context, path Route, query url.Values, out any) (responseMeta, error) {
 	req, err := c.request(ctx, c.host, http.MethodGet, path, query)
 	if err != nil {
-		return notes{}, err
+		return responseMeta{}, err
 	}
 	content, err := send(c.http, req)
 	if err != nil {
-		return notes{}, err
+		return responseMeta{}, err
 	}
 	var answer struct {
 		Data json.RawMessage `json:"data"`
-		notes
+		responseMeta
 	}
 	err = json.Unmarshal(content, &answer)
 	if err == nil && bytes.HasPrefix(answer.Data, []byte("[")) {
 		err = json.Unmarshal(answer.Data, out)
 	}
 	if err != nil {
-		return notes{}, unreadable(http.MethodGet, path.String(), err)
+		return responseMeta{}, unreadable(http.MethodGet, path.String(), err)
 	}
-	return answer.notes, nil
+	return answer.responseMeta, nil
 }
 
 // Body is the content of an upload. It is reopened for each attempt.
@@ -228,7 +228,7 @@ var errNoData = errors.New("the body is not a JSON object with a \"data\" field"
 
 func unreadable(method, path string, err error) error {
 	if method != http.MethodGet {
-		return &apierrors.LostAnswerError{Method: method, Path: path, Err: err}
+		return &apierrors.LostResponseError{Method: method, Path: path, Err: err}
 	}
 	return fmt.Errorf("%s %s: not a valid PVE API response: %w", method, path, err)
 }

@@ -67,9 +67,9 @@ type Connection struct {
 	// Retry limits the retries of a call.
 	Retry RetryPolicy
 
-	// Around wraps the client's transport, for tests that drop, delay or abort requests. It may be
+	// WrapTransport wraps the client's transport, for tests that drop, delay or abort requests. It may be
 	// nil.
-	Around func(http.RoundTripper) http.RoundTripper
+	WrapTransport func(http.RoundTripper) http.RoundTripper
 
 	Clock Clock
 }
@@ -79,9 +79,9 @@ type LogFunc func(ctx context.Context, msg string, fields map[string]any)
 
 // RetryPolicy limits retries. Zero fields use their defaults.
 type RetryPolicy struct {
-	// Patience is how long a call without a deadline is retried, and how long an endpoint that has
+	// MaxElapsed is how long a call without a deadline is retried, and how long an endpoint that has
 	// responded before may be unresponsive. It defaults to 5 minutes.
-	Patience time.Duration
+	MaxElapsed time.Duration
 	// Base is the delay before the first retry, which doubles each time, with jitter. It defaults
 	// to 200 ms.
 	Base time.Duration
@@ -101,14 +101,14 @@ func (e *OptionError) Error() string { return fmt.Sprintf("%s: %s", e.Field, e.P
 
 // Defaults of a [Connection].
 const (
-	defaultPatience  = 5 * time.Minute
-	defaultRetryBase = 200 * time.Millisecond
-	defaultRetryMax  = 5 * time.Second
-	defaultUserAgent = "terraform-provider-proxmox"
+	defaultMaxElapsed = 5 * time.Minute
+	defaultRetryBase  = 200 * time.Millisecond
+	defaultRetryMax   = 5 * time.Second
+	defaultUserAgent  = "terraform-provider-proxmox"
 )
 
 func (o *Connection) setDefaults() {
-	o.Retry.Patience = cmp.Or(o.Retry.Patience, defaultPatience)
+	o.Retry.MaxElapsed = cmp.Or(o.Retry.MaxElapsed, defaultMaxElapsed)
 	o.Retry.Base = cmp.Or(o.Retry.Base, defaultRetryBase)
 	o.Retry.Max = cmp.Or(o.Retry.Max, defaultRetryMax)
 	o.UserAgent = cmp.Or(o.UserAgent, defaultUserAgent)

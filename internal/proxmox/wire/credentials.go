@@ -22,21 +22,21 @@ func newCredentials(c *Client, p *Problems) credentials {
 		p.Add("Username", "set either an API token or a username and password, not both")
 		return nil
 	case byPassword:
-		return newSignIn(c, p)
+		return newPasswordAuth(c, p)
 	default:
-		return newCredential(o, p)
+		return newTokenAuth(o, p)
 	}
 }
 
-// authorizing adds the credentials. If PVE rejects them and new ones are available, from a changed
+// authTransport adds the credentials. If PVE rejects them and new ones are available, from a changed
 // secret file or a new ticket, it resends the request once. That is safe because a rejected request
 // has not started.
-type authorizing struct {
+type authTransport struct {
 	next        http.RoundTripper
 	credentials credentials
 }
 
-func (t *authorizing) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t *authTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if apiPath(req) == ticketPath.String() {
 		return t.next.RoundTrip(req) // A login request carries only the password.
 	}
@@ -57,8 +57,8 @@ func (t *authorizing) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-func (t *authorizing) send(req *http.Request) (_ *http.Response, used string, _ error) {
-	req, err := resend(req)
+func (t *authTransport) send(req *http.Request) (_ *http.Response, used string, _ error) {
+	req, err := cloneRequest(req)
 	if err != nil {
 		return nil, "", err
 	}

@@ -15,12 +15,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// explaining converts failures to the types of package apierrors. A status of 400 or higher becomes
+// errorTransport converts failures to the types of package apierrors. A status of 400 or higher becomes
 // an [*apierrors.Error], a failed or lost connection an [*apierrors.ConnectionError] or
-// [*apierrors.TLSError], and a mutation with an unknown outcome an [*apierrors.LostAnswerError].
-type explaining struct{ next http.RoundTripper }
+// [*apierrors.TLSError], and a mutation with an unknown outcome an [*apierrors.LostResponseError].
+type errorTransport struct{ next http.RoundTripper }
 
-func (t *explaining) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t *errorTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	var connected atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	traced := req.WithContext(httptrace.WithClientTrace(req.Context(), trace))
@@ -36,8 +36,8 @@ func (t *explaining) RoundTrip(req *http.Request) (*http.Response, error) {
 		return resp, nil
 	}
 	refusal := readError(req, resp)
-	if !isRead(req) && mayHaveBegun(refusal) {
-		return nil, &apierrors.LostAnswerError{Method: req.Method, Path: refusal.Path, Err: refusal}
+	if !isRead(req) && mayHaveStarted(refusal) {
+		return nil, &apierrors.LostResponseError{Method: req.Method, Path: refusal.Path, Err: refusal}
 	}
 	return nil, refusal
 }
@@ -51,7 +51,7 @@ func explain(req *http.Request, err error, sent bool) error {
 		return refused
 	}
 	if sent && !isRead(req) {
-		return &apierrors.LostAnswerError{Method: req.Method, Path: path, Err: err}
+		return &apierrors.LostResponseError{Method: req.Method, Path: path, Err: err}
 	}
 	if req.Context().Err() != nil {
 		return fmt.Errorf("%s %s: %w", req.Method, path, req.Context().Err())
@@ -62,9 +62,9 @@ func explain(req *http.Request, err error, sent bool) error {
 	return &apierrors.ConnectionError{Method: req.Method, Path: path, Endpoint: req.URL.Host, Sent: sent, Err: err}
 }
 
-// mayHaveBegun reports whether a proxy gave up waiting for a response, so that the daemon behind it
+// mayHaveStarted reports whether a proxy gave up waiting for a response, so that the daemon behind it
 // may still be processing the request.
-func mayHaveBegun(e *apierrors.Error) bool {
+func mayHaveStarted(e *apierrors.Error) bool {
 	return apierrors.IsGateway(e.Status) && e.Status != apierrors.StatusNoConnection
 }
 

@@ -8,10 +8,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// failingOver sends a request to the endpoint that responded last. It tries the others in order if
+// failoverTransport sends a request to the endpoint that responded last. It tries the others in order if
 // that one is unreachable, has no quorum, or cannot connect to the target node, since it may be cut
 // off without knowing it yet. A read also fails over if its connection is lost.
-type failingOver struct {
+type failoverTransport struct {
 	next        http.RoundTripper
 	hosts       []string
 	memberships *memberships
@@ -20,18 +20,18 @@ type failingOver struct {
 	current int
 }
 
-func (t *failingOver) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t *failoverTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	var failures []error
 	for _, index := range t.order() {
-		resp, err := t.ask(req, t.hosts[index])
+		resp, err := t.sendTo(req, t.hosts[index])
 		if err == nil {
 			t.prefer(index)
 			return resp, nil
 		}
 		if apierrors.IsNoQuorum(err) || apierrors.HasStatus(err, apierrors.StatusNoConnection) {
-			t.memberships.doubt(t.hosts[index], true)
+			t.memberships.setSuspect(t.hosts[index], true)
 		}
-		if !elsewhere(req, err) {
+		if !canFailOver(req, err) {
 			return nil, err
 		}
 		failures = append(failures, err)
@@ -42,8 +42,8 @@ func (t *failingOver) RoundTrip(req *http.Request) (*http.Response, error) {
 	return nil, errors.Join(failures...)
 }
 
-// elsewhere reports whether another endpoint may be tried after an error.
-func elsewhere(req *http.Request, err error) bool {
+// canFailOver reports whether another endpoint may be tried after an error.
+func canFailOver(req *http.Request, err error) bool {
 	if req.Context().Err() != nil {
 		return false
 	}
@@ -53,22 +53,22 @@ func elsewhere(req *http.Request, err error) bool {
 	return unreached(err) || apierrors.IsNoQuorum(err) || apierrors.HasStatus(err, apierrors.StatusNoConnection)
 }
 
-// ask sends a request to an endpoint, unless its node is known to have no quorum or to have lost
+// sendTo sends a request to an endpoint, unless its node is known to have no quorum or to have lost
 // contact with the target node. PVE's proxy would try to reach the target for half a minute, or
 // reach one whose data is as stale as that of a node without quorum.
-func (t *failingOver) ask(req *http.Request, host string) (*http.Response, error) {
+func (t *failoverTransport) sendTo(req *http.Request, host string) (*http.Response, error) {
 	node := nodeOf(apiPath(req))
 	stands, err := t.memberships.of(req.Context(), host, node)
 	switch {
 	case err != nil:
-		return nil, unchecked(req, host, err)
+		return nil, membershipCheckError(req, host, err)
 	case stands.NoQuorum != nil:
 		return nil, stands.NoQuorum
 	case !stands.sees(node):
 		text := "node " + node + " is offline"
 		return nil, &apierrors.Error{Status: apierrors.StatusNoConnection, Reason: text, Message: text, Method: req.Method, Path: apiPath(req)}
 	}
-	req, err = resend(req)
+	req, err = cloneRequest(req)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (t *failingOver) ask(req *http.Request, host string) (*http.Response, error
 }
 
 // order lists the endpoints, the current one first.
-func (t *failingOver) order() []int {
+func (t *failoverTransport) order() []int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	order := []int{t.current}
@@ -90,16 +90,16 @@ func (t *failingOver) order() []int {
 	return order
 }
 
-func (t *failingOver) prefer(index int) {
+func (t *failoverTransport) prefer(index int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.current = index
 }
 
-// unchecked returns the error for a request that was not sent because the endpoint's membership
+// membershipCheckError returns the error for a request that was not sent because the endpoint's membership
 // check failed. A lost connection or gateway error belongs to that check; for the request itself it
 // means that the endpoint was not reached.
-func unchecked(req *http.Request, host string, err error) error {
+func membershipCheckError(req *http.Request, host string, err error) error {
 	if !apierrors.CanRetryRead(err) {
 		return err
 	}

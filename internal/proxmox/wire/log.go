@@ -15,15 +15,15 @@ const redacted = "(hidden)"
 // credentials.
 var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|user-?data|^eab-`)
 
-// logging logs each attempt. It hides parameters that may be secret, and never logs the token or a
+// logTransport logs each attempt. It hides parameters that may be secret, and never logs the token or a
 // response's body.
-type logging struct {
+type logTransport struct {
 	next  http.RoundTripper
 	log   LogFunc
 	clock Clock
 }
 
-func (t *logging) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t *logTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.log == nil {
 		return t.next.RoundTrip(req)
 	}

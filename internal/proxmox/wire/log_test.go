@@ -27,9 +27,9 @@ func TestSecretParams(t *testing.T) {
 	}
 }
 
-// TestKeyboardLeavesTextsAlone checks that the keyboard layout "is" is not scrubbed from PVE's
+// TestKeyboardLayoutIsNotScrubbed checks that the keyboard layout "is" is not scrubbed from PVE's
 // messages, which are used to classify errors.
-func TestKeyboardLeavesTextsAlone(t *testing.T) {
+func TestKeyboardLayoutIsNotScrubbed(t *testing.T) {
 	t.Parallel()
 	req := httptest.NewRequestWithContext(t.Context(), http.MethodPut, apiPrefix+"/nodes/pve1/qemu/100/config", nil)
 	req.URL.RawQuery = url.Values{"keyboard": {"is"}}.Encode()

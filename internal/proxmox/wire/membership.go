@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// membershipLife is how long a node's membership is cached, both for ordinary calls to a suspect
+// membershipTTL is how long a node's membership is cached, both for ordinary calls to a suspect
 // endpoint and for the calls of one proof.
-const membershipLife = 5 * time.Second
+const membershipTTL = 5 * time.Second
 
 // MembershipProbe checks the cluster membership of an endpoint's node, and that it belongs to the
 // configured cluster.
@@ -37,8 +37,8 @@ func (e Endpoint) Get(ctx context.Context, path Route, out any) error {
 
 // Membership is the cluster membership of an endpoint's node.
 type Membership struct {
-	// Asked is when the membership was checked.
-	Asked time.Time
+	// CheckedAt is when the membership was checked.
+	CheckedAt time.Time
 	// NoQuorum is nil if the node has quorum, which a standalone node always does.
 	NoQuorum *apierrors.NoQuorumError
 	// Offline lists the nodes that it has lost contact with.
@@ -51,20 +51,20 @@ func (m Membership) sees(node string) bool {
 	return m.NoQuorum == nil && !slices.Contains(m.Offline, node)
 }
 
-type provingKey struct{}
+type requireQuorumKey struct{}
 
-// Proving returns a context for calls whose results serve as proof, for example that a guest is
+// RequireQuorum returns a context for calls whose results serve as proof, for example that a guest is
 // deleted or stopped. Each call is served by a node that has confirmed its quorum since the context
 // was created, or fails with a [*apierrors.NoQuorumError].
-func (c *Client) Proving(ctx context.Context) context.Context {
-	if IsProving(ctx) {
+func (c *Client) RequireQuorum(ctx context.Context) context.Context {
+	if RequiresQuorum(ctx) {
 		return ctx
 	}
-	return context.WithValue(ctx, provingKey{}, c.options.Clock.Now())
+	return context.WithValue(ctx, requireQuorumKey{}, c.options.Clock.Now())
 }
 
-// IsProving reports whether a context comes from [Client.Proving].
-func IsProving(ctx context.Context) bool { return ctx.Value(provingKey{}) != nil }
+// RequiresQuorum reports whether a context comes from [Client.RequireQuorum].
+func RequiresQuorum(ctx context.Context) bool { return ctx.Value(requireQuorumKey{}) != nil }
 
 // CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints respond but none of their nodes has
 // quorum. Unless the context requires quorum, the first endpoint is checked only if it is suspect.
@@ -77,58 +77,58 @@ func (c *Client) CheckQuorum(ctx context.Context) error {
 			return nil
 		}
 		if err == nil {
-			none, ctx = m.NoQuorum, c.Proving(ctx)
+			none, ctx = m.NoQuorum, c.RequireQuorum(ctx)
 		}
 	}
 	return none
 }
 
-// AnswersWithQuorum reports whether the last read came from a node with quorum. That is known only
+// LastReadHadQuorum reports whether the last read came from a node with quorum. That is known only
 // while the first endpoint is in use, because a failover may have happened after the read.
-func (c *Client) AnswersWithQuorum(ctx context.Context) bool {
+func (c *Client) LastReadHadQuorum(ctx context.Context) bool {
 	if c.endpoints.order()[0] != 0 {
 		return false
 	}
-	m, err := c.memberships.of(c.Proving(ctx), c.endpoints.hosts[0], "")
+	m, err := c.memberships.of(c.RequireQuorum(ctx), c.endpoints.hosts[0], "")
 	return err == nil && m.NoQuorum == nil
 }
 
 // memberships caches the cluster membership of the endpoints' nodes.
 type memberships struct {
-	ask   func(ctx context.Context, host string) (Membership, error)
+	probe func(ctx context.Context, host string) (Membership, error)
 	clock Clock
 	// first is set if each endpoint must be checked before its first use.
 	first bool
 
 	mu    sync.Mutex
 	hosts map[string]*lastMembership
-	// doubts marks the suspect endpoints, whose nodes may be cut off or have lost contact with
+	// suspect marks the suspect endpoints, whose nodes may be cut off or have lost contact with
 	// others.
-	doubts map[string]bool
+	suspect map[string]bool
 }
 
-// doubt records whether an endpoint's node must be checked before the next call.
-func (s *memberships) doubt(host string, doubtful bool) {
+// setSuspect records whether an endpoint's node must be checked before the next call.
+func (s *memberships) setSuspect(host string, doubtful bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.doubts == nil {
-		s.doubts = map[string]bool{}
+	if s.suspect == nil {
+		s.suspect = map[string]bool{}
 	}
-	s.doubts[host] = doubtful
+	s.suspect[host] = doubtful
 }
 
-func (s *memberships) doubted(host string) bool {
+func (s *memberships) isSuspect(host string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	doubtful, known := s.doubts[host]
+	doubtful, known := s.suspect[host]
 	return doubtful || !known && s.first
 }
 
 // lastMembership is the result of an endpoint's last check. Only the holder of turn may run a check
 // or write to it.
 type lastMembership struct {
-	turn chan struct{}
-	said Membership
+	turn   chan struct{}
+	result Membership
 	// err is the error of the last failed check, and failed is its time.
 	err    error
 	failed time.Time
@@ -138,11 +138,11 @@ type lastMembership struct {
 // endpoint.
 func (s *memberships) of(ctx context.Context, host, node string) (Membership, error) {
 	now := s.clock.Now()
-	since, proving := ctx.Value(provingKey{}).(time.Time)
-	if !proving && !s.doubted(host) {
+	since, proving := ctx.Value(requireQuorumKey{}).(time.Time)
+	if !proving && !s.isSuspect(host) {
 		return Membership{}, nil
 	}
-	if recent := now.Add(-membershipLife); since.Before(recent) {
+	if recent := now.Add(-membershipTTL); since.Before(recent) {
 		since = recent
 	}
 	m, err := s.since(ctx, host, since)
@@ -151,7 +151,7 @@ func (s *memberships) of(ctx context.Context, host, node string) (Membership, er
 		m, err = s.since(ctx, host, now)
 	}
 	if err == nil {
-		s.doubt(host, m.NoQuorum != nil || len(m.Offline) > 0)
+		s.setSuspect(host, m.NoQuorum != nil || len(m.Offline) > 0)
 	}
 	return m, err
 }
@@ -166,16 +166,16 @@ func (s *memberships) since(ctx context.Context, host string, since time.Time) (
 		return Membership{}, ctx.Err()
 	}
 	defer func() { <-of.turn }()
-	if !of.said.Asked.IsZero() && !of.said.Asked.Before(since) {
-		return of.said, nil
+	if !of.result.CheckedAt.IsZero() && !of.result.CheckedAt.Before(since) {
+		return of.result, nil
 	}
 	if of.failed.After(came) {
 		return Membership{}, of.err
 	}
-	m, err := s.ask(ctx, host)
+	m, err := s.probe(ctx, host)
 	switch {
 	case err == nil:
-		of.said = m
+		of.result = m
 	case ctx.Err() == nil:
 		of.err, of.failed = err, s.clock.Now()
 	}

@@ -10,27 +10,27 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// retrying retries according to the kind of request: a read always, a mutation only if it is known
+// retryTransport retries according to the kind of request: a read always, a mutation only if it is known
 // not to have started, and a gate-permitted mutation never, because its caller must get a new
 // permission. An "already exists" response to a retry is not treated as success.
 //
 // Retries continue until the operation's deadline instead of for a fixed count, because restarting
 // PVE's daemons takes about 15 seconds. All callers give up sooner on a node that stays
-// unresponsive: see [silences].
-type retrying struct {
-	next   http.RoundTripper
-	policy RetryPolicy
-	clock  Clock
-	silent *silences
-	// misses reports whether the cluster lists a node as offline.
-	misses func(ctx context.Context, next http.RoundTripper, node string) bool
+// unresponsive: see [outageTracker].
+type retryTransport struct {
+	next    http.RoundTripper
+	policy  RetryPolicy
+	clock   Clock
+	outages *outageTracker
+	// isOffline reports whether the cluster lists a node as offline.
+	isOffline func(ctx context.Context, next http.RoundTripper, node string) bool
 }
 
-func (t *retrying) RoundTrip(req *http.Request) (*http.Response, error) {
-	end := t.clock.Now().Add(t.patience(req.Context()))
+func (t *retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	end := t.clock.Now().Add(t.maxElapsed(req.Context()))
 	var before streak
 	for attempt := 0; ; attempt++ {
-		if err := t.silent.check(req, t.clock.Now()); err != nil {
+		if err := t.outages.check(req, t.clock.Now()); err != nil {
 			return nil, err
 		}
 		resp, err := t.try(req)
@@ -39,7 +39,7 @@ func (t *retrying) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		before = before.then(err, t.clock.Now())
 		pause := t.policy.pause(attempt)
-		if err == nil || !t.repeatable(req, err) || t.clock.Now().Add(pause).After(end) || before.isOver() || t.isGivenUp(req, err) {
+		if err == nil || !t.retryable(req, err) || t.clock.Now().Add(pause).After(end) || before.isPermanent() || t.shouldGiveUp(req, err) {
 			return resp, err
 		}
 		if t.clock.Sleep(req.Context(), pause) != nil {
@@ -62,73 +62,73 @@ func (s streak) then(err error, now time.Time) streak {
 	return s
 }
 
-// isOver reports whether a failure has lasted too long to be transient. An error about another
+// isPermanent reports whether a failure has lasted too long to be transient. An error about another
 // guest ends once that guest is gone, so a persistent one means a broken image. A node that serves
 // other calls but keeps failing this one is not just restarting.
-func (s streak) isOver() bool {
-	e, answered := apierrors.Answer(s.err)
-	return answered && (apierrors.IsOfAnother(e) || e.Status >= apierrors.StatusNoConnection) && s.last.Sub(s.since) >= doubt
+func (s streak) isPermanent() bool {
+	e, answered := apierrors.AsResponse(s.err)
+	return answered && (apierrors.IsAboutOtherGuest(e) || e.Status >= apierrors.StatusNoConnection) && s.last.Sub(s.since) >= outageThreshold
 }
 
-// patience returns how long a call may be retried.
-func (t *retrying) patience(ctx context.Context) time.Duration {
+// maxElapsed returns how long a call may be retried.
+func (t *retryTransport) maxElapsed(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline)
 	}
-	return t.policy.Patience
+	return t.policy.MaxElapsed
 }
 
 // try sends a request once and records whether its target responded.
-func (t *retrying) try(req *http.Request) (*http.Response, error) {
-	current, err := resend(req)
+func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
+	current, err := cloneRequest(req)
 	if err != nil {
 		return nil, err
 	}
 	if isRead(req) {
-		ctx, leave := t.silent.follow(req.Context(), apiPath(req))
+		ctx, leave := t.outages.follow(req.Context(), apiPath(req))
 		defer leave()
 		current = current.WithContext(ctx)
 	}
 	asked := t.clock.Now()
 	resp, err := t.next.RoundTrip(current)
-	_, answered := apierrors.Answer(err)
-	switch place, silent := silentPlace(req, err); {
+	_, answered := apierrors.AsResponse(err)
+	switch place, silent := unresponsiveTarget(req, err); {
 	case req.Context().Err() != nil:
 		// A canceled call says nothing about the target.
 	case err != nil && current.Context().Err() != nil:
-		return nil, silentError(req, apiPath(req))
+		return nil, unresponsiveError(req, apiPath(req))
 	case silent && isRead(req):
-		t.silent.begin(place, asked, t.clock.Now())
+		t.outages.recordFailure(place, asked, t.clock.Now())
 	case silent: // A mutation may time out because of its own work.
 	case err == nil, answered:
-		t.silent.end(apiPath(req), t.clock.Now())
+		t.outages.recordResponse(apiPath(req), t.clock.Now())
 	}
 	return resp, err
 }
 
-// isGivenUp reports whether the target has been unresponsive for too long, or is a node that the
+// shouldGiveUp reports whether the target has been unresponsive for too long, or is a node that the
 // cluster lists as offline.
-func (t *retrying) isGivenUp(req *http.Request, err error) bool {
-	if _, long := t.silent.long(apiPath(req), t.clock.Now()); long {
+func (t *retryTransport) shouldGiveUp(req *http.Request, err error) bool {
+	if _, long := t.outages.findDown(apiPath(req), t.clock.Now()); long {
 		return true
 	}
-	place, _ := silentPlace(req, err)
+	place, _ := unresponsiveTarget(req, err)
 	node := nodeOf(place)
-	if node == "" || !t.misses(req.Context(), t.next, node) {
+	if node == "" || !t.isOffline(req.Context(), t.next, node) {
 		return false
 	}
-	t.silent.down(place)
+	t.outages.recordOffline(place)
 	return true
 }
 
-func (t *retrying) repeatable(req *http.Request, err error) bool {
+func (t *retryTransport) retryable(req *http.Request, err error) bool {
 	switch {
 	case req.Context().Err() != nil:
 		return false
 	case isRead(req):
 		return apierrors.CanRetryRead(err)
 	default:
-		return !isGuarded(req.Context()) && apierrors.CanResendChange(err) && (!isImpatient(req.Context()) || !apierrors.IsLockTimeout(err))
+		return !isGuarded(req.Context()) && apierrors.CanResendChange(err) && (!skipsLockRetry(req.Context()) || !apierrors.IsLockTimeout(err))
 	}
 }
 

@@ -14,84 +14,84 @@ import (
 )
 
 const (
-	// doubt is how long a node may be unresponsive before it counts as down, and an endpoint that
+	// outageThreshold is how long a node may be unresponsive before it counts as down, and an endpoint that
 	// has never responded before it counts as wrong. Restarting PVE's daemons takes half of that.
 	// PVE's proxy waits for half a minute, so one proxy timeout is enough.
-	doubt = 25 * time.Second
-	// silenceLife is how long a target is skipped once it counts as down.
-	silenceLife = 15 * time.Second
+	outageThreshold = 25 * time.Second
+	// outageTTL is how long a target is skipped once it counts as down.
+	outageTTL = 15 * time.Second
 )
 
-// silences tracks unresponsive targets for all calls, so that only one call has to find out.
+// outageTracker tracks unresponsive targets for all calls, so that only one call has to find out.
 // Targets are keyed by path prefix: a node, or a storage or guest that blocks the node's daemon. ""
 // represents the endpoints.
-type silences struct {
-	// patience is how long endpoints that have responded before may be unresponsive.
-	patience time.Duration
+type outageTracker struct {
+	// endpointLimit is how long endpoints that have responded before may be unresponsive.
+	endpointLimit time.Duration
 
 	mu sync.Mutex
-	// heard is when each target last responded.
-	heard map[string]time.Time
-	of    map[string]silence
+	// lastResponse is when each target last responded.
+	lastResponse map[string]time.Time
+	of           map[string]outage
 	// reads contains the cancel functions of the reads in progress, by target node.
 	reads map[string]map[*context.CancelFunc]bool
 }
 
-// silence is an ongoing outage of one target. down is set for a node that the cluster lists as
+// outage is an ongoing outage of one target. down is set for a node that the cluster lists as
 // offline.
-type silence struct {
+type outage struct {
 	since, last time.Time
 	down        bool
 }
 
-var errSilent = errors.New("it did not respond to a recent request")
+var errUnresponsive = errors.New("it did not respond to a recent request")
 
-func newSilences(patience time.Duration) *silences {
+func newOutageTracker(patience time.Duration) *outageTracker {
 	// A limit below a millisecond means none, so a single failure counts as an outage.
-	return &silences{
-		patience: patience.Truncate(time.Millisecond), heard: map[string]time.Time{},
-		of: map[string]silence{}, reads: map[string]map[*context.CancelFunc]bool{},
+	return &outageTracker{
+		endpointLimit: patience.Truncate(time.Millisecond), lastResponse: map[string]time.Time{},
+		of: map[string]outage{}, reads: map[string]map[*context.CancelFunc]bool{},
 	}
 }
 
 // check rejects a read if its target was recently found to be down.
-func (s *silences) check(req *http.Request, now time.Time) error {
-	place, long := s.long(apiPath(req), now)
+func (s *outageTracker) check(req *http.Request, now time.Time) error {
+	place, long := s.findDown(apiPath(req), now)
 	if !long || !isRead(req) {
 		return nil
 	}
-	return silentError(req, place)
+	return unresponsiveError(req, place)
 }
 
-// silentError returns an error that satisfies [apierrors.IsUnavailable].
-func silentError(req *http.Request, place string) error {
-	return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: cmp.Or(nodeOf(place), req.URL.Host), Err: errSilent}
+// unresponsiveError returns an error that satisfies [apierrors.IsUnavailable].
+func unresponsiveError(req *http.Request, place string) error {
+	return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: cmp.Or(nodeOf(place), req.URL.Host), Err: errUnresponsive}
 }
 
-// long returns the target along a path that was recently found to be down, if any.
-func (s *silences) long(path string, now time.Time) (place string, long bool) {
+// findDown returns the target along a path that was recently found to be down, if any.
+func (s *outageTracker) findDown(path string, now time.Time) (place string, long bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, place := range placesOf(path) {
-		if found, silent := s.of[place]; silent && now.Sub(found.last) < silenceLife && s.lasts(place, found) {
+	for _, place := range targetsOf(path) {
+		if found, silent := s.of[place]; silent && now.Sub(found.last) < outageTTL && s.isConfirmed(place, found) {
 			return place, true
 		}
 	}
 	return "", false
 }
 
-// lasts reports whether an outage is too long to be a restart.
-func (s *silences) lasts(place string, found silence) bool {
-	bound := min(doubt, s.patience)
-	if place == "" && !s.heard[place].IsZero() {
-		bound = s.patience
+// isConfirmed reports whether an outage is too long to be a restart.
+func (s *outageTracker) isConfirmed(place string, found outage) bool {
+	bound := min(outageThreshold, s.endpointLimit)
+	if place == "" && !s.lastResponse[place].IsZero() {
+		bound = s.endpointLimit
 	}
 	return found.down || found.last.Sub(found.since) >= bound
 }
 
 // follow returns a context for a read that is canceled when the target node is found to be down.
 // Otherwise a read that is queued for a connection would go on to wait for PVE's proxy.
-func (s *silences) follow(ctx context.Context, path string) (context.Context, func()) {
+func (s *outageTracker) follow(ctx context.Context, path string) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	node := nodeOf(path)
 	if node == "" {
@@ -111,28 +111,28 @@ func (s *silences) follow(ctx context.Context, path string) (context.Context, fu
 	}
 }
 
-// begin records that a call sent at asked got no response. An outage starts over if the target was
+// recordFailure records that a call sent at asked got no response. An outage starts over if the target was
 // not tried for a while, since it may have been up in between, and never starts before the target's
 // last response.
-func (s *silences) begin(place string, asked, now time.Time) {
+func (s *outageTracker) recordFailure(place string, asked, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found, silent := s.of[place]
-	if !silent || asked.Sub(found.last) > silenceLife {
-		found = silence{since: asked}
+	if !silent || asked.Sub(found.last) > outageTTL {
+		found = outage{since: asked}
 	}
 	if asked.Before(found.since) {
 		found.since = asked
 	}
-	if heard := s.heard[place]; found.since.Before(heard) {
+	if heard := s.lastResponse[place]; found.since.Before(heard) {
 		found.since = heard
 	}
 	found.last = now
 	s.note(place, found)
 }
 
-// down records that the cluster lists a node as offline.
-func (s *silences) down(place string) {
+// recordOffline records that the cluster lists a node as offline.
+func (s *outageTracker) recordOffline(place string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found := s.of[place]
@@ -140,10 +140,10 @@ func (s *silences) down(place string) {
 	s.note(place, found)
 }
 
-func (s *silences) note(place string, found silence) {
+func (s *outageTracker) note(place string, found outage) {
 	s.of[place] = found
 	node := nodeOf(place)
-	if node == "" || place != nodesPath+node || !s.lasts(place, found) {
+	if node == "" || place != nodesPath+node || !s.isConfirmed(place, found) {
 		return
 	}
 	for cancel := range s.reads[node] {
@@ -151,25 +151,25 @@ func (s *silences) note(place string, found silence) {
 	}
 }
 
-// end records a response.
-func (s *silences) end(path string, now time.Time) {
+// recordResponse records a response.
+func (s *outageTracker) recordResponse(path string, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, place := range placesOf(path) {
-		s.heard[place] = now
+	for _, place := range targetsOf(path) {
+		s.lastResponse[place] = now
 		delete(s.of, place)
 	}
 }
 
 const nodesPath = "/nodes/"
 
-// answerers matches the targets that can fail independently: a node, and each storage and guest on
+// targetPattern matches the targets that can fail independently: a node, and each storage and guest on
 // it.
-var answerers = regexp.MustCompile(`^(` + nodesPath + `([^/]+))(/storage(?:/[^/]+)?|/(?:qemu|lxc)/\d+)?`)
+var targetPattern = regexp.MustCompile(`^(` + nodesPath + `([^/]+))(/storage(?:/[^/]+)?|/(?:qemu|lxc)/\d+)?`)
 
-// placesOf lists the targets that a call depends on, outermost first.
-func placesOf(path string) []string {
-	found := answerers.FindStringSubmatch(path)
+// targetsOf lists the targets that a call depends on, outermost first.
+func targetsOf(path string) []string {
+	found := targetPattern.FindStringSubmatch(path)
 	if found == nil {
 		return []string{""}
 	}
@@ -178,18 +178,18 @@ func placesOf(path string) []string {
 
 // nodeOf returns a target's node, or "" for the endpoints.
 func nodeOf(place string) string {
-	if found := answerers.FindStringSubmatch(place); found != nil {
+	if found := targetPattern.FindStringSubmatch(place); found != nil {
 		return found[2]
 	}
 	return ""
 }
 
-// silentPlace returns the target that did not respond. If PVE's proxy connected but got no
+// unresponsiveTarget returns the target that did not respond. If PVE's proxy connected but got no
 // response, the node's daemon may be waiting for a storage or guest, unless the node's own proxy
 // serves the call. An endpoint that reports that it cannot reach the node has responded, whatever
 // happened to the other endpoints.
-func silentPlace(req *http.Request, err error) (place string, silent bool) {
-	e, ok := apierrors.Answer(err)
+func unresponsiveTarget(req *http.Request, err error) (place string, silent bool) {
+	e, ok := apierrors.AsResponse(err)
 	unreachable := ok && e.Status == apierrors.StatusNoConnection && e.Path == apiPath(req)
 	if apierrors.IsConnection(err) && !unreachable {
 		return "", true
@@ -197,7 +197,7 @@ func silentPlace(req *http.Request, err error) (place string, silent bool) {
 	if !ok || !apierrors.IsGateway(e.Status) {
 		return "", false
 	}
-	on := placesOf(apiPath(req))
+	on := targetsOf(apiPath(req))
 	switch {
 	case e.Status < apierrors.StatusNoConnection:
 		return "", true
@@ -208,15 +208,15 @@ func silentPlace(req *http.Request, err error) (place string, silent bool) {
 	}
 }
 
-// misses reports whether the cluster lists a node as offline.
-func (c *Client) misses(ctx context.Context, chain http.RoundTripper, node string) bool {
+// isOffline reports whether the cluster lists a node as offline.
+func (c *Client) isOffline(ctx context.Context, chain http.RoundTripper, node string) bool {
 	var nodes []struct{ Node, Status string }
 	err := Endpoint{Host: c.host, c: c, chain: chain}.Get(ctx, At("nodes"), &nodes)
 	return err == nil && slices.ContainsFunc(nodes, func(n struct{ Node, Status string }) bool { return n.Node == node && n.Status == "offline" })
 }
 
-// IsSilent reports whether a path's node recently failed to respond.
-func (c *Client) IsSilent(path Route) bool {
-	place, silent := c.silent.long(path.String(), c.options.Clock.Now())
+// IsUnresponsive reports whether a path's node recently failed to respond.
+func (c *Client) IsUnresponsive(path Route) bool {
+	place, silent := c.outages.findDown(path.String(), c.options.Clock.Now())
 	return silent && nodeOf(place) != ""
 }

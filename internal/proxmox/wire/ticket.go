@@ -17,17 +17,17 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// ticketLife is how long a ticket is used. PVE accepts it for two hours.
-const ticketLife = 110 * time.Minute
+// ticketTTL is how long a ticket is used. PVE accepts it for two hours.
+const ticketTTL = 110 * time.Minute
 
 // ticketPath is the login endpoint.
 var ticketPath = At("access", "ticket")
 
 var userPattern = regexp.MustCompile(`^[^\s:/!]+@[A-Za-z][A-Za-z0-9._-]+$`)
 
-// signIn authenticates a user by password. It keeps the ticket, and the CSRF token that PVE
+// passwordAuth authenticates a user by password. It keeps the ticket, and the CSRF token that PVE
 // requires for writes, in memory only.
-type signIn struct {
+type passwordAuth struct {
 	c        *Client
 	user     string
 	password string
@@ -53,10 +53,10 @@ type Ticket struct {
 	since   time.Time
 }
 
-// newSignIn validates the username and password, and adds problems to p.
-func newSignIn(c *Client, p *Problems) *signIn {
+// newPasswordAuth validates the username and password, and adds problems to p.
+func newPasswordAuth(c *Client, p *Problems) *passwordAuth {
 	o := c.options
-	s := &signIn{c: c, user: o.Username, password: textfile.Decode(o.Password), file: o.PasswordFile, turn: make(chan struct{}, 1)}
+	s := &passwordAuth{c: c, user: o.Username, password: textfile.Decode(o.Password), file: o.PasswordFile, turn: make(chan struct{}, 1)}
 	switch {
 	case !strings.Contains(o.Username, "@"):
 		p.Add("Username", "has no realm: use the form user@realm, for example terraform@pve or root@pam")
@@ -79,7 +79,7 @@ func newSignIn(c *Client, p *Problems) *signIn {
 }
 
 // readFile reads the password from the file, without the final line ending.
-func (s *signIn) readFile() error {
+func (s *passwordAuth) readFile() error {
 	content, err := os.ReadFile(s.file)
 	if err != nil {
 		return fmt.Errorf("cannot read the password: %w", err)
@@ -93,9 +93,9 @@ func (s *signIn) readFile() error {
 }
 
 // authorize logs in if the ticket is missing or about to expire.
-func (s *signIn) authorize(req *http.Request, next http.RoundTripper) (string, error) {
+func (s *passwordAuth) authorize(req *http.Request, next http.RoundTripper) (string, error) {
 	current := s.current()
-	if current.Value == "" || s.c.options.Clock.Now().Sub(current.since) > ticketLife {
+	if current.Value == "" || s.c.options.Clock.Now().Sub(current.since) > ticketTTL {
 		var err error
 		if current, err = s.renewTicket(req.Context(), req.URL.Host, next, current.Value); err != nil {
 			return "", err
@@ -109,19 +109,19 @@ func (s *signIn) authorize(req *http.Request, next http.RoundTripper) (string, e
 }
 
 // renew logs in again after PVE rejected a ticket, rereading the password file if there is one.
-func (s *signIn) renew(req *http.Request, next http.RoundTripper, refused string) (bool, error) {
+func (s *passwordAuth) renew(req *http.Request, next http.RoundTripper, refused string) (bool, error) {
 	_, err := s.renewTicket(req.Context(), req.URL.Host, next, refused)
 	return err == nil, err
 }
 
-func (s *signIn) current() Ticket {
+func (s *passwordAuth) current() Ticket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ticket
 }
 
 // renewTicket replaces a ticket, unless a parallel call has done so.
-func (s *signIn) renewTicket(ctx context.Context, host string, next http.RoundTripper, old string) (Ticket, error) {
+func (s *passwordAuth) renewTicket(ctx context.Context, host string, next http.RoundTripper, old string) (Ticket, error) {
 	select {
 	case s.turn <- struct{}{}:
 	case <-ctx.Done():
@@ -138,7 +138,7 @@ func (s *signIn) renewTicket(ctx context.Context, host string, next http.RoundTr
 	if s.refusal != nil && s.refused == s.password {
 		return Ticket{}, s.refusal
 	}
-	fresh, err := s.ask(ctx, host, next)
+	fresh, err := s.requestTicket(ctx, host, next)
 	if err != nil {
 		s.remember(err)
 		return Ticket{}, err
@@ -151,21 +151,21 @@ func (s *signIn) renewTicket(ctx context.Context, host string, next http.RoundTr
 
 // remember caches the rejection of a password. Otherwise every call would wait seconds for PVE to
 // reject it again, and might lock the account.
-func (s *signIn) remember(err error) {
-	var refusal *apierrors.SignInError
+func (s *passwordAuth) remember(err error) {
+	var refusal *apierrors.LoginError
 	if errors.As(err, &refusal) && (refusal.SecondFactor || apierrors.IsUnauthorized(err)) {
 		s.refusal, s.refused = refusal, s.password
 	}
 }
 
-// ask logs in at the endpoint of the current request. All nodes of a cluster accept the ticket.
-func (s *signIn) ask(ctx context.Context, host string, next http.RoundTripper) (Ticket, error) {
-	return s.c.logIn(ctx, host, &explaining{next: next}, s.user, s.password)
+// requestTicket logs in at the endpoint of the current request. All nodes of a cluster accept the ticket.
+func (s *passwordAuth) requestTicket(ctx context.Context, host string, next http.RoundTripper) (Ticket, error) {
+	return s.c.tryPassword(ctx, host, &errorTransport{next: next}, s.user, s.password)
 }
 
-// logIn first tries the password as given, since it may contain quotes, and then without
+// tryPassword first tries the password as given, since it may contain quotes, and then without
 // surrounding quotes and line ending.
-func (c *Client) logIn(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {
+func (c *Client) tryPassword(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {
 	ticket, err := c.newTicket(ctx, host, chain, user, password)
 	if bare := textfile.Unquote(textfile.Password(password)); apierrors.IsUnauthorized(err) && bare != password && bare != "" {
 		return c.newTicket(ctx, host, chain, user, bare)
@@ -173,16 +173,16 @@ func (c *Client) logIn(ctx context.Context, host string, chain http.RoundTripper
 	return ticket, err
 }
 
-// SignIn requests a ticket for a user. If password is empty, it uses the client's own password.
-func (c *Client) SignIn(ctx context.Context, user, password string) (Ticket, error) {
+// Login requests a ticket for a user. If password is empty, it uses the client's own password.
+func (c *Client) Login(ctx context.Context, user, password string) (Ticket, error) {
 	if password == "" {
 		var p Problems
-		password = newSignIn(c, &p).password
+		password = newPasswordAuth(c, &p).password
 		if err := p.Err(); err != nil {
 			return Ticket{}, err
 		}
 	}
-	return c.logIn(ctx, c.host, c.http, user, textfile.Decode(password))
+	return c.tryPassword(ctx, c.host, c.http, user, textfile.Decode(password))
 }
 
 func (c *Client) newTicket(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {
@@ -193,16 +193,16 @@ func (c *Client) newTicket(ctx context.Context, host string, chain http.RoundTri
 	}
 	fresh := Ticket{since: c.options.Clock.Now()}
 	err = read(chain, req, &fresh)
-	var lost *apierrors.LostAnswerError
+	var lost *apierrors.LostResponseError
 	if errors.As(err, &lost) {
 		// A lost ticket is harmless, and the request that needed it was not sent.
 		err = &apierrors.ConnectionError{Method: req.Method, Path: lost.Path, Endpoint: host, Err: lost.Err}
 	}
 	switch {
 	case err != nil:
-		return Ticket{}, &apierrors.SignInError{User: user, Err: err}
+		return Ticket{}, &apierrors.LoginError{User: user, Err: err}
 	case bool(fresh.NeedTFA), strings.HasPrefix(fresh.Value, "PVE:!tfa!"):
-		return Ticket{}, &apierrors.SignInError{User: user, SecondFactor: true}
+		return Ticket{}, &apierrors.LoginError{User: user, SecondFactor: true}
 	}
 	return fresh, nil
 }

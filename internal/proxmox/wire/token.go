@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// credential authenticates with an API token.
-type credential struct {
+// tokenAuth authenticates with an API token.
+type tokenAuth struct {
 	id   codec.TokenID
 	file string
 
@@ -21,13 +21,13 @@ type credential struct {
 	secret string
 }
 
-// newCredential validates the token, and adds problems to p.
-func newCredential(o Connection, p *Problems) *credential {
+// newTokenAuth validates the token, and adds problems to p.
+func newTokenAuth(o Connection, p *Problems) *tokenAuth {
 	id, err := codec.ParseTokenID(textfile.Token(o.TokenID))
 	if err != nil {
 		p.Add("TokenID", err.Error())
 	}
-	c := &credential{id: id, file: o.TokenSecretFile, secret: textfile.Value(o.TokenSecret)}
+	c := &tokenAuth{id: id, file: o.TokenSecretFile, secret: textfile.Value(o.TokenSecret)}
 	switch {
 	case o.TokenSecret != "" && o.TokenSecretFile != "":
 		p.Add("TokenSecretFile", "set either the secret or the file that contains it, not both")
@@ -55,14 +55,14 @@ func checkSecret(secret string) error {
 	return nil
 }
 
-func (c *credential) authorize(req *http.Request, _ http.RoundTripper) (string, error) {
+func (c *tokenAuth) authorize(req *http.Request, _ http.RoundTripper) (string, error) {
 	header := c.header()
 	req.Header.Set("Authorization", header)
 	return header, nil
 }
 
 // header returns the value of the Authorization header.
-func (c *credential) header() string {
+func (c *tokenAuth) header() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return fmt.Sprintf("PVEAPIToken=%s=%s", c.id, c.secret)
@@ -71,7 +71,7 @@ func (c *credential) header() string {
 // renew rereads the secret file, if there is one, and reports whether the header now differs from
 // the one that PVE rejected. A parallel call may already have reread the file. If the file has no
 // valid secret, the old one is kept.
-func (c *credential) renew(_ *http.Request, _ http.RoundTripper, refused string) (bool, error) {
+func (c *tokenAuth) renew(_ *http.Request, _ http.RoundTripper, refused string) (bool, error) {
 	if c.file == "" {
 		return false, nil
 	}

@@ -24,16 +24,16 @@ const (
 	// pveproxy closes a connection after 5 idle seconds. Closing it first avoids sending a request
 	// on a connection that is about to close.
 	idleTimeout = 4 * time.Second
-	// answerTimeout limits the time from a response's headers to the end of its body. PVE has the
+	// bodyTimeout limits the time from a response's headers to the end of its body. PVE has the
 	// body ready when it starts sending.
-	answerTimeout = time.Minute
-	// maxAnswer is the maximum uncompressed size of a response in bytes. A list of ten thousand
+	bodyTimeout = time.Minute
+	// maxResponseSize is the maximum uncompressed size of a response in bytes. A list of ten thousand
 	// guests is about 5 MB.
-	maxAnswer = 32 << 20
+	maxResponseSize = 32 << 20
 )
 
 var (
-	errTooLarge = fmt.Errorf("the response is larger than %d MiB", maxAnswer>>20)
+	errTooLarge = fmt.Errorf("the response is larger than %d MiB", maxResponseSize>>20)
 	errTooSlow  = errors.New("timed out reading the response")
 )
 
@@ -48,7 +48,7 @@ var (
 type transports struct {
 	pool, read, write *http.Transport
 	proxy             reverseProxy
-	// timeout is answerTimeout, except in tests.
+	// timeout is bodyTimeout, except in tests.
 	timeout time.Duration
 }
 
@@ -63,7 +63,7 @@ func newTransports(config *tls.Config, requests int) *transports {
 			IdleConnTimeout:       idleTimeout,
 		}
 	}
-	w := &transports{pool: transport(readTimeout), read: transport(readTimeout), write: transport(writeTimeout), timeout: answerTimeout}
+	w := &transports{pool: transport(readTimeout), read: transport(readTimeout), write: transport(writeTimeout), timeout: bodyTimeout}
 	w.pool.MaxConnsPerHost = pooled(requests)
 	w.pool.MaxIdleConnsPerHost = pooled(requests)
 	w.read.DisableKeepAlives = true
@@ -71,8 +71,8 @@ func newTransports(config *tls.Config, requests int) *transports {
 	return w
 }
 
-// of returns the transport for a request.
-func (w *transports) of(req *http.Request) *http.Transport {
+// forRequest returns the transport for a request.
+func (w *transports) forRequest(req *http.Request) *http.Transport {
 	switch {
 	case isPooled(req):
 		return w.pool
@@ -96,19 +96,19 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer cancel()
 	sent := req.WithContext(ctx)
 	w.proxy.rewrite(sent)
-	resp, err := w.of(req).RoundTrip(sent)
+	resp, err := w.forRequest(req).RoundTrip(sent)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	inTime := time.AfterFunc(w.timeout, cancel).Stop
-	body, err := readWhole(io.LimitReader(resp.Body, maxAnswer+1), resp.ContentLength)
+	body, err := readWhole(io.LimitReader(resp.Body, maxResponseSize+1), resp.ContentLength)
 	switch late := !inTime(); {
 	case err != nil && late && req.Context().Err() == nil:
 		return nil, errTooSlow
 	case err != nil:
 		return nil, fmt.Errorf("reading the response: %w", err)
-	case len(body) > maxAnswer:
+	case len(body) > maxResponseSize:
 		return nil, errTooLarge
 	}
 	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
@@ -133,15 +133,15 @@ var protectedRead = regexp.MustCompile(`^/(cluster/status|cluster/firewall/ipset
 
 func isPooled(req *http.Request) bool { return isRead(req) && !protectedRead.MatchString(apiPath(req)) }
 
-// limiting limits the requests in flight that do not use a shared connection. It is the last layer
+// limitTransport limits the requests in flight that do not use a shared connection. It is the last layer
 // that can delay a request, so it also rejects one whose permission expired while it waited.
-type limiting struct {
+type limitTransport struct {
 	next  http.RoundTripper
 	slots chan struct{}
 	clock Clock
 }
 
-func (t *limiting) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t *limitTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if isPooled(req) || isNested(req.Context()) {
 		return t.next.RoundTrip(req)
 	}
@@ -152,7 +152,7 @@ func (t *limiting) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	defer func() { <-t.slots }()
 	if isLate(req.Context(), t.clock.Now()) {
-		return nil, &unsentError{&apierrors.LateError{Method: req.Method, Path: apiPath(req)}}
+		return nil, &unsentError{&apierrors.PermissionExpiredError{Method: req.Method, Path: apiPath(req)}}
 	}
 	return t.next.RoundTrip(req)
 }
@@ -165,8 +165,8 @@ func Nested(ctx context.Context) context.Context { return context.WithValue(ctx,
 
 func isNested(ctx context.Context) bool { return ctx.Value(nestedKey{}) != nil }
 
-// resend copies a request with a new body, so that it can be sent again.
-func resend(req *http.Request) (*http.Request, error) {
+// cloneRequest copies a request with a new body, so that it can be sent again.
+func cloneRequest(req *http.Request) (*http.Request, error) {
 	clone := req.Clone(req.Context())
 	if req.GetBody == nil {
 		return clone, nil
@@ -183,26 +183,26 @@ type guardedKey struct{}
 
 // Guarded marks a mutation that the gate permitted. The permission is valid only now, so the call
 // is not retried.
-func Guarded(ctx context.Context) context.Context { return Timely(ctx, time.Time{}) }
+func Guarded(ctx context.Context) context.Context { return GuardedUntil(ctx, time.Time{}) }
 
-// Timely is like [Guarded] for a call without a digest, where only the elapsed time suggests that
+// GuardedUntil is like [Guarded] for a call without a digest, where only the elapsed time suggests that
 // the guest is still the one that the gate read. After end, the call fails with a
-// [*apierrors.LateError].
-func Timely(ctx context.Context, end time.Time) context.Context {
+// [*apierrors.PermissionExpiredError].
+func GuardedUntil(ctx context.Context, end time.Time) context.Context {
 	return context.WithValue(ctx, guardedKey{}, end)
 }
 
 func isGuarded(ctx context.Context) bool { return ctx.Value(guardedKey{}) != nil }
 
-type impatientKey struct{}
+type noLockRetryKey struct{}
 
-// Impatient marks the calls of a heavy task. After a lock timeout such a call is not retried here,
+// WithoutLockRetry marks the calls of a heavy task. After a lock timeout such a call is not retried here,
 // but goes back through the [limiter].
-func Impatient(ctx context.Context) context.Context {
-	return context.WithValue(ctx, impatientKey{}, true)
+func WithoutLockRetry(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noLockRetryKey{}, true)
 }
 
-func isImpatient(ctx context.Context) bool { return ctx.Value(impatientKey{}) != nil }
+func skipsLockRetry(ctx context.Context) bool { return ctx.Value(noLockRetryKey{}) != nil }
 
 func isLate(ctx context.Context, now time.Time) bool {
 	end, _ := ctx.Value(guardedKey{}).(time.Time)

@@ -15,9 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestTransportOfACall checks that a task poll has a shorter timeout than a write, and that
+// TestTransportSelection checks that a task poll has a shorter timeout than a write, and that
 // keep-alive is used only for calls after which PVE keeps the connection open.
-func TestTransportOfACall(t *testing.T) {
+func TestTransportSelection(t *testing.T) {
 	t.Parallel()
 	w := newTransports(&tls.Config{MinVersion: tls.VersionTLS12}, 16)
 	for _, call := range []struct {
@@ -30,7 +30,7 @@ func TestTransportOfACall(t *testing.T) {
 		{http.MethodPut, "/nodes/pve1/qemu/100/config", writeTimeout, false},
 	} {
 		req := httptest.NewRequestWithContext(t.Context(), call.method, apiPrefix+call.path, nil)
-		transport := w.of(req)
+		transport := w.forRequest(req)
 		if transport.ResponseHeaderTimeout != call.timeout || transport.DisableKeepAlives == call.kept {
 			t.Errorf("%s %s: %s, kept %t", call.method, call.path, transport.ResponseHeaderTimeout, !transport.DisableKeepAlives)
 		}
@@ -64,7 +64,7 @@ func TestProtectedReads(t *testing.T) {
 func TestWaitingForASlotIsCancellable(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
-	blocked := &limiting{next: http.DefaultTransport, slots: make(chan struct{})}
+	blocked := &limitTransport{next: http.DefaultTransport, slots: make(chan struct{})}
 	cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://127.0.0.1", nil)
 	if err != nil {
@@ -75,8 +75,8 @@ func TestWaitingForASlotIsCancellable(t *testing.T) {
 	}
 }
 
-// TestAnswersAreBounded checks that neither an oversized nor an endless response blocks a call.
-func TestAnswersAreBounded(t *testing.T) {
+// TestResponsesAreLimited checks that neither an oversized nor an endless response blocks a call.
+func TestResponsesAreLimited(t *testing.T) {
 	t.Parallel()
 	blank := bytes.Repeat([]byte(" "), 1<<20)
 	for path, test := range map[string]struct {
@@ -84,7 +84,7 @@ func TestAnswersAreBounded(t *testing.T) {
 		says  string
 	}{
 		"/large": {func(w http.ResponseWriter, _ *http.Request) {
-			for range maxAnswer>>20 + 1 {
+			for range maxResponseSize>>20 + 1 {
 				_, _ = w.Write(blank)
 			}
 		}, errTooLarge.Error()},
@@ -109,7 +109,7 @@ func TestAnswersAreBounded(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			resp, err := (&explaining{next: w}).RoundTrip(req)
+			resp, err := (&errorTransport{next: w}).RoundTrip(req)
 			if err == nil {
 				_ = resp.Body.Close()
 			}
@@ -120,14 +120,14 @@ func TestAnswersAreBounded(t *testing.T) {
 	}
 }
 
-// TestLateAfterOtherRequests checks that waiting for a request slot counts toward a permission's
+// TestPermissionExpiresWhileQueued checks that waiting for a request slot counts toward a permission's
 // expiry.
-func TestLateAfterOtherRequests(t *testing.T) {
+func TestPermissionExpiresWhileQueued(t *testing.T) {
 	t.Parallel()
 	clock := pvetest.NewIdleClock()
 	const life = 2 * time.Second
 	sent := 0
-	bound := &limiting{slots: make(chan struct{}, 1), clock: clock, next: answering(func(*http.Request) (*http.Response, error) {
+	bound := &limitTransport{slots: make(chan struct{}, 1), clock: clock, next: answering(func(*http.Request) (*http.Response, error) {
 		sent++
 		return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
 	})}
@@ -142,7 +142,7 @@ func TestLateAfterOtherRequests(t *testing.T) {
 		}
 		return err
 	}
-	ctx := Timely(t.Context(), clock.Now().Add(life))
+	ctx := GuardedUntil(t.Context(), clock.Now().Add(life))
 	if err := send(ctx); err != nil || sent != 1 {
 		t.Errorf("in time: %v after %d requests", err, sent)
 	}
@@ -151,7 +151,7 @@ func TestLateAfterOtherRequests(t *testing.T) {
 	go func() { ended <- send(ctx) }()
 	_ = clock.Sleep(ctx, life+time.Millisecond)
 	<-bound.slots
-	var late *apierrors.LateError
+	var late *apierrors.PermissionExpiredError
 	if err := <-ended; !errors.As(err, &late) || !apierrors.CanResendChange(err) || sent != 1 {
 		t.Errorf("late: %v after %d requests", err, sent)
 	}
@@ -180,18 +180,18 @@ func TestPauseGrowsWithJitter(t *testing.T) {
 	}
 }
 
-// TestSilenceOfOneCall checks that one hanging call does not mark a node as down while it serves
+// TestOneHangingCallIsNoOutage checks that one hanging call does not mark a node as down while it serves
 // others.
-func TestSilenceOfOneCall(t *testing.T) {
+func TestOneHangingCallIsNoOutage(t *testing.T) {
 	t.Parallel()
 	clock := pvetest.NewIdleClock()
-	s := newSilences(defaultPatience)
+	s := newOutageTracker(defaultMaxElapsed)
 	asked := clock.Now()
 	_ = clock.Sleep(t.Context(), 29*time.Second)
-	s.end("/nodes/pve1/qemu/100/config", clock.Now())
+	s.recordResponse("/nodes/pve1/qemu/100/config", clock.Now())
 	_ = clock.Sleep(t.Context(), time.Second)
-	s.begin("/nodes/pve1", asked, clock.Now())
-	if place, long := s.long("/nodes/pve1/qemu/100/config", clock.Now()); long {
+	s.recordFailure("/nodes/pve1", asked, clock.Now())
+	if place, long := s.findDown("/nodes/pve1/qemu/100/config", clock.Now()); long {
 		t.Errorf("%q counts as silent, and answered a second ago", place)
 	}
 }

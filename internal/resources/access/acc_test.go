@@ -71,7 +71,7 @@ func TestAccObjects_killed(t *testing.T) {
 			}
 			killed++
 			if does == "apply" {
-				takeOver(t, workspace)
+				importLeftovers(t, workspace)
 			}
 			if killed > 50 {
 				t.Fatalf("it does not come to an end:\n%s", output)
@@ -87,8 +87,8 @@ func TestAccObjects_killed(t *testing.T) {
 	}
 }
 
-// takeOver imports what a killed run created, as the error suggests.
-func takeOver(t *testing.T, workspace *cli.Workspace) {
+// importLeftovers imports what a killed run created, as the error suggests.
+func importLeftovers(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
 	_, output, err := workspace.Plan(t.Context(), "-lock=false")
 	if err == nil {

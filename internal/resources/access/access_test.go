@@ -53,8 +53,8 @@ func TestLockout(t *testing.T) {
 	refused(token, protocol.Object{"user_id": "few1@pve", "name": "test", "privilege_separation": false, "rotate_when": "now"})
 }
 
-// TestSecondWay deletes an ACL entry of the provider if another entry grants the same privileges.
-func TestSecondWay(t *testing.T) {
+// TestRedundantACLEntryIsNoLockout deletes an ACL entry of the provider if another entry grants the same privileges.
+func TestRedundantACLEntryIsNoLockout(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "8.4")
 	objecttest.Call{Method: http.MethodPut, Path: "/access/acl", Params: byhand.Params{"path": "/", "roles": "Administrator", "users": "few1@pve"}}.Send(t, lab)
@@ -99,8 +99,8 @@ func TestDeletionNamesACLEntries(t *testing.T) {
 	}
 }
 
-// TestSaidTwice rejects two new resources for the same ACL entry, which reading PVE cannot detect.
-func TestSaidTwice(t *testing.T) {
+// TestDuplicateACLEntryFailsThePlan rejects two new resources for the same ACL entry, which reading PVE cannot detect.
+func TestDuplicateACLEntryFailsThePlan(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
 	line := protocol.Object{"principal": "@ops", "role": "PVEAuditor", "path": "/vms"}
@@ -111,8 +111,8 @@ func TestSaidTwice(t *testing.T) {
 	diagnostics.Single(t, "Two resources", "@ops:PVEAuditor:/vms")
 }
 
-// TestSecret saves a token's secret to a file, and rotates it.
-func TestSecret(t *testing.T) {
+// TestTokenSecretFileAndRotation saves a token's secret to a file, and rotates it.
+func TestTokenSecretFileAndRotation(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
 	objecttest.Call{Method: http.MethodPost, Path: "/access/users", Params: byhand.Params{"userid": "ann@pve"}}.Send(t, lab)
@@ -174,7 +174,7 @@ func TestPassword(t *testing.T) {
 	if _, diagnostics = user.Plan(t, protocol.Object{"user_id": "ann@pve"}); len(diagnostics) != 0 {
 		t.Errorf("a password that is no longer configured: %s", diagnostics)
 	}
-	lab.ByRoot(t)
+	lab.LoginAsRoot(t)
 	objecttest.Settle(t, lab, user, next)
 
 	open := func(config protocol.Object) (protocol.Object, protocol.Diagnostics) {

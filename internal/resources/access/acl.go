@@ -22,7 +22,7 @@ var acl = objects.Kind{
 	Doc: "Manages an ACL entry, which grants a role on a path to a user, an API token or a group.\n\nEntries that other resources or people have created are left alone. " +
 		"A token with privilege separation needs its own entries, and never has more privileges than its user.",
 	List: inuse.ACLPath, Item: inuse.ACLPath, Updates: objects.PutOnly,
-	Decode: inuse.SeenLine, Encode: sendLine, Check: checkACL, Guests: guestOfACL,
+	Decode: inuse.NormalizeACLEntry, Encode: encodeACLEntry, Check: checkACL, Guests: guestOfACL,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "path", Key: "path", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Fixed: true,
@@ -48,8 +48,8 @@ var acl = objects.Kind{
 	}},
 }
 
-// sendLine turns principal and role into the parameters that PVE expects.
-func sendLine(_ context.Context, req objects.Request) error {
+// encodeACLEntry turns principal and role into the parameters that PVE expects.
+func encodeACLEntry(_ context.Context, req objects.Request) error {
 	principal := req.Params.Get("principal")
 	switch {
 	case strings.HasPrefix(principal, "@"):
@@ -71,19 +71,19 @@ func checkACL(ctx context.Context, c *objects.Change) {
 	if !isCaller(ctx, c.Client, c.State.Text("principal")) && !isCaller(ctx, c.Client, c.Plan.Text("principal")) {
 		return
 	}
-	was, is := lineOf(c.State), lineOf(c.Plan)
+	was, is := aclEntryOf(c.State), aclEntryOf(c.Plan)
 	at := is["path"]
 	if c.State.Exists() {
 		at = was["path"]
 	}
-	keepWay(ctx, c, at, "Permissions.Modify", func(me *caller) {
-		me.lines = slices.DeleteFunc(slices.Clone(me.lines), func(each proxmox.Object) bool { return maps.Equal(each, was) })
-		me.lines = append(me.lines, is)
+	rejectLockout(ctx, c, at, "Permissions.Modify", func(me *caller) {
+		me.entries = slices.DeleteFunc(slices.Clone(me.entries), func(each proxmox.Object) bool { return maps.Equal(each, was) })
+		me.entries = append(me.entries, is)
 	})
 }
 
-// lineOf returns the resource's ACL entry in the form of [inuse.ACLEntries].
-func lineOf(d settings.Document) proxmox.Object {
+// aclEntryOf returns the resource's ACL entry in the form of [inuse.ACLEntries].
+func aclEntryOf(d settings.Document) proxmox.Object {
 	propagate := "1"
 	if settings.IsFalse(d.Values["propagate"]) {
 		propagate = "0"

@@ -33,7 +33,7 @@ var group = objects.Kind{
 func checkGroupDeletion(ctx context.Context, c *objects.Change) {
 	gone := "@" + c.State.Text("name")
 	inuse.WarnOfACLEntries(ctx, c, "group "+gone[1:], func(line proxmox.Object) bool { return line["principal"] == gone })
-	keepWay(ctx, c, "/access/groups", "Group.Allocate", func(me *caller) {
+	rejectLockout(ctx, c, "/access/groups", "Group.Allocate", func(me *caller) {
 		me.groups = slices.DeleteFunc(me.groups, func(each string) bool { return each == gone })
 	})
 }

@@ -20,8 +20,8 @@ type caller struct {
 	// it and its user have.
 	separated bool
 	// groups are the user's groups, with the "@" of ACL entries.
-	groups []string
-	lines  []proxmox.Object
+	groups  []string
+	entries []proxmox.Object
 	// roles maps each role to its privileges.
 	roles map[string][]string
 }
@@ -34,14 +34,14 @@ func callerOf(ctx context.Context, client *proxmox.Client) (me *caller, known bo
 	var failed [3]error
 	var users []proxmox.Object
 	users, failed[0] = client.View.List(ctx, usersPath, nil, withTokens)
-	me.lines, failed[1] = inuse.ACLEntries(ctx, client)
+	me.entries, failed[1] = inuse.ACLEntries(ctx, client)
 	me.roles, failed[2] = rolesOf(ctx, client)
 	for _, each := range users {
 		if each["userid"] != me.user {
 			continue
 		}
 		groups, _ := settings.NameList.Split(each["groups"])
-		me.join(groups)
+		me.setGroups(groups)
 		known = failed == [3]error{}
 		for _, token := range tokensOf(each) {
 			me.separated = me.separated || token["full-tokenid"] == me.token && token["privsep"] == "1"
@@ -61,24 +61,24 @@ func isCaller(ctx context.Context, client *proxmox.Client, principal string) boo
 	return err != nil || len(own) != 1 || slices.Contains(strings.Fields(own[0]["groups"]), group)
 }
 
-// join replaces the user's groups.
-func (me *caller) join(groups []string) {
+// setGroups replaces the user's groups.
+func (me *caller) setGroups(groups []string) {
 	me.groups = nil
 	for _, each := range groups {
 		me.groups = append(me.groups, "@"+each)
 	}
 }
 
-// holds reports whether the provider has a privilege on a path.
-func (me *caller) holds(at, privilege string) bool {
-	byUser := me.user == "root@pam" || me.given(at, privilege, []string{me.user}, me.groups)
-	return byUser && (!me.separated || me.given(at, privilege, []string{me.token}))
+// hasPrivilege reports whether the provider has a privilege on a path.
+func (me *caller) hasPrivilege(at, privilege string) bool {
+	byUser := me.user == "root@pam" || me.grants(at, privilege, []string{me.user}, me.groups)
+	return byUser && (!me.separated || me.grants(at, privilege, []string{me.token}))
 }
 
-// given reports whether the ACL grants a privilege on a path. At each level of the path the first
+// grants reports whether the ACL grants a privilege on a path. At each level of the path the first
 // rank of principals that has entries decides, so a user's entries override those of its groups.
 // Entries on a deeper path override all above it.
-func (me *caller) given(at, privilege string, ranks ...[]string) bool {
+func (me *caller) grants(at, privilege string, ranks ...[]string) bool {
 	var roles []string
 	steps := strings.Split(strings.TrimSuffix(at, "/"), "/")
 	for i := range steps {
@@ -98,7 +98,7 @@ func (me *caller) given(at, privilege string, ranks ...[]string) bool {
 // is set, only propagating entries count.
 func (me *caller) rolesAt(path string, there bool, whom []string) []string {
 	var roles []string
-	for _, line := range me.lines {
+	for _, line := range me.entries {
 		if line["path"] == path && slices.Contains(whom, line["principal"]) && (there || line["propagate"] == "1") {
 			roles = append(roles, line["role"])
 		}
@@ -106,14 +106,14 @@ func (me *caller) rolesAt(path string, there bool, whom []string) []string {
 	return roles
 }
 
-// keepWay rejects a change that would take from the provider the privilege it needs to revert it.
-func keepWay(ctx context.Context, c *objects.Change, at, privilege string, change func(me *caller)) {
+// rejectLockout rejects a change that would take from the provider the privilege it needs to revert it.
+func rejectLockout(ctx context.Context, c *objects.Change, at, privilege string, change func(me *caller)) {
 	me, known := callerOf(ctx, c.Client)
-	if !known || !me.holds(at, privilege) {
+	if !known || !me.hasPrivilege(at, privilege) {
 		return
 	}
 	change(me)
-	if !me.holds(at, privilege) {
+	if !me.hasPrivilege(at, privilege) {
 		addLockout(c, fmt.Sprintf("The provider would lose %s on %s, and could not revert the change.", privilege, at))
 	}
 }
@@ -122,8 +122,8 @@ func addLockout(c *objects.Change, why string) {
 	c.Diags.AddError("This change of access control would lock the provider out", why+" Grant it other permissions in a separate apply first, or apply this change with other credentials.")
 }
 
-// cannotSignIn reports whether a user or token is planned to be disabled or expired.
-func cannotSignIn(plan settings.Document) bool {
+// cannotLogIn reports whether a user or token is planned to be disabled or expired.
+func cannotLogIn(plan settings.Document) bool {
 	expires, err := time.Parse(time.RFC3339, plan.Text("expires_at"))
 	return settings.IsFalse(plan.Values["enabled"]) || err == nil && expires.Before(time.Now())
 }

@@ -12,16 +12,16 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// moment is an RFC 3339 time that PVE stores as Unix time, with 0 for never.
-var moment = momentForm{settings.Text{Validators: []validator.String{validators.Time()}}}
+// timestamp is an RFC 3339 time that PVE stores as Unix time, with 0 for never.
+var timestamp = timestampForm{settings.Text{Validators: []validator.String{validators.Time()}}}
 
 // never is the value of an expiry time that is not set.
 var never = types.StringValue("")
 
-type momentForm struct{ settings.Text }
+type timestampForm struct{ settings.Text }
 
 // Parse converts Unix time to RFC 3339.
-func (momentForm) Parse(text string) (attr.Value, error) {
+func (timestampForm) Parse(text string) (attr.Value, error) {
 	seconds, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || seconds == 0 {
 		return never, err
@@ -30,7 +30,7 @@ func (momentForm) Parse(text string) (attr.Value, error) {
 }
 
 // Print converts RFC 3339 to Unix time.
-func (momentForm) Print(value attr.Value) string {
+func (timestampForm) Print(value attr.Value) string {
 	at, err := time.Parse(time.RFC3339, settings.TextOf(value))
 	if err != nil {
 		return "0"
@@ -39,4 +39,4 @@ func (momentForm) Print(value attr.Value) string {
 }
 
 // Same reports whether two values are the same instant.
-func (f momentForm) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
+func (f timestampForm) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }

@@ -55,7 +55,7 @@ func membersOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
 		return nil, err
 	}
 	var members []string
-	for _, member := range proxmox.Inner(found[0]["members"]) {
+	for _, member := range proxmox.NestedObjects(found[0]["members"]) {
 		if member["type"] == "storage" {
 			members = append(members, "storage "+member["storage"])
 		} else {

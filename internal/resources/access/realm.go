@@ -31,8 +31,8 @@ var realm = objects.Kind{
 		},
 		Groups: []*settings.Group{
 			{Name: "openid", Doc: "An OpenID Connect provider.", Settings: []settings.Setting{
-				realmNeeds("issuer_url", "issuer-url", "The issuer URL of the OpenID provider.", realmShort),
-				realmNeeds("client_id", "client-id", "The client id of this cluster at the OpenID provider.", realmShort),
+				realmRequired("issuer_url", "issuer-url", "The issuer URL of the OpenID provider.", realmShort),
+				realmRequired("client_id", "client-id", "The client id of this cluster at the OpenID provider.", realmShort),
 				rows.WithForm(realmSecret("client_key_wo", "client-key", "The client secret, write-only. Proxmox VE shows it to everyone who can read realms."),
 					rows.Formatted(realmValue, realmShort)),
 				realmVersion("client_key_wo"),
@@ -48,11 +48,11 @@ var realm = objects.Kind{
 				realmFlag("groups_overwrite", "groups-overwrite", false, "Whether a login replaces the user's groups with those in `groups_claim`."),
 			}},
 			{Name: "ldap", Doc: "An LDAP directory.", Settings: append([]settings.Setting{
-				realmNeeds("base_dn", "base_dn", "The base DN below which users are searched, such as `ou=people,dc=example,dc=com`.", realmShort),
-				realmNeeds("user_attr", "user_attr", "The attribute that names a user, such as `uid`.", realmShort, rows.Unspaced, settings.Matching(`.{2,}`, "at least two characters long")),
+				realmRequired("base_dn", "base_dn", "The base DN below which users are searched, such as `ou=people,dc=example,dc=com`.", realmShort),
+				realmRequired("user_attr", "user_attr", "The attribute that names a user, such as `uid`.", realmShort, rows.Unspaced, settings.Matching(`.{2,}`, "at least two characters long")),
 			}, directory...)},
 			{Name: "ad", Doc: "Active Directory.", Settings: append([]settings.Setting{
-				realmNeeds("domain", "domain", "The domain, such as `example.com`.", realmShort, rows.Unspaced),
+				realmRequired("domain", "domain", "The domain, such as `example.com`.", realmShort, rows.Unspaced),
 			}, directory...)},
 		},
 	},
@@ -60,7 +60,7 @@ var realm = objects.Kind{
 
 // directory has the settings that LDAP and Active Directory share.
 var directory = []settings.Setting{
-	realmNeeds("server", "server1", "The server's name or address.", rows.HostAddress),
+	realmRequired("server", "server1", "The server's name or address.", rows.HostAddress),
 	realmText("fallback_server", "server2", "The server to use if the first does not respond.", rows.HostAddress),
 	{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of `mode`."},
 	{
@@ -83,7 +83,7 @@ const realmValue = settings.OneLine | settings.Bytes
 
 var realmShort = settings.AtMost(256)
 
-func realmNeeds(name, key, doc string, formats ...settings.Format) settings.Setting {
+func realmRequired(name, key, doc string, formats ...settings.Format) settings.Setting {
 	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Source: settings.Required, Form: rows.Formatted(realmValue, formats...), Doc: doc}
 }
 

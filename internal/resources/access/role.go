@@ -21,7 +21,7 @@ var role = objects.Kind{
 	Doc: "Manages a role: a set of privileges that `proxmox_acl` grants on a path.\n\n" +
 		"Destroying a role deletes all ACL entries that use it.",
 	List: rolesPath, Item: "/access/roles/{roleid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Decode: seenRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
+	Decode: decodeRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
 	HideInQuery: func(role proxmox.Object) bool { return role["special"] == "1" },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -38,9 +38,9 @@ var role = objects.Kind{
 // rolesPath lists all roles. Reading it needs no privilege.
 const rolesPath = "/access/roles"
 
-// seenRole converts a single role to the form of the list. For a single role PVE returns each
+// decodeRole converts a single role to the form of the list. For a single role PVE returns each
 // privilege as a key.
-func seenRole(role proxmox.Object) {
+func decodeRole(role proxmox.Object) {
 	if _, listed := role["privs"]; listed {
 		return
 	}
@@ -58,7 +58,7 @@ func seenRole(role proxmox.Object) {
 func checkRoleDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	inuse.WarnOfACLEntries(ctx, c, "role "+name, func(line proxmox.Object) bool { return line["role"] == name })
-	keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[name] = nil })
+	rejectLockout(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[name] = nil })
 }
 
 // checkRole rejects a lockout of the provider, and privileges that this version of PVE does not
@@ -67,7 +67,7 @@ func checkRole(ctx context.Context, c *objects.Change) {
 	was, is := c.State.Text("name"), c.Plan.Text("name")
 	wanted := c.Plan.List("privileges")
 	if was != "" && was == is && settings.IsKnown(c.Plan.Values["privileges"]) {
-		keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[was] = wanted })
+		rejectLockout(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[was] = wanted })
 	}
 	known, err := rolesOf(ctx, c.Client)
 	unknown := slices.DeleteFunc(wanted, func(each string) bool { return each == "" || slices.Contains(known["Administrator"], each) })

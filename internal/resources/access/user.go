@@ -27,7 +27,7 @@ var user = objects.Kind{
 	Doc: "Manages a user.\n\nDestroying it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
 		"`root@pam` can be imported and changed, and is never deleted: use a `removed` block to stop managing it.",
 	List: usersPath, Query: withTokens, Item: userPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkUser, Encode: changePassword, Deletion: objects.Deletion{Refuse: keepRoot, Warn: checkUserDeletion},
+	Check: checkUser, Encode: changePassword, Deletion: objects.Deletion{Refuse: rejectRootDeletion, Warn: checkUserDeletion},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -53,7 +53,7 @@ var user = objects.Kind{
 			Name: "enabled", Key: "enable", Place: settings.Whole{}, Absent: types.BoolValue(true),
 			Form: settings.Boolean{}, Doc: "Whether the user and its API tokens can log in.",
 		},
-		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the account expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
+		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: timestamp, Doc: "When the account expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
 		{Name: "first_name", Key: "firstname", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The first name."},
 		{Name: "last_name", Key: "lastname", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The last name."},
 		{Name: "email", Key: "email", Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine, rows.MailAddress, settings.AtMost(254)), Doc: "The user's email address."},
@@ -75,9 +75,9 @@ var (
 	userID   = settings.Text{Stored: inuse.UserIDs, Formats: []settings.Format{inuse.UserIDBytes, settings.AtMost(64)}, Validators: []validator.String{validators.UserID()}}
 )
 
-// keepRoot rejects deleting root@pam. PVE would delete it like any user, and recreate it without
+// rejectRootDeletion rejects deleting root@pam. PVE would delete it like any user, and recreate it without
 // its settings.
-func keepRoot(_ context.Context, c *objects.Change) {
+func rejectRootDeletion(_ context.Context, c *objects.Change) {
 	if c.State.Text("user_id") == "root@pam" {
 		c.Diags.AddError("Cannot delete user root@pam: it would lose its second factors and API tokens",
 			"Proxmox VE would add root again, enabled and protected by its password alone. Nothing was deleted.\n\n"+
@@ -118,10 +118,10 @@ func checkUser(ctx context.Context, c *objects.Change) {
 	if !c.State.Exists() || c.Deletes {
 		return
 	}
-	if me, _ := c.Client.Caller(); id == me && cannotSignIn(c.Plan) {
+	if me, _ := c.Client.Caller(); id == me && cannotLogIn(c.Plan) {
 		addLockout(c, "The provider logs in as "+id+".")
 	} else if id == me {
-		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.join(c.Plan.List("groups")) })
+		rejectLockout(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.setGroups(c.Plan.List("groups")) })
 	}
 	checkPassword(c)
 }
@@ -157,7 +157,7 @@ func changePassword(ctx context.Context, req objects.Request) error {
 		return err
 	}
 	err := set()
-	if apierrors.IsLostAnswer(err) {
+	if apierrors.IsLostResponse(err) {
 		return set() // Repeating is harmless, and a password cannot be read back.
 	}
 	return err

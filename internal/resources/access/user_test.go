@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-func TestUserIDsAreWhateverPVETakes(t *testing.T) {
+func TestUnusualUserIDsRoundTrip(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	// This user stays, and no other id may corrupt it.
@@ -32,7 +32,7 @@ func TestUserIDsAreWhateverPVETakes(t *testing.T) {
 	objecttest.WantSettled(t, lab, neighbour, o{"user_id": "müller@pve"})
 }
 
-func TestUserIDsThatPVEWouldSplitGetNoRights(t *testing.T) {
+func TestUserIDWithCommaIsRejectedInACLAndGroups(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	const two = "ann@pve,bob@pve"

@@ -25,8 +25,8 @@ var userToken = objects.Kind{
 		"`secret_file` instead. The secret of an imported token is null until a change of `rotate_when` recreates the token.",
 	List: usersPath, Query: withTokens, Parent: &objects.Parent{Item: userPath, Children: tokensOf},
 	Item: tokenPath, CreatePath: tokenPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkToken, KeepResponse: keepSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
-	Settings: settings.Group{Arrange: arrangeSecret, Settings: []settings.Setting{
+	Check: checkToken, KeepResponse: saveSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
+	Settings: settings.Group{Arrange: planSecret, Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: userID, Doc: "The user that the token belongs to, such as `ann@pve`.",
@@ -39,7 +39,7 @@ var userToken = objects.Kind{
 			Name: "privilege_separation", Key: "privsep", Place: settings.Whole{}, Absent: types.BoolValue(true), Form: settings.Boolean{},
 			Doc: "Whether the token has only the permissions that `proxmox_acl` grants to it and that its user has too. If `false`, it has all of its user's.",
 		},
-		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
+		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: timestamp, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the token is for."},
 		{
 			Name: "rotate_when", Source: settings.Local, Fixed: true, Form: settings.Text{},
@@ -60,7 +60,7 @@ const tokenPath = userPath + "/token/{tokenid}"
 func tokensOf(user proxmox.Object) []proxmox.Object {
 	tokens := []proxmox.Object{user}
 	if user["tokenid"] == "" {
-		tokens = proxmox.Inner(user["tokens"])
+		tokens = proxmox.NestedObjects(user["tokens"])
 	}
 	for _, token := range tokens {
 		token["userid"] = user["userid"]
@@ -69,8 +69,8 @@ func tokensOf(user proxmox.Object) []proxmox.Object {
 	return tokens
 }
 
-// arrangeSecret plans the secret as unknown only for a new token without secret_file.
-func arrangeSecret(config, planned, held map[string]attr.Value) {
+// planSecret plans the secret as unknown only for a new token without secret_file.
+func planSecret(config, planned, held map[string]attr.Value) {
 	switch {
 	case held != nil:
 		planned["secret"] = held["secret"]
@@ -84,7 +84,7 @@ func checkToken(ctx context.Context, c *objects.Change) {
 	file := c.Plan.Text("secret_file")
 	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil {
 		c.Diags.AddAttributeError(path.Root("secret_file"), "The directory of secret_file does not exist", err.Error()+". Create it first.")
-	} else if file != "" && file != c.State.Text("secret_file") && !holdsSecret(file) {
+	} else if file != "" && file != c.State.Text("secret_file") && !mayOverwrite(file) {
 		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file is an unrelated file", file+" does not contain a token secret, and is not overwritten. Choose another name, or remove it.")
 	}
 	if !c.State.Exists() || c.Deletes {
@@ -97,10 +97,10 @@ func checkToken(ctx context.Context, c *objects.Change) {
 	}
 	_, me := c.Client.Caller()
 	switch token := tokenID(c.State); {
-	case token == me && cannotSignIn(c.Plan):
+	case token == me && cannotLogIn(c.Plan):
 		addLockout(c, "The provider authenticates with this token.")
 	case token == me && !settings.IsFalse(c.Plan.Values["privilege_separation"]):
-		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.separated = true })
+		rejectLockout(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.separated = true })
 	}
 }
 
@@ -118,23 +118,23 @@ func checkTokenDeletion(ctx context.Context, c *objects.Change) {
 	inuse.WarnOfACLEntries(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
 }
 
-// tokenSecret matches the content of a file that keepSecret wrote.
+// tokenSecret matches the content of a file that saveSecret wrote.
 var tokenSecret = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\n$`)
 
-// holdsSecret reports whether a file may be overwritten: it does not exist, or contains a token
+// mayOverwrite reports whether a file may be overwritten: it does not exist, or contains a token
 // secret, as it does when a token is recreated.
-func holdsSecret(file string) bool {
+func mayOverwrite(file string) bool {
 	content, err := os.ReadFile(file) //nolint:gosec // The user names it.
 	return os.IsNotExist(err) || err == nil && tokenSecret.Match(content)
 }
 
-// keepSecret writes the secret of a new token to its file.
-func keepSecret(token settings.Document, told proxmox.Object) error {
+// saveSecret writes the secret of a new token to its file.
+func saveSecret(token settings.Document, told proxmox.Object) error {
 	file := token.Text("secret_file")
 	if file == "" {
 		return nil
 	}
-	if !holdsSecret(file) {
+	if !mayOverwrite(file) {
 		return fmt.Errorf("%s does not contain a token secret, and is not overwritten: recreate the token with another secret_file", file)
 	}
 	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {

@@ -98,10 +98,10 @@ func TestAccConnection_notReady(t *testing.T) {
 	if err == nil {
 		t.Errorf("it is ready:\n%s", output)
 	}
-	acctest.Says(t, output, "The connection is not ready", "no-such-storage", "no-such-bridge", "template 999999: there is no such guest")
+	acctest.OutputContains(t, output, "The connection is not ready", "no-such-storage", "no-such-bridge", "template 999999: there is no such guest")
 
 	write(t, workspace, target, "acc-unready", body+"require_ready = false\n")
-	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = false")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = false")
 	if changes, output, err := workspace.Plan(ctx); err != nil || changes {
 		t.Errorf("the second plan is not empty: %v\n%s", err, output)
 	}
@@ -111,13 +111,13 @@ func TestAccConnection_notReady(t *testing.T) {
 		t.Errorf("it is ready:\n%s", output)
 	}
 	write(t, workspace, target, "acc-unready", "")
-	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = true")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = true")
 	write(t, workspace, target, "acc-unready", `cluster = "another"`)
 	output, err = workspace.Apply(ctx)
 	if err == nil {
 		t.Errorf("another cluster is fine:\n%s", output)
 	}
-	acctest.Says(t, output, "The endpoint belongs to another cluster than expected", `"another"`)
+	acctest.OutputContains(t, output, "The endpoint belongs to another cluster than expected", `"another"`)
 }
 
 // TestAccConnection_drift checks that changes made outside Terraform show in the plan.
@@ -142,7 +142,7 @@ func TestAccConnection_drift(t *testing.T) {
 	if err == nil {
 		t.Errorf("it is ready:\n%s", output)
 	}
-	acctest.Says(t, output, "storage a:", `"acc-drift" is disabled`)
+	acctest.OutputContains(t, output, "storage a:", `"acc-drift" is disabled`)
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/storage/acc-drift", byhand.Params{"disable": 0}, nil))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if changes, output, err := workspace.Plan(ctx); err != nil || changes {

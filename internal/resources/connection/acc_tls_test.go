@@ -82,7 +82,7 @@ func TestAccConnection_tls(t *testing.T) {
 	if err == nil {
 		t.Errorf("they are trusted:\n%s", output)
 	}
-	acctest.Says(t, output,
+	acctest.OutputContains(t, output,
 		"certificate is not the pinned one", fingerprint(t, target.Direct), "If the node's certificate was renewed, update tls_fingerprint",
 		"certificate was signed by an unknown authority", "Name the CA that signed it in ca_file or ca_pem",
 		"certificate is for another name", "192.0.2.1", "Use a name that the certificate holds as endpoint",

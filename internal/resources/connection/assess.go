@@ -27,9 +27,9 @@ const (
 
 // assessment is one check of a cluster against the declared requirements.
 type assessment struct {
-	client *proxmox.Client
-	bounds proxmox.VMIDRange
-	diags  *diag.Diagnostics
+	client    *proxmox.Client
+	vmidRange proxmox.VMIDRange
+	diags     *diag.Diagnostics
 
 	cluster      string
 	pool         string
@@ -53,7 +53,7 @@ type assessment struct {
 
 func newAssessment(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, m *model, diags *diag.Diagnostics) *assessment {
 	a := &assessment{
-		client: client, bounds: bounds, diags: diags, cluster: m.Cluster.ValueString(), pool: m.Pool.ValueString(),
+		client: client, vmidRange: bounds, diags: diags, cluster: m.Cluster.ValueString(), pool: m.Pool.ValueString(),
 		vnets: map[string]bool{}, nodes: map[string]nodeModel{}, privileges: map[string]privilegeModel{}, online: []string{},
 	}
 	diags.Append(m.Capabilities.ElementsAs(ctx, &a.capabilities, false)...)
@@ -131,9 +131,9 @@ func (a *assessment) unidentified(known string) bool {
 	return true
 }
 
-// makePool creates the pool if it does not exist.
-func (a *assessment) makePool(ctx context.Context, pool string) {
-	if a.lookForPool(ctx, pool) {
+// ensurePool creates the pool if it does not exist.
+func (a *assessment) ensurePool(ctx context.Context, pool string) {
+	if a.checkPool(ctx, pool) {
 		return
 	}
 	err := a.client.Pools.Create(ctx, pool, "Guests and reserved guest ids of Terraform")
@@ -149,8 +149,8 @@ func (a *assessment) makePool(ctx context.Context, pool string) {
 	}
 }
 
-// lookForPool reports whether the pool exists, and records the condition.
-func (a *assessment) lookForPool(ctx context.Context, pool string) bool {
+// checkPool reports whether the pool exists, and records the condition.
+func (a *assessment) checkPool(ctx context.Context, pool string) bool {
 	pools, err := a.client.Pools.List(ctx)
 	if err != nil {
 		explain.AddAttributeError(a.diags, path.Root("pool"), "list the pools", err)
@@ -229,11 +229,11 @@ func (a *assessment) examineNode(ctx context.Context, node string, found *nodeMo
 		// PVE reports whole seconds. Assume that it read its clock halfway through the request.
 		skew := clock.Sub(asked.Add(time.Since(asked) / 2)).Truncate(skewStep)
 		found.ClockSkew = types.Int64Value(int64(skew / time.Second))
-		a.judgeClock(node, skew)
+		a.recordClock(node, skew)
 	}
 }
 
-func (a *assessment) judgeClock(node string, skew time.Duration) {
+func (a *assessment) recordClock(node string, skew time.Duration) {
 	if skew.Abs() < maxSkew {
 		a.met("clock", node)
 		return
@@ -259,7 +259,7 @@ func (a *assessment) examineCapabilities() {
 			}
 		}
 		a.privileges[name] = found
-		a.judgeCapability(name, found)
+		a.recordCapability(name, found)
 	}
 }
 

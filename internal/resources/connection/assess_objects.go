@@ -15,15 +15,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// judgeCapability records which privileges are missing, or that the token has none at all.
-func (a *assessment) judgeCapability(name string, found privilegeModel) {
+// recordCapability records which privileges are missing, or that the token has none at all.
+func (a *assessment) recordCapability(name string, found privilegeModel) {
 	switch {
 	case len(found.Missing) == 0 && len(found.Inferred) == 0:
 		a.met("capability", name)
 	case len(found.Missing) == 0:
 		a.add("capability", name, met, "granted on some objects only: %s", strings.Join(found.Inferred, ", "))
 	case a.held.Empty():
-		a.add("capability", name, unmet, "the token has no privileges. %s", explain.Separation)
+		a.add("capability", name, unmet, "the token has no privileges. %s", explain.PrivilegeSeparationHint)
 	default:
 		a.add("capability", name, unmet, "missing: %s", strings.Join(found.Missing, ", "))
 	}
@@ -39,7 +39,7 @@ func (a *assessment) examineStorages(ctx context.Context) {
 				verdict.unknown(node, whyUnlisted("storages", err))
 				continue
 			}
-			a.judgeStorage(ctx, verdict, node, list, a.storages[name])
+			a.checkStorage(ctx, verdict, node, list, a.storages[name])
 		}
 		verdict.conclude(a, "storage", name)
 	}
@@ -57,7 +57,7 @@ func whyUnlisted(what string, err error) string {
 	return fmt.Sprintf("listing the %s failed: %v", what, err)
 }
 
-func (a *assessment) judgeStorage(ctx context.Context, v *verdict, node string, list []proxmox.NodeStorage, class storageClass) {
+func (a *assessment) checkStorage(ctx context.Context, v *verdict, node string, list []proxmox.NodeStorage, class storageClass) {
 	i := slices.IndexFunc(list, func(s proxmox.NodeStorage) bool { return s.Storage == class.Storage })
 	if i < 0 {
 		if a.seesStorage(class.Storage) {
@@ -132,14 +132,14 @@ func (a *assessment) examineTemplates(ctx context.Context) {
 		return
 	}
 	for _, vmid := range a.templates {
-		status, reason := a.judgeTemplate(ctx, vmid, guests)
+		status, reason := a.checkTemplate(ctx, vmid, guests)
 		a.add("template", fmt.Sprint(vmid), status, "%s", reason)
 	}
 }
 
-func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxmox.Resource) (status, reason string) {
-	if a.bounds.Contains(vmid) {
-		return unmet, fmt.Sprintf("it is inside the vmid_range %s, where the provider creates and destroys guests", a.bounds)
+func (a *assessment) checkTemplate(ctx context.Context, vmid int, guests []proxmox.Resource) (status, reason string) {
+	if a.vmidRange.Contains(vmid) {
+		return unmet, fmt.Sprintf("it is inside the vmid_range %s, where the provider creates and destroys guests", a.vmidRange)
 	}
 	i := slices.IndexFunc(guests, func(g proxmox.Resource) bool { return g.VMID == vmid })
 	if i < 0 {
@@ -169,23 +169,23 @@ func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxm
 }
 
 // verdict collects the problems of one class: for each reason, the affected nodes.
-type verdict struct{ failures, doubts map[string][]string }
+type verdict struct{ failures, unknowns map[string][]string }
 
 func newVerdict() *verdict {
-	return &verdict{failures: map[string][]string{}, doubts: map[string][]string{}}
+	return &verdict{failures: map[string][]string{}, unknowns: map[string][]string{}}
 }
 
 func (v *verdict) unmet(node, reason string) { v.failures[reason] = append(v.failures[reason], node) }
 
-func (v *verdict) unknown(node, reason string) { v.doubts[reason] = append(v.doubts[reason], node) }
+func (v *verdict) unknown(node, reason string) { v.unknowns[reason] = append(v.unknowns[reason], node) }
 
 // conclude records the class's condition.
 func (v *verdict) conclude(a *assessment, kind, name string) {
 	switch {
 	case len(v.failures) > 0:
 		a.add(kind, name, unmet, "%s", byNode(v.failures))
-	case len(v.doubts) > 0:
-		a.add(kind, name, unknown, "%s", byNode(v.doubts))
+	case len(v.unknowns) > 0:
+		a.add(kind, name, unknown, "%s", byNode(v.unknowns))
 	default:
 		a.met(kind, name)
 	}

@@ -63,8 +63,8 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-// look runs an assessment of the declared requirements.
-func (l *lab) look(t *testing.T, token, known string, declare func(*assessment)) (*assessment, diag.Diagnostics) {
+// assess runs an assessment of the declared requirements.
+func (l *lab) assess(t *testing.T, token, known string, declare func(*assessment)) (*assessment, diag.Diagnostics) {
 	t.Helper()
 	var diags diag.Diagnostics
 	m := &model{
@@ -79,7 +79,7 @@ func (l *lab) look(t *testing.T, token, known string, declare func(*assessment))
 		return a, diags
 	}
 	if a.pool != "" {
-		a.makePool(t.Context(), a.pool)
+		a.ensurePool(t.Context(), a.pool)
 	}
 	a.examine(t.Context())
 	return a, diags
@@ -95,9 +95,9 @@ func (a *assessment) condition(t *testing.T, kind, subject string) condition {
 	return a.conditions[i]
 }
 
-// TestDeclarations checks that each wrong declaration gives its reason, and that each correct one
+// TestDeclarationsYieldConditions checks that each wrong declaration gives its reason, and that each correct one
 // is met.
-func TestDeclarations(t *testing.T) {
+func TestDeclarationsYieldConditions(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -163,7 +163,7 @@ func testDeclarations(t *testing.T, l *lab, running string, lacks ...string) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, diags := l.look(t, test.token, "", test.declare)
+			a, diags := l.assess(t, test.token, "", test.declare)
 			if diags.HasError() {
 				t.Fatal(diags)
 			}
@@ -217,22 +217,22 @@ func all(declare ...func(*assessment)) func(*assessment) {
 	}
 }
 
-// TestInactiveStorage tests directly a case that the lab cannot produce.
-func TestInactiveStorage(t *testing.T) {
+// TestInactiveStorageIsUnmet tests directly a case that the lab cannot produce.
+func TestInactiveStorageIsUnmet(t *testing.T) {
 	t.Parallel()
 
 	a, v := &assessment{}, newVerdict()
 	list := []proxmox.NodeStorage{{Storage: "nfs", Enabled: true, Content: []string{"images"}}}
-	a.judgeStorage(t.Context(), v, "pve1", list, storageClass{Storage: "nfs", Content: []string{"images"}})
+	a.checkStorage(t.Context(), v, "pve1", list, storageClass{Storage: "nfs", Content: []string{"images"}})
 	v.conclude(a, "storage", "class")
 	if got := a.condition(t, "storage", "class"); got.Status != unmet || got.Reason != `pve1: storage "nfs" is not active` {
 		t.Errorf("%+v", got)
 	}
 }
 
-// TestScopeOfVNets checks that no privilege is expected on the local zone for a VNet, whose zone is
+// TestScopeOmitsVNets checks that no privilege is expected on the local zone for a VNet, whose zone is
 // not reported.
-func TestScopeOfVNets(t *testing.T) {
+func TestScopeOmitsVNets(t *testing.T) {
 	t.Parallel()
 
 	a := &assessment{
@@ -244,14 +244,14 @@ func TestScopeOfVNets(t *testing.T) {
 	}
 }
 
-// TestNodes checks that offline nodes are reported and skipped, and that clock skew is reported.
-func TestNodes(t *testing.T) {
+// TestOfflineNodesAndClockSkewAreReported checks that offline nodes are reported and skipped, and that clock skew is reported.
+func TestOfflineNodesAndClockSkewAreReported(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, pvelab.Options{})
 	noError(t, l.Faults().NodeOffline("pve3"))
 	l.Clock().Skew(-time.Hour)
-	a, diags := l.look(t, "full", "", all(storageOf("shared-nfs", "images"), bridgeOf("vmbr0")))
+	a, diags := l.assess(t, "full", "", all(storageOf("shared-nfs", "images"), bridgeOf("vmbr0")))
 	if diags.HasError() {
 		t.Fatal(diags)
 	}
@@ -272,9 +272,9 @@ func TestNodes(t *testing.T) {
 	}
 }
 
-// TestIdentity checks that a different cluster is an error before anything is created, and that a
+// TestClusterIdentityIsChecked checks that a different cluster is an error before anything is created, and that a
 // node that joined a cluster counts as the same.
-func TestIdentity(t *testing.T) {
+func TestClusterIdentityIsChecked(t *testing.T) {
 	t.Parallel()
 
 	cluster, alone := newLab(t, pvelab.Options{}), newLab(t, pvelab.Options{Standalone: true})
@@ -297,7 +297,7 @@ func TestIdentity(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			before := test.lab.Counters().Snapshot().Requests["POST /pools"]
-			_, diags := test.lab.look(t, "full", test.known, func(a *assessment) { a.cluster = test.declared })
+			_, diags := test.lab.assess(t, "full", test.known, func(a *assessment) { a.cluster = test.declared })
 			if diags.HasError() != test.fails || (diags.WarningsCount() > 0) != test.warns {
 				t.Errorf("%v", diags)
 			}

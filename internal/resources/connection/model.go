@@ -90,16 +90,16 @@ var (
 	}}
 )
 
-// forget marks the results of the next check as unknown.
-func (m *model) forget() {
+// setUnknown marks the results of the next check as unknown.
+func (m *model) setUnknown() {
 	m.Identity, m.Version, m.AnsweringNode = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
 	m.Nodes, m.Privileges = types.MapUnknown(nodeType), types.MapUnknown(privilegeType)
 	m.FailureDomains, m.Conditions = types.ListUnknown(types.StringType), types.ListUnknown(conditionType)
 	m.Ready = types.BoolUnknown()
 }
 
-// into writes the results to m.
-func (a *assessment) into(ctx context.Context, m *model) {
+// writeTo writes the results to m.
+func (a *assessment) writeTo(ctx context.Context, m *model) {
 	order := []string{unmet, unknown, met}
 	slices.SortStableFunc(a.conditions, func(x, y condition) int {
 		return cmp.Or(

@@ -43,9 +43,9 @@ func pools(t *testing.T, lab *protocol.Lab) string {
 	return fmt.Sprint(found)
 }
 
-// TestCourse checks that the pool is created once and kept, that the results are in the state, and
+// TestConnectionCreatesPoolAndDetectsDrift checks that the pool is created once and kept, that the results are in the state, and
 // that a later problem shows in the next plan.
-func TestCourse(t *testing.T) {
+func TestConnectionCreatesPoolAndDetectsDrift(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, pvelab.Options{})
 	connection := lab.Manage(t, "proxmox_connection")
@@ -93,9 +93,9 @@ func TestCourse(t *testing.T) {
 	}
 }
 
-// TestNotReady checks that a connection that is not ready is not created. With require_ready =
+// TestUnmetConditionFailsUnlessOptional checks that a connection that is not ready is not created. With require_ready =
 // false it is, and the next plan is empty.
-func TestNotReady(t *testing.T) {
+func TestUnmetConditionFailsUnlessOptional(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, pvelab.Options{})
 	connection := lab.Manage(t, "proxmox_connection")
@@ -116,9 +116,9 @@ func TestNotReady(t *testing.T) {
 	}
 }
 
-// TestAnotherCluster points the endpoint of a known cluster at another one. Nothing is created
+// TestDifferentClusterIsRejected points the endpoint of a known cluster at another one. Nothing is created
 // there, and nothing from it enters the state.
-func TestAnotherCluster(t *testing.T) {
+func TestDifferentClusterIsRejected(t *testing.T) {
 	t.Parallel()
 	cluster, alone := newLab(t, pvelab.Options{}), newLab(t, pvelab.Options{Standalone: true})
 	connection := cluster.Manage(t, "proxmox_connection")
@@ -150,9 +150,9 @@ func TestAnotherCluster(t *testing.T) {
 	}
 }
 
-// TestPoolOfNobody checks the warning for a pool other than the provider's, which is where guests
+// TestUnusedPoolWarns checks the warning for a pool other than the provider's, which is where guests
 // go.
-func TestPoolOfNobody(t *testing.T) {
+func TestUnusedPoolWarns(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, pvelab.Options{})
 	connection := lab.Manage(t, "proxmox_connection")
@@ -168,9 +168,9 @@ func TestPoolOfNobody(t *testing.T) {
 	}
 }
 
-// TestNoAnswer checks that a failed cluster-wide read is an error, while a failed read of one node
+// TestFailedReadsAreErrorsOrUnknown checks that a failed cluster-wide read is an error, while a failed read of one node
 // only makes a condition unknown.
-func TestNoAnswer(t *testing.T) {
+func TestFailedReadsAreErrorsOrUnknown(t *testing.T) {
 	t.Parallel()
 	for path, says := range map[string]string{
 		"/cluster/status":     "identify the cluster behind the endpoint",
@@ -182,7 +182,7 @@ func TestNoAnswer(t *testing.T) {
 		t.Run(says, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t, pvelab.Options{})
-			lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+			lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 			connection := lab.Manage(t, "proxmox_connection")
 			connection.Apply(t, declared(nil)).Errors().Single(t, says, "no answer")
 			if connection.State != nil {
@@ -199,7 +199,7 @@ func TestNoAnswer(t *testing.T) {
 		t.Run(condition, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t, pvelab.Options{})
-			lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+			lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 			connection := lab.Manage(t, "proxmox_connection")
 			config := declared(protocol.Object{
 				"storage_classes": storageClass("local-lvm"), "network_classes": protocol.Object{"b": protocol.Object{"bridge": "vmbr0"}},

@@ -50,10 +50,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("require_ready"), &configured)...)
 	if configured.IsNull() && !plan.requiresReady() {
 		plan.RequireReady = types.BoolValue(true)
-		plan.forget()
+		plan.setUnknown()
 	}
 	if plan.requiresReady() && !state.Ready.ValueBool() {
-		plan.forget()
+		plan.setUnknown()
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 }
@@ -74,7 +74,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.timeouts().Create, &resp.Diagnostics)
+	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.timeouts().Create, &resp.Diagnostics)
 	defer cancel()
 	r.establish(bounded, &plan, "", &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
@@ -89,7 +89,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.timeouts().Update, &resp.Diagnostics)
+	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.timeouts().Update, &resp.Diagnostics)
 	defer cancel()
 	r.establish(bounded, &plan, state.Identity.ValueString(), &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
@@ -110,13 +110,13 @@ func (r *Resource) establish(ctx context.Context, plan *model, known string, dia
 		return
 	}
 	if pool := plan.Pool.ValueString(); pool != "" {
-		a.makePool(ctx, pool)
+		a.ensurePool(ctx, pool)
 	}
 	a.examine(ctx)
 	if diags.HasError() {
 		return
 	}
-	a.into(ctx, plan)
+	a.writeTo(ctx, plan)
 	if plan.requiresReady() && !plan.Ready.ValueBool() {
 		diags.AddError("The connection is not ready", a.reasons())
 	}
@@ -131,20 +131,20 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.timeouts().Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.timeouts().Read, &resp.Diagnostics)
 	defer cancel()
 	a := newAssessment(ctx, client, r.Data.VMIDRange, &state, &resp.Diagnostics)
 	if !a.identify(ctx, state.Identity.ValueString()) {
 		return
 	}
 	if pool := state.Pool.ValueString(); pool != "" {
-		a.lookForPool(ctx, pool)
+		a.checkPool(ctx, pool)
 	}
 	a.examine(ctx)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	a.into(ctx, &state)
+	a.writeTo(ctx, &state)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 

@@ -22,8 +22,8 @@ var contents = []string{"images", "rootdir", "iso", "vztmpl", "import", "snippet
 
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	attributes := declared()
-	maps.Copy(attributes, found())
+	attributes := requirementAttributes()
+	maps.Copy(attributes, resultAttributes())
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Checks a configuration's prerequisites: the cluster's identity, the token's privileges, and the storages and bridges on every node.\n\n" +
@@ -33,8 +33,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// declared returns the attributes that declare the requirements.
-func declared() map[string]schema.Attribute {
+// requirementAttributes returns the attributes that declare the requirements.
+func requirementAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"cluster": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
@@ -86,8 +86,8 @@ func declared() map[string]schema.Attribute {
 	}
 }
 
-// found returns the computed attributes with the results.
-func found() map[string]schema.Attribute {
+// resultAttributes returns the computed attributes with the results.
+func resultAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"identity":       computed.String("The cluster's name, or `standalone:<node>`. Null when the token may not read it."),
 		"version":        computed.String("The Proxmox VE version of the node that serves the API."),

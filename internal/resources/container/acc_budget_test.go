@@ -51,7 +51,7 @@ func TestAccContainer_callBudget(t *testing.T) {
 	spent := func(what string, budget int, args ...string) {
 		t.Helper()
 		count := target.Proxy.During(func() { acctest.MustRun(t, workspace, args...) })
-		calls := count.BesidesPolls()
+		calls := count.ExcludingPolls()
 		t.Logf("%s: %d calls: %v", what, calls, count.Requests)
 		if calls > budget {
 			t.Errorf("%s took %d calls, more than %d", what, calls, budget)

@@ -10,18 +10,18 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// makeSource creates a container that PVE can clone. On a real node that is starting other
+// createSource creates a container that PVE can clone. On a real node that is starting other
 // containers, a new file-backed volume may stay mounted for minutes, and every clone fails with
 // "Can't mount, would change RO state". The container is then recreated.
-func makeSource(t *testing.T, target *acctest.Target, source int) {
+func createSource(t *testing.T, target *acctest.Target, source int) {
 	t.Helper()
 	ctx := context.Background()
 	containers := "/nodes/" + target.Node + "/lxc"
 	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, source)) })
 	for range 10 {
 		acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, containers, byhand.Params{
-			"vmid": source, "hostname": "acc-original", "ostemplate": target.Here(oldTemplate), "unprivileged": 1, "memory": 128,
-			"rootfs": target.Here("local-lvm:1"), "mp0": target.Here("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",
+			"vmid": source, "hostname": "acc-original", "ostemplate": target.Translate(oldTemplate), "unprivileged": 1, "memory": 128,
+			"rootfs": target.Translate("local-lvm:1"), "mp0": target.Translate("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",
 		}))
 		err := target.Hand.Task(ctx, http.MethodPost, fmt.Sprintf("%s/%d/clone", containers, source), byhand.Params{"newid": target.First, "full": 1})
 		if err == nil {
@@ -40,7 +40,7 @@ func TestAccContainer_clone(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
 	inner, source := target.Narrowed()
-	makeSource(t, target, source)
+	createSource(t, target, source)
 	before := config(t, target, source)
 
 	workspace := target.Workspace(t)

@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// surrounded checks the container's HA and replication settings, formatted as the HA resource's
+// wantHAAndReplication checks the container's HA and replication settings, formatted as the HA resource's
 // requested state and restarts, then each job's target and schedule.
-func surrounded(t *testing.T, target *acctest.Target, vmid int, want string) {
+func wantHAAndReplication(t *testing.T, target *acctest.Target, vmid int, want string) {
 	t.Helper()
 	ctx := context.Background()
 	var services, jobs []map[string]any
@@ -50,8 +50,8 @@ resource "proxmox_container" "test" {
 `, template, body)
 }
 
-// planned checks that the plan is empty.
-func planned(t *testing.T, workspace *cli.Workspace) {
+// wantEmptyPlan checks that the plan is empty.
+func wantEmptyPlan(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
 	acctest.EmptyPlan(t, workspace)
 }
@@ -67,26 +67,26 @@ func TestAccContainer_ha(t *testing.T) {
 			t.Helper()
 			acctest.Must(t, workspace.Write(onZFS(target, template, body)))
 			output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
-			planned(t, workspace)
+			wantEmptyPlan(t, workspace)
 			return output
 		}
 		apply(oldTemplate, "ha = { max_restart = 3 }\nreplication = { pve2 = { schedule = \"*/5\" } }")
 		vmid := containers(t, target)[0]
-		surrounded(t, target, vmid, "started 3 pve2 */5")
+		wantHAAndReplication(t, target, vmid, "started 3 pve2 */5")
 		apply(oldTemplate, "reinstall = {}\nha = {}\nreplication = { pve3 = { schedule = \"*/5\" } }")
-		surrounded(t, target, vmid, "started 1 pve3 */5")
+		wantHAAndReplication(t, target, vmid, "started 1 pve3 */5")
 		apply(newTemplate, "reinstall = {}\nha = {}\nreplication = { pve3 = { schedule = \"*/5\" } }")
-		surrounded(t, target, vmid, "started 1 pve3 */5")
+		wantHAAndReplication(t, target, vmid, "started 1 pve3 */5")
 		apply(newTemplate, "reinstall = {}\nha = { state = \"stopped\" }\nreplication = { pve3 = { schedule = \"*/5\" } }")
-		surrounded(t, target, vmid, "stopped 1 pve3 */5")
+		wantHAAndReplication(t, target, vmid, "stopped 1 pve3 */5")
 		acctest.Must(t, target.Hand.Call(context.Background(), http.MethodPut, fmt.Sprintf("/cluster/ha/resources/ct:%d", vmid), byhand.Params{"state": "started"}, nil))
 		apply(newTemplate, "reinstall = {}\nha = { state = \"stopped\" }")
-		surrounded(t, target, vmid, "stopped 1")
+		wantHAAndReplication(t, target, vmid, "stopped 1")
 		apply(newTemplate, "reinstall = {}")
-		surrounded(t, target, vmid, "")
+		wantHAAndReplication(t, target, vmid, "")
 		apply(newTemplate, "reinstall = {}\nha = {}\nreplication = { pve2 = {} }")
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-		surrounded(t, target, vmid, "")
+		wantHAAndReplication(t, target, vmid, "")
 	})
 }
 
@@ -107,9 +107,9 @@ func TestAccContainer_haKilled(t *testing.T) {
 		_, more = target.StopAt(t, workspace, at, (*cli.Process).KillProvider, "apply", "reinstall.plan")
 		target.Settle(t)
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
-		surrounded(t, target, vmid, "started 3 pve2 */5")
-		planned(t, workspace)
+		wantHAAndReplication(t, target, vmid, "started 3 pve2 */5")
+		wantEmptyPlan(t, workspace)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	surrounded(t, target, vmid, "")
+	wantHAAndReplication(t, target, vmid, "")
 }

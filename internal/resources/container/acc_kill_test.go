@@ -109,7 +109,7 @@ func TestAccContainer_killedCloning(t *testing.T) {
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 		"vmid": 9100, "hostname": "original", "ostemplate": oldTemplate, "unprivileged": 1, "rootfs": "local-lvm:1",
 	}))
-	killedMaking(t, target, "pve2", target.Provider()+`
+	killDuringCreate(t, target, "pve2", target.Provider()+`
 resource "proxmox_container" "test" {
   hostname   = "acc-cloned"
   clone_from = 9100
@@ -118,8 +118,8 @@ resource "proxmox_container" "test" {
 `)
 }
 
-// killedMaking kills the provider after each change while it creates a container on node.
-func killedMaking(t *testing.T, target *acctest.Target, node, configuration string) {
+// killDuringCreate kills the provider after each change while it creates a container on node.
+func killDuringCreate(t *testing.T, target *acctest.Target, node, configuration string) {
 	t.Helper()
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(configuration))
@@ -128,7 +128,7 @@ func killedMaking(t *testing.T, target *acctest.Target, node, configuration stri
 		acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 		_, more = target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: calls}, (*cli.Process).KillProvider, "apply", "create.plan")
 		target.Settle(t)
-		finishMaking(t, target, workspace, node)
+		finishCreate(t, target, workspace, node)
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	}
 	t.Logf("killed after each of %d changes", calls-1)
@@ -171,9 +171,9 @@ func TestAccContainer_killedMoving(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// finishMaking applies until the container that a killed run started creating is in the state,
+// finishCreate applies until the container that a killed run started creating is in the state,
 // provisioned, and the only one.
-func finishMaking(t *testing.T, target *acctest.Target, workspace *cli.Workspace, want string) {
+func finishCreate(t *testing.T, target *acctest.Target, workspace *cli.Workspace, want string) {
 	t.Helper()
 	output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
 	if err != nil {
@@ -185,7 +185,7 @@ func finishMaking(t *testing.T, target *acctest.Target, workspace *cli.Workspace
 	}
 	made, err := target.Hand.LiveGuests(context.Background())
 	acctest.Must(t, err)
-	made = slices.DeleteFunc(made, func(guest byhand.Guest) bool { return !target.Mine(guest.VMID) })
+	made = slices.DeleteFunc(made, func(guest byhand.Guest) bool { return !target.InRange(guest.VMID) })
 	if node, err := target.Hand.Node(context.Background(), vmidIn(t, workspace)); err != nil || node != want {
 		t.Errorf("it is on %s (%v)", node, err)
 	}
@@ -207,10 +207,10 @@ func vmidIn(t *testing.T, workspace *cli.Workspace) int {
 	return int(vmid)
 }
 
-// TestAccContainer_killedAsItWas kills a reinstall when only the holder remains to be destroyed,
+// TestAccContainer_killedKeepsPowerState kills a reinstall when only the holder remains to be destroyed,
 // and fails the last write of the next run. A container whose power is not configured ends in its
 // previous state, running or stopped.
-func TestAccContainer_killedAsItWas(t *testing.T) {
+func TestAccContainer_killedKeepsPowerState(t *testing.T) {
 	t.Parallel()
 	for _, status := range []string{"running", "stopped"} {
 		t.Run(status, func(t *testing.T) {
@@ -224,7 +224,7 @@ func TestAccContainer_killedAsItWas(t *testing.T) {
 			}
 			before := contents(target, target.First)
 			killReinstall(t, target, workspace, "vzdestroy:SECOND")
-			target.Proxy.Break(proxy.Fault{Method: http.MethodPut, Path: "/nodes/[^/]+/lxc/[0-9]+/config", Status: 500, Text: "the node has a bad day"})
+			target.Proxy.Inject(proxy.Fault{Method: http.MethodPut, Path: "/nodes/[^/]+/lxc/[0-9]+/config", Status: 500, Text: "the node has a bad day"})
 			for range 2 {
 				acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 				if got := acctest.Resource(t, workspace, address).Values["status"]; got != status {

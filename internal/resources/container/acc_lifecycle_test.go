@@ -130,7 +130,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 
 // changed returns the updated configuration, which has a larger root volume.
 func changed(target *acctest.Target) string {
-	return target.Here(target.Provider() + `
+	return target.Translate(target.Provider() + `
 resource "proxmox_container" "test" {
   hostname = "acc-db"
   node     = "` + target.Node + `"

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccContainer_warned checks the warning for a mount point that does not set backup.
-func TestAccContainer_warned(t *testing.T) {
+// TestAccContainer_backupWarning checks the warning for a mount point that does not set backup.
+func TestAccContainer_backupWarning(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
 	workspace := target.Workspace(t)

@@ -168,7 +168,7 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 			acctest.Must(t, workspace.Write(installed(target)))
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
 			before := contents(target, target.First)
-			fault := target.Proxy.Break(proxy.Fault{Method: call.method, Path: "/nodes/[^/]+/lxc" + ids(target, call.path), Skip: call.skip, Status: 500, Text: "the node has a bad day"})
+			fault := target.Proxy.Inject(proxy.Fault{Method: call.method, Path: "/nodes/[^/]+/lxc" + ids(target, call.path), Skip: call.skip, Status: 500, Text: "the node has a bad day"})
 
 			acctest.Must(t, workspace.Write(renewed(target)))
 			output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
@@ -195,7 +195,7 @@ func TestAccContainer_reinstallAbandoned(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(installed(target)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	target.Proxy.Break(proxy.Fault{Method: http.MethodPost, Path: "/nodes/[^/]+/lxc", Skip: 1, Status: 500, Text: "no"})
+	target.Proxy.Inject(proxy.Fault{Method: http.MethodPost, Path: "/nodes/[^/]+/lxc", Skip: 1, Status: 500, Text: "no"})
 	acctest.Must(t, workspace.Write(renewed(target)))
 	if _, err := workspace.Run(context.Background(), "apply", "-auto-approve"); err == nil {
 		t.Fatal("the apply succeeded")

@@ -18,8 +18,8 @@ func backedUp(t *testing.T, target *acctest.Target) (inner *acctest.Target, back
 	ctx := context.Background()
 	inner, source := target.Narrowed()
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
-		"vmid": source, "hostname": "acc-original", "ostemplate": target.Here(oldTemplate), "unprivileged": 1, "memory": 128, "description": "what it is for",
-		"rootfs": target.Here("local-lvm:1"), "mp0": target.Here("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",
+		"vmid": source, "hostname": "acc-original", "ostemplate": target.Translate(oldTemplate), "unprivileged": 1, "memory": 128, "description": "what it is for",
+		"rootfs": target.Translate("local-lvm:1"), "mp0": target.Translate("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",
 	}))
 	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, source)) })
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, "/nodes/"+target.Node+"/vzdump", byhand.Params{"vmid": source, "storage": "local", "compress": "zstd"}))
@@ -94,5 +94,5 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 func TestAccContainer_restoreKilled(t *testing.T) {
 	acctest.Long(t, "creates a container for every change that a create makes")
 	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}))
-	killedMaking(t, target, target.Node, restored(target, "acc-restored", backup))
+	killDuringCreate(t, target, target.Node, restored(target, "acc-restored", backup))
 }

@@ -63,7 +63,7 @@ resource "proxmox_vm" "test" {
 `, target.Template)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.Must(t, target.Hand.Destroy(ctx, target.First))
-	makeFirst(t, target)
+	createAtFirstVMID(t, target)
 	before := config(t, target, target.First)
 
 	plan := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
@@ -137,10 +137,10 @@ const lifecycleImported = `
   features     = { nesting = true }
 `
 
-// makeFirst manually creates a container with the first VMID.
-func makeFirst(t *testing.T, target *acctest.Target) {
+// createAtFirstVMID manually creates a container with the first VMID.
+func createAtFirstVMID(t *testing.T, target *acctest.Target) {
 	t.Helper()
-	params := byhand.Params{"vmid": target.First, "ostemplate": target.Here(oldTemplate), "rootfs": target.Here("local-lvm:1"), "hostname": "stranger"}
+	params := byhand.Params{"vmid": target.First, "ostemplate": target.Translate(oldTemplate), "rootfs": target.Translate("local-lvm:1"), "hostname": "stranger"}
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/"+target.Node+"/lxc", params))
 }
 
@@ -156,10 +156,10 @@ func TestAccContainer_unknownVolumes(t *testing.T) {
 	target := newTarget(t)
 	ctx := context.Background()
 	workspace, vmid := oneStopped(t, target)
-	byHand(t, target, vmid, byhand.Params{"mp7": target.Here("local-lvm:1,mp=/by-hand")})
+	byHand(t, target, vmid, byhand.Params{"mp7": target.Translate("local-lvm:1,mp=/by-hand")})
 
 	output, err := workspace.Run(ctx, "destroy", "-auto-approve")
-	if err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), target.Here("mp7=local-lvm:")) {
+	if err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), target.Translate("mp7=local-lvm:")) {
 		t.Errorf("the destruction is not refused: %v\n%s", err, output)
 	}
 	if got := only(t, target); got != vmid {

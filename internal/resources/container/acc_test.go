@@ -37,7 +37,7 @@ func newTarget(t *testing.T, lab ...pvelab.Options) *acctest.Target {
 // block returns the configuration of a container with a root volume on local-lvm, plus the
 // attributes in rest.
 func block(target *acctest.Target, template, rest string) string {
-	return target.Here(target.Provider() + fmt.Sprintf(`
+	return target.Translate(target.Provider() + fmt.Sprintf(`
 resource "proxmox_container" "test" {
   hostname    = "acc-db"
   node        = %q
@@ -75,7 +75,7 @@ func containers(t *testing.T, target *acctest.Target) []int {
 	acctest.Must(t, err)
 	ids := make([]int, 0, len(listed))
 	for _, each := range listed {
-		if each.Type == "lxc" && target.Mine(each.VMID) {
+		if each.Type == "lxc" && target.InRange(each.VMID) {
 			ids = append(ids, each.VMID)
 		}
 	}

@@ -14,13 +14,13 @@ import (
 
 // findAddresses returns the configured static addresses. Dynamic addresses are read from the
 // running container, in one API call.
-func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guests.Found {
-	found := guests.Configured(addressing(config))
-	if !tells(found.Given) {
+func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guests.FoundAddresses {
+	found := guests.ConfiguredAddresses(addressing(config))
+	if !hasDynamicAddresses(found.Given) {
 		return found
 	}
 	if asks {
-		if told, err := askAddresses(ctx, client, config); err == nil {
+		if told, err := queryAddresses(ctx, client, config); err == nil {
 			return told
 		}
 	}
@@ -28,10 +28,10 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	return found
 }
 
-// askAddresses returns the addresses that a running container reports, plus the configured ones.
-func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guests.Found, error) {
-	found, slots := guests.Configured(addressing(config)), map[string]string{}
-	for key, value := range guests.Wanted(config) {
+// queryAddresses returns the addresses that a running container reports, plus the configured ones.
+func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guests.FoundAddresses, error) {
+	found, slots := guests.ConfiguredAddresses(addressing(config)), map[string]string{}
+	for key, value := range guests.EffectiveValues(config) {
 		if mac, ok := (settings.Prop{Name: "hwaddr"}).Get(value); ok && networkGroup.Has(key) {
 			slots[strings.ToUpper(mac)] = key
 		}
@@ -44,18 +44,18 @@ func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconf
 // addressing returns the addressing of each interface that configures any.
 func addressing(config *guestconfig.Config) map[string]guests.Addressing {
 	given := map[string]guests.Addressing{}
-	for key, value := range guests.Wanted(config) {
-		if how := guests.AddressingOf(value); networkGroup.Has(key) && (how.Told || len(how.Static) > 0) {
+	for key, value := range guests.EffectiveValues(config) {
+		if how := guests.AddressingOf(value); networkGroup.Has(key) && (how.Dynamic || len(how.Static) > 0) {
 			given[key] = how
 		}
 	}
 	return given
 }
 
-// tells reports whether any interface has addresses that only the container can report.
-func tells(given map[string]guests.Addressing) bool {
+// hasDynamicAddresses reports whether any interface has addresses that only the container can report.
+func hasDynamicAddresses(given map[string]guests.Addressing) bool {
 	for _, each := range given {
-		if each.Told {
+		if each.Dynamic {
 			return true
 		}
 	}

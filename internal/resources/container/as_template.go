@@ -24,23 +24,23 @@ const asTemplate = "as_template"
 
 func isTemplate(d settings.Document) bool { return settings.IsTrue(d.Values[asTemplate]) }
 
-// of returns the resource for the container in the first non-null value. A template is managed in
+// resourceFor returns the resource for the container in the first non-null value. A template is managed in
 // the provider's template_range.
-func (r *Resource) of(values ...tftypes.Value) *Resource {
+func (r *Resource) resourceFor(values ...tftypes.Value) *Resource {
 	for _, value := range values {
 		var attributes map[string]tftypes.Value
 		if value.IsNull() || value.As(&attributes) != nil {
 			continue
 		}
 		if attributes[asTemplate].Equal(tftypes.NewValue(tftypes.Bool, true)) {
-			return r.ofTemplates()
+			return r.forTemplates()
 		}
 		break
 	}
 	return r
 }
 
-func (r *Resource) ofTemplates() *Resource {
+func (r *Resource) forTemplates() *Resource {
 	other := *r
 	if r.Data != nil && r.Data.Templates != nil {
 		other.Data = r.Data.Templates
@@ -76,18 +76,18 @@ func (d *containerDraft) planTemplateVolumes() {
 	if len(guests.Removed(mountGroup.Name, d.Applied, d.Config)) > 0 {
 		d.Replaces.Append(settings.At(mountGroup.Name))
 	}
-	for slot, size := range ofVolumes(d.Config, "size_gib") {
+	for slot, size := range volumeValues(d.Config, "size_gib") {
 		real := codec.ParseMount(d.Device(slot))
 		resizes := settings.IsKnown(size) && real.Size != nil && !real.Size.Satisfies(settings.BytesOf(size))
-		if resizes || d.leaves(slot) || d.Device(slot) == "" {
+		if resizes || d.changesStorage(slot) || d.Device(slot) == "" {
 			d.Replaces.Append(volumeAt(slot))
 		}
 	}
 }
 
-// planSuccession announces a new template to the clones that refer to it, and checks that the
+// planTemplateReplacement announces a new template to the clones that refer to it, and checks that the
 // template it replaces can be destroyed.
-func (r *Resource) planSuccession(ctx context.Context, d *containerDraft) {
+func (r *Resource) planTemplateReplacement(ctx context.Context, d *containerDraft) {
 	switch {
 	case d.Client == nil:
 	case isTemplate(d.State) && len(d.Replaces) > 0:
@@ -135,8 +135,8 @@ func (d *containerDraft) checkAsTemplate() {
 	}
 }
 
-// withoutBase lists the storage types whose volumes cannot be converted to template volumes.
-var withoutBase = []string{"lvm", "iscsi", "iscsidirect"}
+// noTemplateStorageTypes lists the storage types whose volumes cannot be converted to template volumes.
+var noTemplateStorageTypes = []string{"lvm", "iscsi", "iscsidirect"}
 
 // checkTemplateStorages rejects storages on which Proxmox VE cannot create a template.
 func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guests.Checker) {
@@ -146,7 +146,7 @@ func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guests.Ch
 	wanted := d.storages()
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 	for _, storage := range storages {
-		if at, used := wanted[storage.Storage]; used && slices.Contains(withoutBase, storage.Type) {
+		if at, used := wanted[storage.Storage]; used && slices.Contains(noTemplateStorageTypes, storage.Type) {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
 				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type))
 		}
@@ -208,7 +208,7 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 		explain.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
 		return
 	}
-	configured := ofVolumes(d.Config, "storage")
+	configured := volumeValues(d.Config, "storage")
 	for slot, mount := range d.source.Mounts() {
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
 		switch {

@@ -44,7 +44,7 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 	wantRefused(t, clone, linked(object{"node": "pve2"}), "linked_clone", "is local")
 	wantRefused(t, clone, linked(object{"root_volume": object{"storage": "local-lvm"}}), "linked_clone", "stays on the template's storage")
 	apply(t, clone, linked(nil))
-	if root := of(t, lab, 20000)["rootfs"]; !strings.HasPrefix(root, "local-zfs:basevol-8000-disk-0/") {
+	if root := configOf(t, lab, 20000)["rootfs"]; !strings.HasPrefix(root, "local-zfs:basevol-8000-disk-0/") {
 		t.Errorf("the clone has %s", root)
 	}
 	wantEmpty(t, lab, clone, linked(nil))
@@ -63,7 +63,7 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 	} {
 		lab.NextRun(t)
 		plan, diagnostics := template.Plan(t, config)
-		if plan == nil || len(plan.Replace) == 0 || !diagnostics.Mention("has linked clones") {
+		if plan == nil || len(plan.Replace) == 0 || !diagnostics.Contains("has linked clones") {
 			t.Errorf("%v is no replacement that names the clone: %s", config, diagnostics)
 		}
 	}
@@ -74,7 +74,7 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 	do(t, lab, "POST", "/nodes/pve1/lxc/8000/clone", "newid", "100")
 	lab.NextRun(t)
 	_, diagnostics = template.Plan(t, nil)
-	diagnostics.Errors().Says(t, "linked clones that this provider does not manage", "container 100")
+	diagnostics.Errors().WantContains(t, "linked clones that this provider does not manage", "container 100")
 }
 
 func TestTemplateRefusals(t *testing.T) {
@@ -103,14 +103,14 @@ func TestTemplateConversionFaults(t *testing.T) {
 	lost, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc/8000/template", Drop: pvelab.DropAfter})
 	protocol.Must(t, err)
 	apply(t, lab.Manage(t, "proxmox_container"), golden("local-lvm", nil))
-	if lab.Faults().Hits(lost) != 1 || of(t, lab, 8000)["template"] != "1" {
-		t.Errorf("after a lost response it has %v", of(t, lab, 8000))
+	if lab.Faults().Hits(lost) != 1 || configOf(t, lab, 8000)["template"] != "1" {
+		t.Errorf("after a lost response it has %v", configOf(t, lab, 8000))
 	}
 
 	_, err = lab.Faults().AddTask(pvelab.TaskFault{Type: "vztemplate", Exit: "lvrename failed"})
 	protocol.Must(t, err)
 	guest, config := lab.Manage(t, "proxmox_container"), golden("local-lvm", object{"hostname": "second"})
-	guest.Apply(t, config).Errors().Says(t, "lvrename failed")
+	guest.Apply(t, config).Errors().WantContains(t, "lvrename failed")
 	refresh(t, lab, guest)
 	apply(t, guest, config)
 	wantEmpty(t, lab, guest, config)
@@ -118,7 +118,7 @@ func TestTemplateConversionFaults(t *testing.T) {
 
 func TestOSTypeAndArchitecture(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	for _, step := range []struct {
 		config     object
@@ -130,7 +130,7 @@ func TestOSTypeAndArchitecture(t *testing.T) {
 	} {
 		apply(t, guest, keeping(step.config))
 		wantEmpty(t, lab, guest, keeping(step.config))
-		if real := of(t, lab, 20000); real["ostype"] != step.os || real["arch"] != step.system {
+		if real := configOf(t, lab, 20000); real["ostype"] != step.os || real["arch"] != step.system {
 			t.Errorf("with %v it is %s on %s", step.config, real["ostype"], real["arch"])
 		}
 	}

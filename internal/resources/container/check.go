@@ -30,7 +30,7 @@ func (d *containerDraft) checkSettings() {
 	var fresh []string
 	for slot, mount := range d.Elements("mount_points") {
 		d.checkMount(settings.At("mount_points").AtMapKey(slot), slot, mount)
-		if d.lacks(slot) && settings.IsNull(mount["volume"]) {
+		if d.isNewVolume(slot) && settings.IsNull(mount["volume"]) {
 			fresh = append(fresh, slot)
 		}
 	}
@@ -44,13 +44,13 @@ func (d *containerDraft) checkSettings() {
 	}
 	d.CheckDescription(sourceOf(d.Plan))
 	d.checkBackups()
-	d.checkOnce()
-	d.checkAddressed()
+	d.checkCreateOnly()
+	d.checkWaitHasAddress()
 }
 
 func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]attr.Value) {
 	volume := mount["volume"]
-	isNew := settings.IsNull(volume) && d.lacks(slot)
+	isNew := settings.IsNull(volume) && d.isNewVolume(slot)
 	switch {
 	case isNew && d.Applied.Has(at) && !d.Creates() && !d.Unfinished() && !d.Rebuilds:
 		d.Diags.AddAttributeError(at, slot+" was removed from the container outside Terraform",
@@ -73,7 +73,7 @@ func (d *containerDraft) checkBackups() {
 	var open []string
 	for slot, mount := range d.Elements("mount_points") {
 		_, before := settings.Entries(d.State.Values["mount_points"])[slot]
-		if !before && d.lacks(slot) && settings.IsNull(mount["backup"]) && !isHostPath(settings.TextOf(mount["volume"])) {
+		if !before && d.isNewVolume(slot) && settings.IsNull(mount["backup"]) && !isHostPath(settings.TextOf(mount["volume"])) {
 			open = append(open, slot)
 		}
 	}
@@ -83,9 +83,9 @@ func (d *containerDraft) checkBackups() {
 	}
 }
 
-// checkAddressed warns if a new container waits for an address but configures none. PVE does not
+// checkWaitHasAddress warns if a new container waits for an address but configures none. PVE does not
 // bring up an interface without an address, unless the OS type is unmanaged.
-func (d *containerDraft) checkAddressed() {
+func (d *containerDraft) checkWaitHasAddress() {
 	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Text("power") == guests.PowerStopped || d.Config.Values["network"].IsUnknown() || d.Plan.Text("os_type") == unmanagedOS {
 		return
 	}
@@ -102,8 +102,8 @@ func (d *containerDraft) checkAddressed() {
 			`Set network = { net0 = { ipv4 = { method = "dhcp" } } }, or leave wait_for out.`)
 }
 
-// checkOnce warns about changes to settings that only apply at creation.
-func (d *containerDraft) checkOnce() {
+// checkCreateOnly warns about changes to settings that only apply at creation.
+func (d *containerDraft) checkCreateOnly() {
 	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 || !d.Differs("ssh_keys") {
 		return
 	}

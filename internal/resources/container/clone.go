@@ -32,7 +32,7 @@ func (a *containerApply) clone(ctx context.Context) error {
 	if settings.IsNull(a.Config.Values["description"]) {
 		description = codec.SplitDescription(source.Description())
 	}
-	return a.Take(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
+	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
 		Storage: storageOfClone(a.Config, a.Defaults), Pool: a.Pool(),
 		Name: a.Plan.Text("hostname"), Description: description, UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),

@@ -81,7 +81,7 @@ func (d *containerDraft) findSource(ctx context.Context) {
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("clone container %d", vmid), err)
 		return
 	}
-	d.source, d.Has = source, kind.Everything(guests.Wanted(source))
+	d.source, d.Actual = source, kind.AllSettings(guests.EffectiveValues(source))
 }
 
 // Device returns the device in a slot, in PVE's syntax. For a new container it is the source's.
@@ -92,9 +92,9 @@ func (d *containerDraft) Device(slot string) string {
 	return d.Draft.Device(slot)
 }
 
-// lacks reports whether a configured volume would be new. It is false while the source is unknown,
+// isNewVolume reports whether a configured volume would be new. It is false while the source is unknown,
 // and for kept volumes that an interrupted reinstall left in its holder.
-func (d *containerDraft) lacks(slot string) bool {
+func (d *containerDraft) isNewVolume(slot string) bool {
 	unseen := d.Creates() && inherits(d.Config) && d.source == nil
 	held := d.Unfinished() && slices.Contains(keptSlots(d.Plan), slot) && d.Applied.Has(volumeAt(slot))
 	return !unseen && !held && d.Device(slot) == ""
@@ -106,11 +106,11 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	if backup == nil {
 		return
 	}
-	d.source, d.Has = backup, kind.Everything(guests.Wanted(backup))
+	d.source, d.Actual = backup, kind.AllSettings(guests.EffectiveValues(backup))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (backup.Get("unprivileged") == "1") {
 		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container is as privileged as the one in its backup. Remove unprivileged, or restore another backup.")
 	}
-	if refusal := binds(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
+	if refusal := firstBindMount(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
 		d.Diags.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "Only root@pam, logged in with a password, can restore a container with bind mounts or devices: "+refusal+".")
 	}
 	var lacking []string
@@ -118,11 +118,11 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		if held := backup.Mounts()[slot]; held.Backup == nil || !*held.Backup {
 			lacking = append(lacking, slot)
 		}
-		if d.lacks(slot) {
+		if d.isNewVolume(slot) {
 			d.checkMount(settings.At("mount_points").AtMapKey(slot), slot, mount)
 		}
 	}
-	c.WarnLacking(lacking)
+	c.WarnMissingFromBackup(lacking)
 }
 
 // usesOfRestore returns the capabilities that a restore requires besides reading the backup. PVE 9
@@ -136,7 +136,7 @@ func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) [
 	}
 	return []tfbase.Use{{
 		Capability: "container.privileged", Action: "restore a privileged container",
-		Spare: func(need privileges.Need) bool { return need.Privilege != "Sys.Modify" },
+		Skip: func(need privileges.Need) bool { return need.Privilege != "Sys.Modify" },
 	}}
 }
 
@@ -162,9 +162,9 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	storage, mounts := storageOfClone(d.Config, d.Defaults), d.source.Mounts()
-	refusal := binds(mounts)
+	refusal := firstBindMount(mounts)
 	if refusal == "" && storage == "" {
-		_, refusal = copies(mounts, storages)
+		_, refusal = volumesToCopy(mounts, storages)
 	}
 	if refusal != "" {
 		d.Diags.AddAttributeError(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", d.source.VMID, c.Node), "PVE would reject it: "+refusal+".")

@@ -30,19 +30,19 @@ func cloned(extra object) object {
 
 // A clone has its source's data and settings, except for what is configured. The source is
 // unchanged.
-func TestClone(t *testing.T) {
+func TestCloneInheritsFromSource(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		lab := place(t, version)
+		lab := labWithVersion(t, version)
 		original(t, lab, 9100, nil)
-		source, held := of(t, lab, 9100), lab.Contents(9100)
+		source, held := configOf(t, lab, 9100), lab.Contents(9100)
 		guest := lab.Manage(t, "proxmox_container")
 		config := cloned(object{
 			"cpu": object{"cores": 2}, "network": object{"net0": object{"vlan": 7}}, "root_volume": object{"storage": "shared-nfs", "size_gib": 2},
 			"mount_points": object{"mp0": object{"path": "/data", "storage": "local-lvm"}, "mp1": data(object{"path": "/more"})},
 		})
 		apply(t, guest, config)
-		real := of(t, lab, 20000)
+		real := configOf(t, lab, 20000)
 		for key, part := range map[string]string{
 			"hostname": "db", "memory": "256", "cores": "2", "net0": "bridge=vmbr1", "rootfs": "shared-nfs:", "mp0": "local-lvm:", "mp1": "mp=/more", "description": "as it was\n\nterraform-proxmox-uid=",
 		} {
@@ -57,7 +57,7 @@ func TestClone(t *testing.T) {
 			t.Errorf("it holds %v, its source %v", after, held)
 		}
 		wantEmpty(t, lab, guest, config)
-		if now := of(t, lab, 9100); !maps.Equal(now, source) {
+		if now := configOf(t, lab, 9100); !maps.Equal(now, source) {
 			t.Errorf("the source was %v and is %v", source, now)
 		}
 		if plan, diagnostics := guest.Plan(t, cloned(object{"clone_from": 9101})); plan == nil || len(plan.Replace) != 1 {
@@ -70,9 +70,9 @@ func TestClone(t *testing.T) {
 }
 
 // A container without a template to unpack is not destroyed.
-func TestReinstallOfAClone(t *testing.T) {
+func TestReinstallOfCloneRequiresTemplate(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	original(t, lab, 9100, nil)
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, cloned(nil))
@@ -88,15 +88,15 @@ func TestReinstallOfAClone(t *testing.T) {
 	if diagnostics := plan.Apply(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
-	if guest.State["template"] != oldTemplate || guest.State["clone_from"] != nil || of(t, lab, 20000)["mp0"] != "" {
-		t.Errorf("it is %v", of(t, lab, 20000))
+	if guest.State["template"] != oldTemplate || guest.State["clone_from"] != nil || configOf(t, lab, 20000)["mp0"] != "" {
+		t.Errorf("it is %v", configOf(t, lab, 20000))
 	}
 }
 
 // A clone is created on its source's node, and migrated before it starts.
 func TestCloneOnAnotherNode(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	original(t, lab, 9100, nil)
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/lxc/9100/template", nil, nil))
 	guest := lab.Manage(t, "proxmox_container")
@@ -104,7 +104,7 @@ func TestCloneOnAnotherNode(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "The container is cloned on pve1, and migrated to pve2 before its first start")
+	diagnostics.Warnings().WantContains(t, "The container is cloned on pve1, and migrated to pve2 before its first start")
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -115,9 +115,9 @@ func TestCloneOnAnotherNode(t *testing.T) {
 }
 
 // The plan warns about waiting for an address if none is configured.
-func TestNoAddressToWaitFor(t *testing.T) {
+func TestWaitWithoutAddressWarns(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	original(t, lab, 9100, nil)
 	original(t, lab, 9101, byhand.Params{"net0": "name=eth0,bridge=vmbr1,ip=dhcp"})
 	leased := object{"net0": object{"bridge": "vmbr0", "ipv4": object{"method": "dhcp"}}}
@@ -143,9 +143,9 @@ func TestNoAddressToWaitFor(t *testing.T) {
 }
 
 // The plan rejects sources that cannot be cloned, and settings that a clone cannot have.
-func TestNoClone(t *testing.T) {
+func TestInvalidCloneIsRejected(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	original(t, lab, 9100, nil)
 	original(t, lab, 20050, nil)
 	original(t, lab, 9101, nil)

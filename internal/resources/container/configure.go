@@ -24,11 +24,11 @@ import (
 // configure moves the container to its node, grows and moves its volumes, and then writes the
 // configuration. The order matters, because a volume's size is part of what is written.
 func (a *containerApply) configure(ctx context.Context) error {
-	config, err := a.Reach(ctx, "")
+	config, err := a.Relocate(ctx, "")
 	if err != nil {
 		return err
 	}
-	if err := a.Grow(ctx, config, ofVolumes(a.Config, "size_gib")); err != nil {
+	if err := a.Grow(ctx, config, volumeValues(a.Config, "size_gib")); err != nil {
 		return err
 	}
 	if err := a.moveVolumes(ctx, config); err != nil {
@@ -44,8 +44,8 @@ func (a *containerApply) configure(ctx context.Context) error {
 	return nil
 }
 
-// ofVolumes returns one attribute of each configured volume, by slot.
-func ofVolumes(d settings.Document, name string) map[string]attr.Value {
+// volumeValues returns one attribute of each configured volume, by slot.
+func volumeValues(d settings.Document, name string) map[string]attr.Value {
 	values := map[string]attr.Value{rootSlot: settings.Fields(d.Values["root_volume"])[name]}
 	for slot, mount := range settings.Entries(d.Values["mount_points"]) {
 		values[slot] = settings.Fields(mount)[name]
@@ -53,11 +53,11 @@ func ofVolumes(d settings.Document, name string) map[string]attr.Value {
 	return values
 }
 
-// firstSettings returns the configuration keys for creating a container: the configured ones and,
+// initialSettings returns the configuration keys for creating a container: the configured ones and,
 // in a reinstall, the others that it had, such as its interfaces' addresses. PVE's defaults are
 // written only if they are configured.
-func (a *containerApply) firstSettings(had map[string]string) (map[string]string, error) {
-	w := &settings.Writer{Real: map[string]string{}, Now: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+func (a *containerApply) initialSettings(had map[string]string) (map[string]string, error) {
+	w := &settings.Writer{Actual: map[string]string{}, Desired: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		if a.State.Exists() && slices.Contains(keptSlots(a.Plan), slot) {
 			return "", nil // The reinstall moves its volume back.
 		}
@@ -71,7 +71,7 @@ func (a *containerApply) firstSettings(had map[string]string) (map[string]string
 			_, stays := mounts[key]
 			return otherVolumes.Has(key) && !stays || key == "ostype" || key == "arch" // These come from the new template.
 		})
-		planned = settings.Planner{Applied: a.Applied, Whole: true}.Object(table, path.Empty(), config, kind.Everything(had))
+		planned = settings.Planner{Applied: a.Applied, Whole: true}.Object(table, path.Empty(), config, kind.AllSettings(had))
 		w.Applied = settings.Applied{}
 		table.Walk(path.Empty(), planned, func(at path.Path) { w.Applied[at.String()] = true })
 		table.Walk(path.Empty(), config, func(at path.Path) { delete(w.Applied, at.String()) })
@@ -96,7 +96,7 @@ func (a *containerApply) firstSettings(had map[string]string) (map[string]string
 func (a *containerApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	w, err := a.Writer(config, a.newDevice)
 	if err == nil {
-		err = a.correctSizes(config, w.Now)
+		err = a.correctSizes(config, w.Desired)
 	}
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err

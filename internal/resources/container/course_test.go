@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// of reads a container's configuration directly from the API, with numbers as strings.
-func of(t *testing.T, lab *protocol.Lab, vmid int) map[string]string {
+// configOf reads a container's configuration directly from the API, with numbers as strings.
+func configOf(t *testing.T, lab *protocol.Lab, vmid int) map[string]string {
 	t.Helper()
 	var values map[string]any
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, fmt.Sprintf("/nodes/pve1/lxc/%d/config", vmid), nil, &values))
@@ -57,7 +57,7 @@ func TestChangesInPlace(t *testing.T) {
 		},
 	}
 	apply(t, guest, config)
-	values := of(t, lab, 20000)
+	values := configOf(t, lab, 20000)
 	if !strings.HasSuffix(values["rootfs"], ",size=4G") || !strings.HasPrefix(values["mp0"], "local-lvm:") || values["timezone"] != "host" {
 		t.Errorf("it is made as %v", values)
 	}
@@ -72,7 +72,7 @@ func TestChangesInPlace(t *testing.T) {
 			"mp3": object{"size_gib": 1.5, "path": "/new", "backup": true},
 		},
 	})
-	values = of(t, lab, 20000)
+	values = configOf(t, lab, 20000)
 	for key, part := range map[string]string{"rootfs": "size=5G", "mp0": "size=2G", "mp3": "mp=/new,backup=1,size=1536M", "net1": "name=eth1,bridge=vmbr0"} {
 		if !strings.Contains(values[key], part) {
 			t.Errorf("%s is %q, not %q", key, values[key], part)
@@ -115,16 +115,16 @@ func wantRebuilt(t *testing.T, lab *protocol.Lab, before map[string]string) {
 	if ids := vmids(t, lab); ids != "[{20000}]" {
 		t.Errorf("there are %s", ids)
 	}
-	if description := of(t, lab, 20000)["description"]; strings.Contains(description, "creating") {
+	if description := configOf(t, lab, 20000)["description"]; strings.Contains(description, "creating") {
 		t.Errorf("it is unfinished: %s", description)
 	}
 }
 
 // A reinstall is one in-place update that the plan announces per volume. A trigger, including the
 // first one, causes another.
-func TestReinstall(t *testing.T) {
+func TestReinstallUpdatesInPlace(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	before, uid := lab.Contents(20000), guest.State["uid"]
 	plan, diagnostics := guest.Plan(t, changed)
@@ -132,7 +132,7 @@ func TestReinstall(t *testing.T) {
 		t.Fatalf("%v: %s", plan, diagnostics)
 	}
 	plan.After.At(t, "reinstallation").Want(t, object{"rootfs": "rebuilt", "mp0": "kept", "mp1": "rebuilt"})
-	diagnostics.Warnings().Says(t, "Container 20000 is reinstalled", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt")
+	diagnostics.Warnings().WantContains(t, "Container 20000 is reinstalled", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt")
 	if diagnostics := plan.Apply(t); len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -155,7 +155,7 @@ func TestReinstall(t *testing.T) {
 
 // Wherever a reinstall fails, the kept data survives, the state shows that it is unfinished, and
 // the next apply finishes it.
-func TestReinstallationBreaks(t *testing.T) {
+func TestFailedReinstallIsResumed(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{
 		"moving out":         {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/move_volume"},
@@ -166,16 +166,16 @@ func TestReinstallationBreaks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab := place(t, "9.2")
+			lab := labWithVersion(t, "9.2")
 			guest, changed := reinstalled(t, lab)
 			before := lab.Contents(20000)
 			fault.Status, fault.Text = http.StatusInternalServerError, "not now"
-			lab.Spoil(t, fault)
+			lab.InjectFault(t, fault)
 			diagnostics := guest.Apply(t, changed)
 			if len(diagnostics.Errors()) == 0 {
 				t.Fatal("nothing is said")
 			}
-			diagnostics.Says(t, "not now")
+			diagnostics.WantContains(t, "not now")
 
 			lab.NextRun(t)
 			diagnostics = guest.Refresh(t)
@@ -183,7 +183,7 @@ func TestReinstallationBreaks(t *testing.T) {
 				t.Fatalf("it is %v: %s", guest.State, diagnostics)
 			}
 			if name == "making it anew" {
-				diagnostics.Says(t, `container 20000 "db" is being reinstalled`, "container 20001", "The next apply resumes it")
+				diagnostics.WantContains(t, `container 20000 "db" is being reinstalled`, "container 20001", "The next apply resumes it")
 			}
 			apply(t, guest, changed)
 			wantRebuilt(t, lab, before)
@@ -194,27 +194,27 @@ func TestReinstallationBreaks(t *testing.T) {
 
 // An abandoned reinstall is destroyed together with its holder. It stays in the state as long as
 // the holder cannot be read or destroyed.
-func TestAbandonedReinstallation(t *testing.T) {
+func TestAbandonedReinstallDestroysHolder(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, changed).Says(t, "not now")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
+	guest.Apply(t, changed).WantContains(t, "not now")
 	lab.NextRun(t)
-	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20001/.*", Status: http.StatusInternalServerError, Text: "no look", Times: -1})
+	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20001/.*", Status: http.StatusInternalServerError, Text: "no look", Times: -1})
 	diagnostics := guest.Refresh(t)
 	if len(diagnostics.Errors()) != 1 || guest.State == nil {
 		t.Errorf("it is %v", guest.State)
 	}
-	diagnostics.Says(t, "find out whether volumes of", "no look")
+	diagnostics.WantContains(t, "find out whether volumes of", "no look")
 	mend()
 
 	lab.NextRun(t)
 	if diagnostics := guest.Refresh(t); len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20001", Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, nil).Says(t, "destroy the temporary container that holds volumes of", "not now")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20001", Status: http.StatusInternalServerError, Text: "not now"})
+	guest.Apply(t, nil).WantContains(t, "destroy the temporary container that holds volumes of", "not now")
 	if guest.State == nil {
 		t.Fatal("it is forgotten")
 	}
@@ -225,17 +225,17 @@ func TestAbandonedReinstallation(t *testing.T) {
 
 // The container is destroyed outside Terraform during a reinstall, before its volume was moved. The
 // user has to give up the data explicitly.
-func TestKeptVolumeGone(t *testing.T) {
+func TestMissingKeptVolumeStopsReinstall(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/move_volume", Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, changed).Says(t, "not now")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/move_volume", Status: http.StatusInternalServerError, Text: "not now"})
+	guest.Apply(t, changed).WantContains(t, "not now")
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/lxc/20000", nil))
 
 	lab.NextRun(t)
 	guest.Refresh(t)
-	guest.Apply(t, changed).Says(t, "a volume in reinstall.keep is missing", "remove mp0 from reinstall.keep")
+	guest.Apply(t, changed).WantContains(t, "a volume in reinstall.keep is missing", "remove mp0 from reinstall.keep")
 	if guest.State == nil || vmids(t, lab) != "[{20001}]" {
 		t.Fatalf("there are %s, and in the state %v", vmids(t, lab), guest.State)
 	}
@@ -250,14 +250,14 @@ func TestKeptVolumeGone(t *testing.T) {
 }
 
 // A deleted container is removed from the state with a warning.
-func TestGoneContainer(t *testing.T) {
+func TestDeletedContainerLeavesState(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(object{"node": "pve1", "power": "stopped"}))
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/lxc/20000", nil))
 	lab.NextRun(t)
-	guest.Refresh(t).Warnings().Says(t, "is gone")
+	guest.Refresh(t).Warnings().WantContains(t, "is gone")
 	if guest.State != nil {
 		t.Errorf("it is %v", guest.State)
 	}
@@ -267,7 +267,7 @@ func TestGoneContainer(t *testing.T) {
 // ones are kept and the plan is empty.
 func TestLeasedAddresses(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	config := placed(object{"node": "pve1", "network": object{
 		"net0": object{"bridge": "vmbr0", "ipv4": object{"method": "dhcp"}},
@@ -283,7 +283,7 @@ func TestLeasedAddresses(t *testing.T) {
 	if addresses("net1") != "[10.0.0.5]" || !strings.Contains(leased, ".") {
 		t.Fatalf("it has %s and %s", leased, addresses("net1"))
 	}
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20000/interfaces", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20000/interfaces", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	wantEmpty(t, lab, guest, config)
 	if addresses("net0") != leased {
 		t.Errorf("it has %s, and had %s", addresses("net0"), leased)
@@ -298,7 +298,7 @@ func TestLeasedAddresses(t *testing.T) {
 // With wait_for, a late lease is in the state after the apply, and so is a changed static address.
 func TestAddressesAreAwaited(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	lab.Faults().LateLeases(fast * 3 * time.Second / 2)
 	guest := lab.Manage(t, "proxmox_container")
 	given := func(static string) object {
@@ -317,13 +317,13 @@ func TestAddressesAreAwaited(t *testing.T) {
 }
 
 // A trigger that is added together with reinstall is only recorded, and the plan warns about that.
-func TestFirstTrigger(t *testing.T) {
+func TestFirstTriggerDoesNotReinstall(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(object{"node": "pve1", "power": "stopped"}))
 	before := lab.Contents(20000)
-	guest.Apply(t, placed(object{"node": "pve1", "power": "stopped", "reinstall": object{"trigger": "1"}})).Warnings().Says(t, "is not reinstalled by this apply")
+	guest.Apply(t, placed(object{"node": "pve1", "power": "stopped", "reinstall": object{"trigger": "1"}})).Warnings().WantContains(t, "is not reinstalled by this apply")
 	if after := lab.Contents(20000); !maps.Equal(after, before) {
 		t.Errorf("it was rebuilt: %v, before %v", after, before)
 	}

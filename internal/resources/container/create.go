@@ -19,7 +19,7 @@ type containerApply struct{ *guests.Apply }
 // it; and waits according to wait_for. A container that was created is saved in the state even if a
 // later step fails.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	begun := r.of(req.Plan.Raw).BeginCreate(ctx, req, resp)
+	begun := r.resourceFor(req.Plan.Raw).BeginCreate(ctx, req, resp)
 	if begun == nil {
 		return
 	}
@@ -49,7 +49,7 @@ func (a *containerApply) unpack(ctx context.Context) error {
 		return err
 	}
 	spec.UID, spec.VMID = codec.NewUID(), a.Plan.Integer("vmid")
-	return a.Take(lifecycle.CreateContainer(ctx, a.Client, spec))
+	return a.RecordCreated(lifecycle.CreateContainer(ctx, a.Client, spec))
 }
 
 // containerSpec describes the container to create. In a reinstall, had is its previous
@@ -59,13 +59,13 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	if node == "" {
 		return lifecycle.ContainerSpec{}, errNoNode
 	}
-	values, err := a.firstSettings(had)
+	values, err := a.initialSettings(had)
 	if err != nil {
 		return lifecycle.ContainerSpec{}, err
 	}
 	// PVE would unpack the template into another guest's volume. The next write mounts those
 	// volumes, and only then sets protection.
-	for slot, volume := range ofVolumes(a.Config, "volume") {
+	for slot, volume := range volumeValues(a.Config, "volume") {
 		if codec.IsForeign(settings.TextOf(volume), a.Plan.Integer("vmid")) {
 			delete(values, slot)
 			delete(values, "protection")
@@ -105,7 +105,7 @@ func (a *containerApply) wait(ctx context.Context) error {
 		return nil
 	}
 	return a.Poll(ctx, "the container's addresses", func() (bool, error) {
-		found, err := askAddresses(ctx, a.Client, a.Latest)
+		found, err := queryAddresses(ctx, a.Client, a.Latest)
 		return found.Complete(), err
 	})
 }

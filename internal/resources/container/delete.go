@@ -14,7 +14,7 @@ import (
 // Delete destroys the container, and then the holders left by an unfinished reinstall. It succeeds
 // if the container is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	ctx, d, cancel := r.of(req.State.Raw).BeginDelete(ctx, req, resp)
+	ctx, d, cancel := r.resourceFor(req.State.Raw).BeginDelete(ctx, req, resp)
 	defer cancel()
 	if d == nil {
 		return

@@ -8,10 +8,10 @@ import (
 
 // The CLI plans again once it knows the values of other resources, and requires that plan to be
 // consistent with the first.
-func TestFinalPlan(t *testing.T) {
+func TestFinalPlanIsConsistent(t *testing.T) {
 	t.Parallel()
 	const unknown = protocol.Unknown
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, keeping(nil))
 	reinstall := func(trigger any) object {
@@ -27,7 +27,7 @@ func TestFinalPlan(t *testing.T) {
 		"the power":               {{"power": unknown}, {"power": "running"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			guest.KeepsPromise(t, keeping(each[0]), keeping(each[1]))
+			guest.WantConsistentFinalPlan(t, keeping(each[0]), keeping(each[1]))
 		})
 	}
 }

@@ -20,9 +20,9 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	if req.ID == "" && req.Identity != nil {
 		resp.Diagnostics.Append(req.Identity.GetAttribute(ctx, settings.At("vmid"), &vmid)...)
 	}
-	templates := r.ofTemplates()
+	templates := r.forTemplates()
 	switch {
-	case !templates.Ready() || !templates.Data.OfTemplates || !templates.Data.VMIDRange.Contains(vmid):
+	case !templates.Ready() || !templates.Data.ForTemplates || !templates.Data.VMIDRange.Contains(vmid):
 		r.Import(ctx, req, resp)
 	case adopts:
 		resp.Diagnostics.AddError("Cannot adopt a container template", "An unmanaged template can be cloned as it is: set clone_from to its vmid.")

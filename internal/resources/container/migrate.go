@@ -18,13 +18,13 @@ func (d *containerDraft) checkMove(ctx context.Context, c *guests.Checker) bool 
 	if !c.CanMigrate(ctx) {
 		return false
 	}
-	how, refusal, err := d.askMove(ctx, c)
+	how, refusal, err := d.describeMigration(ctx, c)
 	return c.CheckMove(ctx, how, refusal, err)
 }
 
-// askMove checks the storages of the target node itself: only PVE 9 has a migration precondition
+// describeMigration checks the storages of the target node itself: only PVE 9 has a migration precondition
 // call for containers, and it does not cover storages.
-func (d *containerDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+func (d *containerDraft) describeMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
 	target := d.Plan.Text("node")
 	storages, err := c.Client.View.Storages(ctx, target)
 	if err != nil {
@@ -32,12 +32,12 @@ func (d *containerDraft) askMove(ctx context.Context, c *guests.Checker) (how, r
 	}
 	mounts := maps.Collect(d.volumes())
 	maps.DeleteFunc(mounts, func(_ string, mount codec.Mount) bool { return isSharedBind(mount) })
-	if refusal := binds(mounts); refusal != "" {
+	if refusal := firstBindMount(mounts); refusal != "" {
 		return "", refusal + ", and not marked as shared", nil
 	}
-	copied, refusal := copies(mounts, storages)
+	copied, refusal := volumesToCopy(mounts, storages)
 	if refusal == "" {
-		refusal, err = d.stuckVolume(ctx, c, mounts, storages)
+		refusal, err = d.unmigratableVolume(ctx, c, mounts, storages)
 	}
 	if refusal != "" || err != nil {
 		return "", refusal, err
@@ -63,9 +63,9 @@ func isSharedBind(mount codec.Mount) bool {
 // whether its snapshots migrate too.
 var migratable = map[string]bool{"dir": false, "lvm": false, "lvmthin": false, proxmox.ZFS: true, "btrfs": true}
 
-// stuckVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
+// unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
 // that only after it has shut the container down.
-func (d *containerDraft) stuckVolume(ctx context.Context, c *guests.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
+func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
 	vmid := d.State.Integer("vmid")
 	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Text("node"), vmid)
 	if err != nil {
@@ -105,8 +105,8 @@ func (d *containerDraft) stuckVolume(ctx context.Context, c *guests.Checker, mou
 // linkedVolume matches the volume ID of a linked clone, which starts with the template's volume.
 var linkedVolume = regexp.MustCompile(`[:/]base(vol)?-\d+-[^/]+/`)
 
-// binds describes the container's first bind mount or device, or returns "".
-func binds(mounts map[string]codec.Mount) string {
+// firstBindMount describes the container's first bind mount or device, or returns "".
+func firstBindMount(mounts map[string]codec.Mount) string {
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		if mount := mounts[slot]; !mount.IsVolume() {
 			return fmt.Sprintf("%s is the path %s on its node", slot, mount.Volume)
@@ -115,9 +115,9 @@ func binds(mounts map[string]codec.Mount) string {
 	return ""
 }
 
-// copies returns the volumes that are copied when a container moves to a node with these storages,
+// volumesToCopy returns the volumes that are copied when a container moves to a node with these storages,
 // or why it cannot move.
-func copies(mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (copied []string, refusal string) {
+func volumesToCopy(mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (copied []string, refusal string) {
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		mount := mounts[slot]
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })

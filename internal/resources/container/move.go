@@ -28,16 +28,16 @@ func isElsewhere(volume codec.Mount, storage attr.Value) bool {
 	return settings.IsKnown(storage) && volume.Storage() != "" && volume.Storage() != settings.TextOf(storage)
 }
 
-// leaves reports whether the update moves a volume to another storage.
-func (d *containerDraft) leaves(slot string) bool {
-	return isElsewhere(codec.ParseMount(d.Device(slot)), ofVolumes(d.Config, "storage")[slot])
+// changesStorage reports whether the update moves a volume to another storage.
+func (d *containerDraft) changesStorage(slot string) bool {
+	return isElsewhere(codec.ParseMount(d.Device(slot)), volumeValues(d.Config, "storage")[slot])
 }
 
 // moves maps the slots whose volumes the update moves to the attribute that requests the move.
 func (d *containerDraft) moves() map[string]path.Path {
 	moves := map[string]path.Path{}
-	for slot := range ofVolumes(d.Config, "storage") {
-		if d.leaves(slot) && d.keepsVolume(slot) {
+	for slot := range volumeValues(d.Config, "storage") {
+		if d.changesStorage(slot) && d.keepsVolume(slot) {
 			moves[slot] = volumeAt(slot).AtName("storage")
 		}
 	}
@@ -53,7 +53,7 @@ func (d *containerDraft) keepsVolume(slot string) bool {
 // move its volumes while it runs.
 func stopsToMove(config, plan, state settings.Document) bool {
 	devices := settings.Entries(state.Values["devices"])
-	for slot, storage := range ofVolumes(config, "storage") {
+	for slot, storage := range volumeValues(config, "storage") {
 		if isElsewhere(codec.ParseMount(settings.TextOf(devices[slot])), storage) {
 			return state.Text("status") == guests.PowerRunning && plan.Text("power") != guests.PowerStopped && plan.Text("reboot") == "auto"
 		}
@@ -77,8 +77,8 @@ func (d *containerDraft) checkMoves() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
 	}
-	volumes := ofVolumes(d.Config, "volume")
-	for slot, storage := range ofVolumes(d.Config, "storage") {
+	volumes := volumeValues(d.Config, "volume")
+	for slot, storage := range volumeValues(d.Config, "storage") {
 		real, given := codec.ParseMount(d.Device(slot)), volumes[slot]
 		here := volumeAt(slot)
 		switch {
@@ -101,7 +101,7 @@ func (d *containerDraft) checkMoves() {
 
 // moveVolumes moves volumes to their configured storages.
 func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
-	storages := ofVolumes(a.Config, "storage")
+	storages := volumeValues(a.Config, "storage")
 	for _, slot := range slices.Sorted(maps.Keys(storages)) {
 		if !isElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) {
 			continue

@@ -12,7 +12,7 @@ import (
 // container, so the same apply stops it.
 func TestVolumeMoves(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(power any, root, storage string) object {
 		return placed(object{
@@ -31,7 +31,7 @@ func TestVolumeMoves(t *testing.T) {
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
-	real := of(t, lab, 20000)
+	real := configOf(t, lab, 20000)
 	for _, slot := range []string{"rootfs", "mp0"} {
 		if !strings.HasPrefix(real[slot], "shared-nfs:") || lab.Contents(20000)[slot] != before[slot] {
 			t.Errorf("%s is %s with %s, before with %s", slot, real[slot], lab.Contents(20000)[slot], before[slot])
@@ -48,9 +48,9 @@ func TestVolumeMoves(t *testing.T) {
 
 // With reboot = "auto" the container is stopped for the move and started again, even if the move
 // fails.
-func TestVolumeMovesOfARunningOne(t *testing.T) {
+func TestVolumeMoveRestartsRunningContainer(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(storage string) object {
 		return placed(object{"node": "pve1", "reboot": "auto", "mount_points": object{"mp0": data(object{"storage": storage})}})
@@ -59,7 +59,7 @@ func TestVolumeMovesOfARunningOne(t *testing.T) {
 	before := lab.Contents(20000)["mp0"]
 	finished := func(storage string) {
 		t.Helper()
-		real := of(t, lab, 20000)
+		real := configOf(t, lab, 20000)
 		if !strings.HasPrefix(real["mp0"], storage+":") || lab.Contents(20000)["mp0"] != before || strings.Contains(real["description"], "creating") {
 			t.Errorf("mp0 is %s, the description %q", real["mp0"], real["description"])
 		}
@@ -87,7 +87,7 @@ func TestVolumeMovesOfARunningOne(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "Container 20000 is stopped while its volumes move")
+	diagnostics.Warnings().WantContains(t, "Container 20000 is stopped while its volumes move")
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -96,9 +96,9 @@ func TestVolumeMovesOfARunningOne(t *testing.T) {
 }
 
 // A volume that is configured by its ID is neither moved nor exchanged.
-func TestVolumeByItsID(t *testing.T) {
+func TestVolumeByIDCannotChange(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(mount object) object {
 		return placed(object{"node": "pve1", "power": "stopped", "mount_points": object{"mp0": data(mount)}})
@@ -113,7 +113,7 @@ func TestVolumeByItsID(t *testing.T) {
 // and never destroys the volume for it.
 func TestMountPointInAnotherSlot(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(slot, removal string) object {
 		return placed(object{"node": "pve1", "power": "stopped", "mount_points": object{slot: data(object{"on_removal": removal})}})
@@ -122,7 +122,7 @@ func TestMountPointInAnotherSlot(t *testing.T) {
 	wantRefused(t, guest, with("mp1", "destroy"), "mount_points.mp1", "mp1 would be a new volume, and mp0 destroyed")
 	apply(t, guest, with("mp0", "detach"))
 	_, diagnostics := guest.Plan(t, with("mp1", "detach"))
-	diagnostics.Warnings().Says(t, "mp1 will be new", "mp0 (local-lvm:vm-20000-disk-1) is detached and keeps its data")
+	diagnostics.Warnings().WantContains(t, "mp1 will be new", "mp0 (local-lvm:vm-20000-disk-1) is detached and keeps its data")
 }
 
 // A root volume that is no longer configured is left unchanged.
@@ -131,10 +131,10 @@ func TestRootVolumeStays(t *testing.T) {
 	lab := protocolLab(t, object{"storage": "local-lvm"})
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(object{"node": "pve1", "power": "stopped"}))
-	before := of(t, lab, 20000)["rootfs"]
+	before := configOf(t, lab, 20000)["rootfs"]
 	without := placed(object{"node": "pve1", "power": "stopped", "root_volume": nil, "tags": []any{"a"}})
 	apply(t, guest, without)
-	if after := of(t, lab, 20000)["rootfs"]; after != before {
+	if after := configOf(t, lab, 20000)["rootfs"]; after != before {
 		t.Errorf("it is %s, before %s", after, before)
 	}
 	wantEmpty(t, lab, guest, without)
@@ -143,7 +143,7 @@ func TestRootVolumeStays(t *testing.T) {
 // A container is not migrated to a node that lacks its bridge.
 func TestMoveWithoutBridge(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(node string) object {
 		return placed(object{"node": node, "power": "stopped", "network": object{"net0": object{"bridge": "vmbr1"}}})

@@ -8,20 +8,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// lasting is a key that PVE cannot delete, so it is reset to value instead.
-type lasting struct{ value string }
+// resetTo is a key that PVE cannot delete, so it is reset to value instead.
+type resetTo struct{ value string }
 
 // Get returns the setting's text.
-func (lasting) Get(value string) (string, bool) { return settings.Whole{}.Get(value) }
+func (resetTo) Get(value string) (string, bool) { return settings.Whole{}.Get(value) }
 
 // Put replaces the value.
-func (lasting) Put(_, text string) (string, error) { return text, nil }
+func (resetTo) Put(_, text string) (string, error) { return text, nil }
 
 // Drop returns the default.
-func (l lasting) Drop(string) (string, error) { return l.value, nil }
+func (l resetTo) Drop(string) (string, error) { return l.value, nil }
 
 // Properties returns nil, because the setting is the whole value.
-func (lasting) Properties() []string { return nil }
+func (resetTo) Properties() []string { return nil }
 
 // volumeStorage is a volume's storage. It is read-only: writing another storage into the
 // configuration does not move a volume.

@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// place returns a lab with a VMID range for containers.
-func place(t *testing.T, version string) *protocol.Lab {
+// labWithVersion returns a lab with a VMID range for containers.
+func labWithVersion(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 	return protocol.NewLabOf(t, pvelab.Options{Version: version, Speed: fast}, provider.New("test")(), "full", protocol.Object{
 		"vmid_range": protocol.Object{"first": 20000, "last": 29999},
@@ -42,10 +42,10 @@ func placed(extra protocol.Object) protocol.Object {
 
 // Changing node migrates the container, and restarts it if it is running. One that was migrated to
 // another allowed node stays there.
-func TestMove(t *testing.T) {
+func TestMoveToAnotherNode(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		lab := place(t, version)
+		lab := labWithVersion(t, version)
 		guest := lab.Manage(t, "proxmox_container")
 		apply(t, guest, placed(protocol.Object{"node": "pve1"}))
 		uid, content := guest.State["uid"], lab.Contents(20000)["rootfs"]
@@ -72,9 +72,9 @@ func TestMove(t *testing.T) {
 
 // An unmarked container is imported, and only its marker is written. Until then, it is identified
 // by its MAC addresses.
-func TestAdopt(t *testing.T) {
+func TestAdoptWritesOnlyMarker(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	for vmid, extra := range map[int]byhand.Params{20005: {"net0": "name=eth0,bridge=vmbr0"}, 20006: {}} {
 		params := byhand.Params{"vmid": vmid, "ostemplate": oldTemplate, "rootfs": "local-lvm:1", "hostname": "db", "description": "theirs", "unprivileged": 1}
 		for key, value := range extra {
@@ -105,10 +105,10 @@ func TestAdopt(t *testing.T) {
 }
 
 // A holder cannot be imported as a resource.
-func TestHolder(t *testing.T) {
+func TestHolderCannotBeImported(t *testing.T) {
 	t.Parallel()
 	const uid = "5f0c1f3e-6a7b-4c8d-9e0f-112233445566"
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	if err := lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 		"vmid": 20001, "ostemplate": oldTemplate, "rootfs": "local-lvm:1", "hostname": "keeps-20000",
 		"description": "terraform-proxmox-keeps=7d9c1f6e-0000-4000-8000-000000000001/20000 running\n\nterraform-proxmox-uid=" + uid + "/20001",
@@ -129,7 +129,7 @@ func TestHolder(t *testing.T) {
 // Snapshots would be lost, and volumes that have them cannot be moved.
 func TestReinstallRefusesSnapshots(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	config := protocol.Object{"node": "pve1", "power": "stopped", "reinstall": protocol.Object{"trigger": "1"}}
 	apply(t, guest, placed(config))
@@ -158,7 +158,7 @@ func apply(t *testing.T, guest *protocol.Resource, config protocol.Object) {
 // bridges, and none for settings that are not configured.
 func TestPrivilegedWithoutBridges(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "8.4")
+	lab := labWithVersion(t, "8.4")
 	config := placed(protocol.Object{"node": "pve1", "unprivileged": false, "network": nil})
 	lab.Restrict(t, map[string]string{"/": "VM.Allocate VM.Audit VM.PowerMgmt VM.Config.Options VM.Config.Network VM.Config.Disk Datastore.Audit Datastore.AllocateSpace Sys.Audit"})
 	if plan, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, config); plan != nil || !strings.Contains(diagnostics.String(), "Sys.Modify on /, to create a privileged container") {

@@ -29,11 +29,11 @@ type containerDraft struct {
 // ModifyPlan builds the plan, and checks everything that can be checked before the apply. A plan
 // without changes makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	r = r.of(req.State.Raw, req.Config.Raw)
+	r = r.resourceFor(req.State.Raw, req.Config.Raw)
 	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
 	defer cancel()
 	if begun == nil {
-		if req.Plan.Raw.IsNull() && r.Ready() && r.Data.OfTemplates {
+		if req.Plan.Raw.IsNull() && r.Ready() && r.Data.ForTemplates {
 			r.CheckLinkedClones(ctx, settings.Load(ctx, req.State, &resp.Diagnostics).Integer("vmid"), &resp.Diagnostics)
 		}
 		return
@@ -41,7 +41,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d := &containerDraft{Draft: begun}
 	d.fill(ctx)
 	r.PlanReplacement(ctx, begun, req, resp)
-	r.planSuccession(ctx, d)
+	r.planTemplateReplacement(ctx, d)
 	if d.NeedsCheck() {
 		d.findSource(ctx)
 		d.checkSettings()
@@ -60,7 +60,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 // fill computes the planned values.
 func (d *containerDraft) fill(ctx context.Context) {
 	d.PlanPlace()
-	for name := range neverAttributes() {
+	for name := range unsupportedAttributes() {
 		d.Plan.Values[name] = d.Config.Values[name]
 	}
 	d.planAsTemplate()
@@ -90,7 +90,7 @@ func (d *containerDraft) fill(ctx context.Context) {
 
 // check checks the plan's prerequisites against the cluster.
 func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
-	stands := d.checkOwnership(ctx, c)
+	stands := d.checkOperation(ctx, c)
 	c.CheckValues(ctx)
 	if !stands || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
 		return
@@ -100,9 +100,9 @@ func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
 	d.checkTemplateStorages(ctx, c)
 }
 
-// checkOwnership checks the source of a new container, or the planned operations on an existing
+// checkOperation checks the source of a new container, or the planned operations on an existing
 // one. It reports whether further checks are possible.
-func (d *containerDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
+func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return false
@@ -117,7 +117,7 @@ func (d *containerDraft) checkOwnership(ctx context.Context, c *guests.Checker) 
 		}
 		return true
 	}
-	if d.Rebuilds && !c.CanMake(ctx) || d.Moves() && !d.checkMove(ctx, c) {
+	if d.Rebuilds && !c.CanCreate(ctx) || d.Moves() && !d.checkMove(ctx, c) {
 		return false
 	}
 	c.CheckMembership(ctx)
@@ -179,7 +179,7 @@ func (d *containerDraft) planTemplate() {
 		d.planReinstall("may be")
 		d.Plan.SetUnknown("reinstallation")
 	case !d.Unfinished():
-		d.noteTrigger()
+		d.warnNewTrigger()
 	}
 }
 
@@ -211,8 +211,8 @@ func (d *containerDraft) mayTrigger() bool {
 	return want != nil && want.IsUnknown() && !settings.IsNull(d.State.Values["reinstall"])
 }
 
-// noteTrigger warns that a newly added trigger has no effect yet.
-func (d *containerDraft) noteTrigger() {
+// warnNewTrigger warns that a newly added trigger has no effect yet.
+func (d *containerDraft) warnNewTrigger() {
 	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
 	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) {
 		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), fmt.Sprintf("Container %d is not reinstalled by this apply", d.State.Integer("vmid")),
@@ -226,10 +226,12 @@ func (d *containerDraft) planVolumes() {
 	switch {
 	case d.Unfinished():
 		d.Plan.SetUnknown("reinstallation")
-		d.forgetVolumes(func(string) bool { return true })
+		d.setVolumesUnknown(func(string) bool { return true })
 	case !d.Rebuilds:
-		storages := ofVolumes(d.Config, "storage")
-		d.forgetVolumes(func(slot string) bool { return d.leaves(slot) || storages[slot] != nil && storages[slot].IsUnknown() })
+		storages := volumeValues(d.Config, "storage")
+		d.setVolumesUnknown(func(slot string) bool {
+			return d.changesStorage(slot) || storages[slot] != nil && storages[slot].IsUnknown()
+		})
 	}
 }
 
@@ -246,8 +248,8 @@ func (d *containerDraft) scope() privileges.Scope {
 func (d *containerDraft) storages() map[string]path.Path {
 	wanted := map[string]path.Path{}
 	want := func(at path.Path, slot string, volume map[string]attr.Value) {
-		exists := !d.lacks(slot) && !d.Rebuilds
-		if exists && !d.leaves(slot) || settings.IsKnown(volume["volume"]) || volume["storage"] != nil && volume["storage"].IsUnknown() {
+		exists := !d.isNewVolume(slot) && !d.Rebuilds
+		if exists && !d.changesStorage(slot) || settings.IsKnown(volume["volume"]) || volume["storage"] != nil && volume["storage"].IsUnknown() {
 			return
 		}
 		name := cmp.Or(settings.TextOf(volume["storage"]), d.Defaults.Storage)

@@ -44,9 +44,9 @@ func mounted(extra object) object { return object{"mount_points": object{"mp0": 
 
 // The plan rejects invalid configurations at the attribute, with the reason, and makes no mutating
 // call.
-func TestRefusedAtPlan(t *testing.T) {
+func TestInvalidConfigIsRejectedAtPlan(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	before := lab.Counters().Snapshot()
 	for name, test := range map[string]struct {
 		config   object
@@ -100,26 +100,26 @@ func TestRefusedAtPlan(t *testing.T) {
 }
 
 // A template that cannot be looked up is not assumed to exist.
-func TestTemplateUnseen(t *testing.T) {
+func TestTemplateLookupErrorFailsPlan(t *testing.T) {
 	t.Parallel()
 	for path, says := range map[string]string{
 		"/nodes/pve1/storage/local/content.*": "look for the template",
 		"/nodes/pve1/storage":                 "no answer",
 	} {
-		lab := place(t, "9.2")
-		lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+		lab := labWithVersion(t, "9.2")
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 		plan, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, placed(object{"node": "pve1"}))
 		if plan != nil {
 			t.Error("it is planned")
 		}
-		diagnostics.Says(t, says, "no answer")
+		diagnostics.WantContains(t, says, "no answer")
 	}
 }
 
 // Without a configured node, the first allowed node is planned.
 func TestAllowedNodeIsPlanned(t *testing.T) {
 	t.Parallel()
-	plan, diagnostics := place(t, "9.2").Manage(t, "proxmox_container").Plan(t, placed(object{"allowed_nodes": []any{"pve3", "pve2"}}))
+	plan, diagnostics := labWithVersion(t, "9.2").Manage(t, "proxmox_container").Plan(t, placed(object{"allowed_nodes": []any{"pve3", "pve2"}}))
 	if plan == nil || plan.After["node"] != "pve2" {
 		t.Errorf("it is not planned on pve2: %v, %s", plan, diagnostics)
 	}
@@ -158,7 +158,7 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab := place(t, "9.2")
+			lab := labWithVersion(t, "9.2")
 			guest := lab.Manage(t, "proxmox_container")
 			apply(t, guest, keeping(nil))
 			before := lab.Contents(20000)
@@ -189,9 +189,9 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 
 // The plan rejects or warns about what an in-place update cannot do: volumes neither shrink nor
 // come back empty, SSH keys stay, and without reinstall a changed template forces replacement.
-func TestSettledInPlace(t *testing.T) {
+func TestLimitsOfInPlaceUpdate(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	config := keeping(object{"reinstall": nil})
 	apply(t, guest, config)
@@ -201,7 +201,7 @@ func TestSettledInPlace(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "does not update the keys inside the container")
+	diagnostics.Warnings().WantContains(t, "does not update the keys inside the container")
 	plan, diagnostics = guest.Plan(t, keeping(object{"reinstall": nil, "template": newTemplate}))
 	if plan == nil || len(plan.Replace) != 1 || !strings.Contains(plan.Replace[0], "template") {
 		t.Errorf("it is not replaced: %v, %s", plan, diagnostics)
@@ -210,7 +210,7 @@ func TestSettledInPlace(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "No backup will include mp2")
+	diagnostics.Warnings().WantContains(t, "No backup will include mp2")
 
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve1/lxc/20000/config", byhand.Params{"delete": "mp0"}, nil))
 	lab.NextRun(t)
@@ -223,7 +223,7 @@ func TestSettledInPlace(t *testing.T) {
 // A container is not migrated to a node that cannot take its volumes.
 func TestMoveRefused(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(object{"node": "pve1", "power": "stopped"}))
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/storage/local-lvm", byhand.Params{"nodes": "pve1"}, nil))
@@ -232,7 +232,7 @@ func TestMoveRefused(t *testing.T) {
 	if plan != nil {
 		t.Error("it is planned to move")
 	}
-	diagnostics.Says(t, "that node has no storage local-lvm for container volumes")
+	diagnostics.WantContains(t, "that node has no storage local-lvm for container volumes")
 	plan, diagnostics = guest.Plan(t, placed(object{"node": "pve1", "power": "stopped"}))
 	if plan == nil || !plan.Empty() {
 		t.Errorf("staying is no empty plan: %s", diagnostics)

@@ -14,7 +14,7 @@ import (
 func TestPoolMoves(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		lab := place(t, version)
+		lab := labWithVersion(t, version)
 		guest := lab.Manage(t, "proxmox_container")
 		for _, pool := range []string{"one", "two", "three"} {
 			protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": pool}, nil))

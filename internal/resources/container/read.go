@@ -16,7 +16,7 @@ import (
 // Read refreshes the state. A deleted container is removed from it, unless a holder has its
 // volumes. One that cannot be read right now keeps its prior state.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	ctx, f, cancel := r.of(req.State.Raw).BeginRead(ctx, req, resp)
+	ctx, f, cancel := r.resourceFor(req.State.Raw).BeginRead(ctx, req, resp)
 	defer cancel()
 	if f == nil {
 		return
@@ -30,10 +30,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		// The empty string stands for the template, which PVE does not record.
 		state.Values["template"] = types.StringValue("")
 	}
-	if unprivileged := f.Look.Config.Get("unprivileged") == "1"; !unprivileged || !settings.IsNull(state.Values["unprivileged"]) {
+	if unprivileged := f.Inspection.Config.Get("unprivileged") == "1"; !unprivileged || !settings.IsNull(state.Values["unprivileged"]) {
 		state.Values["unprivileged"] = types.BoolValue(unprivileged)
 	}
-	if f.Look.Ownership == proxmox.Unfinished || isHeld(ctx, f) {
+	if f.Inspection.Ownership == proxmox.Unfinished || isHeld(ctx, f) {
 		state.Values["provisioned"] = types.BoolValue(false)
 	}
 	f.Save(ctx, state)
@@ -43,8 +43,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // must be finished.
 func isHeld(ctx context.Context, f *guests.Refresh) bool {
 	guest := f.Guest
-	guest.Node = f.Look.Node
-	named, err := lifecycle.HeldFor(ctx, f.Client, guest)
+	guest.Node = f.Inspection.Node
+	named, err := lifecycle.MayHaveHolder(ctx, f.Client, guest)
 	if err != nil || !named {
 		return false
 	}
@@ -60,10 +60,10 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 	case err != nil:
 		explain.AddError(f.Diags, "find out whether volumes of "+kind.Describe(f.State)+" are kept elsewhere", err)
 	case len(holders) == 0:
-		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.Lost())
+		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.GoneReason())
 		resp.State.RemoveResource(ctx)
 	default:
-		f.Diags.AddWarning(kind.Describe(f.State)+" is being reinstalled", f.Lost()+"\n\nAn earlier run did not finish the reinstall. "+
+		f.Diags.AddWarning(kind.Describe(f.State)+" is being reinstalled", f.GoneReason()+"\n\nAn earlier run did not finish the reinstall. "+
 			holders[0].Guest.String()+" holds its volumes. The next apply resumes it.")
 		f.State.Values["provisioned"] = types.BoolValue(false)
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)

@@ -37,7 +37,7 @@ func withConfigured(known []string, config, plan settings.Document) []string {
 
 // reinstall rebuilds the container, or resumes a reinstall that an earlier run started.
 func (a *containerApply) reinstall(ctx context.Context) error {
-	had, err := a.had(ctx)
+	had, err := a.previousConfig(ctx)
 	if err != nil {
 		return err
 	}
@@ -55,12 +55,12 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err := a.Release(ctx); err != nil {
 		return err
 	}
-	err = a.Take(lifecycle.Reinstall(ctx, a.Client, lifecycle.ReinstallSpec{
-		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), Had: had,
-		Ran:  a.State.Text("status") == guests.PowerRunning,
-		Hold: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]),
+	err = a.RecordCreated(lifecycle.Reinstall(ctx, a.Client, lifecycle.ReinstallSpec{
+		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had,
+		WasRunning:  a.State.Text("status") == guests.PowerRunning,
+		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]),
 		Check: func(config *guestconfig.Config) error {
-			return kind.CheckUnknown(a.Plan, guests.Everything(config), withConfigured(a.Known, a.Config, a.Plan))
+			return kind.CheckUnknown(a.Plan, guests.AllValues(config), withConfigured(a.Known, a.Config, a.Plan))
 		},
 	}))
 	if err != nil {
@@ -69,20 +69,20 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	return a.finish(ctx)
 }
 
-// had returns the configuration of the container before the reinstall, by key. If an interrupted
+// previousConfig returns the configuration of the container before the reinstall, by key. If an interrupted
 // run has already destroyed it, the configuration comes from its holder.
-func (a *containerApply) had(ctx context.Context) (map[string]string, error) {
+func (a *containerApply) previousConfig(ctx context.Context) (map[string]string, error) {
 	look, err := a.Client.Inspect(ctx, a.Guest)
 	if err != nil {
 		return nil, err
 	}
 	if look.Ownership.Owned() {
-		return guests.Wanted(look.Config), a.checkRawLines(ctx, look.Config)
+		return guests.EffectiveValues(look.Config), a.checkRawLines(ctx, look.Config)
 	}
 	holders, err := lifecycle.Holders(ctx, a.Client, a.Guest)
 	for _, holder := range holders {
-		if holder.Had != nil {
-			return holder.Had, nil
+		if holder.OldConfig != nil {
+			return holder.OldConfig, nil
 		}
 	}
 	return nil, err

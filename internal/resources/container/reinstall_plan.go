@@ -43,7 +43,7 @@ func (d *containerDraft) planReinstall(verb string) {
 		lines = append(lines, line)
 	}
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
-	d.forgetVolumes(func(string) bool { return true })
+	d.setVolumesUnknown(func(string) bool { return true })
 	d.Diags.AddAttributeWarning(settings.At("template"), fmt.Sprintf("Container %d %s reinstalled", d.State.Integer("vmid"), verb),
 		"It is stopped, destroyed and recreated under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
 			"entries and kept volumes. Its volumes:\n\n"+
@@ -92,9 +92,9 @@ func (d *containerDraft) survives(mount codec.Mount) bool {
 	return !mount.IsVolume() || codec.IsForeign(mount.Volume, d.State.Integer("vmid"))
 }
 
-// forgetVolumes marks the IDs of the renamed volumes as unknown. A volume gets a new name when it
+// setVolumesUnknown marks the IDs of the renamed volumes as unknown. A volume gets a new name when it
 // is moved back from a holder or to another storage.
-func (d *containerDraft) forgetVolumes(renamed func(slot string) bool) {
+func (d *containerDraft) setVolumesUnknown(renamed func(slot string) bool) {
 	if root := settings.Fields(d.Plan.Values["root_volume"]); root != nil && renamed(rootSlot) {
 		root["volume"] = types.StringUnknown()
 		d.Plan.Values["root_volume"] = rootGroup.Object(root)
@@ -136,7 +136,7 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 		d.Diags.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
 			"Only root@pam, logged in with a password, can set these, so the reinstalled container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
 	}
-	if err := kind.CheckUnknown(d.Plan, guests.Everything(config), d.listed()); err != nil {
+	if err := kind.CheckUnknown(d.Plan, guests.AllValues(config), d.knownSlots()); err != nil {
 		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
 			". Or add them to mount_points and to reinstall.keep.")
 	}
@@ -285,5 +285,5 @@ func unwritable(c *guests.Checker, config *guestconfig.Config) []string {
 	return lost
 }
 
-// listed returns the slots of the volumes that may be destroyed or are kept.
-func (d *containerDraft) listed() []string { return withConfigured(d.Known, d.Config, d.Plan) }
+// knownSlots returns the slots of the volumes that may be destroyed or are kept.
+func (d *containerDraft) knownSlots() []string { return withConfigured(d.Known, d.Config, d.Plan) }

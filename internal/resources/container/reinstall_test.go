@@ -66,7 +66,7 @@ func attachments(t *testing.T, lab *protocol.Lab, more ...string) string {
 
 func TestReinstallHasFirewallAndACLBeforeTheStart(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(trigger string) object {
 		return placed(object{"node": "pve1", "reinstall": object{"trigger": trigger}})
@@ -77,8 +77,8 @@ func TestReinstallHasFirewallAndACLBeforeTheStart(t *testing.T) {
 	before, root := attachments(t, lab, members), lab.Contents(20000)["rootfs"]
 	refresh(t, lab, guest)
 
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: guestPath + "/status/start", Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, with("2")).Says(t, "not now")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: guestPath + "/status/start", Status: http.StatusInternalServerError, Text: "not now"})
+	guest.Apply(t, with("2")).WantContains(t, "not now")
 	if after := attachments(t, lab, members); after != before || lab.Contents(20000)["rootfs"] == root {
 		t.Errorf("at the start of the new container:\n%s\nbefore:\n%s", after, before)
 	}
@@ -98,14 +98,14 @@ func TestReinstallKeepsFirewallAfterEachFailure(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab := place(t, "9.2")
+			lab := labWithVersion(t, "9.2")
 			guest, changed := reinstalled(t, lab)
 			giveAccess(t, lab)
 			const members = guestPath + "/firewall/ipset/admins"
 			before, data := attachments(t, lab, members), lab.Contents(20000)
 			fault.Status, fault.Text = http.StatusInternalServerError, "not now"
-			lab.Spoil(t, fault)
-			guest.Apply(t, changed).Errors().Says(t, "not now")
+			lab.InjectFault(t, fault)
+			guest.Apply(t, changed).Errors().WantContains(t, "not now")
 
 			refresh(t, lab, guest)
 			changed["reinstall"] = object{"keep": []any{"mp0"}, "trigger": "again"}
@@ -120,11 +120,11 @@ func TestReinstallKeepsFirewallAfterEachFailure(t *testing.T) {
 
 func TestReinstallCopiesAFirewallChangedAfterAFailure(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	giveAccess(t, lab)
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodDelete, Path: guestPath, Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, changed).Errors().Says(t, "not now")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: guestPath, Status: http.StatusInternalServerError, Text: "not now"})
+	guest.Apply(t, changed).Errors().WantContains(t, "not now")
 
 	do(t, lab, "DELETE", guestPath+"/firewall/rules/1")
 	do(t, lab, "DELETE", guestPath+"/firewall/ipset/admins", "force", "1")
@@ -143,7 +143,7 @@ func TestReinstallCopiesAFirewallChangedAfterAFailure(t *testing.T) {
 
 func TestReinstallNamesACLEntriesThatTheTokenCannotGrant(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	giveAccess(t, lab)
 	lab.Restrict(t, map[string]string{
@@ -153,12 +153,12 @@ func TestReinstallNamesACLEntriesThatTheTokenCannotGrant(t *testing.T) {
 	if len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Says(t, "A reinstall may lose ACL entries", "the ACL entry PVEVMUser for group appteam was not kept")
+	diagnostics.WantContains(t, "A reinstall may lose ACL entries", "the ACL entry PVEVMUser for group appteam was not kept")
 }
 
 func TestReinstallKeepsHARulesAndJobs(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(template string) object {
 		return placed(object{
@@ -185,8 +185,8 @@ func TestReinstallKeepsHARulesAndJobs(t *testing.T) {
 	}
 	before, root := jobs(), lab.Contents(20000)["rootfs"]
 	refresh(t, lab, guest)
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, with(newTemplate)).Errors().Says(t, "not now")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
+	guest.Apply(t, with(newTemplate)).Errors().WantContains(t, "not now")
 	refresh(t, lab, guest)
 	apply(t, guest, with(newTemplate))
 	if after := jobs(); after != before || lab.Contents(20000)["rootfs"] == root {
@@ -197,7 +197,7 @@ func TestReinstallKeepsHARulesAndJobs(t *testing.T) {
 
 func TestReinstallRefusesUnmanagedHA(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	do(t, lab, "POST", "/cluster/ha/resources", "sid", "ct:20000", "state", "stopped")
 	refresh(t, lab, guest)
@@ -206,40 +206,40 @@ func TestReinstallRefusesUnmanagedHA(t *testing.T) {
 
 func TestReinstallRefusesRawLines(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	before := lab.Contents(20000)
-	lab.ByRoot(t)
+	lab.LoginAsRoot(t)
 	plan, diagnostics := guest.Plan(t, changed)
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
 	protocol.Must(t, lab.SetLXCLines(20000, "lxc.cgroup2.devices.allow: c 10:200 rwm", "lxc.mount.entry: /dev/net dev/net none bind,create=dir", "lxc.init.cwd: /"))
-	plan.Apply(t).Errors().Says(t, "its raw lines would be lost: lxc.cgroup2.devices.allow, lxc.mount.entry.")
+	plan.Apply(t).Errors().WantContains(t, "its raw lines would be lost: lxc.cgroup2.devices.allow, lxc.mount.entry.")
 	wantRefused(t, guest, changed, "reinstall", "It has lxc.cgroup2.devices.allow, lxc.mount.entry.")
 	if !maps.Equal(lab.Contents(20000), before) {
 		t.Fatal("the container was changed")
 	}
 
 	protocol.Must(t, lab.SetLXCLines(20000, "lxc.init.cwd: /", "lxc.signal.halt: SIGTERM"))
-	guest.Apply(t, changed).Says(t, "A reinstall takes the init settings from the new image")
+	guest.Apply(t, changed).WantContains(t, "A reinstall takes the init settings from the new image")
 	wantRebuilt(t, lab, before)
 }
 
 func TestReinstallWithUnknownTemplate(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	unknown := keeping(object{"template": protocol.Unknown})
 	_, diagnostics := guest.Plan(t, unknown)
-	diagnostics.Says(t, "Container 20000 may be reinstalled")
-	guest.KeepsPromise(t, unknown, changed)
-	guest.KeepsPromise(t, unknown, keeping(nil))
+	diagnostics.WantContains(t, "Container 20000 may be reinstalled")
+	guest.WantConsistentFinalPlan(t, unknown, changed)
+	guest.WantConsistentFinalPlan(t, unknown, keeping(nil))
 }
 
 func TestReinstallRefusesOwnVolumeByID(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	changed["mount_points"] = object{"mp0": data(nil), "mp1": object{"volume": "local-lvm:vm-20000-disk-2", "path": "/cache"}}
 	wantRefused(t, guest, changed, "mount_points.mp1.volume", "names a volume that the reinstall destroys")
@@ -247,7 +247,7 @@ func TestReinstallRefusesOwnVolumeByID(t *testing.T) {
 
 func TestReinstallIgnoresTheSnapshotOfARunningBackup(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, keeping(object{"power": "running"}))
 	held := lab.Hold(t, pvelab.TaskFault{Type: "vzdump"})

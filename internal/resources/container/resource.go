@@ -34,17 +34,17 @@ func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 
 // kind describes containers to the shared guest engine.
 var kind = &guests.Kind{
-	Kind:           guestconfig.KindContainer,
-	NameAttribute:  "hostname",
-	Birthmark:      birthmark,
-	Table:          table,
-	Network:        networkGroup,
-	MAC:            settings.Prop{Name: "hwaddr"}.Get,
-	Clones:         isClone,
-	Content:        "rootdir",
-	Addresses:      findAddresses,
-	AddressSources: addressSources,
+	Kind:             guestconfig.KindContainer,
+	NameAttribute:    "hostname",
+	FallbackIdentity: fallbackIdentity,
+	Table:            table,
+	Network:          networkGroup,
+	MAC:              settings.Prop{Name: "hwaddr"}.Get,
+	Clones:           isClone,
+	Content:          "rootdir",
+	Addresses:        findAddresses,
+	AddressSources:   addressSources,
 }
 
-// birthmark describes what identifies a container that has no marker.
-const birthmark = "network interfaces' MAC addresses"
+// fallbackIdentity describes what identifies a container that has no marker.
+const fallbackIdentity = "network interfaces' MAC addresses"

@@ -19,13 +19,13 @@ import (
 // Schema returns the settings of the table, plus the attributes that are not container settings.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := table.Attributes()
-	maps.Copy(attributes, guests.Attributes(guests.Words{
-		Kind: "container", Made: "created, cloned or restored, then configured and started, also after a reinstall", MadeOn: "the provider's default, else the first of `allowed_nodes`, or the node of `clone_from`",
-		Moves: "together with its volumes on local storages; a running container is restarted for that",
+	maps.Copy(attributes, guests.Attributes(guests.SchemaTexts{
+		Kind: "container", ProvisioningSteps: "created, cloned or restored, then configured and started, also after a reinstall", DefaultNode: "the provider's default, else the first of `allowed_nodes`, or the node of `clone_from`",
+		Migration: "together with its volumes on local storages; a running container is restarted for that",
 	}))
-	maps.Copy(attributes, placeAttributes())
+	maps.Copy(attributes, sourceAttributes())
 	maps.Copy(attributes, reportedAttributes())
-	maps.Copy(attributes, neverAttributes())
+	maps.Copy(attributes, unsupportedAttributes())
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages an LXC container.\n\nIt is created from a template, cloned or restored from a backup, and is unprivileged by default. " +
@@ -39,8 +39,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// placeAttributes returns the attributes for the container's source, privilege and power.
-func placeAttributes() map[string]schema.Attribute {
+// sourceAttributes returns the attributes for the container's source, privilege and power.
+func sourceAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"template": schema.StringAttribute{
 			Optional: true, Computed: true,
@@ -72,7 +72,7 @@ func placeAttributes() map[string]schema.Attribute {
 				"Defaults to `true`. `false` requires `Sys.Modify` on `/`. " + guests.Recreates("container"),
 		},
 		"power": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: []validator.String{powerWord{}},
+			Optional: true, Computed: true, Validators: []validator.String{powerValidator{}},
 			MarkdownDescription: "The desired power state, `running` or `stopped`. It is applied when the value changes. " +
 				"If omitted, the container is started once at creation and its power is not managed afterwards. `status` reports the actual state.",
 		},
@@ -92,53 +92,53 @@ func reportedAttributes() map[string]schema.Attribute {
 	}
 }
 
-// neverAttributes returns VM attributes that a container cannot have. They are in the schema so
+// unsupportedAttributes returns VM attributes that a container cannot have. They are in the schema so
 // that setting one gives an explanation.
-func neverAttributes() map[string]schema.Attribute {
+func unsupportedAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{}
-	for name, reason := range neverReasons {
+	for name, reason := range unsupportedReasons {
 		attributes[name] = schema.StringAttribute{
-			Optional: true, MarkdownDescription: "Not supported: " + reason, Validators: []validator.String{refuse(reason)},
+			Optional: true, MarkdownDescription: "Not supported: " + reason, Validators: []validator.String{unsupportedValidator(reason)},
 		}
 	}
 	return attributes
 }
 
-// neverReasons explains why each of these VM settings does not apply to a container.
-var neverReasons = map[string]string{
+// unsupportedReasons explains why each of these VM settings does not apply to a container.
+var unsupportedReasons = map[string]string{
 	"bios":       "a container has no firmware: it shares the node's kernel.",
 	"machine":    "a container has no emulated machine: it shares the node's kernel.",
 	"boot_order": "a container boots from its root volume, never from a network or another disk.",
 	"cloud_init": "a container is set up by PVE itself: hostname, dns, network and ssh_keys are settings of their own.",
 }
 
-// refuse is a validator that rejects every value. The string is the reason.
-type refuse string
+// unsupportedValidator is a validator that rejects every value. The string is the reason.
+type unsupportedValidator string
 
 // Description returns the reason.
-func (r refuse) Description(context.Context) string { return string(r) }
+func (r unsupportedValidator) Description(context.Context) string { return string(r) }
 
 // MarkdownDescription returns the reason.
-func (r refuse) MarkdownDescription(context.Context) string { return string(r) }
+func (r unsupportedValidator) MarkdownDescription(context.Context) string { return string(r) }
 
 // ValidateString rejects every value.
-func (r refuse) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+func (r unsupportedValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	if !req.ConfigValue.IsNull() {
 		resp.Diagnostics.AddAttributeError(req.Path, "Containers do not support "+req.Path.String(), string(r))
 	}
 }
 
-// powerWord accepts the power states that a container supports.
-type powerWord struct{}
+// powerValidator accepts the power states that a container supports.
+type powerValidator struct{}
 
 // Description lists the valid values.
-func (powerWord) Description(context.Context) string { return "must be running or stopped" }
+func (powerValidator) Description(context.Context) string { return "must be running or stopped" }
 
 // MarkdownDescription lists the valid values.
-func (p powerWord) MarkdownDescription(ctx context.Context) string { return p.Description(ctx) }
+func (p powerValidator) MarkdownDescription(ctx context.Context) string { return p.Description(ctx) }
 
 // ValidateString checks the value, with a specific error for "paused".
-func (powerWord) ValidateString(ctx context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+func (powerValidator) ValidateString(ctx context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	if req.ConfigValue.ValueString() == guests.PowerPaused {
 		resp.Diagnostics.AddAttributeError(req.Path, "Containers cannot be paused",
 			lifecycle.ErrNoPause.Error()+`: power = "stopped".`)

@@ -12,7 +12,7 @@ import (
 func TestPasswordIsKeptNowhere(t *testing.T) {
 	t.Parallel()
 	const password = "correct-horse-7-battery"
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	for _, description := range []string{"", "another"} {
 		plan, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve1", "password_wo": password, "description": description}))

@@ -26,7 +26,7 @@ const unmanagedOS = "unmanaged"
 var table = &settings.Group{
 	Settings: []settings.Setting{
 		{
-			Name: "hostname", Key: "hostname", Source: settings.Required, Place: settings.Whole{}, Live: settings.AtOnce,
+			Name: "hostname", Key: "hostname", Source: settings.Required, Place: settings.Whole{}, Live: settings.Immediate,
 			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The container's host name, a DNS name. It does not have to be unique.",
 		},
@@ -76,7 +76,7 @@ var table = &settings.Group{
 		guests.OnWaitTimeout("container"),
 		guests.Reboot("container"),
 		guests.EnforcePower("container"),
-		guests.RestoreMarker("container", birthmark),
+		guests.RestoreMarker("container", fallbackIdentity),
 	},
 	Groups: []*settings.Group{
 		cpuGroup, memoryGroup, rootGroup, mountGroup, networkGroup, featuresGroup, dnsGroup, consoleGroup, startupGroup, deviceGroup, stopGroup, reinstallGroup, destroyGroup,
@@ -87,15 +87,15 @@ var cpuGroup = &settings.Group{
 	Name: "cpu", Doc: "CPU settings.",
 	Settings: []settings.Setting{
 		{
-			Name: "cores", Key: "cores", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 8192}, Live: settings.AtOnce,
+			Name: "cores", Key: "cores", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 8192}, Live: settings.Immediate,
 			Doc: "The number of cores that the container sees. Defaults to all cores of the node.",
 		},
 		{
-			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Form: settings.Number{}, Absent: types.Float64Value(0), Live: settings.AtOnce,
+			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Form: settings.Number{}, Absent: types.Float64Value(0), Live: settings.Immediate,
 			Doc: "The CPU time limit in cores, such as `1.5`; `0` means no limit.",
 		},
 		{
-			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Most: 10000}, Live: settings.AtOnce,
+			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Most: 10000}, Live: settings.Immediate,
 			Doc: "The CPU weight relative to the node's other guests. Defaults to `100`.",
 		},
 	},
@@ -105,11 +105,11 @@ var memoryGroup = &settings.Group{
 	Name: "memory", Doc: "Memory settings. Changes apply to a running container.",
 	Settings: []settings.Setting{
 		{
-			Name: "mib", Key: "memory", Place: lasting{"512"}, Form: settings.Integer{Least: 16}, Absent: types.Int64Value(512), Live: settings.AtOnce,
+			Name: "mib", Key: "memory", Place: resetTo{"512"}, Form: settings.Integer{Least: 16}, Absent: types.Int64Value(512), Live: settings.Immediate,
 			Doc: "Memory in MiB.",
 		},
 		{
-			Name: "swap_mib", Key: "swap", Place: lasting{"512"}, Form: settings.Integer{}, Absent: types.Int64Value(512), Live: settings.AtOnce,
+			Name: "swap_mib", Key: "swap", Place: resetTo{"512"}, Form: settings.Integer{}, Absent: types.Int64Value(512), Live: settings.Immediate,
 			Doc: "Swap in MiB, in addition to the memory.",
 		},
 	},

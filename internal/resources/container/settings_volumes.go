@@ -26,7 +26,7 @@ const rawLine = settings.OneLine | settings.Bytes
 var otherVolumes = guestconfig.Slots{"mp", "unused"}
 
 var rootGroup = &settings.Group{
-	Name: "root_volume", Device: rootSlot, Lasting: true, InDevices: true,
+	Name: "root_volume", Device: rootSlot, NeverRemoved: true, InDevices: true,
 	Doc: "The root volume (`rootfs`). It is unpacked from the template, is always backed up, and can grow.",
 	Settings: append([]settings.Setting{
 		{
@@ -41,7 +41,7 @@ var rootGroup = &settings.Group{
 }
 
 var mountGroup = &settings.Group{
-	Name: "mount_points", Slots: settings.Numbered("mp"), Arrange: arrangeMount, Live: settings.MostlyAtOnce, InDevices: true, Volume: isVolume,
+	Name: "mount_points", Slots: settings.Numbered("mp"), Arrange: arrangeMount, Live: settings.MostlyImmediate, InDevices: true, Volume: isVolume,
 	Doc: "The mount points, by slot (`mp0` …): new volumes with `storage` and `size_gib`, existing ones by `volume`, or bind mounts and devices " +
 		"of the node. Unlike a VM's disks, a mount point is backed up only with `backup = true`.",
 	Settings: append([]settings.Setting{
@@ -51,7 +51,7 @@ var mountGroup = &settings.Group{
 			Doc:  "Where it is mounted inside the container.",
 		},
 		{
-			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.AtOnce, Filled: true,
+			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.Immediate, Filled: true,
 			Form: settings.Text{Stored: rawLine}, Root: isHostPath,
 			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. In a resource, a path requires root@pam logged in " +
 				"with a password, and omitting it creates a new volume. A volume of another guest is never resized, moved or deleted.",
@@ -80,13 +80,13 @@ var mountGroup = &settings.Group{
 // volumeSettings are shared by the root volume and mount points.
 var volumeSettings = []settings.Setting{
 	{
-		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
+		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.Immediate, Filled: true,
 		Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 		Doc: "The storage of the volume, with the content type `rootdir`. Defaults to the provider's `defaults.storage` for a new volume. " +
 			"Changing this moves the volume, which requires a stopped container: with `reboot = \"auto\"` a running one is stopped and started again.",
 	},
 	{
-		Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.AtOnce,
+		Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.Immediate,
 		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
 		Doc: "The size in GiB, which must be a whole number of MiB. A volume can only grow: the plan rejects a smaller size. `0` is a " +
 			"subvolume without a size limit, on a ZFS, Btrfs or directory storage.",
@@ -118,7 +118,7 @@ var volumeSettings = []settings.Setting{
 }
 
 var deviceGroup = &settings.Group{
-	Name: "passthrough", Slots: settings.Numbered("dev"), Live: settings.MostlyAtOnce, InDevices: true,
+	Name: "passthrough", Slots: settings.Numbered("dev"), Live: settings.MostlyImmediate, InDevices: true,
 	Doc: "Devices passed through from the node, by slot (`dev0` …). Requires root@pam logged in with a password.",
 	Settings: []settings.Setting{
 		{

@@ -18,7 +18,7 @@ func (d *containerDraft) checkSizes() {
 	if len(d.Replaces) > 0 {
 		return
 	}
-	for slot, want := range ofVolumes(d.Config, "size_gib") {
+	for slot, want := range volumeValues(d.Config, "size_gib") {
 		real, size, here := codec.ParseMount(d.Device(slot)), settings.BytesOf(want), volumeAt(slot).AtName("size_gib")
 		switch {
 		case !settings.IsKnown(want), !d.keepsVolume(slot), real.Size != nil && real.Size.Satisfies(size):
@@ -37,8 +37,8 @@ var blockStorages = []string{"lvm", "lvmthin", "rbd", "iscsi", "iscsidirect", "z
 
 // checkUnlimited rejects a volume without a size limit on a storage that has only block volumes.
 func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) {
-	configured := ofVolumes(d.Config, "storage")
-	for slot, want := range ofVolumes(d.Config, "size_gib") {
+	configured := volumeValues(d.Config, "storage")
+	for slot, want := range volumeValues(d.Config, "size_gib") {
 		real := codec.ParseMount(d.Device(slot))
 		unlimited := real.Size != nil && *real.Size == 0
 		if settings.IsKnown(want) {
@@ -61,7 +61,7 @@ func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) 
 // the current value, so a pending one would restore the old size at the next start. Also, a ZFS
 // rollback on PVE 8 restores size= but not the volume's size.
 func (a *containerApply) correctSizes(config *guestconfig.Config, values map[string]string) error {
-	for slot := range ofVolumes(a.Config, "size_gib") {
+	for slot := range volumeValues(a.Config, "size_gib") {
 		wanted, real := codec.ParseMount(values[slot]), codec.ParseMount(config.Get(slot))
 		if wanted.Size == nil || real.Size == nil || wanted.Volume != real.Volume {
 			continue

@@ -20,7 +20,7 @@ func foreignVolumes(t *testing.T, lab *protocol.Lab, storage string) (volids []s
 	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", oldTemplate, "rootfs", storage+":1",
 		"mp0", storage+":1,mp=/a", "mp1", storage+":1,mp=/b", "mp2", storage+":1,mp=/c")
 	for _, slot := range []string{"mp0", "mp1", "mp2"} {
-		volid, _, _ := strings.Cut(of(t, lab, 100)[slot], ",")
+		volid, _, _ := strings.Cut(configOf(t, lab, 100)[slot], ",")
 		volids = append(volids, volid)
 	}
 	return volids
@@ -37,9 +37,9 @@ func TestForeignVolumeIsNeitherResizedNorMovedNorLost(t *testing.T) {
 	for _, kind := range []string{"dir", "lvmthin", "zfspool"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			lab := place(t, "9.2")
+			lab := labWithVersion(t, "9.2")
 			volids := foreignVolumes(t, lab, lab.DiskStorage(kind))
-			owned, lines := lab.Contents(100), of(t, lab, 100)
+			owned, lines := lab.Contents(100), configOf(t, lab, 100)
 			guest := lab.Manage(t, "proxmox_container")
 			with := func(mp0, extra object) object {
 				mp0["path"] = "/a"
@@ -64,11 +64,11 @@ func TestForeignVolumeIsNeitherResizedNorMovedNorLost(t *testing.T) {
 				t.Fatal(diagnostics)
 			}
 			plan.After.At(t, "reinstallation").Want(t, object{"mp0": "kept", "mp1": "kept", "mp2": "detached"})
-			lab.Spoil(t, pvelab.Fault{Method: http.MethodPut, Path: guestPath + "/config", Status: http.StatusInternalServerError, Text: "not now"})
-			plan.Apply(t).Errors().Says(t, "not now")
+			lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: guestPath + "/config", Status: http.StatusInternalServerError, Text: "not now"})
+			plan.Apply(t).Errors().WantContains(t, "not now")
 			refresh(t, lab, guest)
 			apply(t, guest, changed)
-			if real := of(t, lab, 20000); !strings.HasPrefix(real["mp0"], volids[0]+",") || !strings.HasPrefix(real["mp1"], volids[1]+",") {
+			if real := configOf(t, lab, 20000); !strings.HasPrefix(real["mp0"], volids[0]+",") || !strings.HasPrefix(real["mp1"], volids[1]+",") {
 				t.Errorf("after the reinstall it has %v", real)
 			}
 			wantEmpty(t, lab, guest, changed)
@@ -76,7 +76,7 @@ func TestForeignVolumeIsNeitherResizedNorMovedNorLost(t *testing.T) {
 			do(t, lab, "PUT", guestPath+"/config", "mp2", volids[2]+",mp=/c")
 			refresh(t, lab, guest)
 			apply(t, guest, nil)
-			if !maps.Equal(lab.Contents(100), owned) || !maps.Equal(of(t, lab, 100), lines) {
+			if !maps.Equal(lab.Contents(100), owned) || !maps.Equal(configOf(t, lab, 100), lines) {
 				t.Errorf("the owner has %v, and had %v", lab.Contents(100), owned)
 			}
 		})
@@ -85,7 +85,7 @@ func TestForeignVolumeIsNeitherResizedNorMovedNorLost(t *testing.T) {
 
 func TestGrowthSurvivesAPendingOption(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(size float64, options any) object {
 		return placed(object{"node": "pve1", "root_volume": object{"storage": "local-lvm", "size_gib": size, "mount_options": options}})
@@ -95,7 +95,7 @@ func TestGrowthSurvivesAPendingOption(t *testing.T) {
 	apply(t, guest, with(2, []any{"noatime"}))
 	wantEmpty(t, lab, guest, with(2, []any{"noatime"}))
 	do(t, lab, "POST", guestPath+"/status/reboot")
-	if root := of(t, lab, 20000)["rootfs"]; !strings.Contains(root, "size=2G") || !strings.Contains(root, "noatime") {
+	if root := configOf(t, lab, 20000)["rootfs"]; !strings.Contains(root, "size=2G") || !strings.Contains(root, "noatime") {
 		t.Errorf("after the reboot it has %s", root)
 	}
 	wantEmpty(t, lab, guest, with(2, []any{"noatime"}))
@@ -103,7 +103,7 @@ func TestGrowthSurvivesAPendingOption(t *testing.T) {
 
 func TestGrowthAfterAZFSRollbackOnPVE8(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "8.4")
+	lab := labWithVersion(t, "8.4")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(size float64) object {
 		return placed(object{"node": "pve1", "reboot": "auto", "root_volume": object{"storage": "local-zfs", "size_gib": size}})
@@ -120,7 +120,7 @@ func TestGrowthAfterAZFSRollbackOnPVE8(t *testing.T) {
 
 func TestSizeRoundedByLVM(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(path string) object {
 		return placed(object{"node": "pve1", "power": "stopped", "mount_points": object{"mp0": data(object{"size_gib": 2250.0 / 1024, "path": path})}})
@@ -129,14 +129,14 @@ func TestSizeRoundedByLVM(t *testing.T) {
 		apply(t, guest, with(path))
 		wantEmpty(t, lab, guest, with(path))
 	}
-	if line := of(t, lab, 20000)["mp0"]; !strings.Contains(line, "size=2252M") {
+	if line := configOf(t, lab, 20000)["mp0"]; !strings.Contains(line, "size=2252M") {
 		t.Errorf("LVM has not rounded %s", line)
 	}
 }
 
 func TestSubvolumeWithoutASizeLimit(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(storage string, size float64) object {
 		return placed(object{"node": "pve1", "power": "stopped", "mount_points": object{"mp0": data(object{"storage": storage, "size_gib": size})}})
@@ -155,7 +155,7 @@ func TestSnapshotBlocksMigrationAndMove(t *testing.T) {
 	for kind, migrates := range map[string]bool{"lvmthin": false, "zfspool": true, "rbd": true} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			lab := place(t, "9.2")
+			lab := labWithVersion(t, "9.2")
 			storage := lab.DiskStorage(kind)
 			guest := lab.Manage(t, "proxmox_container")
 			with := func(node, storage string) object {
@@ -177,11 +177,11 @@ func TestSnapshotBlocksMigrationAndMove(t *testing.T) {
 
 func TestLinkedCloneOnLocalStorageDoesNotMigrate(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", oldTemplate, "rootfs", "local-zfs:1", "net0", "name=eth0,bridge=vmbr0")
 	do(t, lab, "POST", "/nodes/pve1/lxc/100/template")
 	// PVE responds before it has converted the container.
-	for begun := time.Now(); of(t, lab, 100)["template"] != "1"; {
+	for begun := time.Now(); configOf(t, lab, 100)["template"] != "1"; {
 		time.Sleep(byhand.Pause(begun))
 	}
 	do(t, lab, "POST", "/nodes/pve1/lxc/100/clone", "newid", "20000", "hostname", "db")
@@ -194,7 +194,7 @@ func TestLinkedCloneOnLocalStorageDoesNotMigrate(t *testing.T) {
 
 func TestBindMountMigratesOnlyIfShared(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	on := func(node string) object { return placed(object{"node": node, "power": "stopped"}) }
 	apply(t, guest, on("pve1"))
@@ -209,7 +209,7 @@ func TestBindMountMigratesOnlyIfShared(t *testing.T) {
 
 func TestFailedMigrationRestartsTheContainer(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(object{"node": "pve1"}))
 	// The task dies after the shutdown, without PVE's own cleanup.
@@ -223,7 +223,7 @@ func TestFailedMigrationRestartsTheContainer(t *testing.T) {
 		}
 		stopped <- err
 	}()
-	guest.Apply(t, placed(object{"node": "pve2"})).Errors().Says(t, "unexpected status")
+	guest.Apply(t, placed(object{"node": "pve2"})).Errors().WantContains(t, "unexpected status")
 	protocol.Must(t, <-stopped)
 	if status := statusOf(t, lab); status != "running" {
 		t.Errorf("it is %v", status)
@@ -232,8 +232,8 @@ func TestFailedMigrationRestartsTheContainer(t *testing.T) {
 
 func TestChangesThatWouldEndReplication(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
-	lab.ByRoot(t)
+	lab := labWithVersion(t, "9.2")
+	lab.LoginAsRoot(t)
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(storage string, mounts any) object {
 		return placed(object{
@@ -250,7 +250,7 @@ func TestChangesThatWouldEndReplication(t *testing.T) {
 func TestRestoringAPrivilegedContainerNeedsSysModify(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		lab := place(t, version)
+		lab := labWithVersion(t, version)
 		do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", oldTemplate, "rootfs", "local-lvm:1", "unprivileged", "0")
 		do(t, lab, "POST", "/nodes/pve1/vzdump", "vmid", "100", "storage", "local")
 		listed, _ := do(t, lab, "GET", "/nodes/pve1/storage/local/content", "content", "backup", "vmid", "100").([]any)
@@ -259,7 +259,7 @@ func TestRestoringAPrivilegedContainerNeedsSysModify(t *testing.T) {
 			"/": "VM.Allocate VM.Audit VM.Backup VM.PowerMgmt VM.Config.Options VM.Config.Network VM.Config.Disk Datastore.Audit Datastore.AllocateSpace SDN.Use",
 		})
 		_, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, object{"hostname": "db", "node": "pve1", "restore_from": backup["volid"]})
-		if refused := diagnostics.Errors().Mention("Sys.Modify"); refused != (version == "9.2") || len(diagnostics.Errors()) > 0 != refused {
+		if refused := diagnostics.Errors().Contains("Sys.Modify"); refused != (version == "9.2") || len(diagnostics.Errors()) > 0 != refused {
 			t.Errorf("the plan says: %s", diagnostics)
 		}
 	})
@@ -267,8 +267,8 @@ func TestRestoringAPrivilegedContainerNeedsSysModify(t *testing.T) {
 
 func TestNonASCIIPathsAndVariables(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
-	lab.ByRoot(t)
+	lab := labWithVersion(t, "9.2")
+	lab.LoginAsRoot(t)
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(extra object) object {
 		config := placed(object{
@@ -287,7 +287,7 @@ func TestNonASCIIPathsAndVariables(t *testing.T) {
 		}
 	}
 	wantRefused(t, guest, with(object{"entrypoint": "/bin/start\n-v"}), "entrypoint", "line break")
-	if _, diagnostics := guest.Plan(t, with(object{"environment": []any{"no value"}})); !diagnostics.Errors().Mention("must be NAME=value") {
+	if _, diagnostics := guest.Plan(t, with(object{"environment": []any{"no value"}})); !diagnostics.Errors().Contains("must be NAME=value") {
 		t.Errorf("the plan says: %s", diagnostics)
 	}
 }

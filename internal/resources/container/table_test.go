@@ -28,7 +28,7 @@ func TestSchema(t *testing.T) {
 }
 
 // Reading a PVE configuration and writing it for a new container gives the same values.
-func TestThereAndBack(t *testing.T) {
+func TestSettingsRoundTrip(t *testing.T) {
 	t.Parallel()
 
 	for name, values := range map[string]map[string]string{
@@ -47,7 +47,7 @@ func TestThereAndBack(t *testing.T) {
 			if err := r.Err(); err != nil {
 				t.Fatal(err)
 			}
-			w := &settings.Writer{Real: map[string]string{}, Now: map[string]string{}, Applied: settings.Applied{}}
+			w := &settings.Writer{Actual: map[string]string{}, Desired: map[string]string{}, Applied: settings.Applied{}}
 			table.Walk(path.Empty(), read, func(at path.Path) { w.Applied[at.String()] = true })
 			w.Object(table, path.Empty(), "", read, read)
 			written := w.Update().Set

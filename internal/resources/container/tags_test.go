@@ -13,10 +13,10 @@ import (
 // A container gets its tags even if the privileges come only from the pool, although PVE checks
 // them before the container joins it. A tag that the cluster has registered is rejected with the
 // privilege that it requires.
-func TestTagsByThePool(t *testing.T) {
+func TestTagsWithPoolPrivilegesOnly(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		lab := place(t, version)
+		lab := labWithVersion(t, version)
 		lab.Restrict(t, map[string]string{
 			"/":               "Sys.Audit",
 			"/pool/terraform": "VM.Allocate VM.Audit VM.Config.Options VM.Config.CPU VM.Config.Memory VM.Config.Disk VM.Config.Network VM.PowerMgmt Pool.Audit Pool.Allocate",
@@ -28,7 +28,7 @@ func TestTagsByThePool(t *testing.T) {
 			return placed(protocol.Object{"node": "pve1", "pool": "terraform", "tags": tags})
 		}
 		apply(t, guest, tagged("db", "test"))
-		if got := of(t, lab, 20000)["tags"]; got != "db;test" {
+		if got := configOf(t, lab, 20000)["tags"]; got != "db;test" {
 			t.Errorf("the tags are %q", got)
 		}
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/options", byhand.Params{"registered-tags": "prod"}, nil))
@@ -43,20 +43,20 @@ func TestTagsByThePool(t *testing.T) {
 }
 
 // PVE would split such a tag in two, causing a permanent diff.
-func TestTagWithABlank(t *testing.T) {
+func TestTagWithSeparatorIsRejected(t *testing.T) {
 	t.Parallel()
-	guest := place(t, "9.2").Manage(t, "proxmox_container")
+	guest := labWithVersion(t, "9.2").Manage(t, "proxmox_container")
 	for _, tag := range []string{"a b", "a;b"} {
 		_, said := guest.Plan(t, placed(object{"node": "pve1", "tags": []any{tag}}))
-		said.Errors().Says(t, "must be a tag")
+		said.Errors().WantContains(t, "must be a tag")
 	}
 }
 
 // Other providers' spellings for "none" or for an addressing method are rejected, with what to
 // write instead.
-func TestOthersSpellings(t *testing.T) {
+func TestOtherProvidersSpellingsAreRejected(t *testing.T) {
 	t.Parallel()
-	guest := place(t, "9.2").Manage(t, "proxmox_container")
+	guest := labWithVersion(t, "9.2").Manage(t, "proxmox_container")
 	for says, net0 := range map[string]object{
 		"vlan is 0": {"bridge": "vmbr0", "vlan": 0}, `Write method = "dhcp"`: {"bridge": "vmbr0", "ipv4": object{"address": "dhcp"}},
 	} {

@@ -11,7 +11,7 @@ import (
 
 // Update changes the container in place, reinstalls it, or resumes an unfinished run.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	begun := r.of(req.State.Raw).BeginUpdate(ctx, req, resp)
+	begun := r.resourceFor(req.State.Raw).BeginUpdate(ctx, req, resp)
 	if begun == nil {
 		return
 	}

@@ -40,9 +40,9 @@ var newer = map[string]struct {
 }
 
 // On PVE 8, the plan rejects these settings for new and existing containers, as PVE 8 itself would.
-func TestRowsOfPVE9(t *testing.T) {
+func TestPVE9SettingsAreRejectedOnPVE8(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "8.4")
+	lab := labWithVersion(t, "8.4")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(protocol.Object{"node": "pve1"}))
 	for name, row := range newer {
@@ -62,9 +62,9 @@ func TestRowsOfPVE9(t *testing.T) {
 }
 
 // PVE 9 accepts all of them.
-func TestRowsOnPVE9(t *testing.T) {
+func TestPVE9SettingsAreAcceptedOnPVE9(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	config := placed(protocol.Object{"node": "pve1"})
 	for _, name := range slices.Sorted(maps.Keys(newer)) {
 		for attribute, configured := range newer[name].configured {
@@ -98,9 +98,9 @@ func TestRowsOnPVE9(t *testing.T) {
 }
 
 // Attributes that an earlier release did not have cause no diff.
-func TestStateOfAnEarlierRelease(t *testing.T) {
+func TestStateOfEarlierReleasePlansEmpty(t *testing.T) {
 	t.Parallel()
-	lab := place(t, "9.2")
+	lab := labWithVersion(t, "9.2")
 	config := placed(protocol.Object{"node": "pve1", "on_boot": true})
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, config)

@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// theCluster is the id of the cluster options, which exist once.
-var theCluster = types.StringValue("cluster")
+// clusterID is the id of the cluster options, which exist once.
+var clusterID = types.StringValue("cluster")
 
 var clusterOptions = objects.Kind{
 	Name: "cluster_options", Noun: "options of the", ID: "{id}",
@@ -25,13 +25,13 @@ var clusterOptions = objects.Kind{
 		"Removing an option, or destroying the resource, resets it to the default of Proxmox VE. Several resources can manage different options.",
 	Sections: []objects.Section{{Path: "/cluster/options"}},
 	Decode: func(options proxmox.Object) {
-		options.Properties()
+		options.FlattenProperties()
 		options["registered-tags"] = strings.ReplaceAll(options["registered-tags"], "\n", ";")
 	},
 	Settings: settings.Group{
-		Arrange: func(_, planned, _ map[string]attr.Value) { planned["id"] = theCluster },
+		Arrange: func(_, planned, _ map[string]attr.Value) { planned["id"] = clusterID },
 		Settings: []settings.Setting{
-			{Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Reported, Absent: theCluster, Form: settings.Text{}, Doc: "Always `cluster`."},
+			{Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Reported, Absent: clusterID, Form: settings.Text{}, Doc: "Always `cluster`."},
 			option("console", settings.Choice("vv", "html5", "xtermjs"), "The console that opens by default."),
 			option("description", rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), "The notes of the cluster."),
 			option("email_from", rows.Formatted(settings.OneLine|settings.ASCII, rows.MailAddress), "The sender address of emails from Proxmox VE."),
@@ -85,10 +85,10 @@ var clusterOptions = objects.Kind{
 }
 
 var (
-	macPrefix   = settings.Matching(`(?i)[a-f0-9][02468ace](:[a-f0-9]{2}){0,5}:?`, `the beginning of a unicast MAC address, such as "BC:24:11"`)
-	plainTag    = settings.Matching(`\w[\w+.-]*`, "a set of tags: ASCII letters, digits and _, and after the first character also -, + and .")
-	tagColors   = settings.Matching(`\w[\w+.-]*(:[0-9A-Fa-f]{6}){1,2}`, `a set of tags with their colours, such as "prod:ff0000" or "prod:ff0000:ffffff"`)
-	sendingCIDR = settings.Accepting(func(text string) bool {
+	macPrefix     = settings.Matching(`(?i)[a-f0-9][02468ace](:[a-f0-9]{2}){0,5}:?`, `the beginning of a unicast MAC address, such as "BC:24:11"`)
+	plainTag      = settings.Matching(`\w[\w+.-]*`, "a set of tags: ASCII letters, digits and _, and after the first character also -, + and .")
+	tagColors     = settings.Matching(`\w[\w+.-]*(:[0-9A-Fa-f]{6}){1,2}`, `a set of tags with their colours, such as "prod:ff0000" or "prod:ff0000:ffffff"`)
+	transportCIDR = settings.Accepting(func(text string) bool {
 		_, err := netip.ParsePrefix(text)
 		return err == nil
 	}, `a network such as "10.0.0.0/24"`)
@@ -110,19 +110,19 @@ func transport(key, since string) []settings.Setting {
 	typ := settings.Prop{Name: "type", Off: "secure"}
 	return []settings.Setting{
 		{
-			Name: "network", Key: key, Place: sendingNetwork{settings.Prop{Name: "network", Head: &typ}}, Form: rows.Formatted(settings.OneLine, sendingCIDR), Since: since,
+			Name: "network", Key: key, Place: transportNetwork{settings.Prop{Name: "network", Head: &typ}}, Form: rows.Formatted(settings.OneLine, transportCIDR), Since: since,
 			Doc: "The network to use, such as `10.0.0.0/24`.",
 		},
 		{Name: "type", Key: key, Place: typ, Since: since, Form: settings.Choice("secure", "insecure"), Doc: "`secure` uses an SSH tunnel; `insecure` is faster and not encrypted. Defaults to `secure`."},
 	}
 }
 
-// sendingNetwork is the place of the network property. Removing it also removes a type that was
+// transportNetwork is the place of the network property. Removing it also removes a type that was
 // only added for it.
-type sendingNetwork struct{ settings.Prop }
+type transportNetwork struct{ settings.Prop }
 
 // Drop removes the network.
-func (p sendingNetwork) Drop(value string) (string, error) {
+func (p transportNetwork) Drop(value string) (string, error) {
 	rest, err := p.Prop.Drop(value)
 	if rest == p.Head.Name+"="+p.Head.Off {
 		return "", err

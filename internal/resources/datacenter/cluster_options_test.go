@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestOnlyChosen checks that apply and destroy change only the configured options.
-func TestOnlyChosen(t *testing.T) {
+// TestOnlyConfiguredOptionsChange checks that apply and destroy change only the configured options.
+func TestOnlyConfiguredOptionsChange(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	hand := func(method, path string, params byhand.Params) (answer map[string]any) {
@@ -59,7 +59,7 @@ func TestOnlyChosen(t *testing.T) {
 func TestNodeSettingsRetryAfterConcurrentChange(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
-	lab.Spoil(t, pvelab.Fault{
+	lab.InjectFault(t, pvelab.Fault{
 		Method: http.MethodPut, Path: "/nodes/pve1/config", Status: http.StatusInternalServerError, Text: "detected modified configuration - file changed by other user? Try again.",
 	})
 	objecttest.Settle(t, lab, lab.Manage(t, "proxmox_node_settings"), protocol.Object{"node": "pve1", "options": protocol.Object{"description": "The first"}})

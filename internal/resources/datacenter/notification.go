@@ -28,19 +28,19 @@ var notificationTarget = objects.Kind{
 	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
 	Lookup: objects.ItemAlways, Updates: objects.WithDigest,
 	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
-	Decode: seeTarget, Encode: sendTarget, Check: checkTarget, Deletion: objects.Deletion{UsedBy: matchersOfTarget},
+	Decode: decodeTarget, Encode: encodeTarget, Check: checkTarget, Deletion: objects.Deletion{UsedBy: matchersOfTarget},
 	Settings: settings.Group{
 		Settings: notificationSettings(),
 		Groups: []*settings.Group{
 			{Name: "gotify", Doc: "A Gotify server.", Settings: slices.Concat(
-				[]settings.Setting{notificationNeeds("server", "server", "The server's URL, such as `https://gotify.example.com`.")},
+				[]settings.Setting{notificationRequired("server", "server", "The server's URL, such as `https://gotify.example.com`.")},
 				notificationSecret("token", "The Gotify application token, required for a new target"),
 			)},
 			{Name: "sendmail", Doc: "Sends email through the node's own mail server.", Settings: append(recipients(),
 				notificationText("from", "from-address", "The sender's address. Defaults to `email_from` of the cluster's options."),
 			)},
 			{Name: "smtp", Doc: "Sends email through an SMTP server.", Settings: slices.Concat(recipients(), []settings.Setting{
-				notificationNeeds("server", "server", "Name or address of the server."), notificationNeeds("from", "from-address", "The sender's address."),
+				notificationRequired("server", "server", "Name or address of the server."), notificationRequired("from", "from-address", "The sender's address."),
 				{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("insecure", "starttls", "tls"), Absent: types.StringValue("tls"), Doc: "Encryption: `tls`, `starttls` or `insecure`. Defaults to `tls`."},
 				{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of `mode`."},
 				notificationText("username", "username", "The user to log in as. Defaults to no login."),
@@ -51,7 +51,7 @@ var notificationTarget = objects.Kind{
 }
 
 var webhookSettings = []settings.Setting{
-	notificationNeeds("url", "url", "The URL. Placeholders such as `{{ url-encode title }}` and `{{ secrets.NAME }}` are expanded.",
+	notificationRequired("url", "url", "The URL. Placeholders such as `{{ url-encode title }}` and `{{ secrets.NAME }}` are expanded.",
 		settings.Matching(`https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?(/.*)?`, "an http or https URL whose host is followed by a slash or by nothing; templates can be used after that slash")),
 	{Name: "method", Key: "method", Place: settings.Whole{}, Source: settings.Required, Form: settings.Choice("post", "put", "get"), Doc: "The HTTP method: `post`, `put` or `get`."},
 	{
@@ -80,16 +80,16 @@ var webhookSettings = []settings.Setting{
 }
 
 // The limits of PVE's notification library, which the API's schema does not show.
-const mostNotificationName, mostNotificationComment = 32, 128
+const maxNotificationName, maxNotificationComment = 32, 128
 
 // notificationSettings are those that targets and matchers share.
 func notificationSettings() []settings.Setting {
 	return []settings.Setting{
 		{
 			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The name, at most 32 characters long.",
-			Form: settings.Text{Formats: []settings.Format{settings.AtMost(mostNotificationName)}, Validators: []validator.String{validators.ConfigName()}},
+			Form: settings.Text{Formats: []settings.Format{settings.AtMost(maxNotificationName)}, Validators: []validator.String{validators.ConfigName()}},
 		},
-		notificationText("comment", "comment", "A comment: one line of at most 128 characters.", settings.AtMost(mostNotificationComment)),
+		notificationText("comment", "comment", "A comment: one line of at most 128 characters.", settings.AtMost(maxNotificationComment)),
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Set to `false` to disable it without deleting it."},
 	}
 }
@@ -100,7 +100,7 @@ func notificationText(name, key, doc string, formats ...settings.Format) setting
 	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine, append(formats, settings.NoControl)...), Doc: doc}
 }
 
-func notificationNeeds(name, key, doc string, formats ...settings.Format) settings.Setting {
+func notificationRequired(name, key, doc string, formats ...settings.Format) settings.Setting {
 	s := notificationText(name, key, doc, formats...)
 	s.Source = settings.Required
 	return s
@@ -116,16 +116,16 @@ func notificationSecret(key, doc string) []settings.Setting {
 func recipients() []settings.Setting {
 	recipient := settings.Matching(`.{2,64}`, "from 2 to 64 characters long in each element")
 	return []settings.Setting{
-		several("to", "mailto", "The recipients' addresses. Set this, `to_users` or both.", recipient,
+		stringSet("to", "mailto", "The recipients' addresses. Set this, `to_users` or both.", recipient,
 			settings.Matching(`[\pL\w+~.-]+(@[A-Za-z0-9.-]+)?`, "a set of email addresses or local user names")),
-		several("to_users", "mailto-user", "Proxmox VE users to notify, at the email addresses of their accounts.", recipient,
+		stringSet("to_users", "mailto-user", "Proxmox VE users to notify, at the email addresses of their accounts.", recipient,
 			settings.Matching(`[^\s:/]+@[A-Za-z][\w.-]+`, `a set of users with their realm, such as "root@pam"`)),
 		notificationText("author", "author", "The sender's name. Defaults to `Proxmox VE`."),
 	}
 }
 
-// several returns a set of strings whose parameter is repeated for each element.
-func several(name, key, doc string, formats ...settings.Format) settings.Setting {
+// stringSet returns a set of strings whose parameter is repeated for each element.
+func stringSet(name, key, doc string, formats ...settings.Format) settings.Setting {
 	spelling := trimmedList("\n", "\n").As(settings.OneLine, append(formats, settings.NoControl)...)
 	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Doc: doc, Repeated: true, Form: settings.TextSet{Spelling: spelling}}
 }
@@ -147,16 +147,16 @@ func trimmedList(written, accepted string) settings.ListSpelling {
 	return spelling
 }
 
-// seeTarget marks a body that PVE stores but cannot decode, so that the plan shows a diff that
+// decodeTarget marks a body that PVE stores but cannot decode, so that the plan shows a diff that
 // repairs it.
-func seeTarget(target proxmox.Object) {
+func decodeTarget(target proxmox.Object) {
 	if _, usable := codec.FromBase64(target["body"]); !usable {
 		target["body"] = codec.ToBase64("(not in base64, so that nothing is delivered) " + target["body"])
 	}
 }
 
-// sendTarget sets the default mode of SMTP, which PVE cannot delete.
-func sendTarget(_ context.Context, req objects.Request) error {
+// encodeTarget sets the default mode of SMTP, which PVE cannot delete.
+func encodeTarget(_ context.Context, req objects.Request) error {
 	repeatDelete(req.Params)
 	if i := slices.Index(req.Params["delete"], "mode"); i >= 0 {
 		req.Params["delete"] = slices.Delete(req.Params["delete"], i, i+1)

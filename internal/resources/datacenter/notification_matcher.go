@@ -21,9 +21,9 @@ var notificationMatcher = objects.Kind{
 	Name: "notification_matcher", Noun: "notification matcher", ID: "{name}",
 	Doc:  "Manages a notification matcher, which routes matching notifications to targets.\n\nWithout a condition all notifications match.",
 	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
-	Decode: seeMatcher, Encode: sendMatcher, Check: checkMatcher,
+	Decode: decodeMatcher, Encode: encodeMatcher, Check: checkMatcher,
 	Settings: settings.Group{Settings: append(notificationSettings(),
-		several("targets", "target", "Names of the targets, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
+		stringSet("targets", "target", "Names of the targets, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
 		matchFields(),
 		settings.Setting{
 			// Always sent, because several directives change their meaning with the mode.
@@ -32,7 +32,7 @@ var notificationMatcher = objects.Kind{
 				settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
 			Doc: "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
 		},
-		several("match_calendars", "match-calendar", "Time windows, such as `mon..fri 8-17`. Each is a separate condition.",
+		stringSet("match_calendars", "match-calendar", "Time windows, such as `mon..fri 8-17`. Each is a separate condition.",
 			settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
 		settings.Setting{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
 		settings.Setting{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the notifications that do not match are sent instead. Defaults to `false`."},
@@ -46,7 +46,7 @@ var (
 )
 
 func matchFields() settings.Setting {
-	s := several("match_fields", "match-field", "Conditions on fields, such as `exact:type=vzdump,replication` (any of these values) or `regex:hostname=^web`.",
+	s := stringSet("match_fields", "match-field", "Conditions on fields, such as `exact:type=vzdump,replication` (any of these values) or `regex:hostname=^web`.",
 		settings.Matching(`(exact|regex):\w[\w.-]*=.*`, `a set of conditions such as "exact:type=vzdump" or "regex:hostname=^web"`))
 	form := s.Form.(settings.TextSet)
 	form.Spelling.Fold = func(condition string) string {
@@ -58,9 +58,9 @@ func matchFields() settings.Setting {
 	return rows.WithForm(s, form)
 }
 
-// seeMatcher reduces the severities to those that really match. PVE may have several directives,
+// decodeMatcher reduces the severities to those that really match. PVE may have several directives,
 // and in the mode "all" a severity must be in each of them.
-func seeMatcher(matcher proxmox.Object) {
+func decodeMatcher(matcher proxmox.Object) {
 	directives := strings.Split(matcher["match-severity"], "\n")
 	matching, _ := severityList.Split(matcher["match-severity"])
 	for _, directive := range directives {
@@ -72,7 +72,7 @@ func seeMatcher(matcher proxmox.Object) {
 	}
 }
 
-func sendMatcher(_ context.Context, req objects.Request) error {
+func encodeMatcher(_ context.Context, req objects.Request) error {
 	if req.Params.Get("match-severity") == "" {
 		req.Params.Del("match-severity")
 	}

@@ -99,7 +99,7 @@ func TestMatcherSeveritiesAreOneCondition(t *testing.T) {
 	diagnostics.Warnings().Single(t, "All conditions", `mode = "any"`)
 }
 
-func TestNotificationTargetsThatPVERejectsAreRefusedInThePlan(t *testing.T) {
+func TestInvalidNotificationTargetsFailThePlan(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	mail := o{"sendmail": o{"to": []any{"a@example.com"}}}
@@ -115,7 +115,7 @@ func TestNotificationTargetsThatPVERejectsAreRefusedInThePlan(t *testing.T) {
 	}
 }
 
-func TestDisabledOpenTelemetryCollectorIsWarnedOf(t *testing.T) {
+func TestDisabledOpenTelemetryCollectorWarns(t *testing.T) {
 	t.Parallel()
 	config := o{"name": "otel", "enabled": false, "server": "192.0.2.5", "port": 4318, "opentelemetry": o{}}
 	_, diagnostics := objecttest.NewLab(t).Manage(t, "proxmox_metric_server").Plan(t, config)

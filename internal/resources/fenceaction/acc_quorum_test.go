@@ -19,8 +19,8 @@ func TestAccWithoutQuorum(t *testing.T) {
 	ctx := context.Background()
 	target := acctest.OnlyLab(t, "a node has to be cut off", pvelab.Options{Version: "9.2", Speed: 200})
 	faults, quorate, cut := target.Lab.Faults(), target.Endpoint, target.Lab.NodeURL("pve3")
-	acctest.Must(t, target.Hand.CreateVM(ctx, "pve3", stranger, nil))
-	acctest.Must(t, target.Hand.Power(ctx, stranger, "start"))
+	acctest.Must(t, target.Hand.CreateVM(ctx, "pve3", unmanagedVMID, nil))
+	acctest.Must(t, target.Hand.Power(ctx, unmanagedVMID, "start"))
 	workspace := target.Workspace(t)
 	write := func(endpoint, fallback string, vms int, more string) {
 		t.Helper()
@@ -55,8 +55,8 @@ resource "proxmox_fence_action" "test" {
 	}
 	wantFence("fenced")
 	acctest.Must(t, faults.NodeCut("pve3"))
-	acctest.Must(t, faults.MoveConfig(stranger, "pve1"))
-	acctest.Must(t, target.Hand.Power(ctx, stranger, "start"))
+	acctest.Must(t, faults.MoveConfig(unmanagedVMID, "pve1"))
+	acctest.Must(t, target.Hand.Power(ctx, unmanagedVMID, "start"))
 	acctest.Must(t, target.Hand.CreateVM(ctx, "pve1", 102, byhand.Params{}))
 	write(quorate, "", 2, "")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

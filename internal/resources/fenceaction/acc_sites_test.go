@@ -40,7 +40,7 @@ func TestAccFence_twoSites(t *testing.T) {
 			target *acctest.Target
 			vmid   int
 			want   string
-		}{{dc1, stranger, atDC1}, {dc2, standIn, atDC2}} {
+		}{{dc1, unmanagedVMID, atDC1}, {dc2, standIn, atDC2}} {
 			status, err := site.target.Hand.Status(context.Background(), site.vmid)
 			acctest.Must(t, err)
 			if status != site.want {
@@ -60,14 +60,14 @@ func TestAccFence_twoSites(t *testing.T) {
 	want("without a replica", "running", "stopped")
 
 	replicate(t, dc2)
-	acctest.Must(t, dc1.Hand.Configure(context.Background(), stranger, byhand.Params{"onboot": 1}))
+	acctest.Must(t, dc1.Hand.Configure(context.Background(), unmanagedVMID, byhand.Params{"onboot": 1}))
 	output, err = apply("dc2")
 	if err == nil || !strings.Contains(acctest.Unwrap(output), "onboot-off") {
 		t.Fatalf("it moves though the fence is not durable: %v\n%s", err, output)
 	}
 	want("with onboot", "running", "stopped")
 
-	acctest.Must(t, dc1.Hand.Configure(context.Background(), stranger, byhand.Params{"onboot": 0}))
+	acctest.Must(t, dc1.Hand.Configure(context.Background(), unmanagedVMID, byhand.Params{"onboot": 0}))
 	mustApply("dc2")
 	want("moved", "stopped", "running")
 

@@ -25,8 +25,8 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 const (
 	address = "proxmox_fence_action.test"
-	// stranger is the VMID of the unmanaged VM that is fenced in the lab.
-	stranger = 101
+	// unmanagedVMID is the VMID of the unmanaged VM that is fenced in the lab.
+	unmanagedVMID = 101
 )
 
 // site is a target with a running, unmanaged VM. In a cluster, the VM is not on the endpoint's
@@ -41,7 +41,7 @@ func newSite(t *testing.T, target *acctest.Target) site {
 	t.Helper()
 
 	nodes := target.Nodes(t)
-	s := site{Target: target, vmid: stranger, node: nodes[min(1, len(nodes)-1)]}
+	s := site{Target: target, vmid: unmanagedVMID, node: nodes[min(1, len(nodes)-1)]}
 	if target.Lab == nil {
 		s.Target, s.vmid = target.Narrowed()
 	}
@@ -213,8 +213,8 @@ func TestAccFence_node(t *testing.T) {
 	})
 }
 
-// TestAccFence_refused checks that a rejection gives the reason and leaves the VM running.
-func TestAccFence_refused(t *testing.T) {
+// TestAccFence_rejectionLeavesVMRunning checks that a rejection gives the reason and leaves the VM running.
+func TestAccFence_rejectionLeavesVMRunning(t *testing.T) {
 	t.Parallel()
 
 	target := labSite(t, "a refusal that fails would stop all guests of a node", "9.2")
@@ -240,10 +240,10 @@ func TestAccFence_refused(t *testing.T) {
 	power(t, target.Hand, target.vmid, "running")
 }
 
-// TestAccFence_halfway times a fence out partway. It stays in the state, tainted; the next apply
+// TestAccFence_resumesAfterTimeout times a fence out partway. It stays in the state, tainted; the next apply
 // replaces it without starting the VM; and the VM is restored in the end. Meanwhile, every plan
 // reports a lapse.
-func TestAccFence_halfway(t *testing.T) {
+func TestAccFence_resumesAfterTimeout(t *testing.T) {
 	t.Parallel()
 
 	target := labSite(t, "a task has to be held", "8.4")
@@ -270,14 +270,14 @@ func TestAccFence_halfway(t *testing.T) {
 		t.Errorf("the VM was started %d times in between", starts)
 	}
 
-	acctest.Must(t, target.Hand.Power(ctx, stranger, "start"))
+	acctest.Must(t, target.Hand.Power(ctx, unmanagedVMID, "start"))
 	for range 2 {
 		changes, output, err := workspace.Plan(ctx)
 		if err != nil || changes || !strings.Contains(acctest.Unwrap(output), "The fence has lapsed") {
 			t.Errorf("the plan does not show the lapse alone: %v\n%s", err, output)
 		}
 	}
-	acctest.Must(t, target.Hand.Power(ctx, stranger, "stop"))
+	acctest.Must(t, target.Hand.Power(ctx, unmanagedVMID, "stop"))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	power(t, target.Hand, target.vmid, "running")
 }

@@ -7,8 +7,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestDefaultsInStateAreNoDiff covers states of the first release, which stored the defaults.
-func TestDefaultsInStateAreNoDiff(t *testing.T) {
+// TestDefaultsInStateCauseNoDiff covers states of the first release, which stored the defaults.
+func TestDefaultsInStateCauseNoDiff(t *testing.T) {
 	t.Parallel()
 
 	b := newBench(t, "9.2")

@@ -39,8 +39,8 @@ func (m *model) target() string {
 	return fmt.Sprint(m.Action.ValueString(), m.Node.ValueString(), m.VMID.ValueInt64(), slots)
 }
 
-// found stores the result of a verification.
-func (m *model) found(ctx context.Context, proof fencing.Proof, diags *diag.Diagnostics) {
+// setProof stores the result of a verification.
+func (m *model) setProof(ctx context.Context, proof fencing.Proof, diags *diag.Diagnostics) {
 	m.State = types.StringValue(string(proof.State))
 	reasons := proof.Reasons
 	if reasons == nil {
@@ -57,27 +57,27 @@ func (m *model) found(ctx context.Context, proof fencing.Proof, diags *diag.Diag
 	diags.Append(problems...)
 }
 
-// performed stores the result of a verification and the time of the fence.
-func (m *model) performed(ctx context.Context, proof fencing.Proof, diags *diag.Diagnostics) {
-	m.found(ctx, proof, diags)
+// setPerformed stores the result of a verification and the time of the fence.
+func (m *model) setPerformed(ctx context.Context, proof fencing.Proof, diags *diag.Diagnostics) {
+	m.setProof(ctx, proof, diags)
 	m.FencedAt = types.StringValue(proof.At.UTC().Format(time.RFC3339))
 }
 
-// failed records a fence that failed partway, or failed to resume an earlier one. Its state is
+// setFailed records a fence that failed partway, or failed to resume an earlier one. Its state is
 // unknown, and fenced_at is null.
-func (m *model) failed(ctx context.Context, err error, diags *diag.Diagnostics) {
+func (m *model) setFailed(ctx context.Context, err error, diags *diag.Diagnostics) {
 	proof := fencing.Proof{State: fencing.Unknown, Reasons: []string{err.Error()}}
-	var unproven *fencing.UnprovenError
-	if errors.As(err, &unproven) && len(unproven.Left) > 0 {
-		proof.Reasons = unproven.Left
+	var unproven *fencing.UnverifiedError
+	if errors.As(err, &unproven) && len(unproven.Unmet) > 0 {
+		proof.Reasons = unproven.Unmet
 	}
-	m.found(ctx, proof, diags)
+	m.setProof(ctx, proof, diags)
 	m.FencedAt = types.StringNull()
 }
 
-// unknown marks the results of performing the fence as unknown.
-func (m *model) unknown() {
+// setUnknown marks the results of performing the fence as unknown.
+func (m *model) setUnknown() {
 	m.State, m.FencedAt = types.StringUnknown(), types.StringUnknown()
 	m.Reasons, m.Checks = types.ListUnknown(types.StringType), types.MapUnknown(types.BoolType)
-	m.Before = types.ObjectUnknown(takenTypes)
+	m.Before = types.ObjectUnknown(beforeTypes)
 }

@@ -96,9 +96,9 @@ func stopOf(more protocol.Object) protocol.Object {
 	return config
 }
 
-// TestFenceLapseIsTold checks that every refresh warns about a lapsed fence, and that it is not
+// TestFenceLapseIsReported checks that every refresh warns about a lapsed fence, and that it is not
 // repeated until triggers change or refence is set.
-func TestFenceLapseIsTold(t *testing.T) {
+func TestFenceLapseIsReported(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -110,7 +110,7 @@ func TestFenceLapseIsTold(t *testing.T) {
 		}
 		protocol.Must(t, b.Hand.Power(t.Context(), 101, "start"))
 		for range 2 {
-			fence.Refresh(t).Warnings().Says(t, "The fence has lapsed", "VM 101 runs on pve2", "refence = true")
+			fence.Refresh(t).Warnings().WantContains(t, "The fence has lapsed", "VM 101 runs on pve2", "refence = true")
 			if plan, _ := fence.Plan(t, stopOf(nil)); !plan.Empty() {
 				t.Errorf("it is performed again: %v", plan.Changes(t))
 			}
@@ -122,9 +122,9 @@ func TestFenceLapseIsTold(t *testing.T) {
 	})
 }
 
-// outlasted returns a fence that timed out with diagnostics containing words. prepare makes it
+// timedOutFence returns a fence that timed out with diagnostics containing words. prepare makes it
 // block at that point.
-func outlasted(t *testing.T, version string, config protocol.Object, prepare func(*bench, *protocol.Resource), words ...string) (b *bench, fence *protocol.Resource) {
+func timedOutFence(t *testing.T, version string, config protocol.Object, prepare func(*bench, *protocol.Resource), words ...string) (b *bench, fence *protocol.Resource) {
 	t.Helper()
 
 	var diagnostics protocol.Diagnostics
@@ -134,9 +134,9 @@ func outlasted(t *testing.T, version string, config protocol.Object, prepare fun
 		prepare(b, fence)
 		config["timeout"] = timeout
 		diagnostics = fence.Apply(t, config)
-		return !slices.ContainsFunc(words, func(each string) bool { return !diagnostics.Mention(each) })
+		return !slices.ContainsFunc(words, func(each string) bool { return !diagnostics.Contains(each) })
 	})
-	diagnostics.Says(t, words...)
+	diagnostics.WantContains(t, words...)
 	return b, fence
 }
 
@@ -156,18 +156,18 @@ func (b *bench) release(t *testing.T) {
 	t.Fatal("the tasks do not end")
 }
 
-// TestFenceFailsHalfway times a fence out partway. What it stopped stays in the state, the
+// TestPartialFenceIsResumed times a fence out partway. What it stopped stays in the state, the
 // replacement resumes it without starting anything, and everything is restored in the end. With
 // create_before_destroy the replacement cannot know about it, and a warning lists what will not be
 // restored.
-func TestFenceFailsHalfway(t *testing.T) {
+func TestPartialFenceIsResumed(t *testing.T) {
 	t.Parallel()
 
 	for createFirst, remembered := range map[bool]string{false: "vm 101 , vm 102", true: ""} {
 		t.Run(fmt.Sprintf("create first %t", createFirst), func(t *testing.T) {
 			t.Parallel()
 			config := protocol.Object{"action": "node.stop-guests", "node": "pve2", "foreign": true, "unfence_on_destroy": true, "guest_timeout": "30s"}
-			b, fence := outlasted(t, "9.2", config, func(b *bench, _ *protocol.Resource) {
+			b, fence := timedOutFence(t, "9.2", config, func(b *bench, _ *protocol.Resource) {
 				b.make(t, 102)
 				b.Hold(t, pvelab.TaskFault{Type: "qmshutdown", ID: "102"})
 			}, "the result could not be verified", "Stopped by now, and left so: VM 101")
@@ -188,10 +188,10 @@ func TestFenceFailsHalfway(t *testing.T) {
 			}
 			b.wantStarts(t, 2)
 			if createFirst {
-				diagnostics.Warnings().Says(t, "will not be restored", "VM 101, VM 102")
+				diagnostics.Warnings().WantContains(t, "will not be restored", "VM 101, VM 102")
 				return
 			}
-			diagnostics.Warnings().Says(t, "continues from here", "VM 101, VM 102", "If the apply ends before")
+			diagnostics.Warnings().WantContains(t, "continues from here", "VM 101, VM 102", "If the apply ends before")
 			fence.HandTo(b.next(t))
 			ok(t, fence.Apply(t, nil))
 			b.wantPower(t, "brought back", 101, "running")
@@ -200,12 +200,12 @@ func TestFenceFailsHalfway(t *testing.T) {
 	}
 }
 
-// TestFenceHalfwayIsBroughtBack destroys a fence that failed partway.
-func TestFenceHalfwayIsBroughtBack(t *testing.T) {
+// TestPartialFenceIsUndoneOnDestroy destroys a fence that failed partway.
+func TestPartialFenceIsUndoneOnDestroy(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		b, fence := outlasted(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
+		b, fence := timedOutFence(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
 			protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 			b.Faults().HangHA(true)
 		}, "The fence changed the requested HA state of these guests", "VM 101 runs on pve2", "Nothing is stopped by now")
@@ -213,23 +213,23 @@ func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 			t.Errorf("kept is %q", got)
 		}
 		b.Faults().HangHA(false)
-		power(t, b.Hand, stranger, "stopped")
+		power(t, b.Hand, unmanagedVMID, "stopped")
 		fence.HandTo(b.next(t))
 		fence.State["timeout"] = "2m" // HA may stop the VM once more, and the start is then repeated.
 		fence.Forget(t)               // The only change is the timeout in the state.
 		ok(t, fence.Apply(t, nil))
-		power(t, b.Hand, stranger, "running")
+		power(t, b.Hand, unmanagedVMID, "running")
 	})
 }
 
-// TestFenceRefusedLeavesNoState checks that a rejected fence is not saved, but keeps the record of
+// TestRejectedFenceLeavesNoState checks that a rejected fence is not saved, but keeps the record of
 // what an earlier attempt stopped.
-func TestFenceRefusedLeavesNoState(t *testing.T) {
+func TestRejectedFenceLeavesNoState(t *testing.T) {
 	t.Parallel()
 
 	refused := protocol.Object{"precondition": protocol.Object{"replication": protocol.Object{"job": "101-0"}}}
-	b, fence := outlasted(t, "9.2", stopOf(nil), func(b *bench, fence *protocol.Resource) {
-		fence.Apply(t, stopOf(refused)).Says(t, "no replication job 101-0")
+	b, fence := timedOutFence(t, "9.2", stopOf(nil), func(b *bench, fence *protocol.Resource) {
+		fence.Apply(t, stopOf(refused)).WantContains(t, "no replication job 101-0")
 		if fence.State != nil {
 			t.Errorf("kept is %v", fence.State)
 		}
@@ -237,19 +237,19 @@ func TestFenceRefusedLeavesNoState(t *testing.T) {
 	}, "may still be running")
 	b.release(t)
 	ok(t, fence.Refresh(t))
-	fence.Replace(t, stopOf(refused), false, b.next(t)).Says(t, "no replication job 101-0")
+	fence.Replace(t, stopOf(refused), false, b.next(t)).WantContains(t, "no replication job 101-0")
 	if got := beforeOf(fence.State); got != "vm 101" {
 		t.Errorf("kept is %q", got)
 	}
 }
 
-// TestFenceUpdateFails checks that a failed repeat keeps the record of what the fence stopped, and
+// TestFailedFenceUpdateIsRetried checks that a failed repeat keeps the record of what the fence stopped, and
 // that the next apply tries again.
-func TestFenceUpdateFails(t *testing.T) {
+func TestFailedFenceUpdateIsRetried(t *testing.T) {
 	t.Parallel()
 
 	again := protocol.Object{"triggers": protocol.Object{"reason": "second"}}
-	b, fence := outlasted(t, "9.2", stopOf(again), func(b *bench, fence *protocol.Resource) {
+	b, fence := timedOutFence(t, "9.2", stopOf(again), func(b *bench, fence *protocol.Resource) {
 		ok(t, fence.Apply(t, stopOf(nil)))
 		protocol.Must(t, b.Hand.Power(t.Context(), 101, "start"))
 		b.Hold(t, pvelab.TaskFault{Type: "qmstop"})

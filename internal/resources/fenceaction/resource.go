@@ -48,7 +48,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	var plan, state model
 	if req.Plan.Raw.IsNull() {
 		resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-		warnForgotten(ctx, state, &resp.Diagnostics)
+		warnNotUndone(ctx, state, &resp.Diagnostics)
 		return
 	}
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -64,9 +64,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if again(plan, state) {
+	if repeatsFence(plan, state) {
 		r.checkPrivileges(ctx, plan, &resp.Diagnostics)
-		plan.unknown()
+		plan.setUnknown()
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 	}
 }
@@ -78,17 +78,17 @@ func (r *Resource) checkPrivileges(ctx context.Context, plan model, diags *diag.
 	}
 }
 
-func warnForgotten(ctx context.Context, state model, diags *diag.Diagnostics) {
+func warnNotUndone(ctx context.Context, state model, diags *diag.Diagnostics) {
 	if diags.HasError() || state.UnfenceOnDestroy.ValueBool() {
 		return
 	}
 	diags.AddWarning("Destroying the fence does not undo it",
 		fmt.Sprintf("Destroying this resource only removes it from the state: no guest is started and no link is brought up (%s). To undo the fence, apply "+
-			"unfence_on_destroy = true first.", list(readTaken(ctx, state.Before, diags))))
+			"unfence_on_destroy = true first.", formatBefore(readBefore(ctx, state.Before, diags))))
 }
 
-// list formats the guests and links that a fence stopped.
-func list(before fencing.Before) string {
+// formatBefore formats the guests and links that a fence stopped.
+func formatBefore(before fencing.Before) string {
 	var all []string
 	for _, g := range before.Guests {
 		all = append(all, g.String())
@@ -104,13 +104,13 @@ func list(before fencing.Before) string {
 // refresh has just read. A fence that failed partway is tainted, and the CLI passes none of its
 // state to the replacement.
 func (r *Resource) planResumption(ctx context.Context, plan model, resp *resource.ModifyPlanResponse) {
-	if target := plan.target(); r.Data != nil && !r.Data.Fences.Seen(target).IsEmpty() {
+	if target := plan.target(); r.Data != nil && !r.Data.Fences.Recorded(target).IsEmpty() {
 		tfbase.SetPrivate(ctx, resp.Private, privateResumed, target, &resp.Diagnostics)
 	}
 }
 
-// again reports whether an update repeats the fence.
-func again(plan, state model) bool {
+// repeatsFence reports whether an update repeats the fence.
+func repeatsFence(plan, state model) bool {
 	lapsed := state.State.ValueString() == string(fencing.Lapsed)
 	return !plan.Triggers.Equal(state.Triggers) || lapsed && plan.Refence.ValueBool()
 }
@@ -123,7 +123,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	before := r.perform(ctx, &plan, r.Data.Fences.Seen(plan.target()), &resp.Diagnostics)
+	before := r.perform(ctx, &plan, r.Data.Fences.Recorded(plan.target()), &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() || !before.IsEmpty() {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -138,19 +138,19 @@ func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Bef
 	}
 	fence := plan.Fence(ctx, diags)
 	fence.Progress = func(line string) { tflog.Info(ctx, line) }
-	bounded, cancel := plan.Within(ctx)
+	bounded, cancel := plan.WithTimeout(ctx)
 	defer cancel()
 	proof, before, err := fencing.Fence(bounded, client, fence)
-	fenceconfig.WarnWanted(before, diags)
-	all := earlier.With(before)
-	plan.Before = newTaken(ctx, all, diags)
+	fenceconfig.WarnHAStateChanged(before, diags)
+	all := earlier.Merge(before)
+	plan.Before = newBefore(ctx, all, diags)
 	if err != nil {
-		plan.failed(ctx, err, diags)
-		explain.AddError(diags, fenceconfig.Doing(fence), err)
+		plan.setFailed(ctx, err, diags)
+		explain.AddError(diags, fenceconfig.Describe(fence), err)
 		return all
 	}
 	r.Data.Fences.Performed(plan.target())
-	plan.performed(ctx, proof, diags)
+	plan.setPerformed(ctx, proof, diags)
 	warn(proof, diags)
 	return all
 }
@@ -183,15 +183,15 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case apierrors.IsUnavailable(err):
 		proof = fencing.Proof{State: fencing.Unknown, Reasons: []string{"no node responds: " + err.Error()}}
 	case err != nil:
-		explain.AddError(&resp.Diagnostics, "verify the fence: "+fenceconfig.Doing(fence), err)
+		explain.AddError(&resp.Diagnostics, "verify the fence: "+fenceconfig.Describe(fence), err)
 		return
 	}
 	// Warn about a lapse on every refresh: it is not repaired, and must not be overlooked.
 	if proof.State == fencing.Lapsed || proof.State != fencing.State(state.State.ValueString()) {
 		warn(proof, &resp.Diagnostics)
 	}
-	r.Data.Fences.Saw(state.target(), readTaken(ctx, state.Before, &resp.Diagnostics))
-	state.found(ctx, proof, &resp.Diagnostics)
+	r.Data.Fences.Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
+	state.setProof(ctx, proof, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
@@ -203,8 +203,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if again(plan, state) {
-		r.perform(ctx, &plan, readTaken(ctx, state.Before, &resp.Diagnostics), &resp.Diagnostics)
+	if repeatsFence(plan, state) {
+		r.perform(ctx, &plan, readBefore(ctx, state.Before, &resp.Diagnostics), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		plan.Triggers = state.Triggers
@@ -219,11 +219,11 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if client == nil {
 		return
 	}
-	before := readTaken(ctx, state.Before, &resp.Diagnostics)
+	before := readBefore(ctx, state.Before, &resp.Diagnostics)
 	if resumed, _ := tfbase.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
-		r.Data.Fences.Saw(state.target(), before)
+		r.Data.Fences.Record(state.target(), before)
 		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
-			"The new fence continues from here, and will restore what this one stopped: "+list(before)+". If the apply ends before the new fence is created, nothing restores it.")
+			"The new fence continues from here, and will restore what this one stopped: "+formatBefore(before)+". If the apply ends before the new fence is created, nothing restores it.")
 		return
 	}
 	if !state.UnfenceOnDestroy.ValueBool() {
@@ -231,16 +231,16 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if r.Data.Fences.WasPerformed(state.target()) {
 		resp.Diagnostics.AddWarning("Guests and links that the replaced fence stopped will not be restored",
-			"The new fence was created first, with create_before_destroy, and holds. It restores only what it found running itself, not what this one found: "+list(before))
+			"The new fence was created first, with create_before_destroy, and holds. It restores only what it found running itself, not what this one found: "+formatBefore(before))
 		return
 	}
 	fence := state.Fence(ctx, &resp.Diagnostics)
 	fence.Progress = func(line string) { tflog.Info(ctx, line) }
-	ctx, cancel := state.Within(ctx)
+	ctx, cancel := state.WithTimeout(ctx)
 	defer cancel()
 	left, err := fencing.Unfence(ctx, client, fence, before)
 	if len(left) > 0 {
 		resp.Diagnostics.AddWarning("Cannot restore everything that the fence stopped", strings.Join(left, "\n"))
 	}
-	explain.AddError(&resp.Diagnostics, "restore what the fence stopped ("+fenceconfig.Doing(fence)+")", err)
+	explain.AddError(&resp.Diagnostics, "restore what the fence stopped ("+fenceconfig.Describe(fence)+")", err)
 }

@@ -62,14 +62,14 @@ func attributes() map[string]schema.Attribute {
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 			MarkdownDescription: "When the fence was performed and verified, in UTC (RFC 3339). Null if it failed partway: the next apply replaces it with a fence that continues from there.",
 		},
-		"before": takenAttribute(),
+		"before": beforeAttribute(),
 	}
 	addTarget(all)
 	addConditions(all)
 	return all
 }
 
-func takenAttribute() schema.Attribute {
+func beforeAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Computed: true, PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
 		MarkdownDescription: "The guests that ran and the links that were up before the fence, which `unfence_on_destroy` restores. Null if there were none.",

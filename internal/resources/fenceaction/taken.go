@@ -13,13 +13,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// taken is the state form of a [fencing.Before].
-type taken struct {
-	Guests  []takenGuest `tfsdk:"guests"`
-	LinksUp []string     `tfsdk:"links_up"`
+// beforeModel is the state form of a [fencing.Before].
+type beforeModel struct {
+	Guests  []beforeGuestModel `tfsdk:"guests"`
+	LinksUp []string           `tfsdk:"links_up"`
 }
 
-type takenGuest struct {
+type beforeGuestModel struct {
 	Kind        string `tfsdk:"kind"`
 	VMID        int64  `tfsdk:"vmid"`
 	HARequested string `tfsdk:"ha_requested"`
@@ -28,33 +28,33 @@ type takenGuest struct {
 // kinds maps the kind attribute's values to guest kinds.
 var kinds = map[string]guestconfig.Kind{"vm": guestconfig.KindVM, "container": guestconfig.KindContainer}
 
-var takenTypes = map[string]attr.Type{
+var beforeTypes = map[string]attr.Type{
 	"guests": types.ListType{ElemType: types.ObjectType{AttrTypes: map[string]attr.Type{
 		"kind": types.StringType, "vmid": types.Int64Type, "ha_requested": types.StringType,
 	}}},
 	"links_up": types.ListType{ElemType: types.StringType},
 }
 
-// newTaken converts before to its state form, which is null if it is empty.
-func newTaken(ctx context.Context, before fencing.Before, diags *diag.Diagnostics) types.Object {
+// newBefore converts before to its state form, which is null if it is empty.
+func newBefore(ctx context.Context, before fencing.Before, diags *diag.Diagnostics) types.Object {
 	if before.IsEmpty() {
-		return types.ObjectNull(takenTypes)
+		return types.ObjectNull(beforeTypes)
 	}
-	t := taken{Guests: []takenGuest{}, LinksUp: append([]string{}, before.LinksUp...)}
+	t := beforeModel{Guests: []beforeGuestModel{}, LinksUp: append([]string{}, before.LinksUp...)}
 	for _, g := range before.Guests {
-		t.Guests = append(t.Guests, takenGuest{strings.ToLower(g.Kind.String()), int64(g.VMID), g.HA})
+		t.Guests = append(t.Guests, beforeGuestModel{strings.ToLower(g.Kind.String()), int64(g.VMID), g.HA})
 	}
-	object, problems := types.ObjectValueFrom(ctx, takenTypes, t)
+	object, problems := types.ObjectValueFrom(ctx, beforeTypes, t)
 	diags.Append(problems...)
 	return object
 }
 
-// readTaken converts the before attribute to a [fencing.Before].
-func readTaken(ctx context.Context, object types.Object, diags *diag.Diagnostics) fencing.Before {
+// readBefore converts the before attribute to a [fencing.Before].
+func readBefore(ctx context.Context, object types.Object, diags *diag.Diagnostics) fencing.Before {
 	if object.IsNull() || object.IsUnknown() {
 		return fencing.Before{}
 	}
-	var t taken
+	var t beforeModel
 	diags.Append(object.As(ctx, &t, basetypes.ObjectAsOptions{})...)
 	before := fencing.Before{LinksUp: t.LinksUp}
 	for _, g := range t.Guests {

@@ -78,7 +78,7 @@ func TestAccFirewall_tagged(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	vmid := guest(t, target, filtered)
-	at := place(target, vmid)
+	at := firewallPath(target, vmid)
 	for _, comment := range []string{"hand b", "hand a"} {
 		byHand(t, target.Hand, "POST", at+"/rules", map[string]any{"type": "in", "action": "ACCEPT", "enable": 1, "comment": comment})
 	}

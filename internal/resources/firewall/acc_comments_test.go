@@ -15,7 +15,7 @@ func TestAccFirewall_comments(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	vmid, workspace := guest(t, target, filtered), target.Workspace(t)
-	at := place(target, vmid)
+	at := firewallPath(target, vmid)
 	apply := func(monitor, comments, want string) {
 		t.Helper()
 		acctest.Must(t, workspace.Write(firewall(target, vmid, fmt.Sprintf(`

@@ -24,7 +24,7 @@ func TestAccFirewall_killed(t *testing.T) {
 	acctest.Long(t, "kills many providers")
 	target := acctest.New(t)
 	vmid := guest(t, target, filtered)
-	at := place(target, vmid)
+	at := firewallPath(target, vmid)
 	for _, skip := range []int{0, 1, 3} {
 		for _, method := range []string{http.MethodPost, http.MethodPut} {
 			workspace := target.Workspace(t)
@@ -52,7 +52,7 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	vmid := guest(t, target, filtered)
-	at := place(target, vmid)
+	at := firewallPath(target, vmid)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 
@@ -99,9 +99,9 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 	}
 }
 
-// TestAccFirewall_nodeAway reads a guest's firewall while its node is offline, which works because
+// TestAccFirewall_nodeOffline reads a guest's firewall while its node is offline, which works because
 // the file is cluster-wide. The plan is empty and nothing is changed.
-func TestAccFirewall_nodeAway(t *testing.T) {
+func TestAccFirewall_nodeOffline(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a node has to be away")
 	elsewhere := *target
@@ -118,6 +118,6 @@ func TestAccFirewall_nodeAway(t *testing.T) {
 	}
 	acctest.Must(t, target.Lab.Faults().NodeOnline("pve2"))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	wantRules(t, target.Hand, place(&elsewhere, vmid), rulesAfter...)
+	wantRules(t, target.Hand, firewallPath(&elsewhere, vmid), rulesAfter...)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }

@@ -45,7 +45,7 @@ func TestAccFirewall_lifecycle(t *testing.T) {
 func lifecycle(t *testing.T, target *acctest.Target) {
 	t.Helper()
 	vmid := guest(t, target, filtered)
-	at := place(target, vmid)
+	at := firewallPath(target, vmid)
 	check := func(f func()) resource.TestCheckFunc { return func(*terraform.State) error { f(); return nil } }
 	empty := resource.ConfigPlanChecks{PostApplyPostRefresh: []plancheck.PlanCheck{plancheck.ExpectEmptyPlan()}}
 	resource.Test(t, resource.TestCase{

@@ -265,7 +265,7 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 	vmid := before[f.guests[0].name()]
 	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": "ops", "roles": "PVEAuditor"})
 	plan := acctest.Unwrap(acctest.MustRun(t, f.workspace, "plan", "-destroy"))
-	acctest.Says(t, plan, "has data disks", "scsi1: local-zfs:vm-"+vmid, "ACL line @ops:PVEAuditor:/vms/"+vmid)
+	acctest.OutputContains(t, plan, "has data disks", "scsi1: local-zfs:vm-"+vmid, "ACL line @ops:PVEAuditor:/vms/"+vmid)
 	for _, managed := range []string{"- firewall vm/", "ACL line @ops:PVEVMUser", "- HA rule", "- backup job", "scsi0: local-zfs"} {
 		if strings.Contains(plan, managed) {
 			t.Errorf("the plan warns of %q", managed)
@@ -284,6 +284,6 @@ func TestAccReplacement_fixedIDCreateBeforeDestroy(t *testing.T) {
 	if err == nil {
 		t.Fatalf("the apply succeeded:\n%s", output)
 	}
-	acctest.Says(t, output, "the VMID is already in use", "remove create_before_destroy")
+	acctest.OutputContains(t, output, "the VMID is already in use", "remove create_before_destroy")
 	f.wantDependants(t, guest, "20000")
 }

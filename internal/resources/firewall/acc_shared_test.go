@@ -31,7 +31,7 @@ func refused(t *testing.T, target *acctest.Target, workspace *cli.Workspace, con
 	if err == nil {
 		t.Errorf("it is applied:\n%s", output)
 	}
-	acctest.Says(t, output, want...)
+	acctest.OutputContains(t, output, want...)
 	if n := mutations(target.Proxy.Count().Since(before).Requests); n > 0 {
 		t.Errorf("%d calls changed a firewall", n)
 	}
@@ -99,7 +99,7 @@ resource "proxmox_firewall" "guest" {
 	acctest.Must(t, workspace.Write(config("one", http80)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	group("in ACCEPT HTTP")
-	wantRules(t, target.Hand, place(target, vmid), "group acc-web net0 # all of it")
+	wantRules(t, target.Hand, firewallPath(target, vmid), "group acc-web net0 # all of it")
 	acctest.EmptyPlan(t, workspace)
 
 	acctest.Must(t, workspace.Write(config("two", smtp+http80)))

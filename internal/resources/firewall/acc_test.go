@@ -36,8 +36,8 @@ func guestAt(t *testing.T, target *acctest.Target, vmid int, net0 string) int {
 
 const filtered = "virtio,bridge=vmbr0,firewall=1"
 
-// place returns the API path of a guest's firewall.
-func place(target *acctest.Target, vmid int) string {
+// firewallPath returns the API path of a guest's firewall.
+func firewallPath(target *acctest.Target, vmid int) string {
 	return fmt.Sprintf("/nodes/%s/qemu/%d/firewall", target.Node, vmid)
 }
 

@@ -75,7 +75,7 @@ func (c *check) macros(ctx context.Context) {
 
 // inRange rejects guests outside the provider's vmid_range.
 func (c *check) inRange(data *tfbase.ProviderData) {
-	if !c.scope.OfGuest() || !data.RequireVMIDRange(c.diags) || data.VMIDRange.Contains(c.scope.VMID) {
+	if !c.scope.IsGuest() || !data.RequireVMIDRange(c.diags) || data.VMIDRange.Contains(c.scope.VMID) {
 		return
 	}
 	c.diags.AddAttributeError(path.Root("scope"), "The guest is outside vmid_range",
@@ -84,7 +84,7 @@ func (c *check) inRange(data *tfbase.ProviderData) {
 
 // guest checks the network devices of an existing guest, and records its node for later requests.
 func (c *check) guest(ctx context.Context) {
-	if !c.scope.OfGuest() {
+	if !c.scope.IsGuest() {
 		return
 	}
 	listed, ok, err := c.client.View.Guest(ctx, c.scope.VMID)
@@ -102,7 +102,7 @@ func (c *check) guest(ctx context.Context) {
 		config, err = c.client.VMs.Config(ctx, listed.Node, c.scope.VMID)
 	}
 	if err == nil {
-		warnOfNICs(c.scope, config, c.diags)
+		warnUnfilteredNICs(c.scope, config, c.diags)
 	}
 }
 
@@ -119,7 +119,7 @@ func (c *check) privileges(ctx context.Context) {
 	switch {
 	case c.scope.Kind == proxmox.FirewallNode:
 		use.Scope["node"] = []string{c.scope.Node}
-	case c.scope.OfGuest() && c.scope.Node != "":
+	case c.scope.IsGuest() && c.scope.Node != "":
 		use.Scope["vmid"] = []string{strconv.Itoa(c.scope.VMID)}
 	}
 	use.Check(ctx, c.client, c.diags)
@@ -127,10 +127,10 @@ func (c *check) privileges(ctx context.Context) {
 
 // takeover warns about existing rules that a new resource will remove.
 func (c *check) takeover(ctx context.Context) {
-	if !c.want.managed || c.planned.marker() != "" || c.scope.OfGuest() && c.scope.Node == "" {
+	if !c.want.managed || c.planned.marker() != "" || c.scope.IsGuest() && c.scope.Node == "" {
 		return
 	}
-	has, err := plainRules(ctx, c.client, c.scope)
+	has, err := readNormalizedRules(ctx, c.client, c.scope)
 	if err != nil {
 		return
 	}
@@ -151,17 +151,17 @@ func (c *check) takeover(ctx context.Context) {
 // nodeLockout warns about node rules that may block the provider, since they are evaluated before
 // the cluster's rules. Whether the node's firewall is active depends on the cluster's.
 func (c *check) nodeLockout(ctx context.Context) {
-	if c.scope.Kind != proxmox.FirewallNode || !c.want.managed || c.planned.AcceptRisk.ValueBool() || !c.complete() {
+	if c.scope.Kind != proxmox.FirewallNode || !c.want.managed || c.planned.AcceptRisk.ValueBool() || !c.fullyKnown() {
 		return
 	}
 	from, err := c.client.LocalAddress(ctx)
 	if err != nil {
 		return
 	}
-	a := approach{from: from}
-	for _, entrance := range entrances {
+	a := connection{from: from}
+	for _, entrance := range managementPorts {
 		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
-		if !a.open(c.want.rules, accepts) {
+		if !a.allowedBy(c.want.rules, actionAccept) {
 			c.diags.AddAttributeWarning(path.Root("rules"), "The node's rules may lock the provider out",
 				fmt.Sprintf("They block TCP port %d for %s, where the provider runs, or pass that traffic to a security group.", a.port, from))
 			return
@@ -177,7 +177,7 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	if !isGroup && c.scope.Kind != proxmox.FirewallCluster {
 		return
 	}
-	run.add(c.defined(), !c.complete() || isGroup && c.planned.marker() != "")
+	run.add(c.defined(), !c.fullyKnown() || isGroup && c.planned.marker() != "")
 	if isGroup && creates || c.planned.AcceptRisk.ValueBool() {
 		return
 	}
@@ -185,15 +185,15 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	if undecided {
 		return
 	}
-	enables, judge := c.want.options[keyEnable] == "1", c.narrows
+	enables, judge := c.want.options[keyEnable] == "1", c.newBlockReason
 	if enables {
-		judge = c.lockedOut
+		judge = c.lockoutReason
 	}
 	switch why, err := judge(ctx, planned); {
 	case err != nil && (enables || !apierrors.IsPermission(err)):
 		explain.AddWarning(c.diags, "check whether the cluster's firewall locks the provider out", err)
 	case why != "" && enables:
-		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockedOut, "The apply will fail. "+why)
+		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockoutSummary, "The apply will fail. "+why)
 	case why != "":
 		c.diags.AddWarning("This change of the cluster's firewall may lock the provider out",
 			fmt.Sprintf("The firewall is enabled, and after this change to %s, %s. Keep the address in the rule, IP set or alias that "+
@@ -201,18 +201,18 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	}
 }
 
-const lockedOut = "The cluster's firewall would lock the provider out"
+const lockoutSummary = "The cluster's firewall would lock the provider out"
 
-// lockedOut returns the reason why the cluster's firewall would lock the provider out, with the
+// lockoutReason returns the reason why the cluster's firewall would lock the provider out, with the
 // remedy. It returns "" if access is known to remain or the risk is accepted.
-func (c *check) lockedOut(ctx context.Context, planned definitions) (why string, err error) {
+func (c *check) lockoutReason(ctx context.Context, planned definitions) (why string, err error) {
 	if c.scope.Kind != proxmox.FirewallCluster || c.want.options[keyEnable] != "1" || c.planned.AcceptRisk.ValueBool() {
 		return "", nil
 	}
 	why = "the provider's own address is not known"
 	from, err := c.client.LocalAddress(ctx)
 	if err == nil {
-		why, err = c.closed(ctx, from, planned)
+		why, err = c.blockReason(ctx, from, planned)
 	}
 	if err != nil || why == "" {
 		return "", err
@@ -223,20 +223,20 @@ func (c *check) lockedOut(ctx context.Context, planned definitions) (why string,
 		"something else keeps the nodes reachable, set accept_lockout_risk = true.", why), nil
 }
 
-// staysOpen reports whether the provider keeps its access, and adds an error if not. It runs before
+// checkLockout reports whether the provider keeps its access, and adds an error if not. It runs before
 // anything is changed.
-func (j *job) staysOpen(ctx context.Context, planned, state model) bool {
+func (j *job) checkLockout(ctx context.Context, planned, state model) bool {
 	c := check{client: j.client, planned: planned, state: state, scope: j.scope, want: j.want, diags: j.diags}
-	why, err := c.lockedOut(ctx, newDefinitions())
+	why, err := c.lockoutReason(ctx, newDefinitions())
 	explain.AddError(j.diags, "check whether the cluster's firewall locks the provider out", err)
 	if why != "" {
-		j.diags.AddAttributeError(path.Root("options").AtName("enabled"), lockedOut, "Nothing was changed. "+why)
+		j.diags.AddAttributeError(path.Root("options").AtName("enabled"), lockoutSummary, "Nothing was changed. "+why)
 	}
 	return err == nil && why == ""
 }
 
-// complete reports whether all values that affect access to the nodes are known.
-func (c *check) complete() bool {
+// fullyKnown reports whether all values that affect access to the nodes are known.
+func (c *check) fullyKnown() bool {
 	values := []attr.Value{c.planned.Rules, c.planned.IPSets, c.planned.Aliases, c.planned.Options}
 	return !slices.ContainsFunc(values, hasUnknown)
 }

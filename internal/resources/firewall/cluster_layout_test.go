@@ -67,7 +67,7 @@ func TestClusterLayout(t *testing.T) {
 		{sets, ofCluster(object{"aliases": object{"lan": "127.0.0.0/8"}, "ip_sets": object{"bureau": []any{"dc/lan"}}}), []string{"IP set office is used by security_group/admin"}},
 	} {
 		lab.NextRun(t)
-		planned(t, change.resource, change.config).Says(t, change.says...)
+		planned(t, change.resource, change.config).WantContains(t, change.says...)
 	}
 	lab.NextRun(t)
 	for _, resource := range []*protocol.Resource{rules, group, sets} {
@@ -85,9 +85,9 @@ func TestLockoutThroughGroup(t *testing.T) {
 	wantRefused(t, lab, lab.Manage(t, "proxmox_firewall"), enabledWithGroup, "would lock the provider out")
 }
 
-// TestLockoutCountsForeignManagementSet checks that the management set counts no matter who created
+// TestLockoutCountsUnmanagedManagementSet checks that the management set counts no matter who created
 // it.
-func TestLockoutCountsForeignManagementSet(t *testing.T) {
+func TestLockoutCountsUnmanagedManagementSet(t *testing.T) {
 	t.Parallel()
 	for _, member := range []string{"127.0.0.0/8", "dc/admins"} {
 		lab := newLab(t)
@@ -98,10 +98,10 @@ func TestLockoutCountsForeignManagementSet(t *testing.T) {
 	}
 }
 
-// TestCycleNamesLayout checks that the error suggests two resources, since one cannot have both the
+// TestCycleErrorSuggestsTwoResources checks that the error suggests two resources, since one cannot have both the
 // set and the rule.
-func TestCycleNamesLayout(t *testing.T) {
+func TestCycleErrorSuggestsTwoResources(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	lab.Manage(t, "proxmox_firewall").Apply(t, adminGroup("admin", "22")).Errors().Says(t, "the IP set office", "split the cluster's firewall in two resources")
+	lab.Manage(t, "proxmox_firewall").Apply(t, adminGroup("admin", "22")).Errors().WantContains(t, "the IP set office", "split the cluster's firewall in two resources")
 }

@@ -22,11 +22,11 @@ func subjectOf(key string) subject {
 		return subject{alias: key}
 	}
 	set, member, _ := strings.Cut(name, "/")
-	return subject{set: set, member: plainNetwork(strings.TrimPrefix(member, "!"))}
+	return subject{set: set, member: normalizeNetwork(strings.TrimPrefix(member, "!"))}
 }
 
-// holds reports whether the ruleset contains the subject.
-func (r ruleset) holds(s subject) bool {
+// contains reports whether the ruleset contains the subject.
+func (r ruleset) contains(s subject) bool {
 	_, alias := r.aliases[s.alias]
 	_, set := r.sets[s.set]
 	_, member := r.sets[s.set][s.member]
@@ -69,27 +69,27 @@ func (v *validation) comments(want ruleset, known bool) {
 	written, seen := knownTexts(v.model.Comments), map[subject]bool{}
 	for _, key := range names(want.comments, nil) {
 		at, on := path.Root("comments").AtMapKey(key), subjectOf(key)
-		v.stored(at, written[key])
+		v.storableComment(at, written[key])
 		switch wrong := checkComment(written[key]); {
 		case wrong != "":
-			v.refuse(at, wrong)
+			v.reject(at, wrong)
 		case seen[on]:
-			v.refuse(at, "duplicates another key in a different spelling")
-		case known && !want.holds(on):
-			v.refuse(at, "does not match an alias (\"office\"), an IP set (\"+admins\") or a set member (\"+admins/10.0.9.0/24\") that this resource configures")
+			v.reject(at, "duplicates another key in a different spelling")
+		case known && !want.contains(on):
+			v.reject(at, "does not match an alias (\"office\"), an IP set (\"+admins\") or a set member (\"+admins/10.0.9.0/24\") that this resource configures")
 		}
 		seen[on] = true
 	}
 }
 
-// stored checks that PVE can store the comment unchanged at the end of a line.
-func (v *validation) stored(at path.Path, comment string) {
+// storableComment checks that PVE can store the comment unchanged at the end of a line.
+func (v *validation) storableComment(at path.Path, comment string) {
 	// PVE trims the line before decoding it, and treats this byte as a no-break space.
 	if strings.HasSuffix(comment, "\xa0") && comment == strings.TrimSpace(comment) {
 		last, _ := utf8.DecodeLastRuneInString(comment)
-		v.refuse(at, fmt.Sprintf("ends with %q, which PVE corrupts at the end of a line: add another character after it, such as a period", last))
+		v.reject(at, fmt.Sprintf("ends with %q, which PVE corrupts at the end of a line: add another character after it, such as a period", last))
 	}
-	if plainComment(comment) != comment {
+	if normalizeComment(comment) != comment {
 		v.diags.AddAttributeWarning(at, `Proxmox VE does not store the firewall comment "0"`,
 			fmt.Sprintf("%s is \"0\", which PVE treats as no comment. This causes no diff. To see a comment in PVE, use a different text, such as \"rule 0\".", at))
 	}
@@ -113,7 +113,7 @@ func (j *job) commentChanges() map[subject]string {
 	for key, comment := range j.want.comments {
 		wanted[subjectOf(key)] = comment
 	}
-	maps.DeleteFunc(wanted, func(on subject, comment string) bool { return !j.want.holds(on) || j.cur.commentOn(on) == comment })
+	maps.DeleteFunc(wanted, func(on subject, comment string) bool { return !j.want.contains(on) || j.cur.commentOn(on) == comment })
 	return wanted
 }
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// TestCommentZero checks that "0", which PVE stores as no comment, causes a warning and no diff.
-func TestCommentZero(t *testing.T) {
+// TestCommentZeroWarnsWithoutDiff checks that "0", which PVE stores as no comment, causes a warning and no diff.
+func TestCommentZeroWarnsWithoutDiff(t *testing.T) {
 	t.Parallel()
 	zero := []any{allow(object{"comment": "0"}), port("22", object{"comment": "1"})}
 	for name, test := range map[string]struct {
@@ -20,7 +20,7 @@ func TestCommentZero(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t)
-			ours(t, lab, 20000, filtered)
+			createManagedVM(t, lab, 20000, filtered)
 			firewall := lab.Manage(t, "proxmox_firewall")
 			apply(t, firewall, test.config)
 			if warnings := firewall.ValidationWarnings(t, test.config); test.warned != "" {

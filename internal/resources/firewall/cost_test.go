@@ -72,12 +72,12 @@ func TestCostIsLinear(t *testing.T) {
 	}
 }
 
-// TestLongListKeepsForeignRule adds an unmanaged rule while a long list is being removed. It shifts
+// TestLongListKeepsUnmanagedRule adds an unmanaged rule while a long list is being removed. It shifts
 // all positions, and must be kept.
-func TestLongListKeepsForeignRule(t *testing.T) {
+func TestLongListKeepsUnmanagedRule(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	apply(t, firewall, of(20000, object{"ownership": "tagged", "tag": "mine", "rules": ports(1000, 60)}))
 	before, added := lab.Counters().Snapshot(), make(chan error)
@@ -92,8 +92,8 @@ func TestLongListKeepsForeignRule(t *testing.T) {
 	wantRules(t, lab.Hand, at(20000), "in DROP")
 }
 
-// TestTooLarge checks that a firewall too large for PVE's file is rejected before any call.
-func TestTooLarge(t *testing.T) {
+// TestOversizedFirewallIsRejected checks that a firewall too large for PVE's file is rejected before any call.
+func TestOversizedFirewallIsRejected(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	rules := make([]any, 300)

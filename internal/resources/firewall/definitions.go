@@ -110,7 +110,7 @@ func (d definitions) fill(ctx context.Context, client *proxmox.Client, lists ...
 		}
 		d.sets[name] = members{}
 		for _, member := range list {
-			d.sets[name][plainNetwork(member.CIDR)] = bool(member.NoMatch)
+			d.sets[name][normalizeNetwork(member.CIDR)] = bool(member.NoMatch)
 		}
 	}
 	aliases, _, err := client.Firewall.Aliases(ctx, cluster)
@@ -138,7 +138,7 @@ func (d definitions) fillGroups(ctx context.Context, client *proxmox.Client, rul
 		if _, exists := exist[name]; !exists {
 			continue
 		}
-		list, err := plainRules(ctx, client, proxmox.FirewallScope{Kind: proxmox.FirewallGroup, Group: name})
+		list, err := readNormalizedRules(ctx, client, proxmox.FirewallScope{Kind: proxmox.FirewallGroup, Group: name})
 		if err != nil {
 			return err
 		}

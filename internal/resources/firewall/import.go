@@ -50,7 +50,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	} {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(name), value)...)
 	}
-	if !scope.OfGuest() {
+	if !scope.IsGuest() {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("foreign"), types.BoolValue(true))...)
 	}
 	j.save(ctx, resp.Private)

@@ -8,12 +8,12 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// TestImported checks that imported values can be turned into a configuration, and stay unchanged
+// TestImportKeepsUnconfiguredValues checks that imported values can be turned into a configuration, and stay unchanged
 // if they are not configured.
-func TestImported(t *testing.T) {
+func TestImportKeepsUnconfiguredValues(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/options", byhand.Params{"enable": 1, "policy_in": "ACCEPT", "radv": 1})
 	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/aliases", byhand.Params{"name": "Lan", "cidr": "10.0.0.1/32"})
 	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/ipset", byhand.Params{"name": "admins"})

@@ -26,7 +26,7 @@ func (c *check) inUse(ctx context.Context) {
 					"Unless it is set already, add this to the resource, so that the rules move to the new group first:\n  lifecycle { create_before_destroy = true }",
 					old.Group, strings.Join(users, ", ")))
 		}
-	case old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.complete():
+	case old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.fullyKnown():
 		c.namesInUse(ctx)
 	}
 }
@@ -44,7 +44,7 @@ func (c *check) namesInUse(ctx context.Context) {
 		// removed.
 		who := slices.DeleteFunc(users[name], func(user string) bool { return user == c.scope.String() && c.want.managed })
 		if len(who) > 0 {
-			lines = append(lines, fmt.Sprintf("%s is used by %s.", capital(name.String()), strings.Join(who, ", ")))
+			lines = append(lines, fmt.Sprintf("%s is used by %s.", capitalize(name.String()), strings.Join(who, ", ")))
 		}
 	}
 	if len(lines) > 0 {
@@ -58,7 +58,7 @@ func (c *check) usersOf(ctx context.Context, scope proxmox.FirewallScope, names 
 	if len(names) == 0 {
 		return nil
 	}
-	users, err := c.client.Firewall.NamedBy(ctx, scope, names)
+	users, err := c.client.Firewall.ReferencedBy(ctx, scope, names)
 	explain.AddWarning(c.diags, "check what uses "+join(names), err)
 	return users
 }

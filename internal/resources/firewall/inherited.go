@@ -44,8 +44,8 @@ func (m model) filled() []string {
 	return slices.DeleteFunc(slices.Clone(parts), func(name string) bool { return m.part(name).IsNull() })
 }
 
-// silentOn returns those of the names that the configuration leaves null.
-func (m model) silentOn(names []string) []string {
+// unconfigured returns those of the names that the configuration leaves null.
+func (m model) unconfigured(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !m.part(name).IsNull() })
 }
 

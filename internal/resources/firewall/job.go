@@ -31,12 +31,12 @@ type job struct {
 	cur current
 	// unwritten are the comments that this attempt has yet to write.
 	unwritten map[subject]string
-	// made is set if this resource created the security group.
-	made bool
+	// createdGroup is set if this resource created the security group.
+	createdGroup bool
 	// warned is set once the network devices have been checked.
 	warned bool
-	// leaving is set if the resource is being destroyed.
-	leaving bool
+	// destroying is set if the resource is being destroyed.
+	destroying bool
 	// kept are names that were not removed because others still use them.
 	kept []proxmox.FirewallName
 	// inherited names the imported values that have not been configured since. Unlike a guest's
@@ -53,20 +53,20 @@ type current struct {
 	aliases map[string]proxmox.FirewallAlias
 	// setComments is read only if the resource has comments.
 	setComments map[string]string
-	// group reports whether the security group exists.
-	group   bool
-	comment string
+	// groupExists reports whether the security group exists.
+	groupExists bool
+	comment     string
 }
 
-// tries limits the attempts of a job, to about half a minute in total.
-const tries = 13
+// maxAttempts limits the attempts of a job, to about half a minute in total.
+const maxAttempts = 13
 
-// errMoved means that the rules differ from what the job expected.
-var errMoved = errors.New("the rules are being changed concurrently, or Proxmox VE stored a rule in a different form than it was sent")
+// errRulesChanged means that the rules differ from what the job expected.
+var errRulesChanged = errors.New("the rules are being changed concurrently, or Proxmox VE stored a rule in a different form than it was sent")
 
 // run applies the changes, starting over after errors that allow it.
 func (j *job) run(ctx context.Context) error {
-	release, err := j.client.Firewall.Hold(ctx, j.scope)
+	release, err := j.client.Firewall.Lock(ctx, j.scope)
 	if err != nil {
 		return err
 	}
@@ -74,20 +74,20 @@ func (j *job) run(ctx context.Context) error {
 	attempts := 0
 	return j.client.Retry(ctx, func() (bool, error) {
 		attempts++
-		err := sequence(ctx, j.once, j.writeComments)
-		return err != nil && again(err) && attempts < tries, err
+		err := sequence(ctx, j.attempt, j.writeComments)
+		return err != nil && shouldRetry(err) && attempts < maxAttempts, err
 	})
 }
 
-// again reports whether the job should reread the firewall and continue after an error.
-func again(err error) bool {
-	return errors.Is(err, errMoved) || apierrors.IsDigestMismatch(err) || apierrors.IsLostAnswer(err) ||
+// shouldRetry reports whether the job should reread the firewall and continue after an error.
+func shouldRetry(err error) bool {
+	return errors.Is(err, errRulesChanged) || apierrors.IsDigestMismatch(err) || apierrors.IsLostResponse(err) ||
 		apierrors.CanResendChange(err) || apierrors.IsLockTimeout(err) || apierrors.IsExists(err)
 }
 
 // change makes one mutating call, with a fresh permission.
 func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) error) error {
-	if !j.scope.OfGuest() {
+	if !j.scope.IsGuest() {
 		shared, err := j.client.Gate.SharedFirewall(j.scope, j.foreign)
 		if err != nil {
 			return err
@@ -99,47 +99,47 @@ func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) 
 		return err
 	}
 	j.scope.Node, j.guest.Node = own.Node(), own.Node()
-	j.lookAt(own.Config())
+	j.checkNICs(own.Config())
 	return call(own)
 }
 
-// lookAt warns once about network devices that the firewall does not filter.
-func (j *job) lookAt(config *guestconfig.Config) {
+// checkNICs warns once about network devices that the firewall does not filter.
+func (j *job) checkNICs(config *guestconfig.Config) {
 	if j.warned || config == nil || j.want.options[keyEnable] != "1" {
 		return
 	}
 	j.warned = true
-	warnOfNICs(j.scope, config, j.diags)
+	warnUnfilteredNICs(j.scope, config, j.diags)
 }
 
-func warnOfNICs(scope proxmox.FirewallScope, config *guestconfig.Config, diags *diag.Diagnostics) {
+func warnUnfilteredNICs(scope proxmox.FirewallScope, config *guestconfig.Config, diags *diag.Diagnostics) {
 	if slots := config.UnfilteredNICs(); len(slots) > 0 {
 		diags.AddWarning(fmt.Sprintf("The firewall of %s does not filter %s", scope, strings.Join(slots, ", ")),
 			"A guest's firewall applies only to network devices that have it enabled: set firewall = true in the guest's network.")
 	}
 }
 
-// once reads the firewall and makes all changes.
-func (j *job) once(ctx context.Context) error {
+// attempt reads the firewall and makes all changes.
+func (j *job) attempt(ctx context.Context) error {
 	if err := j.read(ctx); err != nil {
 		return err
 	}
-	if err := sequence(ctx, j.checkNames, j.group); err != nil {
+	if err := sequence(ctx, j.checkNames, j.ensureGroup); err != nil {
 		return err
 	}
 	j.unwritten = j.commentChanges()
 	changes := j.optionChanges()
-	on := inForce(j.scope.Kind, j.cur.options.Values)
-	after := inForce(j.scope.Kind, changes.apply(j.cur.options.Values))
+	on := isActive(j.scope.Kind, j.cur.options.Values)
+	after := isActive(j.scope.Kind, changes.apply(j.cur.options.Values))
 	switch {
 	case on && after:
-		return j.live(ctx)
+		return j.updateActive(ctx)
 	case on:
 		// Disable the firewall first.
-		return sequence(ctx, j.setOptions(always...), j.idle)
+		return sequence(ctx, j.setOptions(allPhases...), j.updateInactive)
 	default:
 		// Enable the firewall last.
-		return sequence(ctx, j.idle, j.setOptions(always...))
+		return sequence(ctx, j.updateInactive, j.setOptions(allPhases...))
 	}
 }
 
@@ -154,33 +154,33 @@ func sequence(ctx context.Context, all ...work) error {
 	return nil
 }
 
-// idle updates an inactive firewall. Order does not matter, as long as names exist while rules use
+// updateInactive updates an inactive firewall. Order does not matter, as long as names exist while rules use
 // them.
-func (j *job) idle(ctx context.Context) error {
-	return sequence(ctx, j.makeNames, j.changeNames(always...),
-		j.order(j.want.rules, plan.Options{}), j.dropNames)
+func (j *job) updateInactive(ctx context.Context) error {
+	return sequence(ctx, j.createNames, j.changeNames(allPhases...),
+		j.syncRules(j.want.rules, plan.Options{}), j.dropNames)
 }
 
-// live updates an active firewall.
-func (j *job) live(ctx context.Context) error {
+// updateActive updates an active firewall.
+func (j *job) updateActive(ctx context.Context) error {
 	names := j.nameChanges()
-	if !j.rulesDiffer() && len(names) == 0 && !j.newNames() {
-		return sequence(ctx, j.setOptions(always...), j.dropNames)
+	if !j.rulesDiffer() && len(names) == 0 && !j.hasNewNames() {
+		return sequence(ctx, j.setOptions(allPhases...), j.dropNames)
 	}
-	exact := plan.Options{Live: true, Exact: !j.scope.OfGuest()}
+	exact := plan.Options{Live: true, Exact: !j.scope.IsGuest()}
 	mixed := names.mixed()
 	turn := exact
 	turn.Turn = names.at(turning) || j.optionChanges().at(turning)
 
 	all := []work{j.setOptions(early)}
 	if len(mixed) > 0 {
-		all = append(all, j.order(paused(j.owned(j.cur.rules.Rules), mixed), exact))
+		all = append(all, j.syncRules(paused(j.owned(j.cur.rules.Rules), mixed), exact))
 	}
-	all = append(all, j.makeNames, j.changeNames(early))
-	all = append(all, j.order(paused(j.want.rules, mixed), turn, j.changeNames(turning), j.setOptions(turning)))
+	all = append(all, j.createNames, j.changeNames(early))
+	all = append(all, j.syncRules(paused(j.want.rules, mixed), turn, j.changeNames(turning), j.setOptions(turning)))
 	all = append(all, j.changeNames(late))
 	if len(mixed) > 0 {
-		all = append(all, j.order(j.want.rules, exact))
+		all = append(all, j.syncRules(j.want.rules, exact))
 	}
 	return sequence(ctx, append(all, j.setOptions(late), j.dropNames)...)
 }
@@ -190,7 +190,7 @@ func (j *job) live(ctx context.Context) error {
 func paused(rules []proxmox.FirewallRule, names map[string]bool) []proxmox.FirewallRule {
 	out := slices.Clone(rules)
 	for i, rule := range out {
-		if rule.Action == accepts && (names[referenceOf(rule.Source)] || names[referenceOf(rule.Destination)]) {
+		if rule.Action == actionAccept && (names[referenceOf(rule.Source)] || names[referenceOf(rule.Destination)]) {
 			out[i].Enabled = false
 		}
 	}
@@ -212,9 +212,9 @@ func (j *job) rulesDiffer() bool {
 	return j.want.managed && !slices.Equal(j.owned(j.cur.rules.Rules), j.want.rules)
 }
 
-// order returns the work that turns the current rules into the wanted list. turn runs at the plan's
+// syncRules returns the work that turns the current rules into the wanted list. turn runs at the plan's
 // Turn step.
-func (j *job) order(wanted []proxmox.FirewallRule, o plan.Options, turn ...work) work {
+func (j *job) syncRules(wanted []proxmox.FirewallRule, o plan.Options, turn ...work) work {
 	return func(ctx context.Context) error {
 		if !j.want.managed {
 			return sequence(ctx, turn...)
@@ -222,6 +222,6 @@ func (j *job) order(wanted []proxmox.FirewallRule, o plan.Options, turn ...work)
 		if j.own != "" {
 			o.Owned = j.own.has
 		}
-		return j.follow(ctx, plan.Rules(j.cur.rules.Rules, wanted, o), turn)
+		return j.execute(ctx, plan.Rules(j.cur.rules.Rules, wanted, o), turn)
 	}
 }

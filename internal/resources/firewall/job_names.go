@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
-const accepts = "ACCEPT"
+const actionAccept = "ACCEPT"
 
 // referenceOf returns the set ("+name") or alias that a rule's source or destination refers to,
 // without a "guest/" or "dc/" prefix. Alias names are lowercased, since PVE ignores their case.
@@ -31,7 +31,7 @@ func referenceOf(end string) string {
 }
 
 // usage records whether rules allow or block traffic by a name.
-type usage struct{ allows, refuses bool }
+type usage struct{ allows, blocks bool }
 
 // usages returns the usage of each name in the current and the wanted rules.
 func (j *job) usages() map[string]usage {
@@ -41,7 +41,7 @@ func (j *job) usages() map[string]usage {
 			continue
 		}
 		for _, name := range []string{referenceOf(rule.Source), referenceOf(rule.Destination)} {
-			all[name] = usage{allows: all[name].allows || rule.Action == accepts, refuses: all[name].refuses || rule.Action != accepts}
+			all[name] = usage{allows: all[name].allows || rule.Action == actionAccept, blocks: all[name].blocks || rule.Action != actionAccept}
 		}
 	}
 	return all
@@ -51,7 +51,7 @@ func (j *job) usages() map[string]usage {
 // cluster's names are assumed to unless a rule blocks by them.
 func (j *job) usage(name string, byRules map[string]usage) usage {
 	found := byRules[name]
-	if strings.HasPrefix(name, "+"+filterSet) || !found.refuses && !j.scope.OfGuest() {
+	if strings.HasPrefix(name, "+"+filterSet) || !found.blocks && !j.scope.IsGuest() {
 		found.allows = true
 	}
 	return found
@@ -67,25 +67,25 @@ type nameChange struct {
 	do             func(context.Context, *job) error
 }
 
-// moment returns the phase in which to apply the change. If a name both allows and blocks traffic,
+// phase returns the phase in which to apply the change. If a name both allows and blocks traffic,
 // its ACCEPT rules are disabled during the change.
-func (c nameChange) moment() moment {
+func (c nameChange) phase() phase {
 	switch {
 	case c.grows && c.shrinks:
 		return turning
-	case c.usage.refuses:
-		return map[bool]moment{true: early, false: late}[c.grows]
+	case c.usage.blocks:
+		return map[bool]phase{true: early, false: late}[c.grows]
 	case c.usage.allows:
-		return map[bool]moment{true: late, false: early}[c.grows]
+		return map[bool]phase{true: late, false: early}[c.grows]
 	}
 	return early
 }
 
 type nameChanges []nameChange
 
-func (all nameChanges) at(m moment) bool {
+func (all nameChanges) at(m phase) bool {
 	for _, c := range all {
-		if c.moment() == m {
+		if c.phase() == m {
 			return true
 		}
 	}
@@ -96,7 +96,7 @@ func (all nameChanges) at(m moment) bool {
 func (all nameChanges) mixed() map[string]bool {
 	found := map[string]bool{}
 	for _, c := range all {
-		if c.usage.allows && c.usage.refuses {
+		if c.usage.allows && c.usage.blocks {
 			found[c.name] = true
 		}
 	}
@@ -107,7 +107,7 @@ func (all nameChanges) mixed() map[string]bool {
 func (j *job) nameChanges() nameChanges {
 	var all nameChanges
 	usages := j.usages()
-	for _, name := range j.want.names() {
+	for _, name := range j.want.setNames() {
 		if has, exists := j.cur.sets[name]; exists {
 			all = append(all, j.memberChanges(name, has, j.usage("+"+name, usages))...)
 		}
@@ -174,7 +174,7 @@ func (j *job) editMember(ctx context.Context, set, cidr string, edit func(*proxm
 	}
 	member, exists := j.cur.sets[set][cidr]
 	if !exists {
-		return errMoved
+		return errRulesChanged
 	}
 	edit(&member)
 	j.cur.sets[set][cidr] = member
@@ -209,7 +209,7 @@ func (j *job) editAlias(ctx context.Context, name string, edit func(*proxmox.Fir
 	}
 	alias, exists := j.cur.aliases[name]
 	if !exists {
-		return errMoved
+		return errRulesChanged
 	}
 	edit(&alias)
 	j.cur.aliases[name] = alias
@@ -220,12 +220,12 @@ func (j *job) editAlias(ctx context.Context, name string, edit func(*proxmox.Fir
 
 // changeNames returns the work that applies the changes of the given phases. They are computed from
 // the job's initial read; a concurrent change makes the job start over.
-func (j *job) changeNames(moments ...moment) work {
+func (j *job) changeNames(moments ...phase) work {
 	changes := j.nameChanges()
 	return func(ctx context.Context) error {
 		for _, m := range moments {
 			for _, c := range changes {
-				if c.moment() != m {
+				if c.phase() != m {
 					continue
 				}
 				if err := c.do(ctx, j); err != nil {
@@ -237,8 +237,8 @@ func (j *job) changeNames(moments ...moment) work {
 	}
 }
 
-// newNames reports whether a set or an alias has to be created.
-func (j *job) newNames() bool {
+// hasNewNames reports whether a set or an alias has to be created.
+func (j *job) hasNewNames() bool {
 	for name := range j.want.sets {
 		if _, exists := j.cur.sets[name]; !exists {
 			return true
@@ -252,8 +252,8 @@ func (j *job) newNames() bool {
 	return false
 }
 
-// makeNames creates the missing aliases and sets, before rules use them.
-func (j *job) makeNames(ctx context.Context) error {
+// createNames creates the missing aliases and sets, before rules use them.
+func (j *job) createNames(ctx context.Context) error {
 	for _, name := range names(j.want.aliases, nil) {
 		if _, exists := j.cur.aliases[name]; exists {
 			continue
@@ -266,18 +266,18 @@ func (j *job) makeNames(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, name := range j.want.names() {
+	for _, name := range j.want.setNames() {
 		if _, exists := j.cur.sets[name]; exists {
 			continue
 		}
-		if err := j.makeSet(ctx, name); err != nil {
+		if err := j.createSet(ctx, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *job) makeSet(ctx context.Context, name string) error {
+func (j *job) createSet(ctx context.Context, name string) error {
 	err := j.change(ctx, func(p proxmox.FirewallPermission) error {
 		return j.client.Firewall.CreateSet(ctx, p, j.scope, name)
 	})
@@ -301,7 +301,7 @@ func (j *job) dropNames(ctx context.Context) error {
 	wanted := proxmox.IndexNames(j.want.defines(j.scope))
 	for _, name := range j.was.defines(j.scope) {
 		switch {
-		case !j.isThere(name) || wanted.Has(name):
+		case !j.nameExists(name) || wanted.Has(name):
 		case name.IsSet():
 			sets = append(sets, name)
 		default:
@@ -320,7 +320,7 @@ func (j *job) dropUnused(ctx context.Context, gone []proxmox.FirewallName) error
 	if len(gone) == 0 {
 		return nil
 	}
-	users, err := j.client.Firewall.NamedBy(ctx, j.scope, gone)
+	users, err := j.client.Firewall.ReferencedBy(ctx, j.scope, gone)
 	if err != nil {
 		return err
 	}
@@ -336,7 +336,7 @@ func (j *job) dropUnused(ctx context.Context, gone []proxmox.FirewallName) error
 	return nil
 }
 
-func (j *job) isThere(name proxmox.FirewallName) bool {
+func (j *job) nameExists(name proxmox.FirewallName) bool {
 	if name.IsSet() {
 		_, exists := j.cur.sets[name.Name]
 		return exists

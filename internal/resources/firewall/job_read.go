@@ -16,14 +16,14 @@ import (
 func (j *job) read(ctx context.Context) error {
 	j.cur = current{
 		options: proxmox.FirewallOptions{Values: map[string]string{}},
-		sets:    map[string]map[string]proxmox.FirewallMember{}, aliases: map[string]proxmox.FirewallAlias{}, group: true,
+		sets:    map[string]map[string]proxmox.FirewallMember{}, aliases: map[string]proxmox.FirewallAlias{}, groupExists: true,
 	}
 	if j.scope.Kind == proxmox.FirewallGroup {
 		groups, err := j.client.Firewall.Groups(ctx)
 		if err != nil {
 			return err
 		}
-		if j.cur.comment, j.cur.group = groups[j.scope.Group]; !j.cur.group {
+		if j.cur.comment, j.cur.groupExists = groups[j.scope.Group]; !j.cur.groupExists {
 			return nil
 		}
 	}
@@ -32,7 +32,7 @@ func (j *job) read(ctx context.Context) error {
 
 func (j *job) readRules(ctx context.Context) (err error) {
 	if j.want.managed || len(j.want.sets)+len(j.was.sets)+len(j.want.aliases)+len(j.was.aliases) > 0 {
-		j.cur.rules, err = plainRules(ctx, j.client, j.scope)
+		j.cur.rules, err = readNormalizedRules(ctx, j.client, j.scope)
 	}
 	return err
 }
@@ -68,7 +68,7 @@ func (j *job) readSet(ctx context.Context, name string) (string, error) {
 	}
 	j.cur.sets[name] = map[string]proxmox.FirewallMember{}
 	for _, member := range list {
-		j.cur.sets[name][plainNetwork(member.CIDR)] = member
+		j.cur.sets[name][normalizeNetwork(member.CIDR)] = member
 	}
 	return digest, nil
 }
@@ -94,27 +94,27 @@ func (j *job) aliasDigest(ctx context.Context) (string, error) {
 	}
 	j.cur.aliases = make(map[string]proxmox.FirewallAlias, len(list))
 	for _, alias := range list {
-		alias.CIDR = plainNetwork(alias.CIDR)
+		alias.CIDR = normalizeNetwork(alias.CIDR)
 		j.cur.aliases[cmp.Or(own[strings.ToLower(alias.Name)], alias.Name)] = alias
 	}
 	return digest, nil
 }
 
-// group creates the security group, or updates its comment.
-func (j *job) group(ctx context.Context) error {
-	if j.scope.Kind != proxmox.FirewallGroup || j.cur.group && j.cur.comment == j.commentWanted() {
+// ensureGroup creates the security group, or updates its comment.
+func (j *job) ensureGroup(ctx context.Context) error {
+	if j.scope.Kind != proxmox.FirewallGroup || j.cur.groupExists && j.cur.comment == j.commentWanted() {
 		return nil
 	}
 	err := j.change(ctx, func(p proxmox.FirewallPermission) error {
-		if j.cur.group {
+		if j.cur.groupExists {
 			return j.client.Firewall.CommentGroup(ctx, p, j.scope, j.want.comment)
 		}
 		return j.client.Firewall.CreateGroup(ctx, p, j.scope, j.want.comment)
 	})
-	if err == nil && !j.cur.group {
-		j.made = true
+	if err == nil && !j.cur.groupExists {
+		j.createdGroup = true
 	}
-	j.cur.group = err == nil
+	j.cur.groupExists = err == nil
 	return err
 }
 
@@ -160,27 +160,27 @@ func (c optionChanges) apply(values map[string]string) map[string]string {
 }
 
 // only returns the changes that belong to the given phases.
-func (c optionChanges) only(moments ...moment) optionChanges {
+func (c optionChanges) only(moments ...phase) optionChanges {
 	some := optionChanges{set: map[string]string{}}
 	for key, value := range c.set {
-		if slices.Contains(moments, optionOf(key).moment(value)) {
+		if slices.Contains(moments, optionOf(key).phase(value)) {
 			some.set[key] = value
 		}
 	}
 	for _, key := range c.unset {
-		if slices.Contains(moments, optionOf(key).moment("")) {
+		if slices.Contains(moments, optionOf(key).phase("")) {
 			some.unset = append(some.unset, key)
 		}
 	}
 	return some
 }
 
-func (c optionChanges) at(m moment) bool { return !c.only(m).empty() }
+func (c optionChanges) at(m phase) bool { return !c.only(m).empty() }
 
 func (c optionChanges) empty() bool { return len(c.set)+len(c.unset) == 0 }
 
 // setOptions returns the work that changes the options of the given phases in one call.
-func (j *job) setOptions(moments ...moment) work {
+func (j *job) setOptions(moments ...phase) work {
 	return func(ctx context.Context) error {
 		due := j.optionChanges().only(moments...)
 		if due.empty() {
@@ -189,7 +189,7 @@ func (j *job) setOptions(moments ...moment) work {
 		err := j.change(ctx, func(p proxmox.FirewallPermission) error {
 			return j.client.Firewall.SetOptions(ctx, p, j.scope, due.set, due.unset, j.cur.options.Digest)
 		})
-		if err != nil || len(moments) == len(always) {
+		if err != nil || len(moments) == len(allPhases) {
 			return err
 		}
 		return j.readOptions(ctx)

@@ -12,10 +12,10 @@ import (
 // lists that cost would be quadratic.
 const shortList = 20
 
-// follow executes the steps of a plan. A call that names a position carries the list's digest,
+// execute executes the steps of a plan. A call that names a position carries the list's digest,
 // which is read right before the call, along with a check that nobody else changed the list. At the
 // end the whole list must match the expected result.
-func (j *job) follow(ctx context.Context, steps []plan.Step, turn []work) error {
+func (j *job) execute(ctx context.Context, steps []plan.Step, turn []work) error {
 	expected, digest, stale := plan.NewList(j.cur.rules.Rules), j.cur.rules.Digest, false
 	for _, step := range steps {
 		var err error
@@ -63,7 +63,7 @@ func (j *job) probe(ctx context.Context, expected *plan.List, step plan.Step) (d
 	}
 	for i, position := range positions {
 		rule, read, err := j.client.Firewall.Rule(ctx, j.scope, position)
-		if err != nil || plainRule(rule) != expected.At(position) {
+		if err != nil || normalizeRule(rule) != expected.At(position) {
 			return "", false
 		}
 		if i == 0 {
@@ -74,13 +74,13 @@ func (j *job) probe(ctx context.Context, expected *plan.List, step plan.Step) (d
 }
 
 func (j *job) reread(ctx context.Context, expected *plan.List) error {
-	rules, err := plainRules(ctx, j.client, j.scope)
+	rules, err := readNormalizedRules(ctx, j.client, j.scope)
 	if err != nil {
 		return err
 	}
 	j.cur.rules = rules
 	if !slices.Equal(rules.Rules, expected.Rules()) {
-		return errMoved
+		return errRulesChanged
 	}
 	return nil
 }

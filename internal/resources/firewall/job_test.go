@@ -47,7 +47,7 @@ func newBench(t *testing.T) *bench {
 		}
 	})
 	b.watcher = b.connect(nil)
-	must(t, b.makeGuest())
+	must(t, b.createGuest())
 	b.guest, err = b.client.Gate.Marked(t.Context(), guestconfig.KindVM, benchVMID)
 	must(t, err)
 	return b
@@ -66,8 +66,8 @@ func (b *bench) connect(log proxmox.LogFunc) *proxmox.Client {
 	return client
 }
 
-// makeGuest clones a VM the way the provider does.
-func (b *bench) makeGuest() error {
+// createGuest clones a VM the way the provider does.
+func (b *bench) createGuest() error {
 	created, err := lifecycle.CreateClone(b.t.Context(), b.client, lifecycle.CloneSpec{
 		Template: 9000, TemplateNode: "pve1", Node: "pve1", Name: "bench", UID: codec.NewUID(), VMID: benchVMID,
 	})
@@ -275,8 +275,8 @@ func TestJobKilled(t *testing.T) {
 	}
 }
 
-// TestJobLosesAnswers drops the response to each call, before and after the call takes effect.
-func TestJobLosesAnswers(t *testing.T) {
+// TestJobSurvivesDroppedResponses drops the response to each call, before and after the call takes effect.
+func TestJobSurvivesDroppedResponses(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	r := rand.New(rand.NewPCG(5, 6))
@@ -303,8 +303,8 @@ func TestJobLosesAnswers(t *testing.T) {
 	}
 }
 
-// TestJobWithOthers changes the firewall while another client changes it too.
-func TestJobWithOthers(t *testing.T) {
+// TestJobSurvivesConcurrentChanges changes the firewall while another client changes it too.
+func TestJobSurvivesConcurrentChanges(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	r := rand.New(rand.NewPCG(7, 8))
@@ -348,9 +348,9 @@ func TestJobWithOthers(t *testing.T) {
 	}
 }
 
-// TestTwoJobs runs two clients concurrently on one firewall, first with the same rules and then
+// TestConcurrentJobsConverge runs two clients concurrently on one firewall, first with the same rules and then
 // each with its own tagged rules.
-func TestTwoJobs(t *testing.T) {
+func TestConcurrentJobsConverge(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	r := rand.New(rand.NewPCG(9, 10))

@@ -48,20 +48,20 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 	if client == nil {
 		return
 	}
-	c := census{client: client, bounds: l.Data.VMIDRange, filter: filter}
-	search := listing.Search{Kind: &l.Resource, Doing: "list firewalls", Timeout: l.Data.Timeouts.Read, Candidates: c.candidates}
-	search.Into(ctx, req, stream)
+	c := inventory{client: client, vmidRange: l.Data.VMIDRange, filter: filter}
+	search := listing.Search{Kind: &l.Resource, Action: "list firewalls", Timeout: l.Data.Timeouts.Read, Candidates: c.candidates}
+	search.Stream(ctx, req, stream)
 }
 
-// census finds the firewalls to list.
-type census struct {
-	client *proxmox.Client
-	bounds proxmox.VMIDRange
-	filter listFilter
+// inventory finds the firewalls to list.
+type inventory struct {
+	client    *proxmox.Client
+	vmidRange proxmox.VMIDRange
+	filter    listFilter
 }
 
-func (c census) candidates(ctx context.Context) ([]listing.Candidate, error) {
-	looks, err := listing.Looks(ctx, c.client, c.bounds, c.filter.Filter, guestconfig.KindVM, guestconfig.KindContainer)
+func (c inventory) candidates(ctx context.Context) ([]listing.Candidate, error) {
+	looks, err := listing.GuestReaders(ctx, c.client, c.vmidRange, c.filter.Filter, guestconfig.KindVM, guestconfig.KindContainer)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (c census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 	return append(candidates, others...), err
 }
 
-func (c census) ofGuest(ctx context.Context, guest listing.Guest) (*listing.Item, error) {
+func (c inventory) ofGuest(ctx context.Context, guest listing.Guest) (*listing.Item, error) {
 	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: guest.VMID, Node: guest.Node}
 	if guest.Kind == guestconfig.KindContainer {
 		scope.Kind = proxmox.FirewallContainer
@@ -82,7 +82,7 @@ func (c census) ofGuest(ctx context.Context, guest listing.Guest) (*listing.Item
 }
 
 // others returns the firewalls of the cluster, the nodes and the security groups.
-func (c census) others(ctx context.Context) ([]listing.Candidate, error) {
+func (c inventory) others(ctx context.Context) ([]listing.Candidate, error) {
 	nodes, err := c.client.View.Nodes(ctx)
 	if err != nil {
 		return nil, err
@@ -106,15 +106,15 @@ func (c census) others(ctx context.Context) ([]listing.Candidate, error) {
 }
 
 // item returns the list item of a firewall, or nil if the firewall is empty.
-func (c census) item(ctx context.Context, scope proxmox.FirewallScope, name, uid string) (*listing.Item, error) {
-	there, err := c.holds(ctx, scope)
+func (c inventory) item(ctx context.Context, scope proxmox.FirewallScope, name, uid string) (*listing.Item, error) {
+	there, err := c.hasContent(ctx, scope)
 	if err != nil || !there {
 		return nil, err
 	}
 	return &listing.Item{Name: name, Identity: identityOf(scope.String(), uid)}, nil
 }
 
-func (c census) holds(ctx context.Context, scope proxmox.FirewallScope) (bool, error) {
+func (c inventory) hasContent(ctx context.Context, scope proxmox.FirewallScope) (bool, error) {
 	if scope.Kind == proxmox.FirewallGroup {
 		return true, nil
 	}

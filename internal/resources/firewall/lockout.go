@@ -12,9 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
-// entrances are the TCP ports that must stay open to the provider, PVE's API and SSH, with their
+// managementPorts are the TCP ports that must stay open to the provider, PVE's API and SSH, with their
 // macro and service names.
-var entrances = []struct {
+var managementPorts = []struct {
 	port           int
 	macro, service string
 }{{8006, "PMG", ""}, {22, "SSH", "ssh"}}
@@ -23,31 +23,31 @@ var entrances = []struct {
 // pve-firewall evaluates it after the rules and before the policy.
 const managementSet = "management"
 
-// closed returns the reason why the planned firewall may block an address, or "". Changes that
+// blockReason returns the reason why the planned firewall may block an address, or "". Changes that
 // other resources have planned count as applied. Everything else is read from PVE, unless this
 // resource alone is known to allow the address.
-func (c *check) closed(ctx context.Context, from netip.Addr, planned definitions) (why string, err error) {
+func (c *check) blockReason(ctx context.Context, from netip.Addr, planned definitions) (why string, err error) {
 	lists, err := c.clusterRules(ctx)
 	if err != nil {
 		return "", err
 	}
-	if !slices.ContainsFunc(lists, func(rules []proxmox.FirewallRule) bool { return c.shut(from, rules) != "" }) {
+	if !slices.ContainsFunc(lists, func(rules []proxmox.FirewallRule) bool { return c.rulesBlockReason(from, rules) != "" }) {
 		return "", nil
 	}
 	planned.put(c.defined())
 	if err := planned.fillOptions(ctx, c.client); err != nil {
 		return "", err
 	}
-	return planned.closed(ctx, c.client, from, lists...)
+	return planned.blockReason(ctx, c.client, from, lists...)
 }
 
-// closed returns the reason why any of the lists of cluster rules may block an address, or "".
-func (d definitions) closed(ctx context.Context, client *proxmox.Client, from netip.Addr, lists ...[]proxmox.FirewallRule) (why string, err error) {
+// blockReason returns the reason why any of the lists of cluster rules may block an address, or "".
+func (d definitions) blockReason(ctx context.Context, client *proxmox.Client, from netip.Addr, lists ...[]proxmox.FirewallRule) (why string, err error) {
 	if err := d.fill(ctx, client, lists...); err != nil {
 		return "", err
 	}
 	for _, rules := range lists {
-		if why := d.shut(from, rules); why != "" {
+		if why := d.rulesBlockReason(from, rules); why != "" {
 			return why, nil
 		}
 	}
@@ -59,13 +59,13 @@ func (c *check) clusterRules(ctx context.Context) ([][]proxmox.FirewallRule, err
 	if c.want.managed && c.planned.marker() == "" {
 		return [][]proxmox.FirewallRule{c.want.rules}, nil
 	}
-	has, err := plainRules(ctx, c.client, c.scope)
-	return c.results(has.Rules), err
+	has, err := readNormalizedRules(ctx, c.client, c.scope)
+	return c.possibleRules(has.Rules), err
 }
 
-// narrows returns the reason why the plan may block the provider in a cluster firewall that is
+// newBlockReason returns the reason why the plan may block the provider in a cluster firewall that is
 // enabled elsewhere and is known to allow it now, or "".
-func (c *check) narrows(ctx context.Context, planned definitions) (why string, err error) {
+func (c *check) newBlockReason(ctx context.Context, planned definitions) (why string, err error) {
 	now := newDefinitions()
 	if err := now.fillOptions(ctx, c.client); err != nil || now.options[keyEnable] != "1" {
 		return "", err
@@ -79,11 +79,11 @@ func (c *check) narrows(ctx context.Context, planned definitions) (why string, e
 	if err != nil {
 		return "", err
 	}
-	has, err := plainRules(ctx, c.client, proxmox.FirewallScope{Kind: proxmox.FirewallCluster})
+	has, err := readNormalizedRules(ctx, c.client, proxmox.FirewallScope{Kind: proxmox.FirewallCluster})
 	if err != nil {
 		return "", err
 	}
-	if why, err := now.closed(ctx, c.client, from, has.Rules); err != nil || why != "" {
+	if why, err := now.blockReason(ctx, c.client, from, has.Rules); err != nil || why != "" {
 		return "", err
 	}
 	lists := [][]proxmox.FirewallRule{has.Rules}
@@ -92,13 +92,13 @@ func (c *check) narrows(ctx context.Context, planned definitions) (why string, e
 			return "", err
 		}
 	}
-	return after.closed(ctx, c.client, from, lists...)
+	return after.blockReason(ctx, c.client, from, lists...)
 }
 
-// results returns the lists that the plan may produce from one that contains unmanaged rules. The
+// possibleRules returns the lists that the plan may produce from one that contains unmanaged rules. The
 // steps, and so the positions of new rules among the others, depend on whether the firewall is
 // active by then.
-func (c *check) results(has []proxmox.FirewallRule) [][]proxmox.FirewallRule {
+func (c *check) possibleRules(has []proxmox.FirewallRule) [][]proxmox.FirewallRule {
 	own := c.planned.marker()
 	if before := c.state.marker(); !c.state.Rules.IsNull() && before != own {
 		// A different tag replaces the resource, so the rules with the old tag are removed first.
@@ -119,29 +119,29 @@ func (c *check) results(has []proxmox.FirewallRule) [][]proxmox.FirewallRule {
 	return lists
 }
 
-// shut is [definitions.shut] with only the resource's own definitions.
-func (c *check) shut(from netip.Addr, rules []proxmox.FirewallRule) string {
-	return c.defined().shut(from, rules)
+// rulesBlockReason is [definitions.rulesBlockReason] with only the resource's own definitions.
+func (c *check) rulesBlockReason(from netip.Addr, rules []proxmox.FirewallRule) string {
+	return c.defined().rulesBlockReason(from, rules)
 }
 
-// shut returns the reason why a list of rules may block an address, or "".
-func (d definitions) shut(from netip.Addr, rules []proxmox.FirewallRule) string {
-	a, rules := approach{from: from, sets: d.sets, aliases: d.aliases}, d.expand(rules)
+// rulesBlockReason returns the reason why a list of rules may block an address, or "".
+func (d definitions) rulesBlockReason(from netip.Addr, rules []proxmox.FirewallRule) string {
+	a, rules := connection{from: from, sets: d.sets, aliases: d.aliases}, d.expand(rules)
 	otherwise := d.options["policy_in"]
-	if a.among(d.sets[managementSet]) == surely {
-		otherwise = accepts
+	if a.inSet(d.sets[managementSet]) == surely {
+		otherwise = actionAccept
 	}
-	for _, entrance := range entrances {
+	for _, entrance := range managementPorts {
 		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
-		if !a.open(rules, otherwise) {
+		if !a.allowedBy(rules, otherwise) {
 			return fmt.Sprintf("no rule is known to accept TCP port %d from %s, where the provider runs", a.port, from)
 		}
 	}
 	return ""
 }
 
-// approach is a connection from the provider to a port of a node.
-type approach struct {
+// connection is a connection from the provider to a port of a node.
+type connection struct {
 	from           netip.Addr
 	port           int
 	macro, service string
@@ -159,9 +159,9 @@ const (
 	surely
 )
 
-// open reports whether the rules definitely allow the connection. An unexpanded security group may
+// allowedBy reports whether the rules definitely allow the connection. An unexpanded security group may
 // block it, and an unknown name may match anything.
-func (a approach) open(rules []proxmox.FirewallRule, policy string) bool {
+func (a connection) allowedBy(rules []proxmox.FirewallRule, policy string) bool {
 	for _, rule := range rules {
 		if !rule.Enabled || rule.Type != directionIn && rule.Type != directionGroup {
 			continue
@@ -170,18 +170,18 @@ func (a approach) open(rules []proxmox.FirewallRule, policy string) bool {
 		switch {
 		case rule.Type == directionGroup:
 			return false
-		case rule.Action == accepts && match == surely:
+		case rule.Action == actionAccept && match == surely:
 			return true
-		case rule.Action != accepts && match != never:
+		case rule.Action != actionAccept && match != never:
 			return false
 		}
 	}
-	return policy == accepts
+	return policy == actionAccept
 }
 
-func (a approach) match(rule proxmox.FirewallRule) likelihood {
+func (a connection) match(rule proxmox.FirewallRule) likelihood {
 	match := surely
-	for _, part := range []likelihood{a.protocol(rule), a.ports(rule.DestinationPort), a.sender(rule.Source)} {
+	for _, part := range []likelihood{a.protocol(rule), a.ports(rule.DestinationPort), a.source(rule.Source)} {
 		match = min(match, part)
 	}
 	if rule.Interface != "" || rule.Destination != "" || rule.SourcePort != "" {
@@ -190,7 +190,7 @@ func (a approach) match(rule proxmox.FirewallRule) likelihood {
 	return match
 }
 
-func (a approach) protocol(rule proxmox.FirewallRule) likelihood {
+func (a connection) protocol(rule proxmox.FirewallRule) likelihood {
 	switch {
 	case rule.Protocol != "" && rule.Protocol != "tcp" && rule.Protocol != "6":
 		return never
@@ -200,7 +200,7 @@ func (a approach) protocol(rule proxmox.FirewallRule) likelihood {
 	return perhaps
 }
 
-func (a approach) ports(list string) likelihood {
+func (a connection) ports(list string) likelihood {
 	if list == "" {
 		return surely
 	}
@@ -217,7 +217,7 @@ func (a approach) ports(list string) likelihood {
 	return best
 }
 
-func (a approach) sender(end string) likelihood {
+func (a connection) source(end string) likelihood {
 	name := referenceOf(end)
 	switch {
 	case end == "":
@@ -227,7 +227,7 @@ func (a approach) sender(end string) likelihood {
 		if set == nil {
 			return perhaps
 		}
-		return a.among(set)
+		return a.inSet(set)
 	case name != "":
 		cidr := a.aliases[name]
 		if cidr == "" {
@@ -244,11 +244,11 @@ func (a approach) sender(end string) likelihood {
 	return best
 }
 
-// among returns whether the set contains the address and none of its exceptions do.
-func (a approach) among(set members) likelihood {
+// inSet returns whether the set contains the address and none of its exceptions do.
+func (a connection) inSet(set members) likelihood {
 	best, most := never, surely
 	for address, except := range set {
-		in := a.sender(address)
+		in := a.source(address)
 		if except {
 			most = min(most, surely-in)
 			continue
@@ -258,7 +258,7 @@ func (a approach) among(set members) likelihood {
 	return min(best, most)
 }
 
-func (a approach) in(cidr string) likelihood {
+func (a connection) in(cidr string) likelihood {
 	if network, ok := plan.Network(cidr); ok && network.Contains(a.from) {
 		return surely
 	}

@@ -12,7 +12,7 @@ import (
 
 func TestLockout(t *testing.T) {
 	t.Parallel()
-	a := approach{
+	a := connection{
 		from: netip.MustParseAddr("10.0.0.5"), port: 22, macro: "SSH", service: "ssh",
 		sets: map[string]members{
 			"operators": {"10.0.0.0/24": false}, "others": {"10.1.0.0/16": false},
@@ -46,7 +46,7 @@ func TestLockout(t *testing.T) {
 		"out ACCEPT":                            false,
 		"group web":                             false,
 	} {
-		if got := a.open([]proxmox.FirewallRule{traffic.Rule(text)}, "DROP"); got != want {
+		if got := a.allowedBy([]proxmox.FirewallRule{traffic.Rule(text)}, "DROP"); got != want {
 			t.Errorf("%s: %t", text, got)
 		}
 	}
@@ -68,7 +68,7 @@ func TestLockout(t *testing.T) {
 			if policy == "DROP" {
 				rules = append(rules, traffic.Rule("in ACCEPT"))
 			}
-			if got := a.open(rules, policy); got != want {
+			if got := a.allowedBy(rules, policy); got != want {
 				t.Errorf("%s, then %s: %t", text, policy, got)
 			}
 		}
@@ -107,8 +107,8 @@ func TestLockoutOfTaggedPlans(t *testing.T) {
 			has = append(has, traffic.Rule(text))
 		}
 		open := true
-		for _, list := range c.results(has) {
-			open = open && c.shut(netip.MustParseAddr("10.0.0.5"), list) == ""
+		for _, list := range c.possibleRules(has) {
+			open = open && c.rulesBlockReason(netip.MustParseAddr("10.0.0.5"), list) == ""
 		}
 		if open != tc.open {
 			t.Errorf("%s: open is %t", tc.name, open)
@@ -134,10 +134,10 @@ func TestLockoutOfManagement(t *testing.T) {
 	} {
 		c := check{want: ruleset{sets: map[string]members{managementSet: {"10.0.0.0/24": false}}}}
 		rules := []proxmox.FirewallRule{traffic.Rule(text)}
-		if why := c.shut(netip.MustParseAddr("10.0.0.5"), rules); (why == "") != open {
+		if why := c.rulesBlockReason(netip.MustParseAddr("10.0.0.5"), rules); (why == "") != open {
 			t.Errorf("%s: a member is told %q", text, why)
 		}
-		if why := c.shut(netip.MustParseAddr("10.0.1.5"), rules); why == "" {
+		if why := c.rulesBlockReason(netip.MustParseAddr("10.0.1.5"), rules); why == "" {
 			t.Errorf("%s: who is no member is let in", text)
 		}
 	}
@@ -188,12 +188,12 @@ func TestMarker(t *testing.T) {
 	}
 }
 
-// TestOptionMoments checks that restrictive changes are early and permissive ones late.
-func TestOptionMoments(t *testing.T) {
+// TestOptionPhases checks that restrictive changes are early and permissive ones late.
+func TestOptionPhases(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		key, value string
-		want       moment
+		want       phase
 	}{
 		{"macfilter", "1", early},
 		{"macfilter", "0", late},
@@ -208,7 +208,7 @@ func TestOptionMoments(t *testing.T) {
 		{"tcpflags", "1", early},
 		{"nf_conntrack_allow_invalid", "1", late},
 	} {
-		if got := optionOf(tc.key).moment(tc.value); got != tc.want {
+		if got := optionOf(tc.key).phase(tc.value); got != tc.want {
 			t.Errorf("%s = %q is due at %d, not %d", tc.key, tc.value, got, tc.want)
 		}
 	}

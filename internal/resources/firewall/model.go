@@ -170,13 +170,13 @@ const filterSet = "ipfilter-"
 func (m model) ruleset() ruleset {
 	want := ruleset{
 		managed: !m.Rules.IsNull(), options: map[string]string{},
-		sets: map[string]members{}, aliases: map[string]string{}, comment: plainComment(m.Comment.ValueString()), comments: knownTexts(m.Comments),
+		sets: map[string]members{}, aliases: map[string]string{}, comment: normalizeComment(m.Comment.ValueString()), comments: knownTexts(m.Comments),
 	}
 	for key, comment := range want.comments {
-		want.comments[key] = plainComment(comment)
+		want.comments[key] = normalizeComment(comment)
 	}
 	for _, each := range m.ruleModels() {
-		want.rules = append(want.rules, plainRule(m.marker().put(each.rule())))
+		want.rules = append(want.rules, normalizeRule(m.marker().put(each.rule())))
 	}
 	configured := m.Options.Attributes()
 	for _, o := range options {
@@ -185,7 +185,7 @@ func (m model) ruleset() ruleset {
 		}
 	}
 	for name, address := range knownTexts(m.Aliases) {
-		want.aliases[name] = plainNetwork(address)
+		want.aliases[name] = normalizeNetwork(address)
 	}
 	for prefix, sets := range map[string]types.Map{"": m.IPSets, filterSet: m.Spoofing} {
 		for name, value := range sets.Elements() {
@@ -222,7 +222,7 @@ func membersOf(value attr.Value) members {
 	found := members{}
 	for _, text := range textsOf(value) {
 		address, except := strings.CutPrefix(text, "!")
-		found[plainNetwork(address)] = except
+		found[normalizeNetwork(address)] = except
 	}
 	return found
 }
@@ -239,36 +239,36 @@ func textsOf(value attr.Value) []string {
 	return texts
 }
 
-// take copies a firewall's actual content into the attributes that the model manages: options that
+// refresh copies a firewall's actual content into the attributes that the model manages: options that
 // are not null, and sets and aliases by name. Unchanged values keep their spelling.
-func (m *model) take(had, has ruleset) {
+func (m *model) refresh(had, has ruleset) {
 	if has.managed && !slices.Equal(had.rules, has.rules) {
-		m.takeRules(had.rules, has.rules)
+		m.refreshRules(had.rules, has.rules)
 	}
 	if !m.Options.IsNull() {
-		m.takeOptions(has.options)
+		m.refreshOptions(has.options)
 	}
 	if !m.Aliases.IsNull() {
-		m.Aliases = renewed(types.StringType, m.Aliases, had.aliases, has.aliases, textValue, sameText)
+		m.Aliases = refreshedMap(types.StringType, m.Aliases, had.aliases, has.aliases, textValue, sameText)
 	}
 	if !m.Comments.IsNull() {
-		m.Comments = renewed(types.StringType, m.Comments, had.comments, has.comments, textValue, sameText)
+		m.Comments = refreshedMap(types.StringType, m.Comments, had.comments, has.comments, textValue, sameText)
 	}
 	ordinary, filters := has.byKind()
 	hadOrdinary, hadFilters := had.byKind()
 	if !m.IPSets.IsNull() {
-		m.IPSets = renewed(membersType, m.IPSets, hadOrdinary, ordinary, members.value, maps.Equal[members, members])
+		m.IPSets = refreshedMap(membersType, m.IPSets, hadOrdinary, ordinary, members.value, maps.Equal[members, members])
 	}
 	if !m.Spoofing.IsNull() {
-		m.Spoofing = renewed(membersType, m.Spoofing, hadFilters, filters, members.value, maps.Equal[members, members])
+		m.Spoofing = refreshedMap(membersType, m.Spoofing, hadFilters, filters, members.value, maps.Equal[members, members])
 	}
 	if m.whole || had.comment != "" {
 		m.Comment = tfbase.TextOrNull(has.comment)
 	}
 }
 
-// renewed returns a map of the actual values, in which unchanged values keep their spelling.
-func renewed[T any](of attr.Type, m types.Map, had, has map[string]T, value func(T) attr.Value, same func(a, b T) bool) types.Map {
+// refreshedMap returns a map of the actual values, in which unchanged values keep their spelling.
+func refreshedMap[T any](of attr.Type, m types.Map, had, has map[string]T, value func(T) attr.Value, same func(a, b T) bool) types.Map {
 	if maps.EqualFunc(had, has, same) {
 		return m
 	}
@@ -282,8 +282,8 @@ func renewed[T any](of attr.Type, m types.Map, had, has map[string]T, value func
 	return types.MapValueMust(of, values)
 }
 
-// takeRules copies the actual rules into the model. Unchanged rules keep their spelling.
-func (m *model) takeRules(had, has []proxmox.FirewallRule) {
+// refreshRules copies the actual rules into the model. Unchanged rules keep their spelling.
+func (m *model) refreshRules(had, has []proxmox.FirewallRule) {
 	spelled, values := m.Rules.Elements(), make([]attr.Value, len(has))
 	before := positions(had)
 	for i, rule := range has {
@@ -296,8 +296,8 @@ func (m *model) takeRules(had, has []proxmox.FirewallRule) {
 	m.Rules = types.ListValueMust(ruleType, values)
 }
 
-// takeOptions copies the actual values of the options that the model manages.
-func (m *model) takeOptions(has map[string]string) {
+// refreshOptions copies the actual values of the options that the model manages.
+func (m *model) refreshOptions(has map[string]string) {
 	values := m.Options.Attributes()
 	for _, o := range options {
 		if m.whole || !values[o.name].IsNull() && o.pve(values[o.name]) != has[o.key] {
@@ -337,8 +337,8 @@ func (r ruleset) byKind() (ordinary, filters map[string]members) {
 	return ordinary, filters
 }
 
-// all makes the model manage every attribute, for an import.
-func (m *model) all() {
+// manageAll makes the model manage every attribute, for an import.
+func (m *model) manageAll() {
 	m.whole = true
 	m.Options = noOptions
 	m.Rules = types.ListValueMust(ruleType, nil)
@@ -350,7 +350,7 @@ func (m *model) all() {
 
 // trim sets the empty attributes of an imported model to null.
 func (m *model) trim() {
-	if none(m.Options.Attributes()) {
+	if allNull(m.Options.Attributes()) {
 		m.Options = types.ObjectNull(optionTypes)
 	}
 	if len(m.Rules.Elements()) == 0 {
@@ -363,8 +363,8 @@ func (m *model) trim() {
 	}
 }
 
-// expect adds names that could not be removed to the model, so that the next plan removes them.
-func (m *model) expect(ctx context.Context, names []proxmox.FirewallName) {
+// addKept adds names that could not be removed to the model, so that the next plan removes them.
+func (m *model) addKept(ctx context.Context, names []proxmox.FirewallName) {
 	for _, name := range names {
 		nic, filters := strings.CutPrefix(name.Name, filterSet)
 		switch {
@@ -387,8 +387,8 @@ func withElement(ctx context.Context, m types.Map, key string, value attr.Value)
 	return types.MapValueMust(value.Type(ctx), elements)
 }
 
-// unlessEmpty resets to null the maps that [model.expect] added, if they are now empty.
-func (m *model) unlessEmpty(before model) {
+// restoreNulls resets to null the maps that [model.addKept] added, if they are now empty.
+func (m *model) restoreNulls(before model) {
 	for each, was := range map[*types.Map]types.Map{&m.IPSets: before.IPSets, &m.Aliases: before.Aliases, &m.Spoofing: before.Spoofing} {
 		if was.IsNull() && len(each.Elements()) == 0 {
 			*each = was
@@ -396,7 +396,7 @@ func (m *model) unlessEmpty(before model) {
 	}
 }
 
-func none(values map[string]attr.Value) bool {
+func allNull(values map[string]attr.Value) bool {
 	for _, value := range values {
 		if !value.IsNull() {
 			return false
@@ -405,8 +405,8 @@ func none(values map[string]attr.Value) bool {
 	return true
 }
 
-// names returns the sorted names of the sets.
-func (r ruleset) names() []string { return slices.Sorted(maps.Keys(r.sets)) }
+// setNames returns the sorted names of the sets.
+func (r ruleset) setNames() []string { return slices.Sorted(maps.Keys(r.sets)) }
 
 // equal reports whether the actual ruleset matches want. Options and a group comment that want does
 // not set are ignored.

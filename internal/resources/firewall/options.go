@@ -15,7 +15,7 @@ import (
 type valueKind int
 
 const (
-	truth valueKind = iota
+	boolean valueKind = iota
 	number
 	text
 )
@@ -26,14 +26,14 @@ type option struct {
 	name, key string
 	kind      valueKind
 	scopes    []proxmox.FirewallKind
-	// usual is PVE's default.
-	usual string
-	// closed is the more restrictive value of a boolean option, or "" if neither is.
-	closed string
-	// words are the valid values of a string; least and most are the limits of a number.
-	words       []string
-	least, most int64
-	about       string
+	// defaultValue is PVE's default.
+	defaultValue string
+	// restrictive is the more restrictive value of a boolean option, or "" if neither is.
+	restrictive string
+	// values are the valid values of a string; least and most are the limits of a number.
+	values           []string
+	minimum, maximum int64
+	description      string
 }
 
 var (
@@ -50,35 +50,35 @@ const keyEnable = "enable"
 
 // options lists PVE's firewall options, taken from its API schema.
 var options = []option{
-	{name: "enabled", key: keyEnable, scopes: everywhere, about: "Whether the firewall is enabled. A guest's firewall takes effect only if the cluster's is enabled too, and only on network devices with `firewall = " +
+	{name: "enabled", key: keyEnable, scopes: everywhere, description: "Whether the firewall is enabled. A guest's firewall takes effect only if the cluster's is enabled too, and only on network devices with `firewall = " +
 		"true`. Defaults to `false` for guests and the cluster, and to `true` for nodes."},
-	{name: "policy_in", key: "policy_in", kind: text, scopes: slices.Concat(guests, cluster), usual: "DROP", words: policies, about: "The action for incoming traffic that no rule matches. Defaults to `DROP`."},
-	{name: "policy_out", key: "policy_out", kind: text, scopes: slices.Concat(guests, cluster), usual: "ACCEPT", words: policies, about: "The action for outgoing traffic that no rule matches. Defaults to `ACCEPT`."},
-	{name: "policy_forward", key: "policy_forward", kind: text, scopes: cluster, usual: "ACCEPT", words: []string{"ACCEPT", "DROP"}, about: "The action for forwarded traffic that no rule matches. Defaults to `ACCEPT`."},
-	{name: "dhcp", key: "dhcp", scopes: guests, usual: "0", closed: "0", about: "Whether to allow DHCP regardless of the rules. Defaults to `false`."},
-	{name: "ndp", key: "ndp", scopes: slices.Concat(guests, nodes), usual: "1", closed: "0", about: "Whether to allow IPv6 neighbor discovery (NDP) regardless of the rules."},
-	{name: "radv", key: "radv", scopes: guests, usual: "0", closed: "0", about: "Whether the guest may send IPv6 router advertisements. Defaults to `false`."},
-	{name: "mac_filter", key: "macfilter", scopes: guests, usual: "1", closed: "1", about: "Whether to drop frames whose source MAC address is not that of the network device. Defaults to `true`."},
-	{name: "ip_filter", key: "ipfilter", scopes: guests, usual: "0", closed: "1", about: "Whether to restrict each network device to its link-local address and the source addresses in its IP set `ipfilter-netN`. See `spoof_protection` for single devices."},
-	{name: "log_level_in", key: "log_level_in", kind: text, scopes: slices.Concat(guests, nodes), words: logLevels, about: "The log level for incoming traffic that the policy blocks."},
-	{name: "log_level_out", key: "log_level_out", kind: text, scopes: slices.Concat(guests, nodes), words: logLevels, about: "The log level for outgoing traffic that the policy blocks."},
-	{name: "log_level_forward", key: "log_level_forward", kind: text, scopes: nodes, words: logLevels, about: "The log level for forwarded traffic that the policy blocks."},
-	{name: "no_smurfs", key: "nosmurfs", scopes: nodes, usual: "1", closed: "1", about: "Whether to drop packets with a broadcast source address (SMURFS filter). Defaults to `true`."},
-	{name: "smurf_log_level", key: "smurf_log_level", kind: text, scopes: nodes, words: logLevels, about: "The log level of the SMURFS filter."},
-	{name: "tcp_flags", key: "tcpflags", scopes: nodes, usual: "0", closed: "1", about: "Whether to drop packets with illegal combinations of TCP flags. Defaults to `false`."},
-	{name: "tcp_flags_log_level", key: "tcp_flags_log_level", kind: text, scopes: nodes, words: logLevels, about: "The log level of the TCP flags filter."},
-	{name: "conntrack_max", key: "nf_conntrack_max", kind: number, scopes: nodes, least: 32768, about: "The maximum number of tracked connections. Defaults to `262144`."},
-	{name: "conntrack_tcp_timeout_established_seconds", key: "nf_conntrack_tcp_timeout_established", kind: number, scopes: nodes, least: 7875, about: "The conntrack timeout of an established connection, in seconds. Defaults to `432000`."},
-	{name: "conntrack_tcp_timeout_syn_recv_seconds", key: "nf_conntrack_tcp_timeout_syn_recv", kind: number, scopes: nodes, least: 30, most: 60, about: "The conntrack timeout of a half-open connection (SYN received), in seconds. Defaults to `60`."},
-	{name: "conntrack_allow_invalid", key: "nf_conntrack_allow_invalid", scopes: nodes, usual: "0", closed: "0", about: "Whether to allow packets that connection tracking marks as invalid. Defaults to `false`."},
-	{name: "conntrack_helpers", key: "nf_conntrack_helpers", kind: text, scopes: nodes, about: "The conntrack helpers to enable, separated by commas: `amanda`, `ftp`, `irc`, `netbios-ns`, `pptp`, `sane`, `sip`, `snmp`, `tftp`."},
-	{name: "log_conntrack", key: "log_nf_conntrack", scopes: nodes, about: "Whether to log connection tracking. Defaults to `false`."},
-	{name: "synflood_protection", key: "protection_synflood", scopes: nodes, usual: "0", closed: "1", about: "Whether to enable SYN flood protection. Defaults to `false`."},
-	{name: "synflood_rate", key: "protection_synflood_rate", kind: number, scopes: nodes, about: "The new connections per second that SYN flood protection allows one source address. Defaults to `200`."},
-	{name: "synflood_burst", key: "protection_synflood_burst", kind: number, scopes: nodes, about: "The burst of new connections that SYN flood protection allows one source address. Defaults to `1000`."},
-	{name: "nftables", key: "nftables", scopes: nodes, about: "Whether the node uses the nftables-based firewall. Defaults to `false`."},
-	{name: "ebtables", key: "ebtables", scopes: cluster, usual: "1", closed: "1", about: "Whether the nodes also filter Ethernet frames with ebtables. Defaults to `true`."},
-	{name: "log_rate_limit", key: "log_ratelimit", kind: text, scopes: cluster, about: "The rate limit of the firewall log, in Proxmox VE's format, such as `enable=1,rate=2/second,burst=5`."},
+	{name: "policy_in", key: "policy_in", kind: text, scopes: slices.Concat(guests, cluster), defaultValue: "DROP", values: policies, description: "The action for incoming traffic that no rule matches. Defaults to `DROP`."},
+	{name: "policy_out", key: "policy_out", kind: text, scopes: slices.Concat(guests, cluster), defaultValue: "ACCEPT", values: policies, description: "The action for outgoing traffic that no rule matches. Defaults to `ACCEPT`."},
+	{name: "policy_forward", key: "policy_forward", kind: text, scopes: cluster, defaultValue: "ACCEPT", values: []string{"ACCEPT", "DROP"}, description: "The action for forwarded traffic that no rule matches. Defaults to `ACCEPT`."},
+	{name: "dhcp", key: "dhcp", scopes: guests, defaultValue: "0", restrictive: "0", description: "Whether to allow DHCP regardless of the rules. Defaults to `false`."},
+	{name: "ndp", key: "ndp", scopes: slices.Concat(guests, nodes), defaultValue: "1", restrictive: "0", description: "Whether to allow IPv6 neighbor discovery (NDP) regardless of the rules."},
+	{name: "radv", key: "radv", scopes: guests, defaultValue: "0", restrictive: "0", description: "Whether the guest may send IPv6 router advertisements. Defaults to `false`."},
+	{name: "mac_filter", key: "macfilter", scopes: guests, defaultValue: "1", restrictive: "1", description: "Whether to drop frames whose source MAC address is not that of the network device. Defaults to `true`."},
+	{name: "ip_filter", key: "ipfilter", scopes: guests, defaultValue: "0", restrictive: "1", description: "Whether to restrict each network device to its link-local address and the source addresses in its IP set `ipfilter-netN`. See `spoof_protection` for single devices."},
+	{name: "log_level_in", key: "log_level_in", kind: text, scopes: slices.Concat(guests, nodes), values: logLevels, description: "The log level for incoming traffic that the policy blocks."},
+	{name: "log_level_out", key: "log_level_out", kind: text, scopes: slices.Concat(guests, nodes), values: logLevels, description: "The log level for outgoing traffic that the policy blocks."},
+	{name: "log_level_forward", key: "log_level_forward", kind: text, scopes: nodes, values: logLevels, description: "The log level for forwarded traffic that the policy blocks."},
+	{name: "no_smurfs", key: "nosmurfs", scopes: nodes, defaultValue: "1", restrictive: "1", description: "Whether to drop packets with a broadcast source address (SMURFS filter). Defaults to `true`."},
+	{name: "smurf_log_level", key: "smurf_log_level", kind: text, scopes: nodes, values: logLevels, description: "The log level of the SMURFS filter."},
+	{name: "tcp_flags", key: "tcpflags", scopes: nodes, defaultValue: "0", restrictive: "1", description: "Whether to drop packets with illegal combinations of TCP flags. Defaults to `false`."},
+	{name: "tcp_flags_log_level", key: "tcp_flags_log_level", kind: text, scopes: nodes, values: logLevels, description: "The log level of the TCP flags filter."},
+	{name: "conntrack_max", key: "nf_conntrack_max", kind: number, scopes: nodes, minimum: 32768, description: "The maximum number of tracked connections. Defaults to `262144`."},
+	{name: "conntrack_tcp_timeout_established_seconds", key: "nf_conntrack_tcp_timeout_established", kind: number, scopes: nodes, minimum: 7875, description: "The conntrack timeout of an established connection, in seconds. Defaults to `432000`."},
+	{name: "conntrack_tcp_timeout_syn_recv_seconds", key: "nf_conntrack_tcp_timeout_syn_recv", kind: number, scopes: nodes, minimum: 30, maximum: 60, description: "The conntrack timeout of a half-open connection (SYN received), in seconds. Defaults to `60`."},
+	{name: "conntrack_allow_invalid", key: "nf_conntrack_allow_invalid", scopes: nodes, defaultValue: "0", restrictive: "0", description: "Whether to allow packets that connection tracking marks as invalid. Defaults to `false`."},
+	{name: "conntrack_helpers", key: "nf_conntrack_helpers", kind: text, scopes: nodes, description: "The conntrack helpers to enable, separated by commas: `amanda`, `ftp`, `irc`, `netbios-ns`, `pptp`, `sane`, `sip`, `snmp`, `tftp`."},
+	{name: "log_conntrack", key: "log_nf_conntrack", scopes: nodes, description: "Whether to log connection tracking. Defaults to `false`."},
+	{name: "synflood_protection", key: "protection_synflood", scopes: nodes, defaultValue: "0", restrictive: "1", description: "Whether to enable SYN flood protection. Defaults to `false`."},
+	{name: "synflood_rate", key: "protection_synflood_rate", kind: number, scopes: nodes, description: "The new connections per second that SYN flood protection allows one source address. Defaults to `200`."},
+	{name: "synflood_burst", key: "protection_synflood_burst", kind: number, scopes: nodes, description: "The burst of new connections that SYN flood protection allows one source address. Defaults to `1000`."},
+	{name: "nftables", key: "nftables", scopes: nodes, description: "Whether the node uses the nftables-based firewall. Defaults to `false`."},
+	{name: "ebtables", key: "ebtables", scopes: cluster, defaultValue: "1", restrictive: "1", description: "Whether the nodes also filter Ethernet frames with ebtables. Defaults to `true`."},
+	{name: "log_rate_limit", key: "log_ratelimit", kind: text, scopes: cluster, description: "The rate limit of the firewall log, in Proxmox VE's format, such as `enable=1,rate=2/second,burst=5`."},
 }
 
 // optionTypes maps each option's attribute name to its type.
@@ -101,7 +101,7 @@ var noOptions = func() types.Object {
 
 func (o option) attributeType() attr.Type {
 	switch o.kind {
-	case truth:
+	case boolean:
 		return types.BoolType
 	case number:
 		return types.Int64Type
@@ -133,7 +133,7 @@ func (o option) pve(value attr.Value) string {
 // be enabled until a given time, which PVE then stores instead of 1.
 func (o option) attribute(value string) attr.Value {
 	switch o.kind {
-	case truth:
+	case boolean:
 		if value == "" {
 			return types.BoolNull()
 		}
@@ -162,8 +162,8 @@ func optionOf(key string) option {
 	return option{key: key}
 }
 
-// inForce reports whether a firewall with these options is active.
-func inForce(kind proxmox.FirewallKind, values map[string]string) bool {
+// isActive reports whether a firewall with these options is active.
+func isActive(kind proxmox.FirewallKind, values map[string]string) bool {
 	switch value := values[keyEnable]; {
 	case kind == proxmox.FirewallGroup:
 		return true
@@ -174,31 +174,31 @@ func inForce(kind proxmox.FirewallKind, values map[string]string) bool {
 	}
 }
 
-// moment is the phase of an update in which a change is applied, relative to the rules.
-type moment int
+// phase is the phase of an update in which a change is applied, relative to the rules.
+type phase int
 
 const (
 	// early is for changes that allow less, turning for those that decide after the rules, and late
 	// for those that allow more.
-	early moment = iota
+	early phase = iota
 	turning
 	late
 )
 
-// always lists all phases.
-var always = []moment{early, turning, late}
+// allPhases lists all phases.
+var allPhases = []phase{early, turning, late}
 
-// moment returns the phase in which to change the option to a value. "" is PVE's default.
-func (o option) moment(value string) moment {
-	value = cmp.Or(value, o.usual)
+// phase returns the phase in which to change the option to a value. "" is PVE's default.
+func (o option) phase(value string) phase {
+	value = cmp.Or(value, o.defaultValue)
 	switch {
-	case o.closed == "":
+	case o.restrictive == "":
 		return turning
-	case value == o.closed:
+	case value == o.restrictive:
 		return early
 	}
 	return late
 }
 
-// in reports whether the option exists for a kind of firewall.
-func (o option) in(kind proxmox.FirewallKind) bool { return slices.Contains(o.scopes, kind) }
+// appliesTo reports whether the option exists for a kind of firewall.
+func (o option) appliesTo(kind proxmox.FirewallKind) bool { return slices.Contains(o.scopes, kind) }

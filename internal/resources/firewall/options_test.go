@@ -19,9 +19,9 @@ type parameter struct {
 	Maximum *int64   `json:"maximum"`
 }
 
-// TestOptionsArePVEs compares the table with PVE's API schema: no option is missing, and limits and
+// TestOptionsMatchAPISchema compares the table with PVE's API schema: no option is missing, and limits and
 // enum values match.
-func TestOptionsArePVEs(t *testing.T) {
+func TestOptionsMatchAPISchema(t *testing.T) {
 	t.Parallel()
 	paths := map[string]proxmox.FirewallKind{
 		"/cluster/firewall/options": proxmox.FirewallCluster, "/nodes/{node}/firewall/options": proxmox.FirewallNode,
@@ -43,18 +43,18 @@ func TestOptionsArePVEs(t *testing.T) {
 
 func compare(t *testing.T, name string, o option, kind proxmox.FirewallKind, p parameter) {
 	t.Helper()
-	if !o.in(kind) {
+	if !o.appliesTo(kind) {
 		t.Errorf("%s is missing", name)
 		return
 	}
 	isText := p.Type == "string"
-	if isText != (o.kind == text) || p.Type == "boolean" && o.kind != truth {
+	if isText != (o.kind == text) || p.Type == "boolean" && o.kind != boolean {
 		t.Errorf("%s is a %s", name, p.Type)
 	}
-	if p.Enum != nil && !slices.Equal(slices.Sorted(slices.Values(p.Enum)), slices.Sorted(slices.Values(o.words))) {
-		t.Errorf("%s is one of %v, not of %v", name, p.Enum, o.words)
+	if p.Enum != nil && !slices.Equal(slices.Sorted(slices.Values(p.Enum)), slices.Sorted(slices.Values(o.values))) {
+		t.Errorf("%s is one of %v, not of %v", name, p.Enum, o.values)
 	}
-	if o.kind == number && (bound(p.Minimum) != strconv.FormatInt(o.least, 10) || bound(p.Maximum) != strconv.FormatInt(o.most, 10)) {
+	if o.kind == number && (bound(p.Minimum) != strconv.FormatInt(o.minimum, 10) || bound(p.Maximum) != strconv.FormatInt(o.maximum, 10)) {
 		t.Errorf("%s is from %s to %s", name, bound(p.Minimum), bound(p.Maximum))
 	}
 }

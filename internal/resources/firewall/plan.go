@@ -15,9 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// SpareConfig leaves a generated configuration unchanged, because a firewall's state contains no
+// OmitDefaults leaves a generated configuration unchanged, because a firewall's state contains no
 // redundant values.
-func (r *Resource) SpareConfig(context.Context, *tfsdk.State, *diag.Diagnostics) {}
+func (r *Resource) OmitDefaults(context.Context, *tfsdk.State, *diag.Diagnostics) {}
 
 // ModifyPlan plans the configured values and runs the checks that are possible before apply. An
 // empty plan makes no API call.
@@ -41,9 +41,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.state != nil {
 		d.diags.Append(req.State.Get(ctx, &d.before)...)
 		inherited, _ := tfbase.GetPrivate[[]string](ctx, req.Private, privateInherited, d.diags)
-		d.keepInherited(d.wanted.silentOn(inherited))
+		d.keepInherited(d.wanted.unconfigured(inherited))
 	}
-	want := d.settle(ctx)
+	want := d.finalize(ctx)
 	if d.diags.HasError() {
 		return
 	}
@@ -111,9 +111,9 @@ func (d *draft) keepInherited(names []string) {
 	}
 }
 
-// settle completes the plan and returns the desired ruleset. Values that are equivalent to those in
+// finalize completes the plan and returns the desired ruleset. Values that are equivalent to those in
 // the state keep the state's spelling.
-func (d *draft) settle(ctx context.Context) ruleset {
+func (d *draft) finalize(ctx context.Context) ruleset {
 	want, was := d.wanted.ruleset(), d.before.ruleset()
 	d.plan["id"] = tftypes.NewValue(tftypes.String, tftypes.UnknownValue)
 	scope, known := d.wanted.scope(ctx, d.diags)

@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestNode checks a node's firewall, and that the plan warns if it may lock the provider out.
-func TestNode(t *testing.T) {
+// TestNodeFirewall checks a node's firewall, and that the plan warns if it may lock the provider out.
+func TestNodeFirewall(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	const at = "/nodes/pve2/firewall"
@@ -39,7 +39,7 @@ func TestNode(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "may lock the provider out", "port 8006 for 127.0.0.1")
+	diagnostics.Warnings().WantContains(t, "may lock the provider out", "port 8006 for 127.0.0.1")
 	shut["accept_lockout_risk"] = true
 	if _, diagnostics := firewall.Plan(t, shares(object{"node": "pve2"}, shut)); len(diagnostics) != 0 {
 		t.Errorf("an accepted risk is warned of: %s", diagnostics)
@@ -54,9 +54,9 @@ func TestNode(t *testing.T) {
 	wantOptions(t, lab.Hand, at, map[string]string{})
 }
 
-// TestCluster checks that the cluster's firewall is not enabled if that would lock the provider
+// TestClusterFirewallPreventsLockout checks that the cluster's firewall is not enabled if that would lock the provider
 // out. The check uses the resulting list, including manually created rules.
-func TestCluster(t *testing.T) {
+func TestClusterFirewallPreventsLockout(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	const at, lockout = "/cluster/firewall", "The cluster's firewall would lock the provider out"
@@ -69,7 +69,7 @@ func TestCluster(t *testing.T) {
 	firewall := lab.Manage(t, "proxmox_firewall")
 	wantRefused(t, lab, firewall, on(object{"rules": []any{port("22", nil)}}), lockout, "8006 from 127.0.0.1")
 	wantRefused(t, lab, firewall, on(nil), lockout)
-	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: at + "/rules", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: at + "/rules", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	wantRefused(t, lab, firewall, on(nil), "check whether the cluster's firewall locks the provider out", "no answer")
 	mend()
 	plan, diagnostics := firewall.Plan(t, on(object{"rules": []any{port("22", object{"source": protocol.Unknown})}}))
@@ -98,9 +98,9 @@ func TestCluster(t *testing.T) {
 	wantOptions(t, lab.Hand, at, map[string]string{})
 }
 
-// TestGroup checks that a security group is deleted with the resource that created it unless it
+// TestSecurityGroupOwnership checks that a security group is deleted with the resource that created it unless it
 // contains other rules, and is recreated if it is gone.
-func TestGroup(t *testing.T) {
+func TestSecurityGroupOwnership(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	const at = "/cluster/firewall/groups/web"
@@ -130,7 +130,7 @@ func TestGroup(t *testing.T) {
 
 	apply(t, firewall, config("two", "80"))
 	byHand(t, lab.Hand, http.MethodPost, at, byhand.Params{"type": "in", "action": "DROP", "comment": "theirs"})
-	firewall.Apply(t, nil).Says(t, "The security group web was not deleted", "rules that this resource does not manage")
+	firewall.Apply(t, nil).WantContains(t, "The security group web was not deleted", "rules that this resource does not manage")
 	if rules() != "[theirs]" {
 		t.Errorf("the rules' comments are %s", rules())
 	}
@@ -158,15 +158,15 @@ func TestGroup(t *testing.T) {
 	wantEmpty(t, lab, imported, shares(group, object{"comment": "two"}))
 }
 
-// TestBrokenGroup checks that a new security group whose rules could not be written is not left
+// TestBrokenGroupIsRolledBack checks that a new security group whose rules could not be written is not left
 // behind untracked.
-func TestBrokenGroup(t *testing.T) {
+func TestBrokenGroupIsRolledBack(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	config := shares(object{"security_group": "web"}, object{"rules": []any{port("80", nil)}})
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/cluster/firewall/groups/web", Status: http.StatusInternalServerError, Text: "no, and no"})
-	firewall.Apply(t, config).Says(t, "create the firewall of security_group/web", "no, and no")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/cluster/firewall/groups/web", Status: http.StatusInternalServerError, Text: "no, and no"})
+	firewall.Apply(t, config).WantContains(t, "create the firewall of security_group/web", "no, and no")
 	if groups := namesOf(t, lab.Hand, "/cluster/firewall/groups", "group"); len(groups) > 0 || firewall.State != nil {
 		t.Errorf("left is %v; the state is %v", groups, firewall.State)
 	}

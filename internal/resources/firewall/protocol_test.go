@@ -21,8 +21,8 @@ func newLab(t *testing.T) *protocol.Lab {
 
 func uidOf(vmid int) string { return fmt.Sprintf("4b0f2c9a-5f5e-4f55-9a9b-%012d", vmid) }
 
-// ours creates a VM on pve2 with the provider's marker.
-func ours(t testing.TB, lab *protocol.Lab, vmid int, net0 string) {
+// createManagedVM creates a VM on pve2 with the provider's marker.
+func createManagedVM(t testing.TB, lab *protocol.Lab, vmid int, net0 string) {
 	t.Helper()
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", vmid, byhand.Params{
 		"net0": net0, "description": fmt.Sprintf("terraform-proxmox-uid=%s/%d", uidOf(vmid), vmid),
@@ -81,17 +81,17 @@ func wantRefused(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config o
 	if len(diagnostics.Errors()) == 0 || fmt.Sprint(r.State) != state {
 		t.Errorf("it is not refused: %v", r.State)
 	}
-	diagnostics.Says(t, words...)
+	diagnostics.WantContains(t, words...)
 	if n := mutations(lab.Counters().Snapshot().Sub(before).Requests); n > 0 {
 		t.Errorf("%d calls changed a firewall", n)
 	}
 }
 
-// TestGuest covers every feature of a guest's firewall.
-func TestGuest(t *testing.T) {
+// TestVMFirewall covers every feature of a guest's firewall.
+func TestVMFirewall(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	before := of(20000, object{
 		"options":          object{"enabled": true, "policy_in": "DROP", "dhcp": true, "log_level_in": "info"},
@@ -159,8 +159,8 @@ func sorted(texts []string) []string {
 	return texts
 }
 
-// TestContainer checks a container, whose marker is also in its description.
-func TestContainer(t *testing.T) {
+// TestContainerFirewall checks a container, whose marker is also in its description.
+func TestContainerFirewall(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
@@ -177,7 +177,7 @@ func TestContainer(t *testing.T) {
 	if len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "The firewall of container/20005 does not filter net0")
+	diagnostics.Warnings().WantContains(t, "The firewall of container/20005 does not filter net0")
 	wantRules(t, lab.Hand, at, "in ACCEPT HTTPS net0")
 	wantEmpty(t, lab, firewall, config)
 	apply(t, firewall, nil)
@@ -185,9 +185,9 @@ func TestContainer(t *testing.T) {
 	wantOptions(t, lab.Hand, at, map[string]string{})
 }
 
-// TestStrangers checks that unmanaged guests are left alone, even one that has taken the VMID of a
+// TestUnmanagedGuestsAreLeftAlone checks that unmanaged guests are left alone, even one that has taken the VMID of a
 // managed guest.
-func TestStrangers(t *testing.T) {
+func TestUnmanagedGuestsAreLeftAlone(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 20001, byhand.Params{"name": "somebody"}))
@@ -202,7 +202,7 @@ func TestStrangers(t *testing.T) {
 		}
 	}
 
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{allow(nil)}})
 	apply(t, firewall, config)
 	lost, diagnostics := lab.Import(t, "proxmox_firewall", "vm/20000", nil)
@@ -218,23 +218,23 @@ func TestStrangers(t *testing.T) {
 	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/options", byhand.Params{"enable": 1, "policy_in": "REJECT"})
 	lab.NextRun(t)
 	wantRefused(t, lab, firewall, of(20000, object{"options": object{"enabled": false}}), "update the firewall of vm/20000", "is not managed by this provider")
-	lost.Apply(t, nil).Says(t, "The firewall of vm/20000 was not reset")
+	lost.Apply(t, nil).WantContains(t, "The firewall of vm/20000 was not reset")
 	if lost.State != nil {
 		t.Errorf("it is kept: %v", lost.State)
 	}
-	firewall.Refresh(t).Says(t, "The firewall of vm/20000 is gone: another guest has its VMID")
+	firewall.Refresh(t).WantContains(t, "The firewall of vm/20000 is gone: another guest has its VMID")
 	if firewall.State != nil {
 		t.Errorf("it is kept: %v", firewall.State)
 	}
 	wantOptions(t, lab.Hand, at(20000), theirs)
 }
 
-// TestGoneGuest checks that the firewall of a deleted guest is removed from the state, and that
+// TestDeletedGuestLeavesState checks that the firewall of a deleted guest is removed from the state, and that
 // destroying it succeeds.
-func TestGoneGuest(t *testing.T) {
+func TestDeletedGuestLeavesState(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	refreshed, destroyed := lab.Manage(t, "proxmox_firewall"), lab.Manage(t, "proxmox_firewall")
 	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{allow(nil)}})
 	apply(t, refreshed, config)
@@ -247,41 +247,41 @@ func TestGoneGuest(t *testing.T) {
 	}
 }
 
-// TestNodeAway checks that any online node can serve a guest's firewall, and that the state is kept
+// TestReadWithNodeOffline checks that any online node can serve a guest's firewall, and that the state is kept
 // if none can.
-func TestNodeAway(t *testing.T) {
+func TestReadWithNodeOffline(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{allow(nil)}})
 	apply(t, firewall, config)
 	protocol.Must(t, lab.Faults().NodeOffline("pve2"))
 	wantEmpty(t, lab, firewall, config)
-	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	lab.NextRun(t)
-	firewall.Refresh(t).Errors().Says(t, "read the firewall of vm/20000", "no answer")
+	firewall.Refresh(t).Errors().WantContains(t, "read the firewall of vm/20000", "no answer")
 	mend()
 	protocol.Must(t, lab.Faults().NodeOffline("pve3"))
 	lab.NextRun(t)
-	firewall.Refresh(t).Says(t, "no reachable node has quorum")
+	firewall.Refresh(t).WantContains(t, "no reachable node has quorum")
 	if firewall.State == nil {
 		t.Error("it is forgotten")
 	}
 }
 
-// TestPlansTell checks the plan's diagnostics about rules, macros and network devices.
-func TestPlansTell(t *testing.T) {
+// TestPlanDiagnostics checks the plan's diagnostics about rules, macros and network devices.
+func TestPlanDiagnostics(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, "virtio,bridge=vmbr0")
+	createManagedVM(t, lab, 20000, "virtio,bridge=vmbr0")
 	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "ACCEPT"})
 	enabled := object{"enabled": true}
 	plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"options": enabled, "rules": []any{}}))
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "does not filter net0", "1 rule of vm/20000 will be removed")
+	diagnostics.Warnings().WantContains(t, "does not filter net0", "1 rule of vm/20000 will be removed")
 	for _, owned := range []object{
 		{"options": enabled, "ownership": "tagged", "tag": "mine", "rules": []any{}},
 		{"options": enabled, "rules": []any{allow(object{"enabled": false}), allow(nil)}},
@@ -297,18 +297,18 @@ func TestPlansTell(t *testing.T) {
 		if plan != nil {
 			t.Fatalf("%s is planned", macro)
 		}
-		diagnostics.Errors().Says(t, says)
+		diagnostics.Errors().WantContains(t, says)
 		if where := protocol.Path(diagnostics.Errors()[0]); where != "rules.1.macro" {
 			t.Errorf("%s is refused at %s", macro, where)
 		}
 	}
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: "/cluster/firewall/macros", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/cluster/firewall/macros", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	lab.NextRun(t)
 	plan, diagnostics = lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"rules": []any{allow(object{"macro": "Nope"})}}))
 	if plan == nil {
 		t.Error("macros that cannot be read refuse a plan")
 	}
-	diagnostics.Warnings().Says(t, "check the macros of the rules", "no answer")
+	diagnostics.Warnings().WantContains(t, "check the macros of the rules", "no answer")
 }
 
 // TestBrokenFirewall checks that a permanently failing call is reported, and that the next apply
@@ -326,15 +326,15 @@ func TestBrokenFirewall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t)
-			ours(t, lab, 20000, filtered)
+			createManagedVM(t, lab, 20000, filtered)
 			firewall := lab.Manage(t, "proxmox_firewall")
 			config := of(20000, object{
 				"options": object{"enabled": true}, "ip_sets": object{"admins": []any{"10.0.9.0/24"}}, "aliases": object{"monitor": "10.0.8.1"},
 				"rules": []any{port("22", object{"source": "+admins"}), allow(object{"source": "monitor"})},
 			})
 			fault.Status, fault.Text = http.StatusInternalServerError, "no, and no"
-			lab.Spoil(t, fault)
-			firewall.Apply(t, config).Errors().Says(t, "create the firewall of vm/20000", "no, and no")
+			lab.InjectFault(t, fault)
+			firewall.Apply(t, config).Errors().WantContains(t, "create the firewall of vm/20000", "no, and no")
 			if options := optionsOf(t, lab.Hand, at(20000)); options["enable"] == "1" && name != "a look" {
 				t.Error("a firewall without its rules is in force")
 			}

@@ -25,20 +25,20 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 
-	j.recall(ctx, req.Private)
+	j.load(ctx, req.Private)
 	// Set the identity even if the resource turns out to be gone: a CLI without identity support
 	// sent none.
 	j.setIdentity(ctx, state.identifier(j.scope), resp.Identity)
 	imported, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
 	if imported {
-		state.all()
+		state.manageAll()
 	}
 	before := state
-	state.expect(ctx, j.kept)
+	state.addKept(ctx, j.kept)
 	had := state.ruleset()
 	j.want = had
-	has, err := j.has(ctx, imported)
-	gone, stranger := lost(err)
+	has, err := j.readActual(ctx, imported)
+	gone, stranger := classifyGone(err)
 	switch {
 	case (gone || apierrors.IsNoQuorum(err)) && r.Data.KeepsState(ctx, &resp.Diagnostics):
 		return
@@ -55,12 +55,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if imported || len(j.kept) > 0 || !has.equal(had) {
-		state.take(had, has)
+		state.refresh(had, has)
 		if imported {
 			state.trim()
 			j.inherited = state.filled()
 		}
-		state.unlessEmpty(before)
+		state.restoreNulls(before)
 		state.ID = types.StringValue(state.identifier(j.scope))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 	}
@@ -71,9 +71,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // errNoGroup means that a security group was deleted.
 var errNoGroup = errors.New("the security group no longer exists")
 
-// lost reports whether an error means that the firewall's guest or group is gone, and whether an
+// classifyGone reports whether an error means that the firewall's guest or group is gone, and whether an
 // unmanaged guest now has the VMID.
-func lost(err error) (gone, stranger bool) {
+func classifyGone(err error) (gone, stranger bool) {
 	var refusal *proxmox.OwnershipError
 	switch {
 	case err == nil:
@@ -81,20 +81,20 @@ func lost(err error) (gone, stranger bool) {
 	case errors.Is(err, errNoGroup):
 		return true, false
 	case errors.As(err, &refusal):
-		return refusal.Ownership.Lost(), refusal.Ownership == proxmox.Stranger
+		return refusal.Ownership.Lost(), refusal.Ownership == proxmox.Unmanaged
 	}
 	return false, false
 }
 
-func isLost(err error) bool {
-	gone, _ := lost(err)
+func isGone(err error) bool {
+	gone, _ := classifyGone(err)
 	return gone
 }
 
-// has returns the actual content of the parts of the firewall that the state covers or, for an
+// readActual returns the actual content of the parts of the firewall that the state covers or, for an
 // import, of all parts.
-func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
-	if err := j.whereabouts(ctx, all); err != nil {
+func (j *job) readActual(ctx context.Context, all bool) (ruleset, error) {
+	if err := j.pickNode(ctx, all); err != nil {
 		return ruleset{}, err
 	}
 	var setComments map[string]string
@@ -104,37 +104,37 @@ func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 			return ruleset{}, err
 		}
 	}
-	_, err = j.client.Seek(ctx, func(ctx context.Context) (there bool, err error) {
+	_, err = j.client.FindWithQuorum(ctx, func(ctx context.Context) (there bool, err error) {
 		err = j.read(ctx)
-		return j.cur.group, err
+		return j.cur.groupExists, err
 	})
-	if apierrors.IsUnavailable(err) && j.scope.OfGuest() {
+	if apierrors.IsUnavailable(err) && j.scope.IsGuest() {
 		// The node is down, but the firewall file is cluster-wide.
-		err = sequence(ctx, j.elsewhere, j.read)
+		err = sequence(ctx, j.pickOtherNode, j.read)
 	}
 	if err != nil {
 		return ruleset{}, err
 	}
-	if !j.cur.group {
+	if !j.cur.groupExists {
 		return ruleset{}, errNoGroup
 	}
 	has := j.found()
 	if all {
 		has.comments = j.cur.allComments(setComments)
 	}
-	if j.scope.OfGuest() && !all && !has.equal(j.want) {
+	if j.scope.IsGuest() && !all && !has.equal(j.want) {
 		// The firewall may belong to another guest now. If that cannot be determined here, the gate
 		// checks it later.
-		if err := j.known(ctx); isLost(err) {
+		if err := j.verifyGuest(ctx); isGone(err) {
 			return has, err
 		}
 	}
 	return has, nil
 }
 
-// whereabouts picks the node from which to read a guest's firewall.
-func (j *job) whereabouts(ctx context.Context, anew bool) error {
-	if !j.scope.OfGuest() || j.scope.Node != "" && !anew {
+// pickNode picks the node from which to read a guest's firewall.
+func (j *job) pickNode(ctx context.Context, anew bool) error {
+	if !j.scope.IsGuest() || j.scope.Node != "" && !anew {
 		return nil
 	}
 	guest, listed, err := j.client.View.Guest(ctx, j.scope.VMID)
@@ -145,11 +145,11 @@ func (j *job) whereabouts(ctx context.Context, anew bool) error {
 		j.scope.Node = guest.Node
 		return nil
 	}
-	return j.known(ctx)
+	return j.verifyGuest(ctx)
 }
 
-// elsewhere switches to another online node. Any node can serve a guest's firewall.
-func (j *job) elsewhere(ctx context.Context) error {
+// pickOtherNode switches to another online node. Any node can serve a guest's firewall.
+func (j *job) pickOtherNode(ctx context.Context) error {
 	nodes, err := j.client.View.Nodes(ctx)
 	if err != nil {
 		return err

@@ -17,11 +17,11 @@ import (
 // defines returns the sorted names that a ruleset defines in a scope.
 func (r ruleset) defines(scope proxmox.FirewallScope) []proxmox.FirewallName {
 	where := proxmox.NameOfCluster
-	if scope.OfGuest() {
+	if scope.IsGuest() {
 		where = proxmox.NameOfGuest
 	}
 	var names []proxmox.FirewallName
-	for _, name := range r.names() {
+	for _, name := range r.setNames() {
 		names = append(names, proxmox.SetName(name, where))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.aliases)) {
@@ -36,9 +36,9 @@ func (r ruleset) mentions() []proxmox.FirewallName {
 	for _, rule := range r.rules {
 		names = append(names, rule.Names()...)
 	}
-	for _, set := range r.names() {
+	for _, set := range r.setNames() {
 		for _, member := range slices.Sorted(maps.Keys(r.sets[set])) {
-			if name, ok := proxmox.NameIn(member); ok {
+			if name, ok := proxmox.ParseFirewallName(member); ok {
 				names = append(names, name)
 			}
 		}
@@ -103,7 +103,7 @@ func (c *check) removed(was ruleset) []proxmox.FirewallName {
 func (c *check) names(ctx context.Context) {
 	was := c.state.ruleset()
 	gone := proxmox.IndexNames(c.removed(was))
-	if !c.complete() || !slices.ContainsFunc(c.want.mentions(), gone.Has) {
+	if !c.fullyKnown() || !slices.ContainsFunc(c.want.mentions(), gone.Has) {
 		return
 	}
 	names, err := missing(ctx, c.client, c.scope, c.want, was)
@@ -122,11 +122,11 @@ func (c *check) names(ctx context.Context) {
 func (j *job) keep(name proxmox.FirewallName, users []string) {
 	j.kept = append(j.kept, name)
 	then := "The next apply deletes it, once they no longer use it."
-	if j.leaving {
+	if j.destroying {
 		then = "Terraform no longer manages it: delete it in Proxmox VE once they no longer use it."
 	}
-	j.diags.AddWarning(fmt.Sprintf("%s of %s was not deleted: it is in use", capital(name.String()), j.scope),
+	j.diags.AddWarning(fmt.Sprintf("%s of %s was not deleted: it is in use", capitalize(name.String()), j.scope),
 		fmt.Sprintf("It is still used by %s, whose rules would have no effect without it. %s", strings.Join(users, ", "), then))
 }
 
-func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -13,12 +13,12 @@ func drops(source string) object {
 	return object{"direction": "in", "action": "DROP", "source": source}
 }
 
-// TestRulesNameWhatIsNot checks that a reference to a missing name is rejected before any change,
+// TestMissingNamesAreRejected checks that a reference to a missing name is rejected before any change,
 // and a reference to a name that the same plan removes is rejected in the plan.
-func TestRulesNameWhatIsNot(t *testing.T) {
+func TestMissingNamesAreRejected(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	first := of(20000, object{"ip_sets": object{"blocked": []any{"192.0.2.0/24"}}, "rules": []any{drops("+blocked"), port("22", nil)}})
 	apply(t, firewall, first)
@@ -35,7 +35,7 @@ func TestRulesNameWhatIsNot(t *testing.T) {
 	if plan != nil && len(diagnostics.Errors()) == 0 {
 		t.Error("a plan that removes a set which its rule names is not refused")
 	}
-	diagnostics.Errors().Says(t, "rules still refer to it", "the IP set blocked")
+	diagnostics.Errors().WantContains(t, "rules still refer to it", "the IP set blocked")
 
 	// The cluster's names are valid in every scope.
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/ipset", byhand.Params{"name": "blocked"})
@@ -46,11 +46,11 @@ func TestRulesNameWhatIsNot(t *testing.T) {
 	wantEmpty(t, lab, firewall, after)
 }
 
-// TestNamesInUseStay checks that a name is kept while other rules use it, and removed afterwards.
-func TestNamesInUseStay(t *testing.T) {
+// TestNamesInUseAreKept checks that a name is kept while other rules use it, and removed afterwards.
+func TestNamesInUseAreKept(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	const cluster = "/cluster/firewall"
 	names := func() []string {
 		return append(namesOf(t, lab.Hand, cluster+"/ipset", "name"), namesOf(t, lab.Hand, cluster+"/aliases", "name")...)
@@ -67,7 +67,7 @@ func TestNamesInUseStay(t *testing.T) {
 
 	none := of(object{"options": object{"policy_in": "DROP"}})
 	told := shared.Apply(t, none)
-	told.Warnings().Says(t, "The IP set blocked of cluster was not deleted", "used by vm/20000", "The alias lan of cluster was not deleted")
+	told.Warnings().WantContains(t, "The IP set blocked of cluster was not deleted", "used by vm/20000", "The alias lan of cluster was not deleted")
 	if len(told) != 2 || !slices.Equal(names(), []string{"blocked", "lan"}) {
 		t.Fatalf("left are %v: %s", names(), told)
 	}
@@ -88,26 +88,26 @@ func TestNamesInUseStay(t *testing.T) {
 	wantEmpty(t, lab, shared, none)
 }
 
-// TestGroupInUseStays checks that a group is kept with its rules while a guest refers to it.
-func TestGroupInUseStays(t *testing.T) {
+// TestGroupInUseIsKept checks that a group is kept with its rules while a guest refers to it.
+func TestGroupInUseIsKept(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	group := lab.Manage(t, "proxmox_firewall")
 	apply(t, group, shares(object{"security_group": "web"}, object{"rules": []any{port("80", nil)}}))
 	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "group", "action": "web", "enable": 1})
-	group.Apply(t, nil).Warnings().Says(t, "The security group web of security_group/web was not deleted", "vm/20000", "delete it in Proxmox VE")
+	group.Apply(t, nil).Warnings().WantContains(t, "The security group web of security_group/web was not deleted", "vm/20000", "delete it in Proxmox VE")
 	if ports := namesOf(t, lab.Hand, "/cluster/firewall/groups/web", "dport"); !slices.Equal(ports, []string{"80"}) {
 		t.Errorf("the group's rules are for %v", ports)
 	}
 }
 
-// TestAliasInASetGoes checks that an alias is removed along with the resource's set that contains
+// TestAliasIsDeletedWithItsSet checks that an alias is removed along with the resource's set that contains
 // it.
-func TestAliasInASetGoes(t *testing.T) {
+func TestAliasIsDeletedWithItsSet(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	apply(t, firewall, of(20000, object{"aliases": object{"lan": "10.0.0.0/8"}, "ip_sets": object{"admins": []any{"lan"}}}))
 	apply(t, firewall, nil)

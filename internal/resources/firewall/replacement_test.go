@@ -54,11 +54,11 @@ func TestReplacementRestoresImports(t *testing.T) {
 
 	job, _ := lab.Import(t, "proxmox_replication_job", "20000-0", nil)
 	_, said := job.Plan(t, object{"id": protocol.Unknown, "target": "pve2"})
-	said.Errors().Says(t, "has its own replication") // With an automatic VMID, this fails before anything is destroyed.
+	said.Errors().WantContains(t, "has its own replication") // With an automatic VMID, this fails before anything is destroyed.
 
 	lab.NextRun(t)
 	vm.Refresh(t)
-	planned(t, lab.Manage(t, "proxmox_vm"), fixedVM(nil)).Says(t, "firewall vm/20000 (rules: 1)")
+	planned(t, lab.Manage(t, "proxmox_vm"), fixedVM(nil)).WantContains(t, "firewall vm/20000 (rules: 1)")
 	for dependant, config := range dependants {
 		if plan, said := dependant.Plan(t, config); plan == nil || !slices.Equal(plan.Changes(t), []string{"reapply"}) {
 			t.Fatalf("no update is planned of %v: %s", config, said)
@@ -94,7 +94,7 @@ func TestReplacementNamesOwnDataDisks(t *testing.T) {
 		vm.Refresh(t)
 		said := planned(t, vm, config)
 		said.Single(t, `VM 20000 "web" has data disks`, "scsi1: local-zfs:vm-20000-")
-		if said.Mention("scsi0") || said.Mention("scsi2") {
+		if said.Contains("scsi0") || said.Contains("scsi2") {
 			t.Errorf("the %s warns of other disks: %s", name, said)
 		}
 	}

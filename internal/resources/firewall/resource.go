@@ -31,15 +31,15 @@ func New() *Resource {
 	return &Resource{tfbase.ResourceBase{Name: "firewall", MutableIdentity: true}}
 }
 
-// takeBackTime is the timeout for removing a security group that could not be populated.
-const takeBackTime = 30 * time.Second
+// rollbackTimeout is the timeout for removing a security group that could not be populated.
+const rollbackTimeout = 30 * time.Second
 
 // Keys of private state.
 const (
 	// privateGuest stores the guest that the firewall belongs to, and its last known node.
 	privateGuest = "guest"
-	// privateMade marks a security group that this resource created.
-	privateMade = "made"
+	// privateCreatedGroup marks a security group that this resource created.
+	privateCreatedGroup = "made"
 	// privateKept stores the names that could not be removed.
 	privateKept = "kept"
 	// privateImported marks a resource that was imported and not read since.
@@ -60,7 +60,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	defer cancel()
 
 	j.want = planned.ruleset()
-	if !j.staysOpen(ctx, planned, model{}) {
+	if !j.checkLockout(ctx, planned, model{}) {
 		return
 	}
 	planned.ID = types.StringValue(planned.identifier(j.scope))
@@ -70,7 +70,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "create the firewall of "+j.scope.String(), err)
-		j.takeBack(ctx)
+		j.rollBack(ctx)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -92,14 +92,14 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Update)
 	defer cancel()
 
-	j.recall(ctx, req.Private)
-	j.inherited = config.silentOn(j.inherited)
+	j.load(ctx, req.Private)
+	j.inherited = config.unconfigured(j.inherited)
 	state = state.without(j.inherited)
 	j.want, j.was = config.ruleset(), state.ruleset()
-	if resp.Diagnostics.HasError() || !j.staysOpen(ctx, config, state) {
+	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, config, state) {
 		return
 	}
-	findGuest := j.known
+	findGuest := j.verifyGuest
 	if r.IsReplaced(j.scope.VMID) {
 		findGuest = func(ctx context.Context) error { return j.followGuest(ctx, planned) }
 	}
@@ -124,14 +124,14 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Delete)
 	defer cancel()
 
-	j.recall(ctx, req.Private)
+	j.load(ctx, req.Private)
 	j.was = state.ruleset()
-	j.want, j.leaving = ruleset{managed: j.was.managed}, true
-	err := j.known(ctx)
+	j.want, j.destroying = ruleset{managed: j.was.managed}, true
+	err := j.verifyGuest(ctx)
 	if err == nil {
 		err = j.clear(ctx)
 	}
-	if gone, stranger := lost(err); gone {
+	if gone, stranger := classifyGone(err); gone {
 		if stranger {
 			resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" was not reset: another guest has its VMID", err.Error())
 		}
@@ -158,7 +158,7 @@ func (r *Resource) job(ctx context.Context, m model, diags *diag.Diagnostics) *j
 
 // identify finds the guest by its marker.
 func (j *job) identify(ctx context.Context) (err error) {
-	if !j.scope.OfGuest() {
+	if !j.scope.IsGuest() {
 		return nil
 	}
 	j.guest, err = j.client.Gate.Marked(ctx, j.scope.GuestKind(), j.scope.VMID)
@@ -166,8 +166,8 @@ func (j *job) identify(ctx context.Context) (err error) {
 	return err
 }
 
-// known verifies the recorded guest, or identifies it if none is recorded.
-func (j *job) known(ctx context.Context) error {
+// verifyGuest verifies the recorded guest, or identifies it if none is recorded.
+func (j *job) verifyGuest(ctx context.Context) error {
 	if j.guest.UID == "" {
 		return j.identify(ctx)
 	}
@@ -177,31 +177,31 @@ func (j *job) known(ctx context.Context) error {
 	return nil
 }
 
-func (j *job) recall(ctx context.Context, from tfbase.PrivateReader) {
-	if guest, ok := tfbase.GetPrivate[proxmox.Guest](ctx, from, privateGuest, j.diags); ok && j.scope.OfGuest() {
+func (j *job) load(ctx context.Context, from tfbase.PrivateReader) {
+	if guest, ok := tfbase.GetPrivate[proxmox.Guest](ctx, from, privateGuest, j.diags); ok && j.scope.IsGuest() {
 		j.guest, j.scope.Node = guest, guest.Node
 	}
-	j.made, _ = tfbase.GetPrivate[bool](ctx, from, privateMade, j.diags)
+	j.createdGroup, _ = tfbase.GetPrivate[bool](ctx, from, privateCreatedGroup, j.diags)
 	j.kept, _ = tfbase.GetPrivate[[]proxmox.FirewallName](ctx, from, privateKept, j.diags)
 	j.inherited, _ = tfbase.GetPrivate[[]string](ctx, from, privateInherited, j.diags)
 }
 
 func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
-	if j.scope.OfGuest() {
+	if j.scope.IsGuest() {
 		tfbase.SetPrivate(ctx, to, privateGuest, j.guest, j.diags)
 	}
-	tfbase.SetPrivate(ctx, to, privateMade, j.made, j.diags)
+	tfbase.SetPrivate(ctx, to, privateCreatedGroup, j.createdGroup, j.diags)
 	tfbase.SetPrivate(ctx, to, privateKept, j.kept, j.diags)
 	tfbase.SetPrivate(ctx, to, privateInherited, j.inherited, j.diags)
 }
 
-// takeBack removes a security group that was created but could not be populated, since no state
+// rollBack removes a security group that was created but could not be populated, since no state
 // would record it. It has its own timeout, so that it also runs after a timeout or an interrupt.
-func (j *job) takeBack(ctx context.Context) {
-	if !j.made {
+func (j *job) rollBack(ctx context.Context) {
+	if !j.createdGroup {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeBackTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	j.was, j.want = j.want, ruleset{managed: j.want.managed}
 	explain.AddWarning(j.diags, "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
@@ -213,17 +213,17 @@ func (j *job) clear(ctx context.Context) error {
 	if j.scope.Kind != proxmox.FirewallGroup {
 		return j.run(ctx)
 	}
-	groups, err := j.client.Firewall.Groups(j.client.Proving(ctx))
+	groups, err := j.client.Firewall.Groups(j.client.RequireQuorum(ctx))
 	if err != nil {
 		return err
 	}
 	if _, exists := groups[j.scope.Group]; !exists {
 		return nil
 	}
-	if j.leaving {
+	if j.destroying {
 		// Without its rules, the group would allow or block the wrong traffic for its users.
 		name := proxmox.GroupName(j.scope.Group)
-		users, err := j.client.Firewall.NamedBy(ctx, j.scope, []proxmox.FirewallName{name})
+		users, err := j.client.Firewall.ReferencedBy(ctx, j.scope, []proxmox.FirewallName{name})
 		if err != nil {
 			return err
 		}
@@ -232,7 +232,7 @@ func (j *job) clear(ctx context.Context) error {
 			return nil
 		}
 	}
-	if err := j.run(ctx); err != nil || !j.made {
+	if err := j.run(ctx); err != nil || !j.createdGroup {
 		return err
 	}
 	left, err := j.client.Firewall.Rules(ctx, j.scope)

@@ -154,7 +154,7 @@ var (
 
 // checkRule returns the values of a rule that PVE would reject or store in a different form.
 func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
-	found := checkPlace(kind, r)
+	found := checkScope(kind, r)
 	if r.Type == directionGroup {
 		return append(found, checkReference(r)...)
 	}
@@ -166,7 +166,7 @@ func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	}
 	found = append(found, checkTraffic(r)...)
 	for attribute, value := range map[string]string{"source": r.Source, "destination": r.Destination} {
-		if wrong := checkEnd(value); wrong != "" {
+		if wrong := checkEndpoint(value); wrong != "" {
 			found = append(found, problem{attribute, wrong})
 		}
 	}
@@ -176,10 +176,10 @@ func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	return found
 }
 
-// checkPlace checks the constraints that depend on the firewall's scope.
-func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
+// checkScope checks the constraints that depend on the firewall's scope.
+func checkScope(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	var found []problem
-	ofGuest := proxmox.FirewallScope{Kind: kind}.OfGuest()
+	ofGuest := proxmox.FirewallScope{Kind: kind}.IsGuest()
 	if r.Type == directionForward && ofGuest {
 		found = append(found, problem{"direction", "must be in, out or group for a guest: forward is only for nodes, the cluster and security groups"})
 	}
@@ -240,8 +240,8 @@ func checkTraffic(r proxmox.FirewallRule) []problem {
 
 const (
 	highestPort = 65535
-	// mostPorts is the maximum number of ports in a list. A range counts as two.
-	mostPorts = 15
+	// maxPorts is the maximum number of ports in a list. A range counts as two.
+	maxPorts = 15
 )
 
 // checkPorts checks a list of ports, ranges and service names. Only the node knows which service
@@ -263,14 +263,14 @@ func checkPorts(list string) string {
 			count++
 		}
 	}
-	if count > mostPorts {
+	if count > maxPorts {
 		return "has more than 15 ports; a range counts as two"
 	}
 	return ""
 }
 
-// checkEnd checks a rule's source or destination.
-func checkEnd(value string) string {
+// checkEndpoint checks a rule's source or destination.
+func checkEndpoint(value string) string {
 	switch {
 	case value == "":
 		return ""

@@ -105,15 +105,15 @@ func scopeAttribute() schema.Attribute {
 				Optional: true, MarkdownDescription: "`true` for the cluster.",
 			},
 			"security_group": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{stringvalidator.LengthAtMost(longestGroup), nameLike("a security group's name")},
+				Optional: true, Validators: []validator.String{stringvalidator.LengthAtMost(maxGroupNameLength), nameLike("a security group's name")},
 				MarkdownDescription: "The name of a security group, in lower case: a list of rules that other firewalls can use. It is created if it does not exist.",
 			},
 		},
 	}
 }
 
-// longestGroup is the maximum length of a security group's name.
-const longestGroup = 18
+// maxGroupNameLength is the maximum length of a security group's name.
+const maxGroupNameLength = 18
 
 // nameLike accepts lowercase names, which PVE stores unchanged.
 func nameLike(what string) validator.String {
@@ -123,16 +123,16 @@ func nameLike(what string) validator.String {
 func optionAttributes() map[string]schema.Attribute {
 	attributes := make(map[string]schema.Attribute, len(options))
 	for _, o := range options {
-		about := o.about + " For " + o.places() + "."
+		about := o.description + " For " + o.scopeNames() + "."
 		switch o.kind {
-		case truth:
+		case boolean:
 			attributes[o.name] = schema.BoolAttribute{Optional: true, Computed: true, MarkdownDescription: about}
 		case number:
 			attributes[o.name] = schema.Int64Attribute{Optional: true, Computed: true, Validators: o.bounds(), MarkdownDescription: about}
 		case text:
 			attribute := schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: about}
-			if len(o.words) > 0 {
-				attribute.Validators = []validator.String{stringvalidator.OneOf(o.words...)}
+			if len(o.values) > 0 {
+				attribute.Validators = []validator.String{stringvalidator.OneOf(o.values...)}
 			}
 			attributes[o.name] = attribute
 		}
@@ -141,24 +141,24 @@ func optionAttributes() map[string]schema.Attribute {
 }
 
 func (o option) bounds() []validator.Int64 {
-	if o.most == 0 {
-		return []validator.Int64{int64validator.AtLeast(o.least)}
+	if o.maximum == 0 {
+		return []validator.Int64{int64validator.AtLeast(o.minimum)}
 	}
-	return []validator.Int64{int64validator.Between(o.least, o.most)}
+	return []validator.Int64{int64validator.Between(o.minimum, o.maximum)}
 }
 
-// places describes the scopes that have the option.
-func (o option) places() string {
+// scopeNames describes the scopes that have the option.
+func (o option) scopeNames() string {
 	switch {
 	case len(o.scopes) == len(everywhere):
 		return "guests, nodes and the cluster"
-	case o.in("vm") && o.in("cluster"):
+	case o.appliesTo("vm") && o.appliesTo("cluster"):
 		return "guests and the cluster"
-	case o.in("vm") && o.in("node"):
+	case o.appliesTo("vm") && o.appliesTo("node"):
 		return "guests and nodes"
-	case o.in("vm"):
+	case o.appliesTo("vm"):
 		return "guests"
-	case o.in("node"):
+	case o.appliesTo("node"):
 		return "nodes"
 	}
 	return "the cluster"

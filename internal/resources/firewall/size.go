@@ -2,22 +2,22 @@ package firewall
 
 import "fmt"
 
-// largestFile is the maximum size of a file in PVE's cluster file system. Each guest and node
+// maxFileSize is the maximum size of a file in PVE's cluster file system. Each guest and node
 // firewall is one file; the cluster's shares a file with all security groups.
-const largestFile = 1 << 20
+const maxFileSize = 1 << 20
 
 // size rejects a firewall that definitely does not fit in its file.
 func (v *validation) size(want ruleset) {
-	if size := want.leastSize(); size > largestFile {
+	if size := want.minSize(); size > maxFileSize {
 		v.diags.AddError("The firewall is too large for Proxmox VE",
 			fmt.Sprintf("Its rules, IP sets, aliases and comments take at least %d bytes, and PVE stores a firewall in a file of at most 1 MiB. "+
 				"Merge rules by port ranges and IP sets, merge addresses into networks, or shorten comments.", size))
 	}
 }
 
-// leastSize returns a lower bound of the file size. It counts each value that PVE writes plus a
+// minSize returns a lower bound of the file size. It counts each value that PVE writes plus a
 // separator, and for rule fields other than direction and action the shortest key, such as " -p ".
-func (r ruleset) leastSize() int {
+func (r ruleset) minSize() int {
 	size := 0
 	for _, rule := range r.rules {
 		size += len(rule.Type) + len(rule.Action) + len(rule.Macro) + len(rule.Comment) + len(" \n")

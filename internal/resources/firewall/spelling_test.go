@@ -8,14 +8,14 @@ import (
 	"testing"
 )
 
-var seed = flag.Uint64("seed", 0, "the only seed that TestSpelledAlike tries; 0 is many")
+var seed = flag.Uint64("seed", 0, "the only seed that TestEquivalentNotationsHaveNoDiff tries; 0 is many")
 
-// TestSpelledAlike applies random configurations in unusual notations, and checks that any that
+// TestEquivalentNotationsHaveNoDiff applies random configurations in unusual notations, and checks that any that
 // passes the plan shows no diff afterwards. Use -seed to rerun a failing seed.
-func TestSpelledAlike(t *testing.T) {
+func TestEquivalentNotationsHaveNoDiff(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	first, last := uint64(1), uint64(60)
 	if *seed != 0 {
 		first, last = *seed, *seed
@@ -98,7 +98,7 @@ func TestHostAddresses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t)
-			ours(t, lab, 20000, filtered)
+			createManagedVM(t, lab, 20000, filtered)
 			for _, spellings := range [][]string{{"10.0.0.1/32", "10.0.0.1"}, {"fd00::1/128", "FD00:0::1"}} {
 				firewall := lab.Manage(t, "proxmox_firewall")
 				apply(t, firewall, of(20000, with(spellings[0])))
@@ -111,12 +111,12 @@ func TestHostAddresses(t *testing.T) {
 	}
 }
 
-// TestEarlierState covers states of earlier releases, which stored defaults for unconfigured
+// TestOldStateWithStoredDefaults covers states of earlier releases, which stored defaults for unconfigured
 // attributes.
-func TestEarlierState(t *testing.T) {
+func TestOldStateWithStoredDefaults(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	ours(t, lab, 20000, filtered)
+	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	apply(t, firewall, of(20000, object{"rules": []any{port("22", nil), port("80", nil)}}))
 	firewall.State.Want(t, object{"ownership": nil, "options": nil, "ip_sets": nil, "aliases": nil, "spoof_protection": nil, "comment": nil})

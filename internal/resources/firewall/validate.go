@@ -31,7 +31,7 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	}
 	v.kind, _ = config.kind(ctx, v.diags)
 	if v.kind == "" {
-		v.refuse(path.Root("scope"), "must set exactly one of vm, container, node, cluster (true) and security_group")
+		v.reject(path.Root("scope"), "must set exactly one of vm, container, node, cluster (true) and security_group")
 		return
 	}
 	v.ownership()
@@ -50,47 +50,47 @@ type validation struct {
 	diags *diag.Diagnostics
 }
 
-func (v *validation) refuse(at path.Path, text string) {
+func (v *validation) reject(at path.Path, text string) {
 	v.diags.AddAttributeError(at, "Invalid firewall", fmt.Sprintf("%s %s.", at, text))
 }
 
-func (v *validation) ofGuest() bool { return proxmox.FirewallScope{Kind: v.kind}.OfGuest() }
+func (v *validation) ofGuest() bool { return proxmox.FirewallScope{Kind: v.kind}.IsGuest() }
 
 func (v *validation) ownership() {
 	m := v.model
 	if !v.ofGuest() && !m.Foreign.IsUnknown() && !m.Foreign.ValueBool() {
-		v.refuse(path.Root("foreign"), "must be true: this firewall belongs to none of the provider's guests")
+		v.reject(path.Root("foreign"), "must be true: this firewall belongs to none of the provider's guests")
 	}
 	tagged := m.Ownership.ValueString() == ownsTagged
 	switch {
 	case m.Ownership.IsUnknown() || m.Tag.IsUnknown():
 	case tagged && m.Tag.IsNull():
-		v.refuse(path.Root("tag"), "is required with ownership = \"tagged\"")
+		v.reject(path.Root("tag"), "is required with ownership = \"tagged\"")
 	case !tagged && !m.Tag.IsNull():
-		v.refuse(path.Root("tag"), "is only valid with ownership = \"tagged\"")
+		v.reject(path.Root("tag"), "is only valid with ownership = \"tagged\"")
 	}
 	if v.kind != proxmox.FirewallGroup && !m.Comment.IsNull() {
-		v.refuse(path.Root("comment"), "is only valid for security groups")
+		v.reject(path.Root("comment"), "is only valid for security groups")
 	}
-	v.stored(path.Root("comment"), m.Comment.ValueString())
+	v.storableComment(path.Root("comment"), m.Comment.ValueString())
 	if wrong := checkComment(m.Comment.ValueString()); wrong != "" {
-		v.refuse(path.Root("comment"), wrong)
+		v.reject(path.Root("comment"), wrong)
 	}
 }
 
 func (v *validation) options() {
 	for _, o := range options {
 		value := v.model.Options.Attributes()[o.name]
-		if value == nil || value.IsNull() || o.in(v.kind) {
+		if value == nil || value.IsNull() || o.appliesTo(v.kind) {
 			continue
 		}
-		v.refuse(path.Root("options").AtName(o.name), "is only valid for "+o.places())
+		v.reject(path.Root("options").AtName(o.name), "is only valid for "+o.scopeNames())
 	}
 	if limit, _ := optionValue(v.model, "log_rate_limit").(types.String); limit.ValueString() != "" && !rateLimitForm.MatchString(limit.ValueString()) {
-		v.refuse(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
+		v.reject(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
 	}
 	if len(v.model.Spoofing.Elements()) > 0 && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
-		v.refuse(path.Root("spoof_protection"), "requires the MAC filter, which options.mac_filter disables")
+		v.reject(path.Root("spoof_protection"), "requires the MAC filter, which options.mac_filter disables")
 	}
 }
 
@@ -111,10 +111,10 @@ func (v *validation) rules() {
 			continue
 		}
 		if v.model.Tag.IsNull() { // PVE stores any comment that is followed by a tag.
-			v.stored(path.Root("rules").AtListIndex(i).AtName("comment"), each.Comment.ValueString())
+			v.storableComment(path.Root("rules").AtListIndex(i).AtName("comment"), each.Comment.ValueString())
 		}
 		for _, wrong := range checkRule(v.kind, each.rule()) {
-			v.refuse(path.Root("rules").AtListIndex(i).AtName(wrong.attribute), wrong.text)
+			v.reject(path.Root("rules").AtListIndex(i).AtName(wrong.attribute), wrong.text)
 		}
 	}
 }
@@ -123,25 +123,25 @@ func (v *validation) names() {
 	m := v.model
 	named := len(m.IPSets.Elements()) + len(m.Aliases.Elements())
 	if named > 0 && !v.ofGuest() && v.kind != proxmox.FirewallCluster {
-		v.refuse(path.Root("ip_sets"), "and aliases are only valid for guests and the cluster")
+		v.reject(path.Root("ip_sets"), "and aliases are only valid for guests and the cluster")
 	}
 	if len(m.Spoofing.Elements()) > 0 && !v.ofGuest() {
-		v.refuse(path.Root("spoof_protection"), "is only valid for guests")
+		v.reject(path.Root("spoof_protection"), "is only valid for guests")
 	}
 	for name, value := range m.IPSets.Elements() {
 		at := path.Root("ip_sets").AtMapKey(name)
 		if !setReference.MatchString("+" + name) {
-			v.refuse(at, "is not a valid IP set name: use lower-case letters, digits, hyphens and underscores, beginning with a letter")
+			v.reject(at, "is not a valid IP set name: use lower-case letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestconfig.NetworkSlots.Has(nic) {
-			v.refuse(at, "is managed by spoof_protection: configure it there")
+			v.reject(at, "is managed by spoof_protection: configure it there")
 		}
 		v.members(at, value)
 	}
 	for nic, value := range m.Spoofing.Elements() {
 		at := path.Root("spoof_protection").AtMapKey(nic)
 		if !guestconfig.NetworkSlots.Has(nic) {
-			v.refuse(at, "is not the slot of a network device, such as net0")
+			v.reject(at, "is not the slot of a network device, such as net0")
 		}
 		v.members(at, value)
 	}
@@ -149,10 +149,10 @@ func (v *validation) names() {
 	for name, value := range m.Aliases.Elements() {
 		at := path.Root("aliases").AtMapKey(name)
 		if !nameForm.MatchString(name) {
-			v.refuse(at, "is not a valid alias name: use letters, digits, hyphens and underscores, beginning with a letter")
+			v.reject(at, "is not a valid alias name: use letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if folded := strings.ToLower(name); seen[folded] {
-			v.refuse(path.Root("aliases"), fmt.Sprintf("contains %q more than once: PVE ignores the case of alias names", name))
+			v.reject(path.Root("aliases"), fmt.Sprintf("contains %q more than once: PVE ignores the case of alias names", name))
 		} else {
 			seen[folded] = true
 		}
@@ -169,10 +169,10 @@ func (v *validation) members(at path.Path, value attr.Value) {
 		if !aliasForm.MatchString(address) {
 			v.address(at, address)
 		}
-		if other, known := seen[plainNetwork(address)]; known && other != except {
-			v.refuse(at, fmt.Sprintf("contains %s both as a member and as an exception", address))
+		if other, known := seen[normalizeNetwork(address)]; known && other != except {
+			v.reject(at, fmt.Sprintf("contains %s both as a member and as an exception", address))
 		}
-		seen[plainNetwork(address)] = except
+		seen[normalizeNetwork(address)] = except
 	}
 }
 
@@ -184,10 +184,10 @@ func (v *validation) address(at path.Path, text string) {
 	network, err := netip.ParsePrefix(text)
 	switch {
 	case err != nil:
-		v.refuse(at, fmt.Sprintf("contains %q, which is neither an address nor a network", text))
+		v.reject(at, fmt.Sprintf("contains %q, which is neither an address nor a network", text))
 	case network.Bits() == 0:
-		v.refuse(at, "contains a network of all addresses, which PVE rejects: omit the restriction instead")
+		v.reject(at, "contains a network of all addresses, which PVE rejects: omit the restriction instead")
 	case network.Masked() != network:
-		v.refuse(at, fmt.Sprintf("contains %q, which PVE stores as %s", text, network.Masked()))
+		v.reject(at, fmt.Sprintf("contains %q, which PVE stores as %s", text, network.Masked()))
 	}
 }

@@ -19,9 +19,9 @@ func ruled(rule object) object {
 	return object{"rules": []any{all}}
 }
 
-// TestInvalid checks that values PVE would reject or alter are rejected at their attribute, before
+// TestInvalidConfigIsRejected checks that values PVE would reject or alter are rejected at their attribute, before
 // any API call.
-func TestInvalid(t *testing.T) {
+func TestInvalidConfigIsRejected(t *testing.T) {
 	t.Parallel()
 	server := protocol.New(t, provider.New("test")())
 	vm, cluster, group := object{"vm": 20000}, object{"cluster": true}, object{"security_group": "web"}
@@ -103,8 +103,8 @@ func TestInvalid(t *testing.T) {
 	}
 }
 
-// TestValid checks that every form PVE accepts passes, and that unknown values are skipped.
-func TestValid(t *testing.T) {
+// TestValidConfigIsAccepted checks that every form PVE accepts passes, and that unknown values are skipped.
+func TestValidConfigIsAccepted(t *testing.T) {
 	t.Parallel()
 	server := protocol.New(t, provider.New("test")())
 	for name, config := range map[string]object{

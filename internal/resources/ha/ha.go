@@ -29,8 +29,8 @@ var haRule = objects.Kind{
 		"The guests must be HA-managed: see `ha` of `proxmox_vm` and `proxmox_container`. Proxmox VE rejects rules that contradict each other.",
 	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
-	Decode:   seeRule, Encode: sendRule, Check: checkRule, Guests: objects.GuestsIn("guests"),
-	Settings: settings.Group{Arrange: arrangeRule, Settings: []settings.Setting{
+	Decode:   decodeRule, Encode: encodeRule, Check: checkRule, Guests: objects.GuestsIn("guests"),
+	Settings: settings.Group{Arrange: planRuleType, Settings: []settings.Setting{
 		haName("rule", "The rule's name."),
 		{
 			Name: "guests", Key: "resources", Place: settings.Whole{}, Shrinks: true, Source: settings.Required,
@@ -83,8 +83,8 @@ var (
 // ruleComment is the encoding of a rule's comment, which differs from that of other objects.
 const ruleComment = settings.Percent | settings.NotZero
 
-// seeRule converts a rule to the form in which it is sent.
-func seeRule(rule proxmox.Object) {
+// decodeRule converts a rule to the form in which it is sent.
+func decodeRule(rule proxmox.Object) {
 	rule["resources"], rule["comment"] = haKind.ReplaceAllString(rule["resources"], ""), ruleComment.Encode(rule["comment"])
 }
 
@@ -121,17 +121,17 @@ func haNodes(doc string) settings.Setting {
 	}
 }
 
-// arrangeRule plans the type of a rule, whose change forces replacement.
-func arrangeRule(config, planned, _ map[string]attr.Value) {
+// planRuleType plans the type of a rule, whose change forces replacement.
+func planRuleType(config, planned, _ map[string]attr.Value) {
 	planned["type"] = types.StringValue("resource-affinity")
 	if !settings.IsNull(config["nodes"]) {
 		planned["type"] = types.StringValue("node-affinity")
 	}
 }
 
-// sendRule adds the type of a new rule and the "vm:" or "ct:" prefix of each guest, which PVE
+// encodeRule adds the type of a new rule and the "vm:" or "ct:" prefix of each guest, which PVE
 // requires. It enables a rule by deleting "disable", because PVE ignores disable=0.
-func sendRule(ctx context.Context, req objects.Request) error {
+func encodeRule(ctx context.Context, req objects.Request) error {
 	enables := req.Params.Get("disable") == "0"
 	if enables {
 		req.Params.Del("disable")

@@ -23,7 +23,7 @@ func TestHAPlans(t *testing.T) {
 		{protocol.Object{"nodes": protocol.Object{"pve1": 1}}, "one (and only one)"},
 		{protocol.Object{"affinity": nil}, "one (and only one)"},
 	} {
-		_, diagnostics := lab.Manage(t, "proxmox_ha_rule").Plan(t, objecttest.With(objecttest.TogetherCourse.Config, test.change))
+		_, diagnostics := lab.Manage(t, "proxmox_ha_rule").Plan(t, objecttest.With(objecttest.AffinityRuleCourse.Config, test.change))
 		diagnostics.Single(t, test.want)
 	}
 	_, diagnostics := lab.Manage(t, "proxmox_ha_group").Plan(t, objecttest.GroupHACourse.Config)
@@ -33,25 +33,25 @@ func TestHAPlans(t *testing.T) {
 		call.Send(t, lab)
 	}
 	rule := lab.Manage(t, "proxmox_ha_rule")
-	objecttest.Settle(t, lab, rule, objecttest.TogetherCourse.Config)
-	plan, diagnostics := rule.Plan(t, objecttest.With(objecttest.TogetherCourse.Config, protocol.Object{"affinity": nil, "nodes": protocol.Object{"pve1": 1}}))
+	objecttest.Settle(t, lab, rule, objecttest.AffinityRuleCourse.Config)
+	plan, diagnostics := rule.Plan(t, objecttest.With(objecttest.AffinityRuleCourse.Config, protocol.Object{"affinity": nil, "nodes": protocol.Object{"pve1": 1}}))
 	if plan == nil || len(plan.Replace) == 0 {
 		t.Errorf("a rule of another type is not made anew: %s", diagnostics)
 	}
 
 	older := protocol.NewLabOf(t, pvelab.Options{Version: "8.4"}, provider.New("test")(), "full", protocol.Object{})
-	_, diagnostics = older.Manage(t, "proxmox_ha_rule").Plan(t, objecttest.TogetherCourse.Config)
+	_, diagnostics = older.Manage(t, "proxmox_ha_rule").Plan(t, objecttest.AffinityRuleCourse.Config)
 	diagnostics.Single(t, "has no HA rules", "Use proxmox_ha_group")
 }
 
-// TestChangedTogether updates several rules concurrently, which share one digest.
-func TestChangedTogether(t *testing.T) {
+// TestConcurrentRuleUpdates updates several rules concurrently, which share one digest.
+func TestConcurrentRuleUpdates(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	for _, call := range objecttest.UnderHA {
 		call.Send(t, lab)
 	}
-	config := objecttest.With(objecttest.TogetherCourse.Config, protocol.Object{"enabled": false})
+	config := objecttest.With(objecttest.AffinityRuleCourse.Config, protocol.Object{"enabled": false})
 	rules := map[string]*protocol.Resource{}
 	for _, name := range []string{"a1", "a2", "a3", "a4", "a5", "a6", "a7", "a8"} {
 		rules[name] = lab.Manage(t, "proxmox_ha_rule")

@@ -17,7 +17,7 @@ func TestAccImage_examples(t *testing.T) {
 		acctest.Must(t, err)
 		workspace := target.Workspace(t)
 		acctest.Must(t, workspace.Write(target.Provider()+string(example)))
-		acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), want)
+		acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), want)
 		if changes, output, err := workspace.Plan(t.Context()); err != nil || changes {
 			t.Errorf("the plan after the apply is not empty: %v\n%s", err, output)
 		}

@@ -23,14 +23,14 @@ func TestAccImage_interrupted(t *testing.T) {
 	acctest.Must(t, err)
 	b.write(b.image("", one))
 	output, _ := b.StopAt(t, b.Workspace, proxy.Fault{Path: proxy.Polls("download")}, (*cli.Process).Interrupt, "apply", "-auto-approve")
-	acctest.Says(t, output, "it was interrupted", "The partial file was removed")
+	acctest.OutputContains(t, output, "it was interrupted", "The partial file was removed")
 	b.wantFiles()
 	b.apply(b.image("", one))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
 
-// TestAccImage_outOfTime does the same with a timeout.
-func TestAccImage_outOfTime(t *testing.T) {
+// TestAccImage_timeout does the same with a timeout.
+func TestAccImage_timeout(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "the task has to be held"))
 	_, err := b.Lab.Faults().AddTask(pvelab.TaskFault{Type: "download", Hold: true})
@@ -40,7 +40,7 @@ func TestAccImage_outOfTime(t *testing.T) {
 	if err == nil {
 		t.Errorf("it is there:\n%s", output)
 	}
-	acctest.Says(t, output, "timed out", "timeouts")
+	acctest.OutputContains(t, output, "timed out", "timeouts")
 	b.wantFiles()
 	b.apply(b.image("", one))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -69,7 +69,7 @@ resource "proxmox_image" "test" {
 	} {
 		for _, config := range []string{b.image("", one), uploaded} {
 			fault.Path = "/nodes/[^/]+/storage/.+"
-			broken := b.Proxy.Break(fault)
+			broken := b.Proxy.Inject(fault)
 			b.apply(config)
 			b.wantFiles(".raw")
 			acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -90,13 +90,13 @@ func TestAccImage_budget(t *testing.T) {
 	planned := b.Proxy.During(func() { acctest.MustRun(t, b.Workspace, "plan", "-out", "create.plan") })
 	count := b.Proxy.During(func() { acctest.MustRun(t, b.Workspace, "apply", "create.plan") })
 	const permissions = "GET /access/permissions"
-	if n := count.BesidesPolls() - count.Requests[permissions]; n > 5 {
+	if n := count.ExcludingPolls() - count.Requests[permissions]; n > 5 {
 		t.Errorf("loading takes %d calls: %v", n, count.Requests)
 	}
-	if n := planned.BesidesPolls() - 1; n > 2 {
+	if n := planned.ExcludingPolls() - 1; n > 2 {
 		t.Errorf("the plan takes %d calls: %v", n, planned.Requests)
 	}
-	if count := b.Proxy.During(b.unchanged); count.BesidesPolls() > 2 {
+	if count := b.Proxy.During(b.unchanged); count.ExcludingPolls() > 2 {
 		t.Errorf("the refresh takes %v", count.Requests)
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")

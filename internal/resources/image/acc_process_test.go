@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccImage_ofAnotherAlias creates an image and its VM in one apply, using two provider
+// TestAccImage_acrossProviderAliases creates an image and its VM in one apply, using two provider
 // processes.
-func TestAccImage_ofAnotherAlias(t *testing.T) {
+func TestAccImage_acrossProviderAliases(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
 	b.Workspace.Setenv("TMPDIR", shortTempDir(t))

@@ -46,7 +46,7 @@ resource "proxmox_vm" "test" {
 	first := uid()
 
 	b.write(config("two", 1024))
-	acctest.Says(t, acctest.MustRun(t, b.Workspace, "apply", "-auto-approve"), "proxmox_vm.test must be replaced", "does not exist yet")
+	acctest.OutputContains(t, acctest.MustRun(t, b.Workspace, "apply", "-auto-approve"), "proxmox_vm.test must be replaced", "does not exist yet")
 	b.unchanged()
 	b.wantFiles("-two.raw")
 	second := uid()
@@ -55,7 +55,7 @@ resource "proxmox_vm" "test" {
 	}
 
 	acctest.Must(t, os.WriteFile(filepath.Join(dir, "two.raw"), []byte(disk(two)), 0o600))
-	acctest.Says(t, acctest.MustRun(t, b.Workspace, "apply", "-auto-approve"), "guests that were created from it are not")
+	acctest.OutputContains(t, acctest.MustRun(t, b.Workspace, "apply", "-auto-approve"), "guests that were created from it are not")
 	b.unchanged()
 	if uid() != second {
 		t.Error("other contents under the same volume id replaced the VM")

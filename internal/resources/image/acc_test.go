@@ -127,7 +127,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	if err == nil {
 		t.Errorf("a file is loaded over another:\n%s", output)
 	}
-	acctest.Says(t, output, "exists already", "create_before_destroy")
+	acctest.OutputContains(t, output, "exists already", "create_before_destroy")
 	b.apply(b.image("-b", one, early))
 	b.wantFiles("-b.raw")
 
@@ -137,7 +137,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	if err == nil {
 		t.Errorf("what exists is taken over:\n%s", output)
 	}
-	acctest.Says(t, output, "exists already", "terraform import <address> "+b.Node+"/local:import/"+b.name+"-b.raw")
+	acctest.OutputContains(t, output, "exists already", "terraform import <address> "+b.Node+"/local:import/"+b.name+"-b.raw")
 	acctest.MustRun(t, b.Workspace, "import", address, b.Node+"/local:import/"+b.name+"-b.raw")
 	before := b.Proxy.Count()
 	b.apply(b.image("-b", one))
@@ -174,7 +174,7 @@ resource "proxmox_vm" "test" {
 	}
 	b.apply(image + vm("proxmox_image.test.volume_id"))
 	b.wantFiles(".iso")
-	acctest.Says(t, acctest.MustRun(t, b.Workspace, "plan", "-replace="+address), "cannot be replaced while it is in a drive")
+	acctest.OutputContains(t, acctest.MustRun(t, b.Workspace, "plan", "-replace="+address), "cannot be replaced while it is in a drive")
 	// Eject it from the VM first.
 	b.apply(image + vm(`"none"`))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -196,7 +196,7 @@ func TestAccImage_killed(t *testing.T) {
 		b.settle()
 		output, err := b.Workspace.Run(ctx, "apply", "-auto-approve", "-lock=false")
 		if err != nil {
-			acctest.Says(t, output, "exists already", "terraform import")
+			acctest.OutputContains(t, output, "exists already", "terraform import")
 			acctest.MustRun(t, b.Workspace, "import", "-lock=false", address, b.Node+"/local:import/"+b.name+".raw")
 			acctest.MustRun(t, b.Workspace, "apply", "-auto-approve", "-lock=false")
 			imported++

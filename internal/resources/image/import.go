@@ -32,7 +32,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 func splitVolume(volid string) (proxmox.File, error) {
 	storage, file, err := codec.SplitVolID(volid)
 	content, name, _ := strings.Cut(file, "/")
-	if _, known := endings[content]; err != nil || !known {
+	if _, known := extensions[content]; err != nil || !known {
 		err = errors.New("it is not an ISO image, container template or disk image for import: use a volume id such as " +
 			"local:iso/debian.iso, optionally prefixed with \"<node>/\"")
 	}

@@ -62,21 +62,21 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 	if !filter.Content.IsNull() {
 		contents = []string{filter.Content.ValueString()}
 	}
-	census := storagefiles.Census{Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: contents, Wants: isNoSeed}
+	census := storagefiles.Inventory{Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: contents, Wants: isNotSeed}
 	search := listing.Search{
-		Kind: &l.Resource, Doing: "list images", Timeout: l.Data.Timeouts.Read,
+		Kind: &l.Resource, Action: "list images", Timeout: l.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) { return candidates(ctx, &census) },
 	}
-	search.Into(ctx, req, stream)
+	search.Stream(ctx, req, stream)
 }
 
-func isNoSeed(volume proxmox.Volume) bool {
+func isNotSeed(volume proxmox.Volume) bool {
 	_, seed := seedconfig.ParseName(volume.VolID)
 	return !seed
 }
 
 // candidates returns the read errors, followed by all files.
-func candidates(ctx context.Context, census *storagefiles.Census) ([]listing.Candidate, error) {
+func candidates(ctx context.Context, census *storagefiles.Inventory) ([]listing.Candidate, error) {
 	found, gaps, err := census.Search(ctx)
 	if err != nil {
 		return nil, err

@@ -44,9 +44,9 @@ type model struct {
 
 // Keys of private state.
 const (
-	// privateHeld stores the resource's current volume during a plan. A replacement is planned as a
+	// privateCurrentVolume stores the resource's current volume during a plan. A replacement is planned as a
 	// new resource, which may have the same file name.
-	privateHeld = "held"
+	privateCurrentVolume = "held"
 	// privateLocal stores the local file that the volume was uploaded from or compared with.
 	privateLocal = "local"
 	// privateTask stores the task that wrote a file which could not be listed afterwards.
@@ -86,12 +86,12 @@ func (m model) written() proxmox.Volume {
 	return proxmox.Volume{VolID: m.VolumeID.ValueString(), Size: codec.Int(m.SizeBytes.ValueInt64()), CTime: codec.Int(at.Unix())}
 }
 
-// isSeen reports whether the file's size and creation time are known. They are not if it could not
+// wasListed reports whether the file's size and creation time are known. They are not if it could not
 // be listed after its creation.
-func (m model) isSeen() bool { return m.CreatedAt.ValueString() != "" }
+func (m model) wasListed() bool { return m.CreatedAt.ValueString() != "" }
 
-// see copies the size and creation time from the storage's listing.
-func (m *model) see(found proxmox.Volume) {
+// setListed copies the size and creation time from the storage's listing.
+func (m *model) setListed(found proxmox.Volume) {
 	m.SizeBytes, m.CreatedAt = types.Int64Value(int64(found.Size)), types.StringValue(found.Written())
 }
 

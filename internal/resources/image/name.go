@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// endings maps each content type to the extensions that PVE accepts, and their list for messages.
-var endings = map[string]struct {
+// extensions maps each content type to the extensions that PVE accepts, and their list for messages.
+var extensions = map[string]struct {
 	form *regexp.Regexp
 	are  string
 }{
@@ -23,7 +23,7 @@ var endings = map[string]struct {
 	"vztmpl": {regexp.MustCompile(`\.(?i:tar|tar\.(gz|xz|zst|bz2))$`), ".tar.gz, .tar.xz, .tar.zst, .tar.bz2 or .tar"},
 }
 
-var packedEnding = regexp.MustCompile(`\.(gz|xz|zst|bz2|lzo)$`)
+var compressedExtension = regexp.MustCompile(`\.(gz|xz|zst|bz2|lzo)$`)
 
 // planName plans the file's name, which defaults to that of its source.
 func (d *draft) planName(ctx context.Context) {
@@ -47,14 +47,14 @@ func (d *draft) planName(ctx context.Context) {
 func (d *draft) defaultName(ctx context.Context) types.String {
 	source := d.config.sourceName()
 	name := source.ValueString()
-	if packedEnding.MatchString(name) && d.config.Compression.IsUnknown() {
+	if compressedExtension.MatchString(name) && d.config.Compression.IsUnknown() {
 		return types.StringUnknown()
 	}
 	if name == "" {
 		return source
 	}
 	if !d.config.Compression.IsNull() {
-		name = packedEnding.ReplaceAllString(name, "")
+		name = compressedExtension.ReplaceAllString(name, "")
 	}
 	stem, isImg := strings.CutSuffix(name, ".img")
 	switch held := d.state.FileName.ValueString(); {
@@ -119,9 +119,9 @@ func (d *draft) checkName() {
 	case !nameForm.MatchString(name.ValueString()):
 		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is not a valid file name", name.ValueString()),
 			"It was derived from the source. Set file_name to a name of letters, digits, underscores, dots and hyphens.")
-	case !endings[content.ValueString()].form.MatchString(name.ValueString()):
-		detail := "Files of content type " + content.ValueString() + " end in " + endings[content.ValueString()].are + "."
-		switch packed := packedEnding.FindStringSubmatch(name.ValueString()); {
+	case !extensions[content.ValueString()].form.MatchString(name.ValueString()):
+		detail := "Files of content type " + content.ValueString() + " end in " + extensions[content.ValueString()].are + "."
+		switch packed := compressedExtension.FindStringSubmatch(name.ValueString()); {
 		case packed != nil && content.ValueString() != "vztmpl":
 			detail += fmt.Sprintf(" To unpack it, set compression = %q, and omit that extension from file_name.", packed[1])
 		case content.ValueString() == "import":

@@ -29,11 +29,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
 	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if d.creates {
-		d.held, _ = tfbase.GetPrivate[string](ctx, req.Private, privateHeld, &resp.Diagnostics)
+		d.replacedVolume, _ = tfbase.GetPrivate[string](ctx, req.Private, privateCurrentVolume, &resp.Diagnostics)
 	} else {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
 		d.local, _ = tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
-		tfbase.SetPrivate(ctx, resp.Private, privateHeld, d.state.VolumeID.ValueString(), &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateCurrentVolume, d.state.VolumeID.ValueString(), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -56,8 +56,8 @@ type draft struct {
 	config, state, plan model
 	creates             bool
 	replaces            path.Paths
-	// held is the volume of the resource that this one replaces.
-	held string
+	// replacedVolume is the volume of the resource that this one replaces.
+	replacedVolume string
 	// local describes the local file that the volume was uploaded from.
 	local localFile
 	diags *diag.Diagnostics
@@ -200,7 +200,7 @@ func (d *draft) compareLocal() {
 		return
 	}
 	held := cmp.Or(d.state.SHA256.ValueString(), d.local.SHA256)
-	if held != "" && held != found.SHA256 || d.state.isSeen() && found.Size != d.state.SizeBytes.ValueInt64() {
+	if held != "" && held != found.SHA256 || d.state.wasListed() && found.Size != d.state.SizeBytes.ValueInt64() {
 		d.replace("sha256")
 	}
 }
@@ -252,7 +252,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if err != nil && !client.View.Expects("storage", storage, node) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
-	if there && d.held != file.VolID() {
+	if there && d.replacedVolume != file.VolID() {
 		addExists(d.diags, &proxmox.FileExistsError{File: file, Found: found})
 	}
 }
@@ -264,7 +264,7 @@ func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
 		return
 	}
 	file := d.plan.file()
-	planned := proxmox.PlannedFile{VolID: file.VolID(), Replaces: d.held == file.VolID()}
+	planned := proxmox.PlannedFile{VolID: file.VolID(), Replaces: d.replacedVolume == file.VolID()}
 	if file.Node != "" && !client.View.Expects("storage", file.Storage, file.Node) {
 		if shared, err := client.View.IsShared(ctx, file.Node, file.Storage); err == nil && !shared {
 			planned.Node = file.Node

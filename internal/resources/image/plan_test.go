@@ -79,7 +79,7 @@ func TestGuestsAcceptAnImageOfTheSamePlan(t *testing.T) {
 			image["node"] = node
 			mustPlan(t, lab.Manage(t, kind), image)
 			plan, diagnostics := lab.Manage(t, test.resource).Plan(t, test.config)
-			if absent := node != "pve1"; (plan == nil) != absent || diagnostics.Mention("There is no ") != absent {
+			if absent := node != "pve1"; (plan == nil) != absent || diagnostics.Contains("There is no ") != absent {
 				t.Errorf("%s with the image on %s: %s", name, node, diagnostics)
 			}
 		}
@@ -94,7 +94,7 @@ func TestDiskSmallerThanAPlannedImageIsRefused(t *testing.T) {
 	protocol.Must(t, os.WriteFile(local, header, 0o600))
 	mustPlan(t, lab.Manage(t, kind), protocol.Object{"storage": "local", "content": "import", "source_file": local})
 	mustPlan(t, lab.Manage(t, "proxmox_vm"), vmFrom("local:import/a.qcow2", 3))
-	if plan, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, vmFrom("local:import/a.qcow2", 2)); plan != nil || !diagnostics.Mention("size_gib = 3") {
+	if plan, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, vmFrom("local:import/a.qcow2", 2)); plan != nil || !diagnostics.Contains("size_gib = 3") {
 		t.Errorf("2 GiB for an image of 3: %s", diagnostics)
 	}
 }
@@ -103,9 +103,9 @@ func TestFailedImageIsNoLongerAccepted(t *testing.T) {
 	t.Parallel()
 	lab := newGuestLab(t)
 	lab.Manage(t, kind).Apply(t, protocol.Object{"storage": "local", "content": "import", "source_file": filepath.Join(t.TempDir(), "a.raw")}).
-		Says(t, "does not exist yet", "The file cannot be read")
+		WantContains(t, "does not exist yet", "The file cannot be read")
 	_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, vmFrom("local:import/a.raw", nil))
-	diagnostics.Says(t, "There is no image local:import/a.raw")
+	diagnostics.WantContains(t, "There is no image local:import/a.raw")
 }
 
 func TestSourceFileWrittenDuringTheApply(t *testing.T) {

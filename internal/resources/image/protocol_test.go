@@ -92,8 +92,8 @@ func wantFiles(t *testing.T, lab *protocol.Lab, prefix string, want ...string) {
 	}
 }
 
-// TestSources creates a file from each kind of source, checks its attributes, and deletes it.
-func TestSources(t *testing.T) {
+// TestEachSourceCreatesAFile creates a file from each kind of source, checks its attributes, and deletes it.
+func TestEachSourceCreatesAFile(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	server := serve(t, map[string]string{"/a.iso": "an image"})
@@ -141,8 +141,8 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// TestOtherSource checks which source changes force replacement.
-func TestOtherSource(t *testing.T) {
+// TestWhichSourceChangesReplaceTheFile checks which source changes force replacement.
+func TestWhichSourceChangesReplaceTheFile(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	server := serve(t, map[string]string{"/a.iso": "one", "/mirror/a.iso": "one", "/b.iso": "two"})
@@ -204,8 +204,8 @@ func TestOtherSource(t *testing.T) {
 	}
 }
 
-// TestWrongSource checks that an update fails if the existing file differs from its new source.
-func TestWrongSource(t *testing.T) {
+// TestMismatchedSourceIsRejected checks that an update fails if the existing file differs from its new source.
+func TestMismatchedSourceIsRejected(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	server := serve(t, map[string]string{"/a.iso": "one"})
@@ -220,8 +220,8 @@ func TestWrongSource(t *testing.T) {
 	}
 }
 
-// TestRefusedPlans checks the errors that are reported before anything is downloaded.
-func TestRefusedPlans(t *testing.T) {
+// TestInvalidPlansAreRejected checks the errors that are reported before anything is downloaded.
+func TestInvalidPlansAreRejected(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	const url = "http://images.example.com/a.iso"
@@ -269,9 +269,9 @@ func TestLimitsOfProxmoxVE8(t *testing.T) {
 	}
 }
 
-// TestLoadFails checks that a failed download leaves nothing behind, and that the next apply starts
+// TestFailedDownloadLeavesNothing checks that a failed download leaves nothing behind, and that the next apply starts
 // over.
-func TestLoadFails(t *testing.T) {
+func TestFailedDownloadLeavesNothing(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	content := map[string]string{"/a.iso": "one"}
@@ -294,8 +294,8 @@ func TestLoadFails(t *testing.T) {
 	apply(t, lab.Manage(t, kind), iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("one")}))
 }
 
-// TestFileOfSomebodyElse checks that an unmanaged file is left alone, whenever it appears.
-func TestFileOfSomebodyElse(t *testing.T) {
+// TestUnmanagedFileIsLeftAlone checks that an unmanaged file is left alone, whenever it appears.
+func TestUnmanagedFileIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	server := serve(t, map[string]string{"/a.iso": "one"})
@@ -329,9 +329,9 @@ func TestFileOfSomebodyElse(t *testing.T) {
 	}
 }
 
-// TestDownloadOfSomebodyElse checks that another client's download is waited for and not stopped,
+// TestUnmanagedDownloadIsAwaited checks that another client's download is waited for and not stopped,
 // and that its file is not adopted.
-func TestDownloadOfSomebodyElse(t *testing.T) {
+func TestUnmanagedDownloadIsAwaited(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	server := serve(t, map[string]string{"/a.iso": "one"})
@@ -359,8 +359,8 @@ func TestDownloadOfSomebodyElse(t *testing.T) {
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 }
 
-// TestImageInUse checks that an image is kept while any VM has it in a drive.
-func TestImageInUse(t *testing.T) {
+// TestImageInUseIsKept checks that an image is kept while any VM has it in a drive.
+func TestImageInUseIsKept(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	image := lab.Manage(t, kind)

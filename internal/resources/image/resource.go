@@ -40,7 +40,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
 	file := plan.file()
@@ -64,10 +64,10 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		defer image.close()
 		source, digest = image.source(ctx, file.Name), types.StringValue(image.sha256)
 	}
-	by, err := client.Storage.Load(ctx, file, source, func(line string) { tfbase.Log(ctx, line, nil) })
+	by, err := client.Storage.Transfer(ctx, file, source, func(line string) { tfbase.Log(ctx, line, nil) })
 	if err != nil {
-		err = privileges.NameLack(ctx, client, err, plan.capability(), privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
-		addLoadError(&resp.Diagnostics, file, err)
+		err = privileges.IdentifyMissing(ctx, client, err, plan.capability(), privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
+		addTransferError(&resp.Diagnostics, file, err)
 		return
 	}
 	plan.VolumeID, plan.SHA256 = types.StringValue(file.VolID()), digest
@@ -80,7 +80,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		plan.SizeBytes, plan.CreatedAt = types.Int64Null(), types.StringNull()
 		tfbase.SetPrivate(ctx, resp.Private, privateTask, by, &resp.Diagnostics)
 	} else {
-		plan.see(found)
+		plan.setListed(found)
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
@@ -96,7 +96,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
 	volid := state.VolumeID.ValueString()
@@ -109,36 +109,36 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case !there:
 		resp.Diagnostics.AddWarning(volid+" no longer exists", "The next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
-	case !state.isSeen():
+	case !state.wasListed():
 		by, _ := tfbase.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)
-		if !isLoaded(ctx, client, by, state.file(), found, &resp.Diagnostics) {
+		if !wasCreatedBy(ctx, client, by, state.file(), found, &resp.Diagnostics) {
 			return
 		}
-		state.see(found)
+		state.setListed(found)
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 	case !state.written().Same(found):
-		resp.Diagnostics.AddWarning(volid+" was changed outside Terraform", (&proxmox.OtherFileError{Meant: state.written(), Found: found}).Error()+". "+otherFile)
+		resp.Diagnostics.AddWarning(volid+" was changed outside Terraform", (&proxmox.FileChangedError{Expected: state.written(), Found: found}).Error()+". "+replacedFileRemedy)
 	}
 }
 
-// isLoaded reports whether the existing file is the one that this resource created but could not
+// wasCreatedBy reports whether the existing file is the one that this resource created but could not
 // list at the time. It adds a warning if that cannot be verified.
-func isLoaded(ctx context.Context, client *proxmox.Client, by codec.UPID, file proxmox.File, found proxmox.Volume, diags *diag.Diagnostics) bool {
+func wasCreatedBy(ctx context.Context, client *proxmox.Client, by codec.UPID, file proxmox.File, found proxmox.Volume, diags *diag.Diagnostics) bool {
 	is, err := false, error(nil)
 	if !by.IsZero() {
-		is, err = client.Storage.IsMadeBy(ctx, by, file, found)
+		is, err = client.Storage.IsCreatedBy(ctx, by, file, found)
 	}
 	if err != nil {
 		explain.AddWarning(diags, "find out whether "+file.VolID()+" is the file that this resource created", err)
 	} else if !is {
 		diags.AddWarning("Cannot verify that "+file.VolID()+" is the file that this resource created",
-			fmt.Sprintf("It could not be listed after its creation. The current file has %d bytes and was written at %s, not by the task that downloaded or uploaded it. ", int64(found.Size), found.Written())+otherFile)
+			fmt.Sprintf("It could not be listed after its creation. The current file has %d bytes and was written at %s, not by the task that downloaded or uploaded it. ", int64(found.Size), found.Written())+replacedFileRemedy)
 	}
 	return is
 }
 
-// otherFile is the remedy for a file that was replaced outside Terraform.
-const otherFile = "The file is left unchanged. To keep it, remove the resource from the state (`terraform state rm`) and import it. To download or upload it again, " +
+// replacedFileRemedy is the remedy for a file that was replaced outside Terraform.
+const replacedFileRemedy = "The file is left unchanged. To keep it, remove the resource from the state (`terraform state rm`) and import it. To download or upload it again, " +
 	"delete the file in Proxmox VE."
 
 // Update has PVE verify the file against a new source. The file itself never changes.
@@ -148,7 +148,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
 	if verifies(state, plan) {
@@ -179,17 +179,17 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
 
 	node, file := state.Node.ValueString(), state.written()
 	action := "delete " + file.VolID
-	if !state.isSeen() {
+	if !state.wasListed() {
 		_, there, err := client.Storage.Volume(ctx, node, file.VolID)
 		explain.AddError(&resp.Diagnostics, action, err)
 		if there {
 			resp.Diagnostics.AddError("Cannot "+action+": cannot verify that this resource created the file",
-				"It could not be listed after its creation. `terraform apply -refresh-only` tries to verify it. "+otherFile)
+				"It could not be listed after its creation. `terraform apply -refresh-only` tries to verify it. "+replacedFileRemedy)
 		}
 		return
 	}
@@ -197,9 +197,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err := client.Storage.DeleteFile(ctx, node, file)
-	var other *proxmox.OtherFileError
+	var other *proxmox.FileChangedError
 	if errors.As(err, &other) {
-		resp.Diagnostics.AddError("Cannot "+action+": the file was replaced outside Terraform", other.Error()+". "+otherFile)
+		resp.Diagnostics.AddError("Cannot "+action+": the file was replaced outside Terraform", other.Error()+". "+replacedFileRemedy)
 		return
 	}
 	explain.AddError(&resp.Diagnostics, action, err)
@@ -228,8 +228,8 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 	return true
 }
 
-// addLoadError reports why a download or upload failed.
-func addLoadError(diags *diag.Diagnostics, file proxmox.File, err error) {
+// addTransferError reports why a download or upload failed.
+func addTransferError(diags *diag.Diagnostics, file proxmox.File, err error) {
 	var exists *proxmox.FileExistsError
 	switch {
 	case errors.As(err, &exists):

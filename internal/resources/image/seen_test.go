@@ -9,15 +9,15 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestImageThatCannotBeSeen checks that an image that cannot be listed stays in the state.
-func TestImageThatCannotBeSeen(t *testing.T) {
+// TestUnlistableImageStaysInState checks that an image that cannot be listed stays in the state.
+func TestUnlistableImageStaysInState(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	image := lab.Manage(t, kind)
 	config := iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"})
 	const contents = "/nodes/pve1/storage/local/content"
 	// Listing fails right after the download, so the next refresh reports the size.
-	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1})
+	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1})
 	image.Apply(t, config).Single(t, "read the size of local:iso/a.iso", "no list")
 	mend()
 	if image.State["volume_id"] != "local:iso/a.iso" || image.State["size_bytes"] != nil {
@@ -34,7 +34,7 @@ func TestImageThatCannotBeSeen(t *testing.T) {
 		"the storage is disabled": {Status: http.StatusInternalServerError, Text: "storage 'local' is disabled"},
 	} {
 		fault.Method, fault.Path, fault.Times = http.MethodGet, contents, -1
-		mend := lab.Spoil(t, fault)
+		mend := lab.InjectFault(t, fault)
 		lab.NextRun(t)
 		image.Refresh(t).Single(t, "its last known state is kept")
 		if image.State == nil {
@@ -44,8 +44,8 @@ func TestImageThatCannotBeSeen(t *testing.T) {
 	}
 }
 
-// TestUnprovenImage covers a file that was replaced before the created one was ever listed.
-func TestUnprovenImage(t *testing.T) {
+// TestUnverifiedImageIsNotAdopted covers a file that was replaced before the created one was ever listed.
+func TestUnverifiedImageIsNotAdopted(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		content string
@@ -57,7 +57,7 @@ func TestUnprovenImage(t *testing.T) {
 		lab := newLab(t)
 		image := lab.Manage(t, kind)
 		config := iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"})
-		mend := lab.Spoil(t, pvelab.Fault{
+		mend := lab.InjectFault(t, pvelab.Fault{
 			Method: http.MethodGet, Path: "/nodes/pve1/storage/local/content", Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1,
 		})
 		image.Apply(t, config).Single(t, "read the size of local:iso/a.iso")

@@ -26,9 +26,9 @@ var (
 			"Proxmox VE starts a VM only if `id`, `subsystem_id`, `iommu_group` and `mediated` are exactly as the device has them: `pvesh get /nodes/<node>/hardware/pci` shows them. " +
 			"With `Sys.Audit` on `/` the plan compares them and names the right values. Each apply and refresh reports the mismatches that the nodes find.",
 		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", Updates: objects.WithDigest,
-		Decode: seeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
+		Decode: decodeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
 		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
-			rows.Checked(part("path", "path", "The PCI address, such as `0000:01:00.0`, or `0000:01:00` for all functions of the device."),
+			rows.Checked(requiredProperty("path", "path", "The PCI address, such as `0000:01:00.0`, or `0000:01:00` for all functions of the device."),
 				settings.Matching(pciAddress+`(;`+pciAddress+`)*`, "a PCI address with its domain, in lower case, such as 0000:01:00.0")),
 			deviceID("id", "id", true, "The vendor and device id, as `lspci -n` shows them: `10de:2204`."),
 			deviceID("subsystem_id", "subsystem-id", false, "The subsystem's vendor and device id, as `lspci -nv` shows them. Required "+
@@ -45,7 +45,7 @@ var (
 		Name: "usb_mapping", Noun: "USB mapping", ID: "{name}",
 		Doc:  "Manages a USB resource mapping, which gives USB devices on several nodes one name for passthrough.\n\nA VM refers to it with `usb = { usb0 = { mapping = … } }`.",
 		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", Updates: objects.WithDigest,
-		Decode: seeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
+		Decode: decodeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, at most one for each node.",
 			deviceID("id", "id", true, "The vendor and device id, as `lsusb` shows them: `1a86:7523`."),
 			rows.Checked(rows.Optional("path", "path", "The USB port, such as `1-2`, to tell identical devices apart."), settings.Matching(`\d+-\d+(\.\d+)*`, "a bus and a port, such as 1-2 or 1-2.3")),
@@ -57,7 +57,7 @@ var (
 		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", Updates: objects.WithDigest,
 		Check: directoryUse.check, Deletion: objects.Deletion{Warn: directoryUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, at most one for each node.",
-			rows.Checked(part("path", "path", "The path of the directory, which must exist on the node."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
+			rows.Checked(requiredProperty("path", "path", "The path of the directory, which must exist on the node."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
 		)},
 	}
 )
@@ -66,7 +66,7 @@ const pciAddress = `[a-f0-9]{4,}:[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?`
 
 // mappingSettings returns the settings of a mapping whose entries are in the named attribute.
 func mappingSettings(name, doc string, of ...settings.Setting) []settings.Setting {
-	node := part("node", "node", "The node that this entry applies to.")
+	node := requiredProperty("node", "node", "The node that this entry applies to.")
 	node.Form = settings.Text{Validators: []validator.String{validators.NodeName()}}
 	return []settings.Setting{
 		{
@@ -78,8 +78,8 @@ func mappingSettings(name, doc string, of ...settings.Setting) []settings.Settin
 	}
 }
 
-// part returns a required property of a mapping entry.
-func part(name, property, doc string) settings.Setting {
+// requiredProperty returns a required property of a mapping entry.
+func requiredProperty(name, property, doc string) settings.Setting {
 	s := rows.Optional(name, property, doc)
 	s.Source = settings.Required
 	return s
@@ -100,9 +100,9 @@ func deviceID(name, property string, isRequired bool, doc string) settings.Setti
 
 var capitalID = regexp.MustCompile(`(?m)(^|,)(subsystem-)?id=[0-9a-f:]*[A-F][0-9a-fA-F:]*`)
 
-// seeDevices drops an id in upper case, which matches no device, so that the next apply writes it
+// decodeDevices drops an id in upper case, which matches no device, so that the next apply writes it
 // in lower case.
-func seeDevices(mapping proxmox.Object) {
+func decodeDevices(mapping proxmox.Object) {
 	lines := strings.Split(capitalID.ReplaceAllString(mapping["map"], ""), "\n")
 	for i, line := range lines {
 		lines[i] = strings.TrimPrefix(line, ",")

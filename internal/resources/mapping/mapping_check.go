@@ -156,7 +156,7 @@ func verifyPCIMapping(ctx context.Context, c *objects.Change) {
 		if at < 0 {
 			continue
 		}
-		for _, check := range proxmox.Inner(all[at]["checks"]) {
+		for _, check := range proxmox.NestedObjects(all[at]["checks"]) {
 			c.Diags.AddWarning("No VM can start with a PCI mapping", fmt.Sprintf("Node %[1]s reports this for mapping %[2]s: %[3]s\n\nSet id, "+
 				"subsystem_id, iommu_group and mediated to what `pvesh get /nodes/%[1]s/hardware/pci` shows for the device.", node, name, strings.TrimSpace(check["message"])))
 		}

@@ -66,7 +66,7 @@ func TestMappingTexts(t *testing.T) {
 		}
 		return o{"name": "data", "directories": all}
 	}
-	object := objecttest.Created(t, lab, objecttest.SharesCourse.Kind, directories("/srv/Rack 4 — Süd"))
+	object := objecttest.Created(t, lab, objecttest.DirectoryMappingCourse.Kind, directories("/srv/Rack 4 — Süd"))
 	objecttest.PlanOf(t, lab, neighbour, objecttest.With(office, o{"comment": "Managed by Terraform\n"})).Single(t, "line break")
 	objecttest.PlanOf(t, lab, object, directories("/srv/a,b")).Single(t, "comma")
 	objecttest.PlanOf(t, lab, object, directories("srv")).Single(t, "absolute path")
@@ -78,12 +78,12 @@ func TestMappingInUse(t *testing.T) {
 	lab := objecttest.NewLab(t)
 	objecttest.PlugGPUs(t, lab)
 	objects := map[string]*protocol.Resource{}
-	for _, each := range []objecttest.Course{objecttest.PCICourse, objecttest.USBCourse, objecttest.SharesCourse} {
+	for _, each := range []objecttest.Course{objecttest.PCICourse, objecttest.USBCourse, objecttest.DirectoryMappingCourse} {
 		objects[each.Kind] = objecttest.Created(t, lab, each.Kind, each.Config)
 	}
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "hostpci0": "mapping=gpus", "usb1": "mapping=modem", "virtiofs0": "data"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 102, byhand.Params{"usb0": "mapping=gpus"}))
-	for _, each := range []objecttest.Course{objecttest.PCICourse, objecttest.USBCourse, objecttest.SharesCourse} {
+	for _, each := range []objecttest.Course{objecttest.PCICourse, objecttest.USBCourse, objecttest.DirectoryMappingCourse} {
 		objecttest.PlanOf(t, lab, objects[each.Kind], nil).Single(t, "Deleting a mapping that guests use", each.ID+": 101 (db).")
 		objecttest.PlanOf(t, lab, objects[each.Kind], objecttest.With(each.Config, o{"name": "other"})).Single(t, "101 (db).", "create_before_destroy")
 	}

@@ -20,14 +20,14 @@ import (
 const (
 	networkPath   = "/nodes/{node}/network"
 	interfacePath = networkPath + "/{iface}"
-	// upTime is how long an interface may take to come up after the node has applied it.
-	upTime = 20 * time.Second
-	// backTime is the timeout for reverting a change, independent of the apply's own.
-	backTime = 2 * time.Minute
+	// upTimeout is how long an interface may take to come up after the node has applied it.
+	upTimeout = 20 * time.Second
+	// revertTimeout is the timeout for reverting a change, independent of the apply's own.
+	revertTimeout = 2 * time.Minute
 )
 
-// wiring is one change of an interface, from the first read to the final check.
-type wiring struct {
+// interfaceChange is one change of an interface, from the first read to the final check.
+type interfaceChange struct {
 	client *proxmox.Client
 	names  map[string]string
 	// before is the node's network configuration before the change.
@@ -39,7 +39,7 @@ type wiring struct {
 // writeInterface writes an interface, applies the node's network configuration, and reverts the
 // change if that fails. Without parameters it applies what a killed run left pending.
 func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.Document, _ proxmox.Object, params url.Values) error {
-	w, end, err := beginWiring(ctx, client, plan)
+	w, end, err := beginInterfaceChange(ctx, client, plan)
 	if err != nil {
 		return err
 	}
@@ -47,14 +47,14 @@ func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.D
 	was := w.before.Interface(w.names["iface"])
 	switch {
 	case was == nil:
-		params.Set("type", typeNamed(params.Get("type")))
+		params.Set("type", pveTypeName(params.Get("type")))
 		if !params.Has("autostart") {
 			params.Set("autostart", "1")
 		}
 		err = w.send(ctx, http.MethodPost, params)
 	case len(params) > 0:
-		err = w.send(ctx, http.MethodPut, w.whole(was, params))
-	case w.before.Waiting == "" && !isDown(was):
+		err = w.send(ctx, http.MethodPut, w.withCurrentValues(was, params))
+	case w.before.PendingDiff == "" && !isDown(was):
 		return nil
 	}
 	if err != nil {
@@ -66,7 +66,7 @@ func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.D
 // deleteInterface deletes an interface, applies the node's network configuration, and reverts the
 // change if that fails.
 func deleteInterface(ctx context.Context, client *proxmox.Client, state settings.Document) error {
-	w, end, err := beginWiring(ctx, client, state)
+	w, end, err := beginInterfaceChange(ctx, client, state)
 	if err != nil {
 		return err
 	}
@@ -77,17 +77,17 @@ func deleteInterface(ctx context.Context, client *proxmox.Client, state settings
 	return w.apply(ctx)
 }
 
-// beginWiring waits for this provider's other changes of the node's network, and fails if others
+// beginInterfaceChange waits for this provider's other changes of the node's network, and fails if others
 // have pending changes.
-func beginWiring(ctx context.Context, client *proxmox.Client, d settings.Document) (w *wiring, end func(), err error) {
-	w = &wiring{client: client, names: map[string]string{"node": d.Text("node"), "iface": d.Text("name")}}
-	end, err = takeNetwork(ctx, client, d.Text("node"))
+func beginInterfaceChange(ctx context.Context, client *proxmox.Client, d settings.Document) (w *interfaceChange, end func(), err error) {
+	w = &interfaceChange{client: client, names: map[string]string{"node": d.Text("node"), "iface": d.Text("name")}}
+	end, err = lockNetwork(ctx, client, d.Text("node"))
 	if err != nil {
 		return nil, nil, err
 	}
 	w.before, err = client.Nodes.NetworkConfig(ctx, d.Text("node"))
 	if err == nil && !settings.IsTrue(d.Values["apply_waiting"]) {
-		err = w.refuseOthers()
+		err = w.checkPendingChanges()
 	}
 	if err != nil {
 		end()
@@ -96,17 +96,17 @@ func beginWiring(ctx context.Context, client *proxmox.Client, d settings.Documen
 	return w, end, nil
 }
 
-// wired has one lock for each client and node, because Proxmox VE keeps all pending changes of a
+// networkLocks has one lock for each client and node, because Proxmox VE keeps all pending changes of a
 // node in one file.
-var wired sync.Map
+var networkLocks sync.Map
 
-type wiredNode struct {
+type networkLockKey struct {
 	client *proxmox.Client
 	node   string
 }
 
-func takeNetwork(ctx context.Context, client *proxmox.Client, node string) (end func(), err error) {
-	held, _ := wired.LoadOrStore(wiredNode{client, node}, make(chan struct{}, 1))
+func lockNetwork(ctx context.Context, client *proxmox.Client, node string) (end func(), err error) {
+	held, _ := networkLocks.LoadOrStore(networkLockKey{client, node}, make(chan struct{}, 1))
 	turn := held.(chan struct{})
 	select {
 	case turn <- struct{}{}:
@@ -116,10 +116,10 @@ func takeNetwork(ctx context.Context, client *proxmox.Client, node string) (end 
 	}
 }
 
-// refuseOthers returns an error if pending changes are, or may be, by someone else.
-func (w *wiring) refuseOthers() error {
+// checkPendingChanges returns an error if pending changes are, or may be, by someone else.
+func (w *interfaceChange) checkPendingChanges() error {
 	name := w.names["iface"]
-	changes, ours := pendingChanges(w.before), beneath(w.before, name)
+	changes, ours := pendingChanges(w.before), lowerInterfaces(w.before, name)
 	for _, change := range changes {
 		for _, line := range change.lines {
 			if key, ports, _ := strings.Cut(line, " "); key == "ovs_ports" && slices.Equal(change.owners, []string{name}) {
@@ -132,7 +132,7 @@ func (w *wiring) refuseOthers() error {
 	for _, change := range changes {
 		if slices.ContainsFunc(change.owners, func(owner string) bool { return !ours[owner] }) {
 			return fmt.Errorf("node %s has pending network changes by others, or that cannot be attributed to %s, and they would be applied too. Nothing was changed. "+
-				"Apply or revert them in the web interface, under System > Network of the node, or set apply_waiting = true. They are:\n%s", w.names["node"], name, w.before.Waiting)
+				"Apply or revert them in the web interface, under System > Network of the node, or set apply_waiting = true. They are:\n%s", w.names["node"], name, w.before.PendingDiff)
 		}
 	}
 	return nil
@@ -140,26 +140,26 @@ func (w *wiring) refuseOthers() error {
 
 // send sends a request for the interface. After a lost response it reads the pending changes to see
 // whether the request arrived.
-func (w *wiring) send(ctx context.Context, method string, params url.Values) error {
+func (w *interfaceChange) send(ctx context.Context, method string, params url.Values) error {
 	path := proxmox.ObjectPath(interfacePath)
 	if method == http.MethodPost {
 		path = networkPath
 		params.Set("iface", w.names["iface"])
 	}
 	_, err := w.client.Objects.Change(ctx, method, path, w.names, params)
-	if w.sent = true; !apierrors.IsLostAnswer(err) {
+	if w.sent = true; !apierrors.IsLostResponse(err) {
 		return err
 	}
 	now, lookErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
-	if lookErr == nil && now.Waiting != w.before.Waiting {
+	if lookErr == nil && now.PendingDiff != w.before.PendingDiff {
 		return nil
 	}
 	return errors.Join(err, lookErr)
 }
 
-// whole adds the current values that Proxmox VE would otherwise drop: an update without an address
+// withCurrentValues adds the current values that Proxmox VE would otherwise drop: an update without an address
 // removes the address.
-func (w *wiring) whole(was proxmox.Object, params url.Values) url.Values {
+func (w *interfaceChange) withCurrentValues(was proxmox.Object, params url.Values) url.Values {
 	deleted := strings.Split(params.Get("delete"), ",")
 	for _, key := range []string{"type", "cidr", "cidr6", "gateway", "gateway6", "autostart"} {
 		if was[key] != "" && !params.Has(key) && !slices.Contains(deleted, key) {
@@ -176,8 +176,8 @@ func (w *wiring) whole(was proxmox.Object, params url.Values) url.Values {
 	return params
 }
 
-// typeNamed returns Proxmox VE's name of an interface type.
-func typeNamed(known string) string {
+// pveTypeName returns Proxmox VE's name of an interface type.
+func pveTypeName(known string) string {
 	for name, each := range interfaceTypes {
 		if each == known {
 			return name
@@ -187,7 +187,7 @@ func typeNamed(known string) string {
 }
 
 // apply applies the node's pending changes and waits until the interface is up.
-func (w *wiring) apply(ctx context.Context) error {
+func (w *interfaceChange) apply(ctx context.Context) error {
 	err := w.reload(ctx)
 	if err == nil {
 		err = w.waitUntilUp(ctx)
@@ -196,9 +196,9 @@ func (w *wiring) apply(ctx context.Context) error {
 		return err
 	}
 	// The change must be reverted even if the apply has timed out.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revertTimeout)
 	defer cancel()
-	if backErr := w.takeBack(ctx); backErr != nil {
+	if backErr := w.revert(ctx); backErr != nil {
 		return fmt.Errorf("%w\n\nReverting the change failed too: %w. It is still in the configuration of node %s: check System > Network there before anything else is applied",
 			err, backErr, w.names["node"])
 	}
@@ -206,25 +206,25 @@ func (w *wiring) apply(ctx context.Context) error {
 }
 
 // reload applies the node's pending changes. It resends a request that did not arrive.
-func (w *wiring) reload(ctx context.Context) error {
+func (w *interfaceChange) reload(ctx context.Context) error {
 	for {
 		_, err := w.client.Objects.Change(ctx, http.MethodPut, networkPath, map[string]string{"node": w.names["node"]}, nil)
-		if !apierrors.IsLostAnswer(err) {
+		if !apierrors.IsLostResponse(err) {
 			return err
 		}
 		now, lookErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
 		if lookErr != nil {
 			return errors.Join(err, lookErr)
 		}
-		if now.Waiting == "" {
+		if now.PendingDiff == "" {
 			return nil
 		}
 	}
 }
 
 // waitUntilUp waits until no changes are pending, and an interface with autostart is up.
-func (w *wiring) waitUntilUp(ctx context.Context) error {
-	short, cancel := context.WithTimeout(ctx, upTime)
+func (w *interfaceChange) waitUntilUp(ctx context.Context) error {
+	short, cancel := context.WithTimeout(ctx, upTimeout)
 	defer cancel()
 	var lacks error
 	err := w.client.Retry(short, func() (again bool, err error) {
@@ -232,7 +232,7 @@ func (w *wiring) waitUntilUp(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return apierrors.CanKeepPolling(err), err
-		case now.Waiting != "":
+		case now.PendingDiff != "":
 			lacks = fmt.Errorf("node %s has not applied the change", w.names["node"])
 		case isDown(now.Interface(w.names["iface"])):
 			lacks = fmt.Errorf("%s did not come up after node %s had applied the change", w.names["iface"], w.names["node"])
@@ -247,13 +247,13 @@ func (w *wiring) waitUntilUp(ctx context.Context) error {
 	return err
 }
 
-// takeBack reverts the interface. Changes that are still pending are discarded without a reload.
-func (w *wiring) takeBack(ctx context.Context) error {
+// revert reverts the interface. Changes that are still pending are discarded without a reload.
+func (w *interfaceChange) revert(ctx context.Context) error {
 	now, err := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
 	if err != nil {
 		return err
 	}
-	if now.Waiting != "" && w.before.Waiting == "" {
+	if now.PendingDiff != "" && w.before.PendingDiff == "" {
 		_, err := w.client.Objects.Change(ctx, http.MethodDelete, networkPath, map[string]string{"node": w.names["node"]}, nil)
 		return err
 	}
@@ -264,25 +264,25 @@ func (w *wiring) takeBack(ctx context.Context) error {
 	case was == nil:
 		err = w.send(ctx, http.MethodDelete, nil)
 	case is == nil:
-		err = w.send(ctx, http.MethodPost, written(was, nil))
+		err = w.send(ctx, http.MethodPost, restoreParams(was, nil))
 	default:
-		err = w.send(ctx, http.MethodPut, written(was, is))
+		err = w.send(ctx, http.MethodPut, restoreParams(was, is))
 	}
-	if err != nil || now.Waiting != "" {
+	if err != nil || now.PendingDiff != "" {
 		return err
 	}
 	return w.reload(ctx)
 }
 
-// writtenKeys are the keys of an interface that Proxmox VE accepts; it derives the others.
-var writtenKeys = strings.Fields("autostart bond-primary bond_mode bond_xmit_hash_policy bridge_ports bridge_vids bridge_vlan_aware cidr cidr6 comments " +
+// writableKeys are the keys of an interface that Proxmox VE accepts; it derives the others.
+var writableKeys = strings.Fields("autostart bond-primary bond_mode bond_xmit_hash_policy bridge_ports bridge_vids bridge_vlan_aware cidr cidr6 comments " +
 	"comments6 gateway gateway6 mtu ovs_bonds ovs_bridge ovs_options ovs_ports ovs_tag slaves type vlan-id vlan-raw-device")
 
-// written returns the parameters that restore an interface to an earlier configuration.
-func written(was, is proxmox.Object) url.Values {
+// restoreParams returns the parameters that restore an interface to an earlier configuration.
+func restoreParams(was, is proxmox.Object) url.Values {
 	params := url.Values{}
 	var deleted []string
-	for _, key := range writtenKeys {
+	for _, key := range writableKeys {
 		if was[key] != "" {
 			params.Set(key, was[key])
 		} else if is[key] != "" {
@@ -295,8 +295,8 @@ func written(was, is proxmox.Object) url.Values {
 	return params
 }
 
-// beneath returns an interface and all interfaces below it, such as its ports and their members.
-func beneath(network proxmox.NetworkConfig, name string) map[string]bool {
+// lowerInterfaces returns an interface and all interfaces below it, such as its ports and their members.
+func lowerInterfaces(network proxmox.NetworkConfig, name string) map[string]bool {
 	found := map[string]bool{name: true}
 	for range network.Interfaces {
 		for each := range maps.Clone(found) {

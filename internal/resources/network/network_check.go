@@ -40,7 +40,7 @@ func checkInterface(ctx context.Context, c *objects.Change) {
 		explain.AddError(c.Diags, "read the network of node "+node, err)
 		return
 	}
-	checkNeighbours(c, network)
+	checkOtherInterfaces(c, network)
 	if !settings.IsTrue(c.Plan.Values["allow_lockout"]) {
 		refuseLockoutByChange(ctx, c, network)
 	}
@@ -153,10 +153,10 @@ func checkOVSPort(c *objects.Change) {
 	}
 }
 
-// checkNeighbours compares a planned interface with the node's other interfaces.
-func checkNeighbours(c *objects.Change, network proxmox.NetworkConfig) {
+// checkOtherInterfaces compares a planned interface with the node's other interfaces.
+func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 	for _, port := range settings.ItemsOf(settings.Fields(c.Plan.Values["ovs_bridge"])["ports"]) {
-		if joinsItself(network.Interface(port)) {
+		if isOVSBondOrPort(network.Interface(port)) {
 			c.Diags.AddAttributeError(path.Root("ovs_bridge").AtName("ports"), "Invalid bridge port: not a physical port",
 				port+" is an ovs_bond or an ovs_port, which names its bridge itself. Remove it from ports.")
 		}
@@ -176,14 +176,14 @@ func checkNeighbours(c *objects.Change, network proxmox.NetworkConfig) {
 }
 
 var interfaceDeletion = objects.Deletion{
-	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Warn: warnOfBridgeUsers, UsedBy: interfacesOn,
+	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Warn: warnOfBridgeUsers, UsedBy: dependentInterfaces,
 	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
 		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +
 		"those in a separate apply.",
 }
 
-// interfacesOn returns the interfaces that depend on the one that is deleted.
-func interfacesOn(ctx context.Context, c *objects.Change) ([]string, error) {
+// dependentInterfaces returns the interfaces that depend on the one that is deleted.
+func dependentInterfaces(ctx context.Context, c *objects.Change) ([]string, error) {
 	network, err := c.Client.View.NetworkConfig(ctx, c.State.Text("node"))
 	var users []string
 	for _, each := range network.Interfaces {
@@ -213,11 +213,11 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	})
 	explain.AddWarning(c.Diags, "check which SDN zones use "+bridge, err)
 	if len(zones) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. Their VNets stop working on this node. Move them to another bridge first.", bridge, objects.Listed(zones)))
+		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. Their VNets stop working on this node. Move them to another bridge first.", bridge, objects.JoinNames(zones)))
 	}
 	network, _ := c.Client.View.NetworkConfig(ctx, node) // Cached by the refresh.
 	if joined := joinedPorts(network, name); len(joined) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("The %s has the bonds and ports %s. Proxmox VE erases their settings and addresses with it. "+
-			"Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.Listed(joined)))
+			"Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.JoinNames(joined)))
 	}
 }

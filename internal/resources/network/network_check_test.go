@@ -92,7 +92,7 @@ func TestInterfaceWrittenNotApplied(t *testing.T) {
 	}
 }
 
-func TestInterfaceRefusedInPlan(t *testing.T) {
+func TestInvalidInterfaceFailsThePlan(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	ovsPort := func(options string) o {
@@ -116,7 +116,7 @@ func TestInterfaceRefusedInPlan(t *testing.T) {
 		{named("vmbr7", o{"bridge": o{}, "comment": "0"}), "treats as empty"},
 	} {
 		_, diagnostics := lab.Manage(t, objecttest.NetworkCourse.Kind).Plan(t, each.config)
-		diagnostics.Errors().Says(t, each.says)
+		diagnostics.Errors().WantContains(t, each.says)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestSecondDefaultGateway(t *testing.T) {
 	newInterface(t, lab, routed("vmbr7", "10.7.0"))
 	diagnostics := lab.Manage(t, objecttest.NetworkCourse.Kind).Apply(t, routed("vmbr8", "10.8.0"))
 	diagnostics.Warnings().Single(t, "default gateway already", "vmbr7")
-	if diagnostics.Errors().Single(t, "Default gateway already exists on interface 'vmbr7'"); diagnostics.Mention("import") {
+	if diagnostics.Errors().Single(t, "Default gateway already exists on interface 'vmbr7'"); diagnostics.Contains("import") {
 		t.Errorf("there is nothing to import: %s", diagnostics)
 	}
 }
@@ -165,6 +165,6 @@ func TestInterfaceInUse(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net1": "virtio,bridge=vmbr7"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 102, byhand.Params{"net0": "virtio,bridge=vmbr7"}))
 	objecttest.Call{Method: http.MethodPost, Path: "/cluster/sdn/zones", Params: byhand.Params{"zone": "lab", "type": "vlan", "bridge": "vmbr7"}}.Send(t, lab)
-	objecttest.PlanOf(t, lab, object, nil).Warnings().Says(t, "bridge vmbr7 of node pve1: 101 (db).", "SDN zone lab")
-	objecttest.PlanOf(t, lab, object, objecttest.With(bridge, o{"name": "vmbr8"})).Warnings().Says(t, "101 (db).", "create_before_destroy")
+	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, "bridge vmbr7 of node pve1: 101 (db).", "SDN zone lab")
+	objecttest.PlanOf(t, lab, object, objecttest.With(bridge, o{"name": "vmbr8"})).Warnings().WantContains(t, "101 (db).", "create_before_destroy")
 }

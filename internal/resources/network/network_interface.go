@@ -232,14 +232,14 @@ func readInterfaces(ctx context.Context, client *proxmox.Client, names map[strin
 		var all []proxmox.Object
 		pending := pendingChanges(network)
 		for _, each := range network.Interfaces {
-			all = append(all, seeInterface(network, pending, each))
+			all = append(all, decodeInterface(network, pending, each))
 		}
 		return all, err
 	})
 }
 
-// seeInterface converts an interface to the keys of the settings.
-func seeInterface(network proxmox.NetworkConfig, pending []pendingChange, each proxmox.Object) proxmox.Object {
+// decodeInterface converts an interface to the keys of the settings.
+func decodeInterface(network proxmox.NetworkConfig, pending []pendingChange, each proxmox.Object) proxmox.Object {
 	seen := maps.Clone(each)
 	if known := interfaceTypes[each["type"]]; known != "" {
 		seen["type"] = known
@@ -262,9 +262,9 @@ func seeInterface(network proxmox.NetworkConfig, pending []pendingChange, each p
 // isDown reports whether an interface with autostart is not up.
 func isDown(each proxmox.Object) bool { return each["autostart"] == "1" && each["active"] != "1" }
 
-// joinsItself reports whether an interface is an Open vSwitch bond or internal port, which names
+// isOVSBondOrPort reports whether an interface is an Open vSwitch bond or internal port, which names
 // its bridge itself. PVE gives physical ports the key ovs_bridge too.
-func joinsItself(each proxmox.Object) bool {
+func isOVSBondOrPort(each proxmox.Object) bool {
 	return each["ovs_type"] == "OVSBond" || each["ovs_type"] == "OVSIntPort"
 }
 
@@ -273,7 +273,7 @@ func joinsItself(each proxmox.Object) bool {
 func joinedPorts(network proxmox.NetworkConfig, bridge string) []string {
 	var joined []string
 	for _, each := range network.Interfaces {
-		if each["ovs_bridge"] == bridge && joinsItself(each) {
+		if each["ovs_bridge"] == bridge && isOVSBondOrPort(each) {
 			joined = append(joined, each["iface"])
 		}
 	}

@@ -58,11 +58,11 @@ func TestNetworkLockout(t *testing.T) {
 	}
 }
 
-// TestDHCP rejects a change that would remove an interface's DHCP address.
-func TestDHCP(t *testing.T) {
+// TestDHCPInterfaceIsNotChanged rejects a change that would remove an interface's DHCP address.
+func TestDHCPInterfaceIsNotChanged(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	objecttest.Mine.Send(t, lab)
+	objecttest.PendingManualBridge.Send(t, lab)
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPut, objecttest.NetworkPath, nil))
 	lab.Faults().ByDHCP("pve1", "vmbr9")
 	bridge, diagnostics := lab.Import(t, objecttest.NetworkCourse.Kind, "pve1/vmbr9", nil)
@@ -77,11 +77,11 @@ func TestDHCP(t *testing.T) {
 	diagnostics.Single(t, "vmbr9 would lose its DHCP address", "DHCP")
 }
 
-// TestNetworkWaiting does not apply the pending changes of others.
-func TestNetworkWaiting(t *testing.T) {
+// TestPendingChangesOfOthersBlockApply does not apply the pending changes of others.
+func TestPendingChangesOfOthersBlockApply(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	objecttest.Mine.Send(t, lab)
+	objecttest.PendingManualBridge.Send(t, lab)
 	object := lab.Manage(t, objecttest.NetworkCourse.Kind)
 	object.Apply(t, objecttest.NetworkCourse.Config).Single(t, "node pve1 has pending network changes by others", "vmbr9", "apply_waiting = true")
 	if object.State != nil {
@@ -100,8 +100,8 @@ func TestNetworkWaiting(t *testing.T) {
 	objecttest.Settle(t, lab, object, objecttest.With(objecttest.NetworkCourse.Config, o{"mtu": 1400, "apply_waiting": true}))
 }
 
-// TestNetworkFails reverts a change that the node fails to apply.
-func TestNetworkFails(t *testing.T) {
+// TestFailedReloadIsReverted reverts a change that the node fails to apply.
+func TestFailedReloadIsReverted(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	object := lab.Manage(t, objecttest.NetworkCourse.Kind)

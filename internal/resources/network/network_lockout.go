@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// harmless lists the attributes that do not affect an interface's traffic.
-var harmless = []string{"comment", "allow_lockout", "apply_waiting", "applied", "timeouts"}
+// harmlessAttributes lists the attributes that do not affect an interface's traffic.
+var harmlessAttributes = []string{"comment", "allow_lockout", "apply_waiting", "applied", "timeouts"}
 
 // refuseLockoutByChange rejects a create or update that may cut the node off.
 func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxmox.NetworkConfig) {
@@ -29,7 +29,7 @@ func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxm
 	}
 	node := c.Plan.Text("node")
 	vital := vitalInterfaces(ctx, c, node, network)
-	if link, is := vital[c.State.Text("name")]; is && !c.Deletes && changesWiring(c) {
+	if link, is := vital[c.State.Text("name")]; is && !c.Deletes && affectsTraffic(c) {
 		link.refuse(c, node, "")
 		return
 	}
@@ -58,22 +58,22 @@ func refuseLockoutByDeletion(ctx context.Context, c *objects.Change) {
 // losesAddress reports whether a change removes an address that comes from DHCP or
 // autoconfiguration.
 func losesAddress(c *objects.Change, was proxmox.Object) bool {
-	if !changesWiring(c) && settings.IsSame(c.Plan.Values["comment"], c.State.Values["comment"]) {
+	if !affectsTraffic(c) && settings.IsSame(c.Plan.Values["comment"], c.State.Values["comment"]) {
 		return false
 	}
 	gets := func(method string) bool { return method == "dhcp" || method == "auto" }
 	return gets(was["method"]) && settings.IsNull(c.Plan.Values["ipv4"]) || gets(was["method6"]) && settings.IsNull(c.Plan.Values["ipv6"])
 }
 
-// lifeline is the reason why a node depends on an interface.
-type lifeline struct {
+// vitalLink is the reason why a node depends on an interface.
+type vitalLink struct {
 	why string
 	// corosync is set if the node needs the interface for quorum, rather than for the provider's
 	// connection.
 	corosync bool
 }
 
-func (l lifeline) refuse(c *objects.Change, node, lead string) {
+func (l vitalLink) refuse(c *objects.Change, node, lead string) {
 	summary, remedy := "This network change may cut the provider off from node "+node, "Make the change where you have other access to the node, such as at its console. If something else keeps it reachable"
 	if l.corosync {
 		summary = "This network change may cut node " + node + " off from its cluster"
@@ -86,17 +86,17 @@ func (l lifeline) refuse(c *objects.Change, node, lead string) {
 // vitalInterfaces returns the interfaces with an address through which the provider, its endpoint
 // or corosync reaches a node, and the interfaces below them. It adds an error if it cannot find
 // out.
-func vitalInterfaces(ctx context.Context, c *objects.Change, node string, network proxmox.NetworkConfig) map[string]lifeline {
+func vitalInterfaces(ctx context.Context, c *objects.Change, node string, network proxmox.NetworkConfig) map[string]vitalLink {
 	addresses, err := vitalAddresses(ctx, c.Client, node)
 	if err != nil {
 		explain.AddError(c.Diags, "find out how the provider and the cluster reach node "+node, err)
 		return nil
 	}
-	found := map[string]lifeline{}
+	found := map[string]vitalLink{}
 	for _, each := range network.Interfaces {
-		var links []lifeline
+		var links []vitalLink
 		if each["method"] == "dhcp" {
-			links = append(links, lifeline{why: "a DHCP address, through which the provider may reach the node"})
+			links = append(links, vitalLink{why: "a DHCP address, through which the provider may reach the node"})
 		}
 		for _, key := range []string{"address", "address6"} {
 			if address, err := netip.ParseAddr(each[key]); err == nil && addresses[address].why != "" {
@@ -106,7 +106,7 @@ func vitalInterfaces(ctx context.Context, c *objects.Change, node string, networ
 		if len(links) == 0 {
 			continue
 		}
-		for name := range beneath(network, each["iface"]) {
+		for name := range lowerInterfaces(network, each["iface"]) {
 			link := links[0]
 			if link.why = each["iface"] + " has " + link.why; name != each["iface"] {
 				link.why += ", and depends on " + name
@@ -119,7 +119,7 @@ func vitalInterfaces(ctx context.Context, c *objects.Change, node string, networ
 
 // vitalAddresses returns the endpoint's address, the one that the node's name resolves to, and
 // those of its corosync links. /cluster/status reports the second, which need not be a link.
-func vitalAddresses(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
+func vitalAddresses(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]vitalLink, error) {
 	addresses, err := corosyncLinks(ctx, client, node)
 	if err != nil {
 		return nil, err
@@ -136,24 +136,24 @@ func vitalAddresses(ctx context.Context, client *proxmox.Client, node string) (m
 		}
 	}
 	for _, address := range reached {
-		addresses[address] = lifeline{why: address.String() + ", through which the provider reaches the node"}
+		addresses[address] = vitalLink{why: address.String() + ", through which the provider reaches the node"}
 	}
 	return addresses, err
 }
 
-// mostLinks is the maximum number of corosync links.
-const mostLinks = 8
+// maxCorosyncLinks is the maximum number of corosync links.
+const maxCorosyncLinks = 8
 
 // corosyncLinks returns the addresses of a node's links. A host name is resolved with the node's
 // /etc/hosts.
-func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
-	links := map[netip.Addr]lifeline{}
+func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]vitalLink, error) {
+	links := map[netip.Addr]vitalLink{}
 	members, err := client.View.List(ctx, "/cluster/config/nodes", nil, nil)
 	at := slices.IndexFunc(members, func(member proxmox.Object) bool { return member["node"] == node })
 	if at < 0 {
 		return links, err
 	}
-	for number := range mostLinks {
+	for number := range maxCorosyncLinks {
 		host := members[at][fmt.Sprintf("ring%d_addr", number)]
 		address, err := netip.ParseAddr(host)
 		if err != nil && host != "" {
@@ -162,7 +162,7 @@ func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (ma
 			}
 		}
 		if address.IsValid() {
-			links[address] = lifeline{why: fmt.Sprintf("%s, the address of corosync link %d", address, number), corosync: true}
+			links[address] = vitalLink{why: fmt.Sprintf("%s, the address of corosync link %d", address, number), corosync: true}
 		}
 	}
 	return links, nil
@@ -184,10 +184,10 @@ func lookUpHost(ctx context.Context, client *proxmox.Client, node, host string) 
 	return netip.Addr{}, err
 }
 
-// changesWiring reports whether a change may affect traffic.
-func changesWiring(c *objects.Change) bool {
+// affectsTraffic reports whether a change may affect traffic.
+func affectsTraffic(c *objects.Change) bool {
 	for name, value := range c.Plan.Values {
-		if !slices.Contains(harmless, name) && !settings.IsSame(value, c.State.Values[name]) {
+		if !slices.Contains(harmlessAttributes, name) && !settings.IsSame(value, c.State.Values[name]) {
 			return true
 		}
 	}

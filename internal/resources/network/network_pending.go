@@ -23,13 +23,13 @@ type pendingChange struct {
 // pendingChanges attributes a node's pending changes to its interfaces.
 func pendingChanges(network proxmox.NetworkConfig) []pendingChange {
 	var changes []pendingChange
-	for _, text := range strings.Split(network.Waiting, "\n@@ ")[1:] {
+	for _, text := range strings.Split(network.PendingDiff, "\n@@ ")[1:] {
 		position, body, _ := strings.Cut(text, "\n")
 		hunk := slices.DeleteFunc(strings.Split(body, "\n"), func(line string) bool { return line == "" || line[0] == '\\' })
 		edits := editsByInterface(hunk)
 		for _, name := range slices.Sorted(maps.Keys(edits)) {
 			change := pendingChange{owners: []string{name}, lines: edits[name]}
-			if name == "" && strings.HasPrefix(position, "-1,") && !slices.ContainsFunc(change.lines, isNoComment) {
+			if name == "" && strings.HasPrefix(position, "-1,") && !slices.ContainsFunc(change.lines, isNotComment) {
 				continue // PVE's header, which its first write adds to the installer's file.
 			}
 			if name == "" {
@@ -46,7 +46,7 @@ func isPending(changes []pendingChange, name string) bool {
 	return slices.ContainsFunc(changes, func(change pendingChange) bool { return slices.Contains(change.owners, name) })
 }
 
-func isNoComment(line string) bool { return !strings.HasPrefix(line, "#") }
+func isNotComment(line string) bool { return !strings.HasPrefix(line, "#") }
 
 // stanzaName returns the interface whose stanza starts at a line of a hunk, or "" for other lines.
 func stanzaName(line string) string {

@@ -38,7 +38,7 @@ func TestPendingChangeOwners(t *testing.T) {
 	} {
 		const head = "--- /etc/network/interfaces\t2026-12-26 02:44:39 +0000\n+++ /etc/network/interfaces.new\t2026-12-26 02:44:40 +0000\n"
 		var owners []string
-		for _, change := range pendingChanges(proxmox.NetworkConfig{Interfaces: interfaces, Waiting: head + each.hunks}) {
+		for _, change := range pendingChanges(proxmox.NetworkConfig{Interfaces: interfaces, PendingDiff: head + each.hunks}) {
 			owners = append(owners, change.owners...)
 		}
 		if !slices.Equal(owners, each.owners) {

@@ -25,7 +25,7 @@ var acmeAccount = objects.Kind{
 	Doc: "Manages an account at an ACME certificate authority, such as Let's Encrypt.\n\nDestroying it deactivates the account at the authority. " +
 		"Only `root@pam`, logged in with its password, can manage accounts; an API token cannot.",
 	List: "/cluster/acme/account", Item: "/cluster/acme/account/{name}", Lookup: objects.ItemAlways,
-	Decode: seeAccount, Reconcile: reconcileAccount, Encode: sendAccount, Deletion: objects.Deletion{Warn: warnOfDeactivation},
+	Decode: decodeAccount, Reconcile: reconcileAccount, Encode: encodeAccount, Deletion: objects.Deletion{Warn: warnOfDeactivation},
 	Check: checkAccount, Tasks: []string{"acmeregister", "acmeupdate", "acmedeactivate"},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -58,8 +58,8 @@ var configID = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z
 // responses.
 var addressList = settings.Separated(",", ", ;\n")
 
-// seeAccount extracts the contacts and the terms from the authority's account data.
-func seeAccount(account proxmox.Object) {
+// decodeAccount extracts the contacts and the terms from the authority's account data.
+func decodeAccount(account proxmox.Object) {
 	var told struct {
 		Contact []string `json:"contact"`
 	}
@@ -78,8 +78,8 @@ func reconcileAccount(known settings.Document, found proxmox.Object) {
 	found["tos_url"] = cmp.Or(known.Text("terms_of_service"), found["tos_url"])
 }
 
-// sendAccount reduces an update to the contacts, since PVE accepts nothing else there.
-func sendAccount(_ context.Context, req objects.Request) error {
+// encodeAccount reduces an update to the contacts, since PVE accepts nothing else there.
+func encodeAccount(_ context.Context, req objects.Request) error {
 	if req.IsUpdate {
 		maps.DeleteFunc(req.Params, func(key string, _ []string) bool { return key != "contact" })
 	}
@@ -115,7 +115,7 @@ var acmePlugin = objects.Kind{
 	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", Updates: objects.WithDigest, Types: []string{"dns", "standalone"},
 	Decode:      func(plugin proxmox.Object) { plugin["id"] = cmp.Or(plugin["plugin"], plugin["id"]) },
 	HideInQuery: func(plugin proxmox.Object) bool { return plugin["plugin"] == "standalone" },
-	Encode:      sendPlugin,
+	Encode:      encodePlugin,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}}, Doc: "The plugin's name."},
@@ -150,8 +150,8 @@ var acmePlugin = objects.Kind{
 
 var pluginNode = settings.Matching(`[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`, "a set of names of nodes")
 
-// sendPlugin encodes the credentials in base64, as PVE expects them.
-func sendPlugin(_ context.Context, req objects.Request) error {
+// encodePlugin encodes the credentials in base64, as PVE expects them.
+func encodePlugin(_ context.Context, req objects.Request) error {
 	if req.Params.Has("data") {
 		req.Params.Set("data", base64.StdEncoding.EncodeToString([]byte(req.Params.Get("data"))))
 	}

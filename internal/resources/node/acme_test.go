@@ -16,13 +16,13 @@ func TestUploadedCertificate(t *testing.T) {
 	lab := objecttest.NewLab(t)
 	object := lab.Manage(t, objecttest.CertificateCourse.Kind)
 	config := func(version int) o {
-		certificate, key := objecttest.Signed(t, "pve2.example.com")
+		certificate, key := objecttest.SelfSigned(t, "pve2.example.com")
 		return o{"node": "pve2", "uploaded": o{"certificate": certificate, "private_key_wo": key, "private_key_wo_version": version}}
 	}
 	objecttest.Settle(t, lab, object, config(1))
 	second := config(2)
 	objecttest.Settle(t, lab, object, second)
-	others, key := objecttest.Signed(t, "other.example.com")
+	others, key := objecttest.SelfSigned(t, "other.example.com")
 	objecttest.Call{Method: http.MethodPost, Path: "/nodes/pve2/certificates/custom", Params: byhand.Params{"certificates": others, "key": key, "force": 1}}.Send(t, lab)
 	lab.NextRun(t)
 	object.Refresh(t)
@@ -46,7 +46,7 @@ func TestACMEAccountIsNotReplacedForItsDefaultsOrTerms(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	lab.Faults().ACMEOmitsContacts()
-	lab.ByRoot(t)
+	lab.LoginAsRoot(t)
 	objecttest.Settle(t, lab, lab.Manage(t, objecttest.AccountCourse.Kind), objecttest.AccountCourse.Config)
 	account := objecttest.Imported(t, lab, objecttest.AccountCourse.Kind, "work")
 	before := lab.Counters().Snapshot()

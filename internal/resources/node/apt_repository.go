@@ -28,7 +28,7 @@ var aptRepository = objects.Kind{
 	Doc: "Enables or disables one of the standard Proxmox APT repositories on a node.\n\nProxmox VE cannot remove a repository, so destroying the resource disables it. " +
 		"The resource installs no packages.",
 	List: repositoriesPath, Item: repositoriesPath, Scopes: map[string]string{"node": "node"}, Check: checkRepository,
-	Calls: &objects.Calls{Always: true, Read: readRepositories, Write: writeRepository, Delete: deleteRepository},
+	Calls: &objects.Calls{AlwaysExists: true, Read: readRepositories, Write: writeRepository, Delete: deleteRepository},
 	Settings: settings.Group{Settings: []settings.Setting{
 		rows.NodeSetting,
 		{
@@ -133,24 +133,24 @@ func switchRepository(ctx context.Context, client *proxmox.Client, node, handle 
 		}
 		method, params := http.MethodPut, url.Values{"handle": {handle}}
 		if !on {
-			method, params = http.MethodPost, found.entry(handle, debianSuites[version.Major])
+			method, params = http.MethodPost, found.disableParams(handle, debianSuites[version.Major])
 		}
 		if params == nil {
 			return false, fmt.Errorf("cannot tell which APT source of node %s enables the package repository %q: disable it under Updates > Repositories of the node", node, handle)
 		}
 		params.Set("digest", found.digest)
 		_, err = client.Objects.Change(ctx, method, repositoriesPath, names, params)
-		return err == nil || apierrors.IsDigestMismatch(err) || apierrors.IsLostAnswer(err), err
+		return err == nil || apierrors.IsDigestMismatch(err) || apierrors.IsLostResponse(err), err
 	})
 }
 
 // debianSuites maps each major version of PVE to its Debian release.
 var debianSuites = map[int]string{8: "bookworm", 9: "trixie"}
 
-// entry returns the parameters that disable an enabled entry of a repository. PVE recognizes an
+// disableParams returns the parameters that disable an enabled entry of a repository. PVE recognizes an
 // entry by its type, suite, component and URI. If PVE reports the repository as enabled and no
 // entry has Proxmox's URI, the entry is a mirror signed by Proxmox.
-func (s sources) entry(handle, suite string) url.Values {
+func (s sources) disableParams(handle, suite string) url.Values {
 	product, components, channel := "/pve", []string{"pve-" + handle, "pve" + handle}, handle
 	if parts := strings.SplitN(handle, "-", 3); parts[0] == "ceph" && len(parts) == 3 {
 		product, components, channel = "/ceph-"+parts[1], []string{parts[2]}, parts[2]

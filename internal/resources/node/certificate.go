@@ -49,7 +49,7 @@ var certificate = objects.Kind{
 			{
 				Name: "uploaded", Doc: "A custom certificate to upload.",
 				Settings: []settings.Setting{
-					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateAlone}}, Doc: "The certificate in PEM format, followed by its chain, " +
+					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateWithoutKey}}, Doc: "The certificate in PEM format, followed by its chain, " +
 						"without the private key. Required."},
 					{
 						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{validators.PrivateKey()}},
@@ -74,11 +74,11 @@ var certificate = objects.Kind{
 				},
 			},
 		},
-		Arrange: arrangeCertificate,
+		Arrange: planFingerprint,
 	},
 }
 
-var certificateAlone = validators.NoPrivateKey("Set only the certificates here, because this attribute is shown in plans and stored in " +
+var certificateWithoutKey = validators.NoPrivateKey("Set only the certificates here, because this attribute is shown in plans and stored in " +
 	"the state. A file that contains both can be used for private_key_wo.")
 
 var certificateDomain = settings.Group{Settings: []settings.Setting{
@@ -96,12 +96,12 @@ const (
 	orderPath        = "/nodes/{node}/certificates/acme/certificate"
 	nodeConfigPath   = "/nodes/{node}/config"
 	customFile       = "pveproxy-ssl.pem"
-	mostDomains      = 6
+	maxDomains       = 6
 )
 
-// arrangeCertificate plans the fingerprint: that of the configured certificate, or unknown for a
+// planFingerprint plans the fingerprint: that of the configured certificate, or unknown for a
 // new order.
-func arrangeCertificate(config, planned, held map[string]attr.Value) {
+func planFingerprint(config, planned, held map[string]attr.Value) {
 	uploaded := settings.Fields(planned["uploaded"])["certificate"]
 	switch {
 	case settings.IsKnown(uploaded):
@@ -131,8 +131,8 @@ func fingerprintOf(chain string) string {
 // trust on its endpoint.
 func checkCertificate(ctx context.Context, c *objects.Change) {
 	domains, _ := settings.Fields(c.Plan.Values["acme"])["domains"].(types.Set)
-	if len(domains.Elements()) > mostDomains {
-		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains for an ACME certificate", fmt.Sprintf("Proxmox VE accepts at most %d.", mostDomains))
+	if len(domains.Elements()) > maxDomains {
+		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains for an ACME certificate", fmt.Sprintf("Proxmox VE accepts at most %d.", maxDomains))
 	}
 	warnOfOrder(ctx, c)
 	uploaded := settings.Fields(c.Plan.Values["uploaded"])
@@ -168,7 +168,7 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 		found := proxmox.Object{"type": "uploaded", "fingerprint": files[i]["fingerprint"]}
 		if len(config) == 1 {
 			names := strings.Fields(strings.ToLower(files[i]["san"]))
-			found["account"], found["domains"] = ordered(config[0], names)
+			found["account"], found["domains"] = acmeSettings(config[0], names)
 			if len(orderedDomains(config[0])) > 0 {
 				found[hasDomains] = "1"
 			}
@@ -220,9 +220,9 @@ func orderedDomains(config proxmox.Object) []string {
 	return append(lines, strings.FieldsFunc(plain, func(r rune) bool { return r == ';' })...)
 }
 
-// ordered returns a node's ACME account, and those of its domains that the certificate has. The
+// acmeSettings returns a node's ACME account, and those of its domains that the certificate has. The
 // others have yet to be ordered.
-func ordered(config proxmox.Object, has []string) (account, domains string) {
+func acmeSettings(config proxmox.Object, has []string) (account, domains string) {
 	account, _ = settings.Prop{Name: "account"}.Get(config["acme"])
 	lines := slices.DeleteFunc(orderedDomains(config), func(line string) bool {
 		domain, _ := settings.Prop{Name: "domain", Bare: true}.Get(line)
@@ -257,7 +257,7 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 		upload.Set("key", key)
 	}
 	_, err := client.Objects.Change(ctx, http.MethodPost, customPath, names, upload)
-	if !apierrors.IsLostAnswer(err) {
+	if !apierrors.IsLostResponse(err) {
 		return err
 	}
 	now, lookErr := readCertificates(ctx, client, names, false)
@@ -301,7 +301,7 @@ func changeDomains(ctx context.Context, client *proxmox.Client, names, wanted ma
 			params.Set("digest", digest)
 		}
 		_, err = client.Objects.Change(ctx, http.MethodPut, nodeConfigPath, names, params)
-		return apierrors.IsLostAnswer(err) || apierrors.IsDigestMismatch(err), err
+		return apierrors.IsLostResponse(err) || apierrors.IsDigestMismatch(err), err
 	})
 }
 
@@ -310,7 +310,7 @@ func changeDomains(ctx context.Context, client *proxmox.Client, names, wanted ma
 func deleteCertificate(ctx context.Context, client *proxmox.Client, state settings.Document) error {
 	names := map[string]string{"node": state.Text("node")}
 	err := client.Objects.Delete(ctx, customPath, names, url.Values{"restart": {"1"}})
-	if apierrors.IsLostAnswer(err) {
+	if apierrors.IsLostResponse(err) {
 		if left, lookErr := readCertificates(ctx, client, names, false); lookErr == nil && len(left) == 0 {
 			err = nil
 		}

@@ -18,8 +18,8 @@ func uploadOf(node, certificate, key string) o {
 func TestCertificateLockoutWarning(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	own, key := objecttest.Signed(t, "pve1.example.com")
-	misnamed, otherKey := objecttest.Signed(t, "other.example.com")
+	own, key := objecttest.SelfSigned(t, "pve1.example.com")
+	misnamed, otherKey := objecttest.SelfSigned(t, "other.example.com")
 	upload, order := uploadOf("pve1", own, key), objecttest.With(objecttest.CertificateCourse.Config, o{"node": "pve1"})
 	plan, _ := lab.Manage(t, objecttest.CertificateCourse.Kind).Plan(t, upload)
 	var files []struct{ Filename, Fingerprint string }
@@ -68,7 +68,7 @@ func TestCertificateOrderedOnlyWhenChanged(t *testing.T) {
 func TestUploadedCertificateBesideACMESettings(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	certificate, key := objecttest.Signed(t, "other.example.com")
+	certificate, key := objecttest.SelfSigned(t, "other.example.com")
 	config := uploadOf("pve2", certificate, key)
 	object := objecttest.Created(t, lab, objecttest.CertificateCourse.Kind, config)
 	for _, left := range []byhand.Params{{"acme": "account=work"}, {"acmedomain0": "old.example.com"}} {

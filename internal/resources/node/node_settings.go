@@ -30,7 +30,7 @@ var nodeSettings = objects.Kind{
 		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}},
 		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
 	},
-	Scopes: map[string]string{"node": "node"}, Decode: seenNode, Encode: sendNode,
+	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -42,7 +42,7 @@ var nodeSettings = objects.Kind{
 				Form: rows.Formatted(settings.OneLine|settings.NotEmpty, settings.TimeZone),
 			},
 			{
-				Name: "hosts", Key: "data", Place: ownHosts{}, AlwaysSent: true, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
+				Name: "hosts", Key: "data", Place: hostsBlock{}, AlwaysSent: true, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
 				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between two marker comments, and other lines are left alone.",
 			},
 		},
@@ -57,7 +57,7 @@ var nodeSettings = objects.Kind{
 			{Name: "options", Doc: "The node's options (System > Options).", Settings: []settings.Setting{
 				{Name: "description", Key: "description", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},
 				{
-					Name: "wake_on_lan_mac", Key: "wakeonlan", Place: settings.Prop{Name: "mac", Bare: true, Alone: true}, Doc: "The MAC address for Wake-on-LAN.",
+					Name: "wake_on_lan_mac", Key: "wakeonlan", Place: settings.Prop{Name: "mac", Bare: true, Essential: true}, Doc: "The MAC address for Wake-on-LAN.",
 					Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
 				},
 				{
@@ -73,13 +73,13 @@ var nodeSettings = objects.Kind{
 	},
 }
 
-// seenNode joins the DNS servers, which PVE returns under separate keys.
-func seenNode(answer proxmox.Object) {
+// decodeNode joins the DNS servers, which PVE returns under separate keys.
+func decodeNode(answer proxmox.Object) {
 	answer["dns"] = strings.TrimSpace(answer["dns1"] + " " + answer["dns2"] + " " + answer["dns3"])
 }
 
-// sendNode splits the DNS servers into their keys.
-func sendNode(_ context.Context, req objects.Request) error {
+// encodeNode splits the DNS servers into their keys.
+func encodeNode(_ context.Context, req objects.Request) error {
 	for i, server := range strings.Fields(req.Params.Get("dns")) {
 		req.Params.Set("dns"+strconv.Itoa(i+1), server)
 	}
@@ -105,13 +105,13 @@ var (
 	}
 )
 
-// ownHosts is the provider's block in /etc/hosts, between two marker comments.
-type ownHosts struct{}
+// hostsBlock is the provider's block in /etc/hosts, between two marker comments.
+type hostsBlock struct{}
 
 const hostsBegin, hostsEnd = "# BEGIN terraform\n", "# END terraform\n"
 
 // cut splits the file around the block. Without a block, the whole file is returned as before.
-func (ownHosts) cut(file string) (before, own, after string) {
+func (hostsBlock) cut(file string) (before, own, after string) {
 	end := strings.LastIndex(file, hostsEnd)
 	begin := strings.LastIndex(file[:max(end, 0)], hostsBegin)
 	if begin < 0 {
@@ -121,13 +121,13 @@ func (ownHosts) cut(file string) (before, own, after string) {
 }
 
 // Get returns the lines of the block.
-func (p ownHosts) Get(file string) (string, bool) {
+func (p hostsBlock) Get(file string) (string, bool) {
 	_, own, _ := p.cut(file)
 	return own, strings.TrimSpace(own) != ""
 }
 
 // Put replaces the lines of the block.
-func (p ownHosts) Put(file, lines string) (string, error) {
+func (p hostsBlock) Put(file, lines string) (string, error) {
 	before, _, after := p.cut(file)
 	if before != "" && !strings.HasSuffix(before, "\n") {
 		before += "\n"
@@ -136,10 +136,10 @@ func (p ownHosts) Put(file, lines string) (string, error) {
 }
 
 // Drop removes the block.
-func (p ownHosts) Drop(file string) (string, error) {
+func (p hostsBlock) Drop(file string) (string, error) {
 	before, _, after := p.cut(file)
 	return before + after, nil
 }
 
 // Properties returns nil: the file is no property string.
-func (ownHosts) Properties() []string { return nil }
+func (hostsBlock) Properties() []string { return nil }

@@ -12,7 +12,7 @@ import (
 func TestCertificateFilesAsSaved(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	certificate, key := objecttest.Signed(t, "pve2.example.com")
+	certificate, key := objecttest.SelfSigned(t, "pve2.example.com")
 	config := func(certificate, key string) o {
 		return o{"node": "pve2", "uploaded": o{"certificate": certificate, "private_key_wo": key}}
 	}
@@ -24,7 +24,7 @@ func TestCertificateFilesAsSaved(t *testing.T) {
 		"holds no private key":                        config(certificate, certificate),
 	} {
 		plan, diagnostics := object.Plan(t, refused)
-		if plan != nil || !diagnostics.Mention(says) || diagnostics.Mention(strings.Split(key, "\n")[1]) {
+		if plan != nil || !diagnostics.Contains(says) || diagnostics.Contains(strings.Split(key, "\n")[1]) {
 			t.Errorf("want %q: %s", says, diagnostics)
 		}
 	}

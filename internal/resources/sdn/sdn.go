@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	waits = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
+	pendingNote = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
 
 	zonePath = inuse.ZonesPath + "/{zone}"
 )
@@ -25,9 +25,9 @@ const (
 var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
-		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + waits,
+		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingNote,
 		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest,
-		Decode: seeZone, Encode: sendZone, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
+		Decode: decodeZone, Encode: encodeZone, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{
@@ -68,7 +68,7 @@ var (
 	}
 	sdnController = objects.Kind{
 		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
-		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + waits,
+		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingNote,
 		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Updates: objects.WithDigest, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"},
 		Settings: settings.Group{
@@ -90,7 +90,7 @@ var (
 	}
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
-		Doc:  "Manages an SDN VNet, a network in a zone to which guests attach as to a bridge of that name." + waits,
+		Doc:  "Manages an SDN VNet, a network in a zone to which guests attach as to a bridge of that name." + pendingNote,
 		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest,
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{

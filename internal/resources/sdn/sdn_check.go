@@ -26,14 +26,14 @@ const (
 	noIPAM = "none"
 )
 
-func seeZone(zone proxmox.Object) {
+func decodeZone(zone proxmox.Object) {
 	if zone["ipam"] == "" {
 		zone["ipam"] = noIPAM
 	}
 }
 
-// sendZone gives a new zone the default IPAM, and turns "none" into a deletion.
-func sendZone(ctx context.Context, req objects.Request) error {
+// encodeZone gives a new zone the default IPAM, and turns "none" into a deletion.
+func encodeZone(ctx context.Context, req objects.Request) error {
 	switch {
 	case !req.IsUpdate && !req.Params.Has("ipam"):
 		req.Params.Set("ipam", defaultIPAM)
@@ -103,7 +103,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	}
 	vnets, err := vnetsOf(ctx, c.Client, "", name)
 	explain.AddWarning(c.Diags, "check what uses SDN zone "+name, err)
-	if dropped := inuse.LeftOut(c); dropped != nil && len(vnets) > 0 {
+	if dropped := inuse.RemovedNodes(c); dropped != nil && len(vnets) > 0 {
 		use := inuse.AttachedTo(vnets...)
 		use.OnNode = dropped
 		use.Warn(ctx, c, "Removing an SDN zone from nodes where it is in use", "SDN zone "+name, "They lose their network on the removed nodes. Migrate them first.")
@@ -134,7 +134,7 @@ func changesIPAM(ctx context.Context, c *objects.Change) bool {
 func warnOfSubnets(c *objects.Change, subnets []string, update, trigger string) {
 	if len(subnets) > 0 {
 		c.Diags.AddWarning("This SDN change fails while subnets exist", fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. Destroy them first, or have this run replace them, "+
-			"with this in each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [%s] }", update, objects.Listed(subnets), trigger))
+			"with this in each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [%s] }", update, objects.JoinNames(subnets), trigger))
 	}
 }
 
@@ -210,12 +210,12 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 		warnOfSubnets(c, subnets, "move VNet "+name+" to another zone", "proxmox_sdn_vnet.<name>.zone")
 	}
 	if turnsAware && len(subnets) > 0 {
-		c.Diags.AddWarning("This SDN change fails while subnets exist", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.Listed(subnets)+". Destroy them, or remove vlan_aware.")
+		c.Diags.AddWarning("This SDN change fails while subnets exist", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.JoinNames(subnets)+". Destroy them, or remove vlan_aware.")
 	}
 }
 
-// mostVLAN is the highest tag that PVE accepts in a VLAN zone.
-const mostVLAN = 4096
+// maxVLAN is the highest tag that PVE accepts in a VLAN zone.
+const maxVLAN = 4096
 
 // checkVNetInZone checks a VNet against its zone, unless this run creates the zone.
 func checkVNetInZone(ctx context.Context, c *objects.Change) {
@@ -234,8 +234,8 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 		refuse("tag", "a VNet has no tag. Remove it")
 	case (kind == "vlan" || kind == "vxlan" || kind == "evpn") && settings.IsNull(tag):
 		refuse("tag", "a VNet needs a tag. Set one")
-	case (kind == "vlan" || kind == "qinq") && c.Plan.Integer("tag") > mostVLAN:
-		refuse("tag", fmt.Sprintf("the tag is a VLAN of at most %d", mostVLAN))
+	case (kind == "vlan" || kind == "qinq") && c.Plan.Integer("tag") > maxVLAN:
+		refuse("tag", fmt.Sprintf("the tag is a VLAN of at most %d", maxVLAN))
 	case kind == "evpn" && settings.IsTrue(c.Plan.Values["vlan_aware"]):
 		refuse("vlan_aware", "a VNet cannot be VLAN-aware. Remove vlan_aware")
 	}

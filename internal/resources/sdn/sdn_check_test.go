@@ -43,7 +43,7 @@ func TestZoneIPAM(t *testing.T) {
 	objecttest.PlanOf(t, lab, old, objecttest.With(dhcp, o{"name": "old", "ipam": "pve"})).Single(t, "change the IPAM of zone old", "subnet 10.7.0.0/24", "replace_triggered_by")
 }
 
-func TestZoneDNSZoneAlone(t *testing.T) {
+func TestUpdateOfOnlyTheDNSZone(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	objecttest.Post(t, lab, "/cluster/sdn/dns", byhand.Params{"dns": "pdns", "type": "powerdns", "url": "http://192.0.2.5/api", "key": "k"})
@@ -59,7 +59,7 @@ func TestControllerNameOfWebInterface(t *testing.T) {
 	objecttest.WantSettled(t, lab, objecttest.ImportInNextRun(t, lab, objecttest.ControllerCourse.Kind, "bgppve-01"), config)
 }
 
-func TestSDNRefusedInPlan(t *testing.T) {
+func TestInvalidSDNObjectsFailThePlan(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	objecttest.Post(t, lab, zones, byhand.Params{"zone": "plain", "type": "simple"})
@@ -96,7 +96,7 @@ func TestSDNRefusedInPlan(t *testing.T) {
 		{"subnet", subnet(o{"dhcp_ranges": []any{span("0.9", "0.5")}}), "ends before"},
 		{"subnet", subnet(o{"dhcp_ranges": []any{span("0.5", "0.9"), span("0.9", "0.20")}}), "overlaps"},
 	} {
-		objecttest.PlanOf(t, lab, lab.Manage(t, "proxmox_sdn_"+each.kind), each.config).Errors().Says(t, each.says)
+		objecttest.PlanOf(t, lab, lab.Manage(t, "proxmox_sdn_"+each.kind), each.config).Errors().WantContains(t, each.says)
 	}
 }
 
@@ -113,9 +113,9 @@ func TestSDNInUse(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=web"}))
 
 	objecttest.PlanOf(t, lab, controller, objecttest.With(objecttest.ControllerCourse.Config, o{"name": "spine"})).Single(t, "used by SDN zone lab1", "create_before_destroy cannot help")
-	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"name": "lab2"})).Warnings().Says(t, "used by VNet web", "create_before_destroy = true", "unless vrf_vxlan changes")
+	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"name": "lab2"})).Warnings().WantContains(t, "used by VNet web", "create_before_destroy = true", "unless vrf_vxlan changes")
 	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"nodes": []any{"pve2"}})).Single(t, "from nodes where it is in use", "101 (db)")
-	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"name": "www"})).Warnings().Says(t, "used by subnet 10.7.0.0/24", "101 (db)")
+	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"name": "www"})).Warnings().WantContains(t, "used by subnet 10.7.0.0/24", "101 (db)")
 	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"zone": "lab2"})).Single(t, "move VNet web to another zone", "subnet 10.7.0.0/24", "replace_triggered_by")
 	objecttest.PlanOf(t, lab, subnet, objecttest.With(addresses, o{"cidr": "10.8.0.0/24"})).Single(t, "101 (db)", "10.7.0.0/24")
 	controller.Apply(t, nil).Single(t, "it is in use", "SDN zone lab1")

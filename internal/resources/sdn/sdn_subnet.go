@@ -21,7 +21,7 @@ import (
 
 var sdnSubnet = objects.Kind{
 	Name: "sdn_subnet", Noun: "SDN subnet", ID: "{vnet}/{cidr}",
-	Doc:  "Manages a subnet of an SDN VNet." + waits,
+	Doc:  "Manages a subnet of an SDN VNet." + pendingNote,
 	List: subnetsPath, Item: subnetPath, Updates: objects.WithDigest,
 	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
 	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,

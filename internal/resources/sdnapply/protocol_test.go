@@ -45,8 +45,8 @@ func TestApply(t *testing.T) {
 	})
 }
 
-// TestNodeThatFails expects a warning for a failed reload, although PVE's own task succeeds.
-func TestNodeThatFails(t *testing.T) {
+// TestFailedNodeReloadWarns expects a warning for a failed reload, although PVE's own task succeeds.
+func TestFailedNodeReloadWarns(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
@@ -55,8 +55,8 @@ func TestNodeThatFails(t *testing.T) {
 	lab.Manage(t, "proxmox_sdn_apply").Apply(t, protocol.Object{}).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
 }
 
-// TestWaitingInterfaces expects a warning that pending interface changes are applied with the SDN.
-func TestWaitingInterfaces(t *testing.T) {
+// TestPendingInterfaceChangesWarn expects a warning that pending interface changes are applied with the SDN.
+func TestPendingInterfaceChangesWarn(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/network", byhand.Params{"iface": "vmbr9", "type": "bridge"}, nil))

@@ -69,7 +69,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if r.Ready() && !resp.Plan.Raw.Equal(req.State.Raw) && r.MayChange(ctx, req, resp) {
 		use := tfbase.Use{Capability: "sdn_apply", Action: "apply the SDN configuration"}
 		if use.Check(ctx, r.Data.Client, &resp.Diagnostics) {
-			explain.AddError(&resp.Diagnostics, "read the pending SDN changes", expect(ctx, r.Data.Client))
+			explain.AddError(&resp.Diagnostics, "read the pending SDN changes", expectPendingVNets(ctx, r.Data.Client))
 		}
 		warnOfInterfaces(ctx, r.Data.Client, &resp.Diagnostics)
 	}
@@ -86,15 +86,15 @@ func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.D
 		if !node.Online() {
 			continue
 		}
-		if network, err := client.View.NetworkConfig(ctx, node.Node); err == nil && network.Waiting != "" {
+		if network, err := client.View.NetworkConfig(ctx, node.Node); err == nil && network.PendingDiff != "" {
 			diags.AddWarning("Pending interface changes on node "+node.Node+" are applied with the SDN",
-				"To avoid that, revert them in the web interface under System > Network of the node. They are:\n"+network.Waiting)
+				"To avoid that, revert them in the web interface under System > Network of the node. They are:\n"+network.PendingDiff)
 		}
 	}
 }
 
-// expect lets guests that are planned later use the VNets that an earlier run left pending.
-func expect(ctx context.Context, client *proxmox.Client) error {
+// expectPendingVNets lets guests that are planned later use the VNets that an earlier run left pending.
+func expectPendingVNets(ctx context.Context, client *proxmox.Client) error {
 	all, err := client.Objects.Read(ctx, "/cluster/sdn/vnets", nil, nil)
 	for _, each := range all {
 		client.View.Expect("bridge", each["vnet"])
@@ -116,9 +116,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if client == nil || r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
-	waiting, err := anythingWaits(ctx, client)
+	waiting, err := hasPendingChanges(ctx, client)
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
 		return
@@ -145,10 +145,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 }
 
 // apply applies the pending changes, if there are any, and reports whether it succeeded.
-func apply(ctx context.Context, client *proxmox.Client, own tfbase.OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) bool {
-	ctx, cancel := tfbase.Bounded(ctx, own, otherwise, diags)
+func apply(ctx context.Context, client *proxmox.Client, own tfbase.TimeoutFunc, otherwise time.Duration, diags *diag.Diagnostics) bool {
+	ctx, cancel := tfbase.WithTimeout(ctx, own, otherwise, diags)
 	defer cancel()
-	waiting, err := anythingWaits(ctx, client)
+	waiting, err := hasPendingChanges(ctx, client)
 	if err == nil && waiting {
 		_, err = client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
 	}
@@ -182,8 +182,8 @@ func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagno
 	}
 }
 
-// anythingWaits reports whether any SDN change is pending.
-func anythingWaits(ctx context.Context, client *proxmox.Client) (bool, error) {
+// hasPendingChanges reports whether any SDN change is pending.
+func hasPendingChanges(ctx context.Context, client *proxmox.Client) (bool, error) {
 	for _, list := range []proxmox.ObjectPath{"/cluster/sdn/zones", "/cluster/sdn/vnets", "/cluster/sdn/controllers"} {
 		all, err := client.Objects.Read(ctx, list, nil, url.Values{"pending": {"1"}})
 		if err != nil {

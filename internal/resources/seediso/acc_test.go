@@ -185,7 +185,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	}
 }
 
-func TestAccSeedISO_planSaysWhatItKnows(t *testing.T) {
+func TestAccSeedISO_planShowsInPlaceUpdate(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
@@ -199,7 +199,7 @@ func TestAccSeedISO_planSaysWhatItKnows(t *testing.T) {
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
 
-func TestAccSeedISO_refused(t *testing.T) {
+func TestAccSeedISO_invalidConfig(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
 	for name, test := range map[string]struct {
@@ -234,8 +234,8 @@ func TestAccSeedISO_refused(t *testing.T) {
 	}
 }
 
-// TestAccSeedISO_storageAway covers storages that exist but cannot be used.
-func TestAccSeedISO_storageAway(t *testing.T) {
+// TestAccSeedISO_storageUnavailable covers storages that exist but cannot be used.
+func TestAccSeedISO_storageUnavailable(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "a storage has to be away"))
@@ -281,8 +281,8 @@ func TestAccSeedISO_drift(t *testing.T) {
 	}
 }
 
-// TestAccSeedISO_goneIsGone destroys a seed that was already deleted outside Terraform.
-func TestAccSeedISO_goneIsGone(t *testing.T) {
+// TestAccSeedISO_alreadyDeleted destroys a seed that was already deleted outside Terraform.
+func TestAccSeedISO_alreadyDeleted(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
@@ -349,7 +349,7 @@ func TestAccSeedISO_faults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t, acctest.New(t))
-			b.Proxy.Break(fault)
+			b.Proxy.Inject(fault)
 			seed := b.apply(userData)
 			b.wantVolumes(text(seed, "uid"), text(seed, "volume_id"))
 			acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -377,7 +377,7 @@ func TestAccSeedISO_faults(t *testing.T) {
 func TestAccSeedISO_notListed(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
-	fault := b.Proxy.Break(proxy.Fault{
+	fault := b.Proxy.Inject(proxy.Fault{
 		Method: http.MethodGet, Path: "/nodes/[^/]+/storage/[^/]+/content", Status: http.StatusInternalServerError, Text: "the list failed", Times: -1,
 	})
 	b.write(userData)
@@ -385,16 +385,16 @@ func TestAccSeedISO_notListed(t *testing.T) {
 	if err == nil || !strings.Contains(acctest.Unwrap(output), "the list failed") {
 		t.Errorf("the apply says: %v\n%s", err, output)
 	}
-	fault.Mend()
+	fault.Remove()
 	seed := acctest.Resource(t, b.Workspace, address)
 	b.wantVolumes(text(seed, "uid"), text(seed, "volume_id"))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 	b.wantVolumes(text(seed, "uid"))
 }
 
-// TestAccSeedISO_nodeAway checks that an image on a shared storage is kept while a VM that may use
+// TestAccSeedISO_nodeOffline checks that an image on a shared storage is kept while a VM that may use
 // it is unreachable.
-func TestAccSeedISO_nodeAway(t *testing.T) {
+func TestAccSeedISO_nodeOffline(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "a node has to be away"))

@@ -26,12 +26,12 @@ func compose(config model, plan *model) (seedconfig.Image, seedconfig.Name, erro
 		return seedconfig.Image{}, seedconfig.Name{}, err
 	}
 	name := seedconfig.Name{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest}
-	plan.Settle(name, made.InstanceID, made.Size())
+	plan.SetImage(name, made.InstanceID, made.Size())
 	return made, name, nil
 }
 
-// keeper uploads and deletes images.
-type keeper struct {
+// imageStore uploads and deletes images.
+type imageStore struct {
 	client *proxmox.Client
 	diags  *diag.Diagnostics
 	// ctime is the creation time of the uploaded image, or 0 if none was uploaded.
@@ -39,7 +39,7 @@ type keeper struct {
 }
 
 // replace uploads the configured image and returns the images that are now outdated.
-func (k *keeper) replace(ctx context.Context, config, state model, plan *model, outdated []image) []image {
+func (k *imageStore) replace(ctx context.Context, config, state model, plan *model, outdated []image) []image {
 	made, name, err := compose(config, plan)
 	if err != nil {
 		k.diags.AddError("Cannot build the seed image", err.Error())
@@ -61,8 +61,8 @@ func (k *keeper) replace(ctx context.Context, config, state model, plan *model, 
 	return slices.DeleteFunc(outdated, func(each image) bool { return each == fresh })
 }
 
-// collect deletes the outdated images that no VM or snapshot refers to, and returns the rest.
-func (k keeper) collect(ctx context.Context, outdated []image) []image {
+// deleteUnused deletes the outdated images that no VM or snapshot refers to, and returns the rest.
+func (k imageStore) deleteUnused(ctx context.Context, outdated []image) []image {
 	return slices.DeleteFunc(outdated, func(each image) bool {
 		users, err := k.users(ctx, each)
 		unused := err == nil && len(users) == 0
@@ -81,7 +81,7 @@ func (k keeper) collect(ctx context.Context, outdated []image) []image {
 
 // remove deletes an image, after ejecting it from the managed VMs that still use it. An unmanaged
 // VM or a snapshot that refers to it prevents the deletion.
-func (k keeper) remove(ctx context.Context, held image) {
+func (k imageStore) remove(ctx context.Context, held image) {
 	action := "delete the seed " + held.VolID
 	users, err := k.users(ctx, held)
 	if err != nil {
@@ -121,9 +121,9 @@ func (k keeper) remove(ctx context.Context, held image) {
 	explain.AddError(k.diags, action, err)
 }
 
-// strays returns the resource's images that no state records, left by an update that was killed
+// orphans returns the resource's images that no state records, left by an update that was killed
 // after its upload. Their names contain the resource's uid.
-func (k keeper) strays(ctx context.Context, state model, known []image) []image {
+func (k imageStore) orphans(ctx context.Context, state model, known []image) []image {
 	node := state.Node.ValueString()
 	images, err := k.client.Storage.Content(ctx, node, state.Storage.ValueString(), "iso")
 	if err != nil && !apierrors.IsNoStorage(err) {
@@ -140,6 +140,6 @@ func (k keeper) strays(ctx context.Context, state model, known []image) []image 
 	return strays
 }
 
-func (k keeper) users(ctx context.Context, held image) ([]proxmox.VolumeUser, error) {
+func (k imageStore) users(ctx context.Context, held image) ([]proxmox.VolumeUser, error) {
 	return seedconfig.Users(ctx, k.client, held.Node, held.VolID)
 }

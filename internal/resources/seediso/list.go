@@ -58,15 +58,15 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 		return
 	}
 	search := listing.Search{
-		Kind: &l.Resource, Doing: "list seeds", Timeout: l.Data.Timeouts.Read,
+		Kind: &l.Resource, Action: "list seeds", Timeout: l.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) {
-			c := census{bounds: l.Data.VMIDRange, files: storagefiles.Census{
+			c := inventory{vmidRange: l.Data.VMIDRange, files: storagefiles.Inventory{
 				Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: []string{"iso"}, Wants: isSeed,
 			}}
 			return c.candidates(ctx)
 		},
 	}
-	search.Into(ctx, req, stream)
+	search.Stream(ctx, req, stream)
 }
 
 func isSeed(volume proxmox.Volume) bool {
@@ -74,14 +74,14 @@ func isSeed(volume proxmox.Volume) bool {
 	return ours
 }
 
-// census finds the seeds of the cluster.
-type census struct {
-	files  storagefiles.Census
-	bounds proxmox.VMIDRange
+// inventory finds the seeds of the cluster.
+type inventory struct {
+	files     storagefiles.Inventory
+	vmidRange proxmox.VMIDRange
 }
 
 // candidates returns the read errors, followed by all seeds.
-func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
+func (c *inventory) candidates(ctx context.Context) ([]listing.Candidate, error) {
 	found, gaps, err := c.files.Search(ctx)
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 		return candidates, nil
 	}
 	// A guest's own seed is named after the guest's uid.
-	guests, unread, err := listing.UIDs(ctx, c.files.Client, c.bounds, guestconfig.KindVM)
+	guests, unread, err := listing.UIDs(ctx, c.files.Client, c.vmidRange, guestconfig.KindVM)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 	var reason error
 	for _, each := range found {
 		name, _ := seedconfig.ParseName(each.VolID)
-		owner := slices.IndexFunc(unread, func(u listing.Unread) bool { return c.files.Shared(name.Storage) || u.Node == each.Node })
+		owner := slices.IndexFunc(unread, func(u listing.UnreadGuest) bool { return c.files.Shared(name.Storage) || u.Node == each.Node })
 		switch {
 		case guests[name.UID]:
 		case owner >= 0:

@@ -8,9 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPassword checks that an unchanged password causes no diff, and that the replacement for a
+// TestUnchangedPasswordKeepsInstanceID checks that an unchanged password causes no diff, and that the replacement for a
 // lost image keeps the instance ID although its salt differs.
-func TestPassword(t *testing.T) {
+func TestUnchangedPasswordKeepsInstanceID(t *testing.T) {
 	t.Parallel()
 	const password = "correct-horse-7-battery"
 	lab := newLab(t)

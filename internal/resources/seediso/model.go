@@ -25,9 +25,9 @@ type model struct {
 const (
 	// privateOutdated stores the replaced images that may still be in use.
 	privateOutdated = "outdated"
-	// privateGiven records that the instance ID in the state was configured, so that it changes
+	// privateInstanceIDConfigured records that the instance ID in the state was configured, so that it changes
 	// when it is removed from the configuration.
-	privateGiven = "instance_id_given"
+	privateInstanceIDConfigured = "instance_id_given"
 	// privateCTime stores the image's creation time, in Unix seconds.
 	privateCTime = "ctime"
 )

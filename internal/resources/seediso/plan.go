@@ -23,7 +23,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if !d.creates {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
-		d.wasGiven, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateGiven, &resp.Diagnostics)
+		d.wasGiven, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateInstanceIDConfigured, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -63,7 +63,7 @@ func (d *draft) planNode(data *tfbase.ProviderData) {
 func (d *draft) planImage(ctx context.Context) {
 	_, there := d.state.current()
 	planned, err := seedconfig.Draft{
-		Config: d.config.Model, State: d.state.Model, There: there, WasGiven: d.wasGiven,
+		Config: d.config.Model, State: d.state.Model, Exists: there, HadInstanceID: d.wasGiven,
 		Moved:   !d.plan.Node.Equal(d.state.Node) || !d.plan.Storage.Equal(d.state.Storage),
 		Context: &seedconfig.Context{Owner: d.state.UID.ValueString()}, SameContext: true,
 	}.Plan(ctx)

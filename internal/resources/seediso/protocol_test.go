@@ -72,9 +72,9 @@ func wantImages(t *testing.T, lab *protocol.Lab, want ...string) {
 	}
 }
 
-// TestImagesOfOneSeed checks that a new image is uploaded next to the one in use, that the next
+// TestOldImageIsDeletedAtNextUpdate checks that a new image is uploaded next to the one in use, that the next
 // update deletes the old one, and that destroy leaves none.
-func TestImagesOfOneSeed(t *testing.T) {
+func TestOldImageIsDeletedAtNextUpdate(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	seed := lab.Manage(t, "proxmox_seed_iso")
@@ -93,9 +93,9 @@ func TestImagesOfOneSeed(t *testing.T) {
 	wantImages(t, lab)
 }
 
-// TestImageReplacedByHand checks that a manually replaced image is detected, even if its size is
+// TestManuallyReplacedImageIsDetected checks that a manually replaced image is detected, even if its size is
 // the same.
-func TestImageReplacedByHand(t *testing.T) {
+func TestManuallyReplacedImageIsDetected(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	seed := lab.Manage(t, "proxmox_seed_iso")
@@ -155,8 +155,8 @@ func TestDriftOfASeed(t *testing.T) {
 	wantImages(t, lab, third)
 }
 
-// TestSeedThatCannotBeLookedAt checks that a seed that cannot be read keeps its state.
-func TestSeedThatCannotBeLookedAt(t *testing.T) {
+// TestUnreadableSeedKeepsState checks that a seed that cannot be read keeps its state.
+func TestUnreadableSeedKeepsState(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		status int
@@ -174,7 +174,7 @@ func TestSeedThatCannotBeLookedAt(t *testing.T) {
 				t.Fatal(diagnostics)
 			}
 			before := volume(seed)
-			lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Status: test.status, Text: "no list", Times: -1})
+			lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Status: test.status, Text: "no list", Times: -1})
 			diagnostics := seed.Refresh(t)
 			diagnostics.Single(t, test.says, "no list")
 			if fails := len(diagnostics.Errors()) != 0; fails != test.fails || volume(seed) != before {
@@ -194,7 +194,7 @@ func TestUploadFails(t *testing.T) {
 		t.Parallel()
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
-		lab.Spoil(t, refuse)
+		lab.InjectFault(t, refuse)
 		seed.Apply(t, wanted("one", nil)).Single(t, "upload the seed", "not now")
 		if seed.State != nil {
 			t.Errorf("it is there: %v", seed.State)
@@ -204,7 +204,7 @@ func TestUploadFails(t *testing.T) {
 		t.Parallel()
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
-		mend := lab.Spoil(t, unlisted)
+		mend := lab.InjectFault(t, unlisted)
 		seed.Apply(t, wanted("one", nil)).Single(t, "upload the seed", "no list")
 		mend()
 		if volume(seed) == "" {
@@ -221,7 +221,7 @@ func TestUploadFails(t *testing.T) {
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
 		before := apply(t, seed, wanted("one", nil))
-		mend := lab.Spoil(t, refuse)
+		mend := lab.InjectFault(t, refuse)
 		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "not now")
 		mend()
 		if volume(seed) != before {
@@ -238,7 +238,7 @@ func TestUploadFails(t *testing.T) {
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
 		before := apply(t, seed, wanted("one", nil))
-		mend := lab.Spoil(t, unlisted)
+		mend := lab.InjectFault(t, unlisted)
 		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "no list")
 		mend()
 		if volume(seed) != before {
@@ -251,14 +251,14 @@ func TestUploadFails(t *testing.T) {
 	})
 }
 
-// TestOutdatedImageThatStays checks that a failed deletion is reported and retried.
-func TestOutdatedImageThatStays(t *testing.T) {
+// TestOutdatedImageDeletionIsRetried checks that a failed deletion is reported and retried.
+func TestOutdatedImageDeletionIsRetried(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	seed := lab.Manage(t, "proxmox_seed_iso")
 	first := apply(t, seed, wanted("one", nil))
 	second := apply(t, seed, wanted("two", nil))
-	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodDelete, Path: deletion, Status: http.StatusInternalServerError, Text: "not now", Times: -1})
+	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: deletion, Status: http.StatusInternalServerError, Text: "not now", Times: -1})
 	diagnostics := seed.Apply(t, wanted("three", nil))
 	diagnostics.Single(t, "delete the outdated seed "+first, "not now")
 	if len(diagnostics.Errors()) != 0 {
@@ -310,9 +310,9 @@ func TestSeedInUse(t *testing.T) {
 	}
 }
 
-// TestSeedThatIsNotLetGo checks that the image and the resource are kept if ejecting fails or the
+// TestSeedIsKeptIfEjectFails checks that the image and the resource are kept if ejecting fails or the
 // image's users cannot be read.
-func TestSeedThatIsNotLetGo(t *testing.T) {
+func TestSeedIsKeptIfEjectFails(t *testing.T) {
 	t.Parallel()
 	const uid = "5f0c1f3e-6a7b-4c8d-9e0f-000000020001"
 	for name, test := range map[string]struct {
@@ -337,7 +337,7 @@ func TestSeedThatIsNotLetGo(t *testing.T) {
 				"ide2": image + ",media=cdrom", "description": "terraform-proxmox-uid=" + uid + "/20001",
 			}))
 			test.fault.Times = -1
-			lab.Spoil(t, test.fault)
+			lab.InjectFault(t, test.fault)
 			seed.Apply(t, nil).Single(t, test.says...)
 			wantImages(t, lab, image)
 			if volume(seed) != image {
@@ -401,9 +401,9 @@ func TestImportOfASeed(t *testing.T) {
 	}
 }
 
-// TestPlaceOfASeed checks that a missing or nonexistent node or an unsuitable storage is rejected
+// TestSeedLocationIsChecked checks that a missing or nonexistent node or an unsuitable storage is rejected
 // at its attribute, and that a check that cannot run yet is left to the apply.
-func TestPlaceOfASeed(t *testing.T) {
+func TestSeedLocationIsChecked(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
 	for at, config := range map[string]protocol.Object{
@@ -432,7 +432,7 @@ func TestListOfSeedsFails(t *testing.T) {
 	lab := newLab(t)
 	image := apply(t, lab.Manage(t, "proxmox_seed_iso"), wanted("one", nil))
 	for path, listed := range map[string]int{"/nodes": 0, "/nodes/pve2/storage": 1, contents: 0} {
-		mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+		mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 		lab.NextRun(t)
 		found, diagnostics := lab.List(t, "proxmox_seed_iso", protocol.Object{}, 10, false)
 		if len(found) != listed {
@@ -447,9 +447,9 @@ func TestListOfSeedsFails(t *testing.T) {
 	}
 }
 
-// TestFolderGone covers PVE removing the upload directory when the storage's last image is deleted.
+// TestUploadRetriesMissingDirectory covers PVE removing the upload directory when the storage's last image is deleted.
 // With create-subdirs off, the directory is not recreated.
-func TestFolderGone(t *testing.T) {
+func TestUploadRetriesMissingDirectory(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	gone := pvelab.TaskFault{

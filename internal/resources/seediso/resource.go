@@ -31,7 +31,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
 	image, name, err := compose(config, &plan)
@@ -43,7 +43,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	// upload.
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
-	tfbase.SetPrivate(ctx, resp.Private, privateGiven, !config.InstanceID.IsNull(), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, !config.InstanceID.IsNull(), &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -70,10 +70,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if !there || r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
-	found, err := seedconfig.Look(ctx, client, held.Node, held.VolID)
+	found, err := seedconfig.Lookup(ctx, client, held.Node, held.VolID)
 	size, ctime := int64(found.Size), int64(found.CTime)
 	written, _ := tfbase.GetPrivate[int64](ctx, req.Private, privateCTime, &resp.Diagnostics)
 	switch {
@@ -98,7 +98,7 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	}
 	resp.Diagnostics.AddWarning(summary, detail)
-	state.Lose()
+	state.ClearImage()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
@@ -112,11 +112,11 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
-	k := keeper{client: client, diags: &resp.Diagnostics}
-	outdated = k.collect(ctx, outdated)
+	k := imageStore{client: client, diags: &resp.Diagnostics}
+	outdated = k.deleteUnused(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
 		outdated = k.replace(ctx, config, state, &plan, outdated)
 		tfbase.SetPrivate(ctx, resp.Private, privateCTime, k.ctime, &resp.Diagnostics)
@@ -125,7 +125,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateGiven, !config.InstanceID.IsNull(), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, !config.InstanceID.IsNull(), &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }
@@ -138,14 +138,14 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
 
 	if held, there := state.current(); there {
 		images = append(images, held)
 	}
-	k := keeper{client: client, diags: &resp.Diagnostics}
-	for _, each := range append(images, k.strays(ctx, state, images)...) {
+	k := imageStore{client: client, diags: &resp.Diagnostics}
+	for _, each := range append(images, k.orphans(ctx, state, images)...) {
 		k.remove(ctx, each)
 	}
 }

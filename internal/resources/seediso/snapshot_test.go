@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-func TestSeedStaysWhileASnapshotNamesIt(t *testing.T) {
+func TestSeedInSnapshotIsKept(t *testing.T) {
 	t.Parallel()
 	const snapshots = "/nodes/pve1/qemu/300/snapshot"
 	lab := newLab(t)

@@ -38,7 +38,7 @@ func TestPrivateKeyInUserDataIsRefused(t *testing.T) {
 	const key = "#cloud-config\nusers:\n  - ssh_authorized_keys:\n      - '-----BEGIN OPENSSH PRIVATE KEY----- c2VjcmV0'\n"
 	_, diagnostics := newLab(t).Manage(t, "proxmox_seed_iso").Plan(t, protocol.Object{"storage": "seeds", "user_data": key})
 	diagnostics.Errors().Single(t, "user_data: this is a private key", "line 4")
-	if diagnostics.Mention("c2VjcmV0") {
+	if diagnostics.Contains("c2VjcmV0") {
 		t.Error(diagnostics)
 	}
 }
@@ -67,6 +67,6 @@ resource "proxmox_vm" "packed" {
   }
 }
 `))
-	acctest.Says(t, acctest.MustRun(t, workspace, "validate"), "Use user_data_base64", "meta_data: line 2: there is a tab",
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "validate"), "Use user_data_base64", "meta_data: line 2: there is a tab",
 		"network_config: the version is a text", "seed.vendor_data: line 3: a key is given twice")
 }

@@ -18,7 +18,7 @@ func TestDescriptionRoundTrip(t *testing.T) {
 		}
 		for _, text := range []string{"0", "0\n"} {
 			_, said := snapshot.Plan(t, named(protocol.Object{"vmid": vmid, "description": text}))
-			said.Errors().Says(t, `description is "0"`)
+			said.Errors().WantContains(t, `description is "0"`)
 		}
 	}
 }

@@ -56,8 +56,8 @@ func apply(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config protoco
 	}
 }
 
-// TestLife creates, updates, imports and deletes snapshots of both kinds of guests.
-func TestLife(t *testing.T) {
+// TestCreateUpdateImportDelete creates, updates, imports and deletes snapshots of both kinds of guests.
+func TestCreateUpdateImportDelete(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
@@ -85,8 +85,8 @@ func TestLife(t *testing.T) {
 	})
 }
 
-// TestMemory checks that include_ram saves the memory of a running VM.
-func TestMemory(t *testing.T) {
+// TestIncludeRAMSavesMemory checks that include_ram saves the memory of a running VM.
+func TestIncludeRAMSavesMemory(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	protocol.Must(t, lab.Hand.Power(t.Context(), 20000, "start"))
@@ -102,13 +102,13 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestOthers checks that an unmanaged snapshot is neither adopted nor deleted.
-func TestOthers(t *testing.T) {
+// TestUnmanagedSnapshotIsLeftAlone checks that an unmanaged snapshot is neither adopted nor deleted.
+func TestUnmanagedSnapshotIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	ctx := t.Context()
 	protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, path, byhand.Params{"snapname": "before"}))
-	lab.Manage(t, kind).Apply(t, named(nil)).Says(t, "has a snapshot \"before\" already", "terraform import")
+	lab.Manage(t, kind).Apply(t, named(nil)).WantContains(t, "has a snapshot \"before\" already", "terraform import")
 
 	snapshot := lab.Manage(t, kind)
 	apply(t, lab, snapshot, named(protocol.Object{"name": "mine"}))
@@ -125,12 +125,12 @@ func TestOthers(t *testing.T) {
 	}
 }
 
-// TestLostAnswer checks that create and delete succeed when their responses are lost.
-func TestLostAnswer(t *testing.T) {
+// TestLostResponseIsRecovered checks that create and delete succeed when their responses are lost.
+func TestLostResponseIsRecovered(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	for _, method := range []string{http.MethodPost, http.MethodDelete} {
-		lab.Spoil(t, pvelab.Fault{Method: method, Path: path + ".*", Drop: pvelab.DropAfter})
+		lab.InjectFault(t, pvelab.Fault{Method: method, Path: path + ".*", Drop: pvelab.DropAfter})
 	}
 	snapshot := lab.Manage(t, kind)
 	apply(t, lab, snapshot, named(nil))
@@ -139,8 +139,8 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// TestRefused checks that the plan rejects snapshots that PVE would reject.
-func TestRefused(t *testing.T) {
+// TestImpossibleSnapshotIsRejectedInPlan checks that the plan rejects snapshots that PVE would reject.
+func TestImpossibleSnapshotIsRejectedInPlan(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20002, byhand.Params{"description": marker + "/20002", "scsi0": "shared-nfs:1,format=raw"}))
@@ -161,9 +161,9 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestGuestOfSameRun checks that a snapshot can be planned for a guest with a fixed VMID that does
+// TestSnapshotOfGuestCreatedInSameRun checks that a snapshot can be planned for a guest with a fixed VMID that does
 // not exist yet.
-func TestGuestOfSameRun(t *testing.T) {
+func TestSnapshotOfGuestCreatedInSameRun(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	planned, d := lab.Manage(t, kind).Plan(t, named(protocol.Object{"vmid": 20004}))
@@ -176,8 +176,8 @@ func TestGuestOfSameRun(t *testing.T) {
 	}
 }
 
-// TestRefresh checks that a snapshot is removed from the state only if it is confirmed to be gone.
-func TestRefresh(t *testing.T) {
+// TestRefreshDropsOnlyDeletedSnapshots checks that a snapshot is removed from the state only if it is confirmed to be gone.
+func TestRefreshDropsOnlyDeletedSnapshots(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	snapshots := map[string]*protocol.Resource{}
@@ -188,13 +188,13 @@ func TestRefresh(t *testing.T) {
 	refresh := func(name string, kept bool, says string) {
 		t.Helper()
 		lab.NextRun(t)
-		if d := snapshots[name].Refresh(t); !d.Mention(says) || (snapshots[name].State != nil) != kept {
+		if d := snapshots[name].Refresh(t); !d.Contains(says) || (snapshots[name].State != nil) != kept {
 			t.Errorf("%s is %v in state: %s", name, snapshots[name].State, d)
 		}
 	}
 
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/deleted", nil))
-	mend := lab.Spoil(t, pvelab.Fault{Path: path, Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
+	mend := lab.InjectFault(t, pvelab.Fault{Path: path, Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
 	refresh("deleted", true, "read the snapshot deleted")
 	mend()
 	refresh("deleted", false, "It was deleted outside Terraform.")
@@ -215,7 +215,7 @@ func TestImport(t *testing.T) {
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
 	for id, says := range map[string]string{"20000": "Invalid import id", "web/before": "Invalid import id", "20000/after": "has no snapshot of that name"} {
 		_, d := lab.Import(t, kind, id, nil)
-		d.Says(t, says)
+		d.WantContains(t, says)
 	}
 	imported, d := lab.Import(t, kind, "", named(nil))
 	if len(d) != 0 {

@@ -83,7 +83,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
 	if plan.create(ctx, client, diags) {
 		diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
@@ -116,7 +116,7 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 		explain.AddError(diags, action, err)
 		return false
 	default:
-		m.take(guest, made)
+		m.refresh(guest, made)
 	}
 	return true
 }
@@ -132,12 +132,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
 	vmid, name := int(state.VMID.ValueInt64()), state.Name.ValueString()
 	label := fmt.Sprintf("The snapshot %q of guest %d", name, vmid)
 	guest, err := lifecycle.Find(ctx, client, vmid, state.UID.ValueString())
-	if isLost(err) {
+	if isGuestGone(err) {
 		diags.AddWarning(label+" is gone", "Its guest no longer exists.")
 		resp.State.RemoveResource(ctx)
 		return
@@ -145,7 +145,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	var found proxmox.Snapshot
 	var exists bool
 	if err == nil {
-		found, exists, err = lifecycle.SeekSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.is)
+		found, exists, err = lifecycle.SeekSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.matches)
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasOwnership(err, proxmox.Unreachable):
@@ -155,24 +155,24 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case !exists:
 		diags.AddWarning(label+" is gone", "It was deleted outside Terraform.")
 		resp.State.RemoveResource(ctx)
-	case !state.is(found):
+	case !state.matches(found):
 		diags.AddWarning(label+" was replaced outside Terraform", "It was deleted, and a new snapshot of the same name was created. The "+
 			"new one is left unchanged.")
 		resp.State.RemoveResource(ctx)
 	default:
-		state.take(guest, found)
+		state.refresh(guest, found)
 		diags.Append(resp.State.Set(ctx, &state)...)
 	}
 }
 
-// is reports whether a snapshot with the model's name is the one that this resource created.
-func (m *model) is(s proxmox.Snapshot) bool {
-	return m.Created.IsNull() || m.Created.ValueString() == madeAt(s)
+// matches reports whether a snapshot with the model's name is the one that this resource created.
+func (m *model) matches(s proxmox.Snapshot) bool {
+	return m.Created.IsNull() || m.Created.ValueString() == createdAt(s)
 }
 
-// isLost reports whether the snapshot's guest no longer exists.
-func isLost(err error) bool {
-	return proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stranger)
+// isGuestGone reports whether the snapshot's guest no longer exists.
+func isGuestGone(err error) bool {
+	return proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Unmanaged)
 }
 
 // Update changes the description, or takes the snapshot again if the guest was replaced.
@@ -187,7 +187,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if plan.Created.IsUnknown() {
 		timeout, otherwise = plan.Timeouts.Create, r.Data.Timeouts.Create
 	}
-	ctx, cancel := tfbase.Bounded(ctx, timeout, otherwise, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, timeout, otherwise, diags)
 	defer cancel()
 	if plan.update(ctx, client, state, diags) {
 		diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
@@ -203,11 +203,11 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 	}
 	name := m.Name.ValueString()
 	guest, err := lifecycle.Find(ctx, client, int(m.VMID.ValueInt64()), state.UID.ValueString())
-	if m.Created.IsUnknown() && (isLost(err) || !m.UID.IsUnknown() && !m.UID.Equal(state.UID)) {
+	if m.Created.IsUnknown() && (isGuestGone(err) || !m.UID.IsUnknown() && !m.UID.Equal(state.UID)) {
 		return m.create(ctx, client, diags)
 	}
 	if err == nil && redescribed {
-		err = lifecycle.DescribeSnapshot(ctx, client, guest, name, m.Description.ValueString())
+		err = lifecycle.SetSnapshotDescription(ctx, client, guest, name, m.Description.ValueString())
 	}
 	explain.AddError(diags, "update the snapshot "+name, err)
 	m.UID, m.Created = state.UID, state.Created
@@ -221,18 +221,18 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
 	name, same := state.Name.ValueString(), true
 	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
 	if err == nil {
 		outdated := seedconfig.OnlyInSnapshot(ctx, client, guest, name, diags)
-		if same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, state.is); err == nil && same {
+		if same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, state.matches); err == nil && same {
 			seedconfig.DeleteUnused(ctx, client, guest, outdated, diags)
 		}
 	}
 	switch {
-	case isLost(err):
+	case isGuestGone(err):
 	case err != nil:
 		explain.AddError(diags, "delete the snapshot "+name, err)
 	case !same:

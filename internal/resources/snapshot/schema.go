@@ -39,8 +39,8 @@ type model struct {
 	Timeouts    timeouts.Value `tfsdk:"timeouts"`
 }
 
-// longestName is the maximum length of a snapshot's name.
-const longestName = 40
+// maxNameLength is the maximum length of a snapshot's name.
+const maxNameLength = 40
 
 // Schema defines the resource's schema.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -63,7 +63,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
 				Validators: []validator.String{
 					stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must be at least two letters, digits, hyphens and underscores, beginning with a letter"),
-					stringvalidator.LengthAtMost(longestName), stringvalidator.NoneOf("current", "pending", "vzdump"),
+					stringvalidator.LengthAtMost(maxNameLength), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
 				MarkdownDescription: "The snapshot's name, unique within the guest. Changing this forces replacement.",
 			},
@@ -96,10 +96,10 @@ func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, 
 	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"vmid": m.VMID, "name": m.Name}, diags)
 }
 
-// take copies the snapshot's values from PVE into the model.
-func (m *model) take(guest proxmox.Guest, s proxmox.Snapshot) {
+// refresh copies the snapshot's values from PVE into the model.
+func (m *model) refresh(guest proxmox.Guest, s proxmox.Snapshot) {
 	m.UID = types.StringValue(guest.UID)
-	m.Created = types.StringValue(madeAt(s))
+	m.Created = types.StringValue(createdAt(s))
 	// PVE trims trailing whitespace, or appends a newline.
 	if found := strings.TrimSpace(s.Description); found != strings.TrimSpace(m.Description.ValueString()) {
 		m.Description = types.StringValue(found)
@@ -120,6 +120,6 @@ func checkDescription(ctx context.Context, config tfsdk.Config, diags *diag.Diag
 	}
 }
 
-func madeAt(s proxmox.Snapshot) string {
+func createdAt(s proxmox.Snapshot) string {
 	return time.Unix(int64(s.Time), 0).UTC().Format(time.RFC3339)
 }

@@ -25,7 +25,7 @@ var backupJob = objects.Kind{
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
-	Decode: proxmox.Object.Properties, Encode: sendBackupJob,
+	Decode: proxmox.Object.FlattenProperties, Encode: encodeBackupJob,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -103,13 +103,13 @@ func notesTemplate(template string) string {
 
 // retention has the settings for how many backups to keep.
 var retention = []settings.Setting{
-	kept("all", settings.Boolean{}, "Whether to keep all backups."),
-	kept("last", settings.Integer{}, "How many of the latest backups to keep."),
-	kept("hourly", settings.Integer{}, "How many hourly backups to keep: the latest of each hour."),
-	kept("daily", settings.Integer{}, "How many daily backups to keep: the latest of each day."),
-	kept("weekly", settings.Integer{}, "How many weekly backups to keep: the latest of each week."),
-	kept("monthly", settings.Integer{}, "How many monthly backups to keep: the latest of each month."),
-	kept("yearly", settings.Integer{}, "How many yearly backups to keep: the latest of each year."),
+	keepSetting("all", settings.Boolean{}, "Whether to keep all backups."),
+	keepSetting("last", settings.Integer{}, "How many of the latest backups to keep."),
+	keepSetting("hourly", settings.Integer{}, "How many hourly backups to keep: the latest of each hour."),
+	keepSetting("daily", settings.Integer{}, "How many daily backups to keep: the latest of each day."),
+	keepSetting("weekly", settings.Integer{}, "How many weekly backups to keep: the latest of each week."),
+	keepSetting("monthly", settings.Integer{}, "How many monthly backups to keep: the latest of each month."),
+	keepSetting("yearly", settings.Integer{}, "How many yearly backups to keep: the latest of each year."),
 }
 
 // jobRetention returns the retention settings of a job, from which PVE may drop false and 0.
@@ -121,12 +121,12 @@ func jobRetention() []settings.Setting {
 	return rows
 }
 
-func kept(what string, form settings.Form, doc string) settings.Setting {
+func keepSetting(what string, form settings.Form, doc string) settings.Setting {
 	return settings.Setting{Name: "keep_" + what, Key: "prune-backups", Place: settings.Prop{Name: "keep-" + what}, Form: form, Doc: doc}
 }
 
-// sendBackupJob sends enabled=1 instead of deleting the key, which PVE does not support.
-func sendBackupJob(_ context.Context, req objects.Request) error {
+// encodeBackupJob sends enabled=1 instead of deleting the key, which PVE does not support.
+func encodeBackupJob(_ context.Context, req objects.Request) error {
 	deleted := strings.Split(req.Params.Get("delete"), ",")
 	if i := slices.Index(deleted, "enabled"); i >= 0 {
 		req.Params.Set("enabled", "1")

@@ -29,7 +29,7 @@ var replicationJob = objects.Kind{
 	Doc: "Manages a storage replication job for a guest that this provider does not manage.\n\nFor managed guests use their `replication` attribute. Only volumes on ZFS are replicated. " +
 		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
-	Adjust: keepTarget, Check: checkReplicationJob, Encode: sendReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
+	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's VMID and the job's number, such as `110-0`.",
@@ -66,8 +66,8 @@ func keepTarget(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// sendReplicationJob adds the type of a new job; "local" is the only one.
-func sendReplicationJob(_ context.Context, req objects.Request) error {
+// encodeReplicationJob adds the type of a new job; "local" is the only one.
+func encodeReplicationJob(_ context.Context, req objects.Request) error {
 	if !req.IsUpdate {
 		req.Params.Set("type", "local")
 	}

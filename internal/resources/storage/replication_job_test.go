@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestReplicationOfOurs expects the plan to reject a job for a managed guest.
-func TestReplicationOfOurs(t *testing.T) {
+// TestReplicationJobOfManagedGuestFailsThePlan expects the plan to reject a job for a managed guest.
+func TestReplicationJobOfManagedGuestFailsThePlan(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}})
 	vm := lab.Manage(t, "proxmox_vm")
@@ -24,10 +24,10 @@ func TestReplicationOfOurs(t *testing.T) {
 func TestConflictWithAnotherObjectSuggestsNoImport(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	objecttest.After(objecttest.Theirs[0], objecttest.Creating("/cluster/replication", byhand.Params{"id": "110-1", "type": "local", "target": "pve2"}))(t, lab)
+	objecttest.After(objecttest.UnmanagedZFSGuest[0], objecttest.Creating("/cluster/replication", byhand.Params{"id": "110-1", "type": "local", "target": "pve2"}))(t, lab)
 	diagnostics := lab.Manage(t, objecttest.ReplicationCourse.Kind).Apply(t, objecttest.ReplicationCourse.Config)
 	diagnostics.Single(t, "conflicts with something that exists", "pve2")
-	if diagnostics.Mention("import") {
+	if diagnostics.Contains("import") {
 		t.Error(diagnostics)
 	}
 }
@@ -35,7 +35,7 @@ func TestConflictWithAnotherObjectSuggestsNoImport(t *testing.T) {
 func TestReplicationJobsSurviveTwoMigrations(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	objecttest.After(objecttest.Theirs...)(t, lab)
+	objecttest.After(objecttest.UnmanagedZFSGuest...)(t, lab)
 	jobs := map[*protocol.Resource]o{
 		lab.Manage(t, objecttest.ReplicationCourse.Kind): {"id": "110-0", "target": "pve2"}, lab.Manage(t, objecttest.ReplicationCourse.Kind): {"id": "110-1", "target": "pve3"},
 	}

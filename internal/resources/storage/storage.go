@@ -25,7 +25,7 @@ var storage = objects.Kind{
 		"key** of a `pbs` storage, so the provider rejects that unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
-	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: sendStorage, Deletion: storageDeletion,
+	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: encodeStorage, Deletion: storageDeletion,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -66,7 +66,7 @@ var storage = objects.Kind{
 			{Name: "retention", Settings: retention, Doc: "How many backups of each guest to keep, unless a backup job sets its own " +
 				"retention. Only for types that can hold backups."},
 			{Name: "dir", Doc: "A directory on the nodes.", Settings: []settings.Setting{
-				folder,
+				directorySetting,
 				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Doc: "Keeps the storage offline unless a file system is mounted: `yes` checks the storage's own path, and a path checks that mount point. If omitted, a missing mount lets the storage fill the node's root disk."},
 				{Name: "create_path", Key: "create-base-path", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the directory is created if it does not exist."},
 			}},
@@ -97,7 +97,7 @@ var storage = objects.Kind{
 				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Kept: true, Doc: "The block size of VM disks, such as `16k`."},
 				{Name: "thin", Key: "sparse", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether disks are thin-provisioned."},
 			}},
-			{Name: "btrfs", Doc: "A directory on a Btrfs file system.", Settings: []settings.Setting{folder}},
+			{Name: "btrfs", Doc: "A directory on a Btrfs file system.", Settings: []settings.Setting{directorySetting}},
 			{Name: "pbs", Doc: "A datastore of a Proxmox Backup Server.", Settings: append([]settings.Setting{
 				storageServer, rows.Fixed("datastore", "datastore", "The datastore's name."),
 				rows.Text("namespace", "namespace", "The namespace in the datastore."), port(8007), rows.Required("username", "username", "The Proxmox Backup Server user or API token, such as `backup@pbs!pve`."),
@@ -135,8 +135,8 @@ var (
 	lvmName       = settings.Matching(`[a-zA-Z0-9][\w.-]*[a-zA-Z0-9]`, "an LVM name of at least two ASCII letters, digits and - _ . that begins and ends with a letter or a digit")
 	storageServer = rows.Checked(rows.Fixed("server", "server", "Name or address of the server."), hostOrAddress)
 	volumeGroup   = rows.Checked(rows.Fixed("volume_group", "vgname", "The volume group's name."), lvmName)
-	// folder is a path; redundant slashes cause no diff.
-	folder = settings.Setting{
+	// directorySetting is a path; redundant slashes cause no diff.
+	directorySetting = settings.Setting{
 		Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The directory's path.",
 		Form: settings.Text{Stored: rows.SectionText, Fold: path.Clean, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 	}

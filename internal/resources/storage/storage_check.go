@@ -119,8 +119,8 @@ func validateContent(config settings.Document, name string, diags *diag.Diagnost
 	}
 }
 
-// sendStorage omits "shared" for a new storage whose type implies it.
-func sendStorage(_ context.Context, req objects.Request) error {
+// encodeStorage omits "shared" for a new storage whose type implies it.
+func encodeStorage(_ context.Context, req objects.Request) error {
 	if storageTypes[req.Params.Get("type")].shared {
 		req.Params.Del("shared")
 	}
@@ -194,7 +194,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	before, after := settings.Fields(c.State.Values[name]), settings.Fields(c.Plan.Values[name])
 	moved := slices.ContainsFunc(locations[name], func(key string) bool { return !settings.IsSame(before[key], after[key]) })
 	disabled := settings.IsFalse(c.Plan.Values["enabled"]) && !settings.IsFalse(c.State.Values["enabled"])
-	content, dropped := c.Plan.List("content"), inuse.LeftOut(c)
+	content, dropped := c.Plan.List("content"), inuse.RemovedNodes(c)
 	newContent := len(content) > 0 && !slices.Contains(content, "") && !settings.IsSame(c.Plan.Values["content"], c.State.Values["content"])
 	if !moved && !disabled && !newContent && dropped == nil {
 		return
@@ -250,13 +250,13 @@ func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	explain.AddWarning(c.Diags, "check which pools have storage "+name, err)
 	if len(pools) > 0 {
 		c.Diags.AddWarning("Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. Users "+
-			"lose the access that they have through these pools, and a new storage of the same name must be added to them again.", name, objects.Listed(pools)))
+			"lose the access that they have through these pools, and a new storage of the same name must be added to them again.", name, objects.JoinNames(pools)))
 	}
 	if c.Plan.Text("name") != name {
 		jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
 		explain.AddWarning(c.Diags, "check which backup jobs use storage "+name, err)
 		if len(jobs) > 0 {
-			c.Diags.AddWarning("Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.Listed(jobs)))
+			c.Diags.AddWarning("Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.JoinNames(jobs)))
 		}
 	}
 	warnOfErasedSecret(c)
@@ -290,7 +290,7 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 		if err != nil {
 			return pools, err
 		}
-		if len(found) == 1 && slices.ContainsFunc(proxmox.Inner(found[0]["members"]), func(member proxmox.Object) bool { return member["storage"] == storage }) {
+		if len(found) == 1 && slices.ContainsFunc(proxmox.NestedObjects(found[0]["members"]), func(member proxmox.Object) bool { return member["storage"] == storage }) {
 			pools = append(pools, id)
 		}
 	}
@@ -309,7 +309,7 @@ func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome stri
 		}
 	}
 	if len(guests) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("Guests have volumes on storage %s, and do not start without them: %s. %s", name, objects.Listed(slices.Compact(guests)), outcome))
+		c.Diags.AddWarning(summary, fmt.Sprintf("Guests have volumes on storage %s, and do not start without them: %s. %s", name, objects.JoinNames(slices.Compact(guests)), outcome))
 	}
 }
 

@@ -48,7 +48,7 @@ func TestStorageKeepsEncryptionKey(t *testing.T) {
 	objecttest.Settle(t, lab, object, nil)
 }
 
-func TestStorageDeletionNamesWhatGoes(t *testing.T) {
+func TestStorageDeletionWarnsOfDependents(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	config := o{"name": "nas", "content": []any{"images", "backup"}, "nfs": o{"server": "192.0.2.1", "export": "/a"}}
@@ -62,9 +62,9 @@ func TestStorageDeletionNamesWhatGoes(t *testing.T) {
 	objecttest.Post(t, lab, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "02:00", "storage": "nas", "all": 1})
 
 	goes := []string{"Guests have volumes on storage nas", "101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
-	objecttest.PlanOf(t, lab, object, nil).Warnings().Says(t, append(goes, "nightly")...)
-	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().Says(t, goes...)
-	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().Says(t, append(goes, "nightly", "create_before_destroy")...)
+	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, append(goes, "nightly")...)
+	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, goes...)
+	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().WantContains(t, append(goes, "nightly", "create_before_destroy")...)
 
 	for _, change := range []o{{"enabled": false}, {"nodes": []any{"pve1"}}, {"content": []any{"backup"}}} {
 		objecttest.PlanOf(t, lab, object, objecttest.With(config, change)).Single(t, "Changing a storage that guests use", "101")
@@ -89,7 +89,7 @@ func TestStorageReplacementWarnsOfCredentials(t *testing.T) {
 	objecttest.PlanOf(t, lab, object, moved).Single(t, "erases its credentials", "password_wo")
 }
 
-func TestStorageRefusedInPlan(t *testing.T) {
+func TestInvalidStorageFailsThePlan(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	thin, zfs := o{"lvmthin": o{"volume_group": "vg", "thin_pool": "tp"}}, o{"zfspool": o{"pool": "tank"}}
@@ -121,11 +121,11 @@ func TestStorageRefusedInPlan(t *testing.T) {
 		{o{"pbs": o{"server": "pbs", "datastore": "a", "username": "a@pbs", "fingerprint": "ab:cd"}}, "Invalid fingerprint"},
 	} {
 		_, diagnostics := lab.Manage(t, "proxmox_storage").Plan(t, objecttest.With(o{"name": "new"}, each.config))
-		diagnostics.Errors().Says(t, each.says)
+		diagnostics.Errors().WantContains(t, each.says)
 	}
 }
 
-func TestStorageSettles(t *testing.T) {
+func TestStoragePlansEmptyAfterApply(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	fingerprint := strings.Repeat("AB:", 31) + "AB"

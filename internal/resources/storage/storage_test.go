@@ -55,5 +55,5 @@ func TestStorageInUse(t *testing.T) {
 	}
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "shared-nfs:1"}))
 	_, diagnostics = imported.Plan(t, nil)
-	diagnostics.Warnings().Says(t, "Guests have volumes on storage shared-nfs", "101", "terraform@pve has PVEDatastoreUser")
+	diagnostics.Warnings().WantContains(t, "Guests have volumes on storage shared-nfs", "101", "terraform@pve has PVEDatastoreUser")
 }

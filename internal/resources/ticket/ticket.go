@@ -75,7 +75,7 @@ func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ep
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 
-	ticket, err := client.Access.SignIn(ctx, m.Username.ValueString(), m.Password.ValueString())
+	ticket, err := client.Access.Login(ctx, m.Username.ValueString(), m.Password.ValueString())
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "log in as "+m.Username.ValueString(), err)
 		return

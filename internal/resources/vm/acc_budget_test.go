@@ -53,24 +53,24 @@ func TestAccVM_callBudget(t *testing.T) {
 	acctest.Must(t, workspace.Write(config(1, "")))
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count := counted(t, target, workspace, "apply", "create.plan")
-	within(t, "create", count.BesidesPolls(), 12, count)
+	within(t, "create", count.ExcludingPolls(), 12, count)
 
 	acctest.Must(t, workspace.Write(config(1, `power = "stopped"`)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.Must(t, workspace.Write(config(2, `power = "stopped"`)))
 	acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
 	count = counted(t, target, workspace, "apply", "update.plan")
-	within(t, "in-place change of a stopped VM", count.BesidesPolls(), 3, count)
+	within(t, "in-place change of a stopped VM", count.ExcludingPolls(), 3, count)
 
 	acctest.MustRun(t, workspace, "plan", "-destroy", "-out", "destroy.plan")
 	count = counted(t, target, workspace, "apply", "destroy.plan")
-	within(t, "destroy of a stopped VM", count.BesidesPolls(), 4, count)
+	within(t, "destroy of a stopped VM", count.ExcludingPolls(), 4, count)
 	onlyTemplatesLeft(t, target)
 }
 
-// hundred returns a configuration with the given number of VMs (100 on the lab), spread over the
+// manyVMsConfig returns a configuration with the given number of VMs (100 on the lab), spread over the
 // nodes.
-func hundred(t *testing.T, target *acctest.Target, number int) string {
+func manyVMsConfig(t *testing.T, target *acctest.Target, number int) string {
 	t.Helper()
 	return target.Provider() + fmt.Sprintf(`
 resource "proxmox_vm" "many" {
@@ -94,7 +94,7 @@ func TestAccVM_refreshBudget(t *testing.T) {
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(hundred(t, target, number)))
+	acctest.Must(t, workspace.Write(manyVMsConfig(t, target, number)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-parallelism=20")
 
 	begun := time.Now()
@@ -116,9 +116,9 @@ func TestAccVM_refreshBudget(t *testing.T) {
 	onlyTemplatesLeft(t, target)
 }
 
-// TestAccVM_twenty creates twenty VMs in one apply. Their VMIDs do not collide, and ascend with no
+// TestAccVM_twentyGetConsecutiveVMIDs creates twenty VMs in one apply. Their VMIDs do not collide, and ascend with no
 // gap except for an unmanaged VM.
-func TestAccVM_twenty(t *testing.T) {
+func TestAccVM_twentyGetConsecutiveVMIDs(t *testing.T) {
 	acctest.Long(t, "makes twenty VMs")
 	target := acctest.New(t)
 	ctx := context.Background()

@@ -14,20 +14,20 @@ import (
 	"terraform-provider-proxmox/internal/acctest/proxy"
 )
 
-// twenty is an apply of twenty VMs with its own provider block.
-type twenty struct {
+// twentyVMApply is an apply of twenty VMs with its own provider block.
+type twentyVMApply struct {
 	target    *acctest.Target
 	workspace *cli.Workspace
 	number    int
-	held      *proxy.Broken
+	held      *proxy.InjectedFault
 	process   *cli.Process
 }
 
 // startTwenty starts an apply and holds one of its clones midway, so that the test can act while
 // the others continue.
-func startTwenty(t *testing.T, target *acctest.Target, connection string) *twenty {
+func startTwenty(t *testing.T, target *acctest.Target, connection string) *twentyVMApply {
 	t.Helper()
-	a := &twenty{target: target, workspace: target.Workspace(t), number: target.UpTo(20)}
+	a := &twentyVMApply{target: target, workspace: target.Workspace(t), number: target.UpTo(20)}
 	acctest.Must(t, a.workspace.Write(fmt.Sprintf(`
 terraform {
   required_providers {
@@ -49,7 +49,7 @@ resource "proxmox_vm" "many" {
   power    = "stopped"
 }
 `, acctest.Source, target.CAFile, target.First, target.Last, target.Node, connection, a.number, target.Template)))
-	a.held = target.Proxy.Break(proxy.Fault{Path: proxy.Polls("qmclone"), Hold: true})
+	a.held = target.Proxy.Inject(proxy.Fault{Path: proxy.Polls("qmclone"), Hold: true})
 	process, err := a.workspace.Start(context.Background(), "apply", "-auto-approve")
 	acctest.Must(t, err)
 	a.process = process
@@ -59,10 +59,10 @@ resource "proxmox_vm" "many" {
 }
 
 // succeeds releases the apply, and expects twenty VMs and an empty plan.
-func (a *twenty) succeeds(t *testing.T) {
+func (a *twentyVMApply) succeeds(t *testing.T) {
 	t.Helper()
 	ctx := context.Background()
-	a.held.Mend()
+	a.held.Remove()
 	output, err := a.process.Wait()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, output)
@@ -132,7 +132,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 
 	b := startTwenty(t, target, connection)
 	revoke()
-	b.held.Mend()
+	b.held.Remove()
 	output, err := b.process.Wait()
 	if err == nil {
 		t.Errorf("a revoked token went on:\n%s", output)
@@ -148,6 +148,6 @@ func TestAccVM_endpointFails(t *testing.T) {
 	target := acctest.New(t)
 	a := startTwenty(t, target, fmt.Sprintf("endpoint = %q\nfallback_endpoints = [%q]\ntoken_id = %q\ntoken_secret = %q",
 		target.Endpoint, target.Direct, target.TokenID, target.TokenSecret))
-	target.Proxy.Away(true)
+	target.Proxy.SetOffline(true)
 	a.succeeds(t)
 }

@@ -43,7 +43,7 @@ func TestAccVM_faultsSurvived(t *testing.T) {
 			if strings.HasSuffix(fault.Path, "/start") {
 				power = "running"
 			}
-			survives(t, target, power, target.Proxy.Break(fault).Hits)
+			survives(t, target, power, target.Proxy.Inject(fault).Hits)
 		})
 	}
 }
@@ -132,7 +132,7 @@ func TestAccVM_faultsReported(t *testing.T) {
 			}
 			said(t, output, test.want...)
 
-			heals(t, target, workspace, "acc-failed")
+			checkRecoversOnApply(t, target, workspace, "acc-failed")
 		})
 	}
 }
@@ -148,7 +148,7 @@ func TestAccVM_taskWarnings(t *testing.T) {
 	acctest.Must(t, workspace.Write(plain(target, "acc-warned", "")))
 	output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	said(t, output, "warning", "the thin pool is nearly full")
-	heals(t, target, workspace, "acc-warned")
+	checkRecoversOnApply(t, target, workspace, "acc-warned")
 }
 
 // TestAccVM_nodeLostMidTask takes the node offline during a clone. PVE's worker dies with it, and
@@ -195,12 +195,12 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 	root, err := byhand.Login(ctx, target.Lab.URL(), "root@pam", target.Lab.RootPassword(), target.Lab.CAPEM())
 	acctest.Must(t, err)
 	acctest.Must(t, root.Task(ctx, http.MethodDelete, fmt.Sprintf("/nodes/pve1/qemu/%d", vmidOf(left)), byhand.Params{"skiplock": 1}))
-	heals(t, target, workspace, "acc-away")
+	checkRecoversOnApply(t, target, workspace, "acc-away")
 }
 
-// TestAccVM_nodeAwayAtRefresh checks that a VM on an offline node stays in the state: no plan
+// TestAccVM_offlineNodeKeepsState checks that a VM on an offline node stays in the state: no plan
 // recreates it, and nothing changes until the node is back.
-func TestAccVM_nodeAwayAtRefresh(t *testing.T) {
+func TestAccVM_offlineNodeKeepsState(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a node has to be away")
 	ctx := context.Background()

@@ -8,9 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccVM_fifty creates fifty VMs concurrently from one template, without a VMID collision or a
+// TestAccVM_fiftyClonesDoNotCollide creates fifty VMs concurrently from one template, without a VMID collision or a
 // visible lock error.
-func TestAccVM_fifty(t *testing.T) {
+func TestAccVM_fiftyClonesDoNotCollide(t *testing.T) {
 	acctest.Long(t, "makes fifty VMs")
 	target := acctest.New(t)
 	number := target.UpTo(50)
@@ -34,7 +34,7 @@ resource "proxmox_vm" "many" {
 	if clones := count.Requests["POST /nodes/{node}/qemu/{vmid}/clone"]; clones != number && target.Lab != nil {
 		t.Errorf("%d clones for %d VMs: ids collided", clones, number)
 	}
-	t.Logf("%.1f calls a VM besides polls, %d connections", float64(count.BesidesPolls())/float64(number), count.Connections)
+	t.Logf("%.1f calls a VM besides polls, %d connections", float64(count.ExcludingPolls())/float64(number), count.Connections)
 	for n := range number {
 		target.One(t, fmt.Sprintf("acc-fifty-%d", n))
 	}

@@ -121,7 +121,7 @@ func TestAccVM_ha(t *testing.T) {
 		}
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "max_restart": 5}, nil))
 		acctest.EmptyPlan(t, workspace)
-		refuses(t, workspace, destroyArgs, "The HA manager manages it", "not configured here")
+		expectCommandFails(t, workspace, destroyArgs, "The HA manager manages it", "not configured here")
 
 		// Once configured, existing HA and replication are taken over, and deleted with the VM.
 		said(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "manages VM", "already")
@@ -131,7 +131,7 @@ func TestAccVM_ha(t *testing.T) {
 		if left := service(t, target, sid); left != nil || len(jobs(t, target, vmid)) > 0 {
 			t.Errorf("these are left: %v, %v", left, jobs(t, target, vmid))
 		}
-		accounted(t, target)
+		checkNoOrphanedVolumes(t, target)
 	})
 }
 
@@ -160,8 +160,8 @@ func TestAccVM_haMoves(t *testing.T) {
 	}
 }
 
-// TestAccVM_haRefused checks that invalid HA and replication settings fail the plan.
-func TestAccVM_haRefused(t *testing.T) {
+// TestAccVM_invalidHAFailsPlan checks that invalid HA and replication settings fail the plan.
+func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "it takes ZFS")
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
@@ -233,16 +233,16 @@ func TestAccVM_haBudget(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// bound configures a VM whose create, update and destroy make every HA and replication call.
-func bound(target *acctest.Target, name string, change int) string {
+// haReplicatedVM configures a VM whose create, update and destroy make every HA and replication call.
+func haReplicatedVM(target *acctest.Target, name string, change int) string {
 	return onZFS(target, name, fmt.Sprintf(`
   ha          = { max_restart = %d }
   replication = { pve%d = { schedule = "*/%d" } }
 `, 2+change, 2+change%2, 5+change))
 }
 
-// around matches the calls that change or read HA and replication.
-const around = "/cluster/(ha|replication).*"
+// haAndReplicationPaths matches the calls that change or read HA and replication.
+const haAndReplicationPaths = "/cluster/(ha|replication).*"
 
 // TestAccVM_haKilled kills the provider at each HA and replication call of a create, an update and
 // a destroy. Nothing is duplicated or left behind, and the next apply finishes the work.
@@ -260,9 +260,9 @@ func TestAccVM_haKilled(t *testing.T) {
 	}
 	for skip, more := 0, true; more; skip++ {
 		name := fmt.Sprintf("acc-ha-killed-%d", skip)
-		at := proxy.Fault{Path: around, Skip: skip}
+		at := proxy.Fault{Path: haAndReplicationPaths, Skip: skip}
 		workspace := target.Workspace(t)
-		acctest.Must(t, workspace.Write(bound(target, name, 0)))
+		acctest.Must(t, workspace.Write(haReplicatedVM(target, name, 0)))
 		acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 		more = killedAt(t, target, workspace, at, "apply", "create.plan")
 		recovers(t, target, workspace, name)
@@ -270,7 +270,7 @@ func TestAccVM_haKilled(t *testing.T) {
 		check(t, vmid, 0)
 		acctest.EmptyPlan(t, workspace)
 
-		acctest.Must(t, workspace.Write(bound(target, name, 1)))
+		acctest.Must(t, workspace.Write(haReplicatedVM(target, name, 1)))
 		acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
 		more = killedAt(t, target, workspace, at, "apply", "update.plan") || more
 		acctest.MustRun(t, workspace, applyArgs...)
@@ -283,18 +283,18 @@ func TestAccVM_haKilled(t *testing.T) {
 		if left := jobs(t, target, vmid); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmid)) != nil {
 			t.Errorf("call %d: these are left: %v", skip, left)
 		}
-		accounted(t, target)
+		checkNoOrphanedVolumes(t, target)
 	}
 }
 
-// TestAccVM_haLostAnswers drops the response to each HA and replication change once.
-func TestAccVM_haLostAnswers(t *testing.T) {
+// TestAccVM_haLostResponses drops the response to each HA and replication change once.
+func TestAccVM_haLostResponses(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})
 	lose := func(calls ...string) {
 		for _, call := range calls {
 			method, path, _ := strings.Cut(call, " ")
-			broken := target.Proxy.Break(proxy.Fault{Method: method, Path: path, Drop: pvelab.DropAfter})
+			broken := target.Proxy.Inject(proxy.Fault{Method: method, Path: path, Drop: pvelab.DropAfter})
 			t.Cleanup(func() {
 				if broken.Hits() != 1 {
 					t.Errorf("%s was lost %d times", call, broken.Hits())
@@ -304,10 +304,10 @@ func TestAccVM_haLostAnswers(t *testing.T) {
 	}
 	const resources, replications = "/cluster/ha/resources", "/cluster/replication"
 	lose("POST "+resources, "POST "+replications)
-	workspace, vm := applied(t, target, bound(target, "acc-ha-lost", 0))
+	workspace, vm := applied(t, target, haReplicatedVM(target, "acc-ha-lost", 0))
 	acctest.EmptyPlan(t, workspace)
 	lose("PUT "+resources+"/.*", "PUT "+replications+"/.*")
-	apply(t, workspace, strings.ReplaceAll(bound(target, "acc-ha-lost", 2), "pve3", "pve2"))
+	apply(t, workspace, strings.ReplaceAll(haReplicatedVM(target, "acc-ha-lost", 2), "pve3", "pve2"))
 	acctest.EmptyPlan(t, workspace)
 	lose("DELETE "+resources+"/.*", "DELETE "+replications+"/.*")
 	acctest.MustRun(t, workspace, destroyArgs...)

@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// ledgerPool creates an empty pool, and deletes it with its VMID reservations at cleanup.
-func ledgerPool(t *testing.T, target *acctest.Target, pool string) string {
+// reservationPool creates an empty pool, and deletes it with its VMID reservations at cleanup.
+func reservationPool(t *testing.T, target *acctest.Target, pool string) string {
 	t.Helper()
 	ctx := context.Background()
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/pools", byhand.Params{"poolid": pool}, nil))
@@ -69,7 +69,7 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 			t.Parallel()
 			target := acctest.New(t)
 			if test.pool != "" {
-				ledgerPool(t, target, test.pool)
+				reservationPool(t, target, test.pool)
 			}
 			var ids []int
 			for range 2 {
@@ -99,7 +99,7 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 func TestAccVM_idsOfTwoProcesses(t *testing.T) {
 	acctest.Long(t, "makes twelve VMs")
 	target := acctest.New(t)
-	pool := ledgerPool(t, target, "acc-two")
+	pool := reservationPool(t, target, "acc-two")
 	var mu sync.Mutex
 	given := map[int]int{}
 	var runs sync.WaitGroup
@@ -141,8 +141,8 @@ resource "proxmox_vm" "many" {
 	}
 }
 
-// TestAccVM_ledgerBudget checks that reserving a VMID costs at most two extra calls.
-func TestAccVM_ledgerBudget(t *testing.T) {
+// TestAccVM_vmidReservationBudget checks that reserving a VMID costs at most two extra calls.
+func TestAccVM_vmidReservationBudget(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
@@ -151,11 +151,11 @@ func TestAccVM_ledgerBudget(t *testing.T) {
 		acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 		count := counted(t, target, workspace, "apply", "create.plan")
 
-		return count.BesidesPolls()
+		return count.ExcludingPolls()
 	}
 	without := made("", "without")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	with := made(ledgerPool(t, target, "acc-budget"), "with")
+	with := made(reservationPool(t, target, "acc-budget"), "with")
 	t.Logf("%d calls with a pool, %d without", with, without)
 	if with > without+2 {
 		t.Errorf("%d calls with a pool, %d without", with, without)

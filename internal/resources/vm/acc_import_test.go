@@ -43,17 +43,17 @@ func TestAccVM_import(t *testing.T) {
 	acctest.MustRun(t, first, "destroy", "-auto-approve")
 }
 
-// TestAccVM_importRefused checks that a failed import reports why.
-func TestAccVM_importRefused(t *testing.T) {
+// TestAccVM_importRejectsInvalidIDs checks that a failed import reports why.
+func TestAccVM_importRejectsInvalidIDs(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
-	stranger := target.Foreign(0)
+	stranger := target.UnmanagedVMID(0)
 	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, stranger, nil))
 	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, stranger)) })
 
 	for id, want := range map[string]string{
-		fmt.Sprint(target.Foreign(1)):             "no VM",
+		fmt.Sprint(target.UnmanagedVMID(1)):       "no VM",
 		fmt.Sprint(stranger):                      "marker",
 		fmt.Sprint(target.Template):               "range",
 		"f81d4fae-7dec-11d0-a765-00a0c91e6bf6":    "no VM",

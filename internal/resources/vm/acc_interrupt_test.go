@@ -127,9 +127,9 @@ func TestAccVM_killProvider(t *testing.T) {
 	said(t, output, "did not finish", strconv.Itoa(target.One(t, "acc-crashed").VMID))
 }
 
-// heals applies again after a failure. It expects exactly one VM, an empty plan, and a destroy that
+// checkRecoversOnApply applies again after a failure. It expects exactly one VM, an empty plan, and a destroy that
 // leaves nothing behind.
-func heals(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string) {
+func checkRecoversOnApply(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string) {
 	t.Helper()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if one := target.One(t, name); one.VMID != vmidOf(acctest.Resource(t, workspace, address)) {

@@ -55,7 +55,7 @@ func volumesOn(t *testing.T, target *acctest.Target, nodes ...string) map[string
 	ctx := context.Background()
 	found := map[string]int{}
 	for _, node := range nodes {
-		for _, storage := range strings.Fields(target.Here("local-lvm local-zfs shared-nfs")) {
+		for _, storage := range strings.Fields(target.Translate("local-lvm local-zfs shared-nfs")) {
 			var content []struct {
 				VolID string `json:"volid"`
 				VMID  int    `json:"vmid"`
@@ -73,8 +73,8 @@ func volumesOn(t *testing.T, target *acctest.Target, nodes ...string) map[string
 	return found
 }
 
-// accounted checks that every volume belongs to an existing guest.
-func accounted(t *testing.T, target *acctest.Target, guests ...int) {
+// checkNoOrphanedVolumes checks that every volume belongs to an existing guest.
+func checkNoOrphanedVolumes(t *testing.T, target *acctest.Target, guests ...int) {
 	t.Helper()
 	for volume, vmid := range volumes(t, target) {
 		owned := false
@@ -114,8 +114,8 @@ func coresAt(change int) int { return 1 + change%2 }
 // untouched.
 func bystander(t *testing.T, target *acctest.Target) (vmid int, check func()) {
 	t.Helper()
-	vmid = target.Foreign(0)
-	acctest.Must(t, target.Hand.CreateVM(context.Background(), target.Node, vmid, byhand.Params{"name": "acc-bystander", "scsi0": target.Here("local-lvm:1")}))
+	vmid = target.UnmanagedVMID(0)
+	acctest.Must(t, target.Hand.CreateVM(context.Background(), target.Node, vmid, byhand.Params{"name": "acc-bystander", "scsi0": target.Translate("local-lvm:1")}))
 
 	return vmid, untouched(t, target, vmid)
 }
@@ -131,7 +131,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-killed-%d", calls)
 		more, _ = killedCreate(t, target, name, killable(target, facts, name, 0), proxy.Fault{Changes: true, Skip: calls})
-		accounted(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, stranger)
 		check()
 	}
 	wantKills(t, calls-1, 5) // clone, resize, configure, start, mark as provisioned
@@ -140,13 +140,13 @@ func TestAccVM_killedInCreate(t *testing.T) {
 	if _, lost := killedCreate(t, target, "acc-killed-last", killable(target, facts, "acc-killed-last", 0), lastCall); !lost {
 		t.Error("killed at its last call a create leaves no finished VM outside the state")
 	}
-	accounted(t, target, stranger)
+	checkNoOrphanedVolumes(t, target, stranger)
 	check()
 }
 
-// TestAccVM_killedElsewhere kills the provider after each change of a create that clones on the
+// TestAccVM_killedInCrossNodeClone kills the provider after each change of a create that clones on the
 // template's node and then migrates.
-func TestAccVM_killedElsewhere(t *testing.T) {
+func TestAccVM_killedInCrossNodeClone(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.OnlyLab(t, "it takes a template on a storage that is not shared", pvelab.Options{Speed: fast})
 	target.Template = 9001
@@ -156,7 +156,7 @@ func TestAccVM_killedElsewhere(t *testing.T) {
 		name := fmt.Sprintf("acc-elsewhere-%d", calls)
 		config := target.Provider() + vmBlock("test", target, name, "node = \"pve2\"\nstorage = \"local-zfs\"")
 		more, _ = killedCreate(t, target, name, config, proxy.Fault{Changes: true, Skip: calls})
-		accounted(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, stranger)
 		check()
 	}
 	wantKills(t, calls-1, 4) // clone, migrate, start, mark as provisioned
@@ -183,7 +183,7 @@ func killedCreate(t *testing.T, target *acctest.Target, name, configuration stri
 	if vmidOf(acctest.Resource(t, workspace, address)) != one {
 		t.Errorf("%s: PVE has VM %d, the state another", name, one)
 	}
-	accounted(t, target, target.Foreign(0), one)
+	checkNoOrphanedVolumes(t, target, target.UnmanagedVMID(0), one)
 	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
 		t.Errorf("%s: the plan is not empty: %v\n%s", name, err, output)
 	}
@@ -192,16 +192,16 @@ func killedCreate(t *testing.T, target *acctest.Target, name, configuration stri
 	return hit, lost != 0
 }
 
-// TestAccVM_lastCall checks that no call follows the write that marks the VM as finished. A kill
+// TestAccVM_finishedMarkerIsLastCall checks that no call follows the write that marks the VM as finished. A kill
 // can then leave a finished VM outside the state only until the CLI has saved the provider's
 // result.
-func TestAccVM_lastCall(t *testing.T) {
+func TestAccVM_finishedMarkerIsLastCall(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	var before proxy.Count
 	at := lastCall
 	at.Then = func() { before = target.Proxy.Count() }
-	last := target.Proxy.Break(at)
+	last := target.Proxy.Inject(at)
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(killable(target, target.Facts(t), "acc-last", 0)))
 	said(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 added")
@@ -265,7 +265,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 		})
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	accounted(t, target, stranger)
+	checkNoOrphanedVolumes(t, target, stranger)
 	check()
 }
 
@@ -284,7 +284,7 @@ func TestAccVM_killedInDelete(t *testing.T) {
 		}
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		acctest.Must(t, target.CheckGone(name)(nil))
-		accounted(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, stranger)
 		check()
 	}
 }

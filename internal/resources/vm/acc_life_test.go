@@ -20,8 +20,8 @@ func apply(t *testing.T, workspace *cli.Workspace, config string) (output string
 	return acctest.MustRun(t, workspace, "apply", "-auto-approve")
 }
 
-// refuses expects a command to fail with the given messages.
-func refuses(t *testing.T, workspace *cli.Workspace, args []string, want ...string) {
+// expectCommandFails expects a command to fail with the given messages.
+func expectCommandFails(t *testing.T, workspace *cli.Workspace, args []string, want ...string) {
 	t.Helper()
 	output, err := workspace.Run(context.Background(), args...)
 	if err == nil {
@@ -40,7 +40,7 @@ var (
 func TestAccVM_unknownDisks(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
-	ctx, storage := context.Background(), target.Here("local-lvm:")
+	ctx, storage := context.Background(), target.Translate("local-lvm:")
 	config := func(body string) string {
 		return plain(target, "acc-disks", "disks = { scsi3 = { size_gib = 1, storage = \"local-lvm\" } }\n"+body)
 	}
@@ -52,22 +52,22 @@ func TestAccVM_unknownDisks(t *testing.T) {
 	before := volumes(t, target)
 	acctest.EmptyPlan(t, workspace)
 
-	refuses(t, workspace, destroyArgs, "scsi5="+storage, "unused0="+storage, "unknown_disks")
-	refuses(t, workspace, append(applyArgs, "-replace="+address), "scsi5="+storage, "unused0="+storage)
+	expectCommandFails(t, workspace, destroyArgs, "scsi5="+storage, "unused0="+storage, "unknown_disks")
+	expectCommandFails(t, workspace, append(applyArgs, "-replace="+address), "scsi5="+storage, "unused0="+storage)
 	// The disks are checked again right before the call.
-	refuses(t, workspace, append(destroyArgs, "-refresh=false"), "scsi5="+storage, "Nothing was stopped")
+	expectCommandFails(t, workspace, append(destroyArgs, "-refresh=false"), "scsi5="+storage, "Nothing was stopped")
 	if after := volumes(t, target); len(after) != len(before) {
 		t.Errorf("the volumes are %v, before %v", after, before)
 	}
 
 	apply(t, workspace, config(`on_destroy = { unknown_disks = "destroy" }`))
 	acctest.MustRun(t, workspace, destroyArgs...)
-	accounted(t, target)
+	checkNoOrphanedVolumes(t, target)
 }
 
-// TestAccVM_managed checks that the plan rejects destroying a VM that HA or replication depends on,
+// TestAccVM_haOrReplicationBlocksDestroy checks that the plan rejects destroying a VM that HA or replication depends on,
 // and stops nothing.
-func TestAccVM_managed(t *testing.T) {
+func TestAccVM_haOrReplicationBlocksDestroy(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "replication takes a storage of ZFS")
 	ctx := context.Background()
@@ -78,7 +78,7 @@ func TestAccVM_managed(t *testing.T) {
 	vmid := vmidOf(vm)
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/replication",
 		byhand.Params{"id": fmt.Sprintf("%d-0", vmid), "type": "local", "target": "pve2", "schedule": "*/15"}, nil))
-	refuses(t, workspace, destroyArgs, fmt.Sprintf("job %d-0", vmid))
+	expectCommandFails(t, workspace, destroyArgs, fmt.Sprintf("job %d-0", vmid))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, fmt.Sprintf("/cluster/replication/%d-0", vmid), byhand.Params{"force": 1}, nil))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": fmt.Sprintf("vm:%d", vmid)}, nil))
 	eventually(t, "HA sees the VM", func() bool {
@@ -102,7 +102,7 @@ func TestAccVM_managed(t *testing.T) {
 
 		return false
 	})
-	refuses(t, workspace, destroyArgs, "HA manager")
+	expectCommandFails(t, workspace, destroyArgs, "HA manager")
 	if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
 		t.Errorf("the VM is %s (%v)", status, err)
 	}
@@ -162,9 +162,9 @@ func TestAccVM_hardStop(t *testing.T) {
 	if target.Lab != nil { // A real VM without ACPI and agent ignores shutdowns anyway.
 		target.Lab.Faults().IgnoreShutdown(vmidOf(vm), true)
 	}
-	refuses(t, workspace, destroyArgs, "timeout")
+	expectCommandFails(t, workspace, destroyArgs, "timeout")
 	apply(t, workspace, config("protection = true\nstop = { shutdown_timeout = \"5s\" }"))
-	refuses(t, workspace, destroyArgs, "protected", "apply that first")
+	expectCommandFails(t, workspace, destroyArgs, "protected", "apply that first")
 	if status, err := target.Hand.Status(ctx, vmidOf(vm)); err != nil || status != "running" {
 		t.Errorf("the VM is %s (%v)", status, err)
 	}
@@ -202,20 +202,20 @@ func TestAccVM_cloudInit(t *testing.T) {
 		target.Lab.Faults().FailCloudInit(vmid, "('scripts_user', RuntimeError('Runparts: 1 failures'))")
 	}
 	acctest.Must(t, workspace.Write(config("acc-cloud-fails", "")))
-	refuses(t, workspace, applyArgs, "cloud-init failed", "Runparts: 1 failures")
+	expectCommandFails(t, workspace, applyArgs, "cloud-init failed", "Runparts: 1 failures")
 	for vmid := target.First; vmid < target.First+3; vmid++ {
 		target.Lab.Faults().FailCloudInit(vmid, "")
 	}
-	heals(t, target, workspace, "acc-cloud-fails")
+	checkRecoversOnApply(t, target, workspace, "acc-cloud-fails")
 
 	// Without the privilege, the plan fails and names it.
-	blind := restricted(t, target, "Blind", blindPrivileges)
+	blind := restricted(t, target, "Blind", privilegesWithoutAgent)
 	acctest.Must(t, workspace.Write(strings.ReplaceAll(config("acc-blind", ""), providerSecret(target), providerSecret(blind))))
 	planFails(t, workspace, "VM.GuestAgent.FileRead", "cloud-init")
 }
 
-// blindPrivileges are all privileges except those for the guest agent.
-const blindPrivileges = "VM.Audit,VM.Clone,VM.Allocate,VM.Config.Options,VM.Config.CPU,VM.Config.Memory,VM.Config.Disk,VM.Config.Network,VM.Config.Cloudinit,VM.Config.CDROM,VM.PowerMgmt,Datastore.AllocateSpace,Datastore.Audit,SDN.Use"
+// privilegesWithoutAgent are all privileges except those for the guest agent.
+const privilegesWithoutAgent = "VM.Audit,VM.Clone,VM.Allocate,VM.Config.Options,VM.Config.CPU,VM.Config.Memory,VM.Config.Disk,VM.Config.Network,VM.Config.Cloudinit,VM.Config.CDROM,VM.PowerMgmt,Datastore.AllocateSpace,Datastore.Audit,SDN.Use"
 
 // restricted returns the target with a new token that has the given privileges on all paths,
 // through a role of the given name.

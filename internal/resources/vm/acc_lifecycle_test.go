@@ -176,9 +176,9 @@ resource "proxmox_vm" "test" {
 	})
 }
 
-// TestAccVM_removed sets a value and removes it again. That restores PVE's default, not the value
+// TestAccVM_removedSettingIsReset sets a value and removes it again. That restores PVE's default, not the value
 // of a template that may no longer exist.
-func TestAccVM_removed(t *testing.T) {
+func TestAccVM_removedSettingIsReset(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	name := "acc-removed"

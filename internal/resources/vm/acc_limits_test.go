@@ -21,9 +21,9 @@ resource "proxmox_vm" "many" {
 `, number, target.Template)
 }
 
-// TestAccVM_nothingWaits checks that as many clones run concurrently as the CLI requests. Each is
+// TestAccVM_clonesRunConcurrently checks that as many clones run concurrently as the CLI requests. Each is
 // held until the last one is running too.
-func TestAccVM_nothingWaits(t *testing.T) {
+func TestAccVM_clonesRunConcurrently(t *testing.T) {
 	t.Parallel()
 	const atOnce = 10
 	target := acctest.OnlyLab(t, "its clones are held")
@@ -53,10 +53,10 @@ func TestAccVM_nothingWaits(t *testing.T) {
 	acctest.Must(t, <-applied)
 }
 
-// TestAccVM_crowdedStorage uses a storage that allows two concurrent clones, while the others time
+// TestAccVM_busyStorageLowersConcurrency uses a storage that allows two concurrent clones, while the others time
 // out on its lock. The provider lowers its concurrency, creates each VM once, and shows no
 // diagnostics.
-func TestAccVM_crowdedStorage(t *testing.T) {
+func TestAccVM_busyStorageLowersConcurrency(t *testing.T) {
 	t.Parallel()
 	const number, storage = 30, "shared-nfs"
 	target := acctest.OnlyLab(t, "a storage has to be crowded")

@@ -12,9 +12,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// built configures a VM without a template, whose disk is a copy of the template's. It boots, and
+// vmFromImageConfig configures a VM without a template, whose disk is a copy of the template's. It boots, and
 // its agent responds.
-func built(t *testing.T, target *acctest.Target, name, body string) string {
+func vmFromImageConfig(t *testing.T, target *acctest.Target, name, body string) string {
 	t.Helper()
 	facts := target.Facts(t)
 
@@ -36,18 +36,18 @@ resource "proxmox_vm" "test" {
 `, name, target.Node, facts.Storage, facts.Volume, facts.SizeGiB+1, facts.Bridges[0], body)
 }
 
-// TestAccVM_new creates a VM from a disk image in few calls, updates it in place, imports it and
+// TestAccVM_createFromImage creates a VM from a disk image in few calls, updates it in place, imports it and
 // destroys it.
-func TestAccVM_new(t *testing.T) {
+func TestAccVM_createFromImage(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(built(t, target, "acc-new", "")))
+	acctest.Must(t, workspace.Write(vmFromImageConfig(t, target, "acc-new", "")))
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count := counted(t, target, workspace, "apply", "create.plan")
 	waits := count.Requests["POST /nodes/{node}/qemu/{vmid}/agent/ping"]
 	// Three of the calls check the template that owns the image: one read, and two for the quorum.
-	within(t, "create from an image", count.BesidesPolls()-waits, 14, count)
+	within(t, "create from an image", count.ExcludingPolls()-waits, 14, count)
 	acctest.EmptyPlan(t, workspace)
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vm.Values["template"] != nil {
@@ -58,15 +58,15 @@ func TestAccVM_new(t *testing.T) {
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))
 	acctest.EmptyPlan(t, workspace)
-	said(t, apply(t, workspace, built(t, target, "acc-new", `tags = ["a"]`)), "1 changed")
+	said(t, apply(t, workspace, vmFromImageConfig(t, target, "acc-new", `tags = ["a"]`)), "1 changed")
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
-	accounted(t, target)
+	checkNoOrphanedVolumes(t, target)
 }
 
-// TestAccVM_newTooSmall uses an image that the same run downloads, so its size is known only at
+// TestAccVM_diskSmallerThanImageIsRejected uses an image that the same run downloads, so its size is known only at
 // apply. A smaller disk is rejected before anything is created from it.
-func TestAccVM_newTooSmall(t *testing.T) {
+func TestAccVM_diskSmallerThanImageIsRejected(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	url, name := target.Serve(t, map[string]string{"disk.raw": strings.Repeat("disk", 2<<20)}), fmt.Sprintf("acc-small-%d", target.First)
@@ -94,11 +94,11 @@ resource "proxmox_vm" "test" {
 		t.Errorf("it is made:\n%s", output)
 	}
 	said(t, output, "scsi0 is larger than configured", "configure at least size_gib = 0.0078125")
-	accounted(t, target)
+	checkNoOrphanedVolumes(t, target)
 	said(t, apply(t, workspace, config(16)), "1 added")
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
-	accounted(t, target)
+	checkNoOrphanedVolumes(t, target)
 }
 
 const createPath = "/nodes/[^/]+/qemu"
@@ -112,8 +112,8 @@ func TestAccVM_newKilled(t *testing.T) {
 	calls, more := 0, true
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-new-killed-%d", calls)
-		more, _ = killedCreate(t, target, name, built(t, target, name, ""), proxy.Fault{Changes: true, Skip: calls})
-		accounted(t, target, stranger)
+		more, _ = killedCreate(t, target, name, vmFromImageConfig(t, target, name, ""), proxy.Fault{Changes: true, Skip: calls})
+		checkNoOrphanedVolumes(t, target, stranger)
 		check()
 	}
 	wantKills(t, calls-1, 4) // create, resize, start, mark as provisioned
@@ -130,8 +130,8 @@ func TestAccVM_newFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			target := acctest.New(t)
-			hits := target.Proxy.Break(fault).Hits
-			workspace, vm := applied(t, target, built(t, target, "acc-new-fault", ""))
+			hits := target.Proxy.Inject(fault).Hits
+			workspace, vm := applied(t, target, vmFromImageConfig(t, target, "acc-new-fault", ""))
 			if hits() == 0 {
 				t.Error("the fault did not happen: the test proves nothing")
 			}
@@ -140,7 +140,7 @@ func TestAccVM_newFaults(t *testing.T) {
 			}
 			acctest.EmptyPlan(t, workspace)
 			acctest.MustRun(t, workspace, destroyArgs...)
-			accounted(t, target)
+			checkNoOrphanedVolumes(t, target)
 		})
 	}
 }
@@ -177,5 +177,5 @@ func TestAccVM_diskFromImageKilled(t *testing.T) {
 			t.Errorf("call %d: %v are left", skip, after)
 		}
 	}
-	accounted(t, target, vmidOf(vm))
+	checkNoOrphanedVolumes(t, target, vmidOf(vm))
 }

@@ -62,9 +62,9 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_templateElsewhere clones to shared storage on another node in one call. The clone of a
+// TestAccVM_templateOnAnotherNode clones to shared storage on another node in one call. The clone of a
 // local template is migrated before its first start instead.
-func TestAccVM_templateElsewhere(t *testing.T) {
+func TestAccVM_templateOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	target := acctest.NewOn(t, 2)
 	workspace := target.Workspace(t)
@@ -83,7 +83,7 @@ func TestAccVM_templateElsewhere(t *testing.T) {
 	acctest.Must(t, workspace.Write(local.Provider()+vmBlock("test", &local, "acc-elsewhere", "node = \"pve2\"")))
 	said(t, acctest.MustRun(t, workspace, "plan", "-out", "create.plan"), "cloned on pve1, and migrated to pve2 before its first start")
 	count = counted(t, target, workspace, "apply", "create.plan")
-	within(t, "create on another node", count.BesidesPolls(), 14, count)
+	within(t, "create on another node", count.ExcludingPolls(), 14, count)
 	for call, number := range map[string]int{"clone": 1, "migrate": 1, "status/start": 1} {
 		if got := count.Requests["POST /nodes/{node}/qemu/{vmid}/"+call]; got != number {
 			t.Errorf("%d × %s: %v", got, call, count.Requests)
@@ -115,7 +115,7 @@ func TestAccVM_linkedClone(t *testing.T) {
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
-	accounted(t, target)
+	checkNoOrphanedVolumes(t, target)
 	if _, err := target.Hand.Config(context.Background(), target.Template); err != nil {
 		t.Errorf("the template: %v", err)
 	}
@@ -194,7 +194,7 @@ func TestAccVM_adopt(t *testing.T) {
 
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-adopted", "")))
-	refuses(t, workspace, []string{"import", address, fmt.Sprint(vmid)}, "carries no marker", fmt.Sprintf("adopt:%d", vmid))
+	expectCommandFails(t, workspace, []string{"import", address, fmt.Sprint(vmid)}, "carries no marker", fmt.Sprintf("adopt:%d", vmid))
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprintf("adopt:%d", vmid))
 	if config, err := target.Hand.Config(ctx, vmid); err != nil || config["digest"] != before["digest"] {
 		t.Errorf("the import changed something: %v (%v)", config, err)
@@ -218,7 +218,7 @@ func TestAccVM_adopt(t *testing.T) {
 		t.Errorf("the VM is %s (%v), marked %v", status, err, vm.Values["marked"])
 	}
 	acctest.EmptyPlan(t, workspace)
-	refuses(t, workspace, []string{"import", "proxmox_vm.other", fmt.Sprintf("adopt:%d", vmid)}, "")
+	expectCommandFails(t, workspace, []string{"import", "proxmox_vm.other", fmt.Sprintf("adopt:%d", vmid)}, "")
 	acctest.MustRun(t, workspace, destroyArgs...)
 	onlyTemplatesLeft(t, target)
 }
@@ -233,7 +233,7 @@ func TestAccVM_restoreMarker(t *testing.T) {
 	acctest.Must(t, err)
 	acctest.Must(t, target.Hand.Configure(ctx, vmidOf(vm), byhand.Params{"description": "cleaned up"}))
 	acctest.Must(t, workspace.Write(plain(target, "acc-restored", `tags = ["x"]`)))
-	refuses(t, workspace, applyArgs, "lost its marker", "restore_marker")
+	expectCommandFails(t, workspace, applyArgs, "lost its marker", "restore_marker")
 	apply(t, workspace, plain(target, "acc-restored", "tags = [\"x\"]\nrestore_marker = true"))
 	config, err := target.Hand.Config(ctx, vmidOf(vm))
 	acctest.Must(t, err)

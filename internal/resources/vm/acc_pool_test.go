@@ -72,8 +72,8 @@ func TestAccVM_poolOnly(t *testing.T) {
 	acctest.Must(t, target.CheckGone("acc-pooled")(nil))
 }
 
-// TestAccVM_noRights uses a privilege-separated token without any privileges.
-func TestAccVM_noRights(t *testing.T) {
+// TestAccVM_tokenWithoutPrivileges uses a privilege-separated token without any privileges.
+func TestAccVM_tokenWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
@@ -115,7 +115,7 @@ func TestAccVM_poolAndTags(t *testing.T) {
 	workspace := target.Workspace(t)
 	uid := ""
 	for _, pool := range append(pools, pools[0]) {
-		vm := again(t, target, workspace, "acc-pools", fmt.Sprintf("pool = %q", pool), `tags = ["Web", "prod"]`)
+		vm := applyVMLines(t, target, workspace, "acc-pools", fmt.Sprintf("pool = %q", pool), `tags = ["Web", "prod"]`)
 		if uid != "" && text(vm, "uid") != uid {
 			t.Error("it is another VM")
 		}

@@ -9,13 +9,13 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccVM_refusedAtPlan covers the errors that can be detected before anything is changed.
-func TestAccVM_refusedAtPlan(t *testing.T) {
+// TestAccVM_rejectedAtPlan covers the errors that can be detected before anything is changed.
+func TestAccVM_rejectedAtPlan(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	facts := target.Facts(t)
 	ctx := context.Background()
-	noTemplate := target.Foreign(0)
+	noTemplate := target.UnmanagedVMID(0)
 	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, noTemplate, nil))
 	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, noTemplate)) })
 
@@ -60,8 +60,8 @@ func otherSlot(bootDisk string) string {
 	return "scsi0"
 }
 
-// TestAccVM_noRange checks that guests cannot be created without a vmid_range.
-func TestAccVM_noRange(t *testing.T) {
+// TestAccVM_createRequiresVMIDRange checks that guests cannot be created without a vmid_range.
+func TestAccVM_createRequiresVMIDRange(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
@@ -71,8 +71,8 @@ func TestAccVM_noRange(t *testing.T) {
 	planFails(t, workspace, "vmid_range")
 }
 
-// TestAccVM_shrink checks that shrinking a disk is rejected before anything is sent.
-func TestAccVM_shrink(t *testing.T) {
+// TestAccVM_shrinkIsRejected checks that shrinking a disk is rejected before anything is sent.
+func TestAccVM_shrinkIsRejected(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	facts := target.Facts(t)
@@ -89,16 +89,16 @@ func TestAccVM_shrink(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// TestAccVM_destroyInSpiteOfThePlan covers a plan error that also blocks a destroy, because the CLI
+// TestAccVM_destroyDespitePlanError covers a plan error that also blocks a destroy, because the CLI
 // plans the configuration first. The error names the workaround once the CLI has requested a
 // resource in its state, which here happens before it plans the other VM.
-func TestAccVM_destroyInSpiteOfThePlan(t *testing.T) {
+func TestAccVM_destroyDespitePlanError(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	one := plain(target, "acc-destroyed", "")
 	workspace, _ := applied(t, target, one)
 	acctest.Must(t, workspace.Write(one+"resource \"proxmox_vm\" \"other\" {\n  name = \"acc-other\"\n  template = 999999\n  depends_on = [proxmox_vm.test]\n}\n"))
-	refuses(t, workspace, []string{"destroy", "-auto-approve"}, "999999", "terraform destroy -refresh=false")
+	expectCommandFails(t, workspace, []string{"destroy", "-auto-approve"}, "999999", "terraform destroy -refresh=false")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-refresh=false")
 	acctest.Must(t, target.CheckGone("acc-destroyed")(nil))
 }

@@ -71,7 +71,7 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	accounted(t, target)
+	checkNoOrphanedVolumes(t, target)
 }
 
 // TestAccTemplate_clonesFollow replaces a template in each way. One plan shows its clones replaced or

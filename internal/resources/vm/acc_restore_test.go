@@ -87,7 +87,7 @@ func TestAccVM_restore(t *testing.T) {
 		said(t, apply(t, copied, restored(target, "acc-copy", backedUp(t, target, vmidOf(restoredVM)), "")), "1 added", "1 destroyed")
 		acctest.MustRun(t, copied, destroyArgs...)
 		acctest.MustRun(t, original, destroyArgs...)
-		accounted(t, target)
+		checkNoOrphanedVolumes(t, target)
 	}, pvelab.Options{Speed: fast})
 }
 
@@ -102,7 +102,7 @@ func TestAccVM_restoreKilled(t *testing.T) {
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-restore-killed-%d", calls)
 		more, _ = killedCreate(t, target, name, restored(target, name, backup, ""), proxy.Fault{Skip: calls})
-		accounted(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, stranger)
 		check()
 	}
 	wantKills(t, calls-1, 10) // Reads count too.
@@ -116,7 +116,7 @@ func TestAccVM_restoreFaults(t *testing.T) {
 	stranger, _ := bystander(t, target)
 	backup := backedUp(t, target, stranger)
 	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
-		hits := target.Proxy.Break(proxy.Fault{Method: "POST", Path: createPath, Drop: drop}).Hits
+		hits := target.Proxy.Inject(proxy.Fault{Method: "POST", Path: createPath, Drop: drop}).Hits
 		workspace, vm := applied(t, target, restored(target, "acc-restore-"+name, backup, ""))
 		if hits() == 0 {
 			t.Error("the fault did not happen: the test proves nothing")
@@ -131,16 +131,16 @@ func TestAccVM_restoreFaults(t *testing.T) {
 	acctest.Must(t, workspace.Write(restored(target, "acc-restore-fails", backup, "")))
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	target.Lab.Faults().FillStorage("local-lvm", true)
-	refuses(t, workspace, []string{"apply", "create.plan"}, "reached threshold")
+	expectCommandFails(t, workspace, []string{"apply", "create.plan"}, "reached threshold")
 	guests, err := target.Hand.Guests(context.Background())
 	acctest.Must(t, err)
 	for _, guest := range guests {
-		if target.Mine(guest.VMID) && guest.VMID != stranger {
+		if target.InRange(guest.VMID) && guest.VMID != stranger {
 			t.Errorf("VM %d %q is left behind", guest.VMID, guest.Name)
 		}
 	}
 	target.Lab.Faults().FillStorage("local-lvm", false)
 	acctest.MustRun(t, workspace, applyArgs...)
 	acctest.MustRun(t, workspace, destroyArgs...)
-	accounted(t, target, stranger)
+	checkNoOrphanedVolumes(t, target, stranger)
 }

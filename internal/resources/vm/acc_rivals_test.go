@@ -29,9 +29,9 @@ func starts(t *testing.T, target *acctest.Target, vmid int) int {
 	return number
 }
 
-// TestAccVM_silentAgent checks that an unresponsive agent blocks nothing. The last known addresses
+// TestAccVM_unresponsiveAgent checks that an unresponsive agent blocks nothing. The last known addresses
 // are kept and marked as stale.
-func TestAccVM_silentAgent(t *testing.T) {
+func TestAccVM_unresponsiveAgent(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	config := func(body string) string {
@@ -48,7 +48,7 @@ func TestAccVM_silentAgent(t *testing.T) {
 	if known == "[]" {
 		t.Fatal("the agent told no address: the test proves nothing")
 	}
-	target.Proxy.Break(proxy.Fault{Path: ".*/agent/.*", Status: http.StatusInternalServerError, Text: "QEMU guest agent is not running", Times: -1})
+	target.Proxy.Inject(proxy.Fault{Path: ".*/agent/.*", Status: http.StatusInternalServerError, Text: "QEMU guest agent is not running", Times: -1})
 	count := counted(t, target, workspace, "plan", "-detailed-exitcode")
 	if asked := count.Requests["GET /nodes/{node}/qemu/{vmid}/agent/network-get-interfaces"]; asked != 1 {
 		t.Errorf("the agent was asked %d times", asked)
@@ -131,8 +131,8 @@ func TestAccVM_destroyedAfterStart(t *testing.T) {
 	onlyTemplatesLeft(t, target)
 }
 
-// TestAccVM_unreadable checks that a guest that the token can no longer see is not treated as gone.
-func TestAccVM_unreadable(t *testing.T) {
+// TestAccVM_unreadableIsNotGone checks that a guest that the token can no longer see is not treated as gone.
+func TestAccVM_unreadableIsNotGone(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	unseeing := restricted(t, target, "Unseeing", "Datastore.Audit,SDN.Use")
@@ -157,7 +157,7 @@ func TestAccVM_on84(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(config("memory = { allow_ksm = false }")))
 	planFails(t, workspace, "PVE 8.4 does not support memory.allow_ksm")
-	blind := restricted(t, target, "Blind", blindPrivileges)
+	blind := restricted(t, target, "Blind", privilegesWithoutAgent)
 	acctest.Must(t, workspace.Write(strings.ReplaceAll(config(""), providerSecret(target), providerSecret(blind))))
 	planFails(t, workspace, "VM.Monitor", "cloud-init")
 

@@ -97,7 +97,7 @@ func TestAccVM_copyOfMarker(t *testing.T) {
 	ctx := context.Background()
 	workspace, vm := applied(t, target, plain(target, "acc-original", ""))
 
-	copied := target.Foreign(0)
+	copied := target.UnmanagedVMID(0)
 	acctest.Must(t, target.Hand.Clone(ctx, vmidOf(vm), copied, "acc-copy", nil))
 	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, copied)) })
 	check := untouched(t, target, copied)
@@ -149,8 +149,8 @@ func TestAccVM_markerDeleted(t *testing.T) {
 	acctest.Must(t, target.CheckGone("acc-damaged")(nil))
 }
 
-// TestAccVM_takenOver manually destroys a managed VM, and creates an unmanaged one with its VMID.
-func TestAccVM_takenOver(t *testing.T) {
+// TestAccVM_reusedVMIDIsNotDestroyed manually destroys a managed VM, and creates an unmanaged one with its VMID.
+func TestAccVM_reusedVMIDIsNotDestroyed(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
@@ -184,9 +184,9 @@ func TestAccVM_takenOver(t *testing.T) {
 	check()
 }
 
-// TestAccVM_takenOverUpdate checks that an update from a stale state does not touch an unmanaged VM
+// TestAccVM_reusedVMIDIsNotUpdated checks that an update from a stale state does not touch an unmanaged VM
 // that reuses the VMID.
-func TestAccVM_takenOverUpdate(t *testing.T) {
+func TestAccVM_reusedVMIDIsNotUpdated(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
@@ -205,12 +205,12 @@ func TestAccVM_takenOverUpdate(t *testing.T) {
 	check()
 }
 
-// TestAccVM_sameName checks that an unmanaged VM with the same name is untouched.
-func TestAccVM_sameName(t *testing.T) {
+// TestAccVM_sameNameIsUntouched checks that an unmanaged VM with the same name is untouched.
+func TestAccVM_sameNameIsUntouched(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
-	stranger := target.Foreign(0)
+	stranger := target.UnmanagedVMID(0)
 	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, stranger, byhand.Params{"name": "acc-twin"}))
 	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, stranger)) })
 	check := untouched(t, target, stranger)

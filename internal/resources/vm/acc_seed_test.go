@@ -34,8 +34,8 @@ func seedLine(storage, user string, lines ...string) string {
 	return fmt.Sprintf("seed = {\n  storage = %q\n  user_data = %q\n  %s\n}", storage, user, strings.Join(lines, "\n  "))
 }
 
-// again applies a VM with the given lines, and expects an empty plan afterwards.
-func again(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string, lines ...string) cli.Resource {
+// applyVMLines applies a VM with the given lines, and expects an empty plan afterwards.
+func applyVMLines(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string, lines ...string) cli.Resource {
 	t.Helper()
 	acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, name, strings.Join(lines, "\n  "))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -115,7 +115,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	base := []string{`agent = { enabled = true }`, `wait_for = "agent"`, `network = { net0 = { bridge = "vmbr0" } }`}
 	with := func(lines ...string) []string { return append(lines, base...) }
 
-	first := again(t, target, workspace, "acc-seed", with(seedLine(storage, seedUser, seedAddress))...)
+	first := applyVMLines(t, target, workspace, "acc-seed", with(seedLine(storage, seedUser, seedAddress))...)
 	uid := text(first, "uid")
 	wantSeeds(t, target, storage, uid, seedValue(first, "volume_id"))
 	wantDrive(t, target, first, seedValue(first, "slot"), seedValue(first, "volume_id"))
@@ -128,7 +128,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	}
 
 	// The running VM switches to the new seed, and the old one is deleted.
-	second := again(t, target, workspace, "acc-seed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
+	second := applyVMLines(t, target, workspace, "acc-seed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(second, "volume_id") == seedValue(first, "volume_id") || seedValue(second, "instance_id") == seedValue(first, "instance_id") {
 		t.Errorf("other user data leave the seed as it was: %v", second.Values["seed"])
 	}
@@ -136,7 +136,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	wantDrive(t, target, second, seedValue(second, "slot"), seedValue(second, "volume_id"))
 
 	// The host name is the VM's name, so a rename changes the image but not the instance ID.
-	third := again(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
+	third := applyVMLines(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(third, "volume_id") == seedValue(second, "volume_id") || seedValue(third, "instance_id") != seedValue(second, "instance_id") {
 		t.Errorf("after a rename: %v", third.Values["seed"])
 	}
@@ -148,24 +148,24 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	ctx := context.Background()
 	acctest.Must(t, target.Hand.DeleteImage(ctx, target.Node, seedValue(third, "volume_id")))
 	target.ConfigureByHand(t, "acc-seed-renamed", byhand.Params{seedValue(third, "slot"): "none,media=cdrom"})
-	fourth := again(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
+	fourth := applyVMLines(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	wantSeeds(t, target, storage, uid, seedValue(third, "volume_id"))
 	wantDrive(t, target, fourth, seedValue(fourth, "slot"), seedValue(third, "volume_id"))
 
 	// Import: the image is recognized by its name.
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, uid)
-	fifth := again(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
+	fifth := applyVMLines(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(fifth, "volume_id") != seedValue(third, "volume_id") {
 		t.Errorf("imported: %v", fifth.Values["seed"])
 	}
 
 	// Removing the seed empties the drive and deletes the image.
-	again(t, target, workspace, "acc-seed-renamed", base...)
+	applyVMLines(t, target, workspace, "acc-seed-renamed", base...)
 	wantSeeds(t, target, storage, uid)
 	wantDrive(t, target, fifth, seedValue(fifth, "slot"), "none")
 
-	again(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, seedUser))...)
+	applyVMLines(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, seedUser))...)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	wantSeeds(t, target, storage, uid)
 }
@@ -176,7 +176,7 @@ func TestAccVM_seedOfNewDevice(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	vm := again(t, target, workspace, "acc-seed-nic",
+	vm := applyVMLines(t, target, workspace, "acc-seed-nic",
 		`agent = { enabled = true }`, `wait_for = "agent"`, `network = { net0 = {}, net1 = { bridge = "vmbr1" } }`,
 		seedLine("seeds", seedUser, `interfaces = { net0 = { ipv4 = { method = "dhcp" } }, net1 = { ipv4 = { address = "10.98.0.50/24" } } }`))
 	devices, _ := vm.Values["addresses"].(map[string]any)
@@ -193,17 +193,17 @@ func TestAccVM_seedGone(t *testing.T) {
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	ctx := context.Background()
-	vm := again(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
+	vm := applyVMLines(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
 	acctest.Must(t, target.Hand.DeleteImage(ctx, target.Node, seedValue(vm, "volume_id")))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-refresh=false")
 
-	vm = again(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
+	vm = applyVMLines(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
 	acctest.Must(t, target.Hand.Destroy(ctx, vmidOf(vm)))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-refresh=false")
 	wantSeeds(t, target, "seeds", anySeed)
 
 	// A refresh that finds the VM gone reports the leftover seed, and the next command deletes it.
-	vm = again(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
+	vm = applyVMLines(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
 	acctest.Must(t, target.Hand.Destroy(ctx, vmidOf(vm)))
 	_, output, err := workspace.Plan(ctx)
 	for _, words := range []string{"its seed still exists", seedValue(vm, "volume_id"), "must be replaced", `"gone"`} {
@@ -211,7 +211,7 @@ func TestAccVM_seedGone(t *testing.T) {
 			t.Errorf("the plan does not say %q, %v:\n%s", words, err, output)
 		}
 	}
-	vm = again(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
+	vm = applyVMLines(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
 	wantSeeds(t, target, "seeds", anySeed, seedValue(vm, "volume_id"))
 	acctest.Must(t, target.Hand.Destroy(ctx, vmidOf(vm)))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -259,14 +259,14 @@ func TestAccVM_seedMoved(t *testing.T) {
 	workspace := target.Workspace(t)
 	ctx := context.Background()
 	lines := []string{seedLine(storage, seedUser), `power = "stopped"`, `storage = "shared-nfs"`}
-	vm := again(t, target, workspace, "acc-seed-moved", lines...)
+	vm := applyVMLines(t, target, workspace, "acc-seed-moved", lines...)
 	target.ConfigureByHand(t, "acc-seed-moved", byhand.Params{seedValue(vm, "slot"): "none,media=cdrom"})
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/migrate", target.Node, vmidOf(vm)), byhand.Params{"target": other}))
 	_, output, err := workspace.Plan(ctx)
 	if said := acctest.Unwrap(output); err != nil || !strings.Contains(said, fmt.Sprintf("moved from %s to %s, away from its seed", target.Node, other)) {
 		t.Errorf("the plan says %v:\n%s", err, output)
 	}
-	again(t, target, workspace, "acc-seed-moved", lines...)
+	applyVMLines(t, target, workspace, "acc-seed-moved", lines...)
 	there := func() []byhand.Image {
 		return slices.DeleteFunc(target.ImagesOn(t, other, storage), func(image byhand.Image) bool { return !strings.Contains(image.VolID, text(vm, "uid")) })
 	}
@@ -279,7 +279,7 @@ func TestAccVM_seedMoved(t *testing.T) {
 	}
 }
 
-func TestAccVM_seedRefused(t *testing.T) {
+func TestAccVM_invalidSeedFailsPlan(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
@@ -289,7 +289,7 @@ func TestAccVM_seedRefused(t *testing.T) {
 		"beside cloud_init":         {seedLine("seeds", seedUser) + "\ncloud_init = { user = \"ops\" }", "cloud_init"},
 		"in a disk's slot":          {seedLine("seeds", seedUser, `slot = "scsi0"`), "scsi0 is a disk"},
 		"twice in a slot":           {seedLine("seeds", seedUser, `slot = "ide0"`) + "\ncdrom = { ide0 = { volume_id = \"none\" } }", "both"},
-		"an image that is not":      {`cdrom = { ide0 = { volume_id = "seeds:iso/nothing.iso" } }`, target.Here("There is no image seeds:iso/nothing.iso on node pve1")},
+		"an image that is not":      {`cdrom = { ide0 = { volume_id = "seeds:iso/nothing.iso" } }`, target.Translate("There is no image seeds:iso/nothing.iso on node pve1")},
 		"a drive in a disk's slot":  {`cdrom = { scsi0 = { volume_id = "none" } }`, "scsi0 is a disk"},
 		"an image of no form":       {`cdrom = { ide0 = { volume_id = "/dev/cdrom" } }`, "volume id of an ISO image"},
 		"an interface of no device": {seedLine("seeds", seedUser, `interfaces = { eth0 = { ipv4 = { method = "dhcp" } } }`), "eth0"},
@@ -339,7 +339,7 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 
 	// A manual clone refers to the second image. The next update must not delete it, and cannot
 	// eject it from the clone.
-	acctest.Must(t, target.Hand.Clone(ctx, vmidOf(b), target.Foreign(1), "by-hand", nil))
+	acctest.Must(t, target.Hand.Clone(ctx, vmidOf(b), target.UnmanagedVMID(1), "by-hand", nil))
 	_, _, third := apply(config("#!/bin/sh\ntrue\n", drive))
 	_, _, fourth := apply(config("#!/bin/sh\nfalse\n", drive))
 	kept := map[string]bool{text(second, "volume_id"): true, text(third, "volume_id"): true, text(fourth, "volume_id"): true}
@@ -356,7 +356,7 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 	if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, "is in use") || !strings.Contains(said, `"by-hand"`) {
 		t.Errorf("the destruction says %v:\n%s", err, output)
 	}
-	acctest.Must(t, target.Hand.Destroy(ctx, target.Foreign(1)))
+	acctest.Must(t, target.Hand.Destroy(ctx, target.UnmanagedVMID(1)))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	wantSeeds(t, target, "seeds", anySeed)
 
@@ -378,8 +378,8 @@ func TestAccVM_seedLeastPrivilege(t *testing.T) {
 	target.TokenID, target.TokenSecret = target.Lab.Token("least")
 	workspace := target.Workspace(t)
 	lines := []string{`pool = "terraform"`, `storage = "shared-nfs"`}
-	again(t, target, workspace, "acc-seed-least", append(lines, seedLine("seeds", seedUser, seedAddress))...)
-	again(t, target, workspace, "acc-seed-least", append(lines, seedLine("seeds", "#!/bin/sh\n", seedAddress))...)
+	applyVMLines(t, target, workspace, "acc-seed-least", append(lines, seedLine("seeds", seedUser, seedAddress))...)
+	applyVMLines(t, target, workspace, "acc-seed-least", append(lines, seedLine("seeds", "#!/bin/sh\n", seedAddress))...)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	wantSeeds(t, target, "seeds", anySeed)
 }
@@ -404,8 +404,8 @@ func TestAccVM_seedSecret(t *testing.T) {
 			network_config_wo_version = VERSION
 		}`, secret), "VERSION", fmt.Sprint(version))
 	}
-	first := again(t, target, workspace, "acc-seed-secret", line(1), `power = "stopped"`)
-	second := again(t, target, workspace, "acc-seed-secret", line(2), `power = "stopped"`)
+	first := applyVMLines(t, target, workspace, "acc-seed-secret", line(1), `power = "stopped"`)
+	second := applyVMLines(t, target, workspace, "acc-seed-secret", line(2), `power = "stopped"`)
 	if seedValue(first, "volume_id") != seedValue(second, "volume_id") {
 		t.Error("the same user data make another image")
 	}
@@ -429,8 +429,8 @@ func TestAccVM_seedFaults(t *testing.T) {
 			t.Parallel()
 			target := acctest.New(t)
 			workspace := target.Workspace(t)
-			target.Proxy.Break(proxy.Fault{Method: http.MethodPost, Path: upload, Drop: drop})
-			again(t, target, workspace, "acc-seed-fault", seedLine("seeds", seedUser), `power = "stopped"`)
+			target.Proxy.Inject(proxy.Fault{Method: http.MethodPost, Path: upload, Drop: drop})
+			applyVMLines(t, target, workspace, "acc-seed-fault", seedLine("seeds", seedUser), `power = "stopped"`)
 			acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 			wantSeeds(t, target, "seeds", anySeed)
 		})
@@ -449,7 +449,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 		if output, err := workspace.Apply(context.Background()); err == nil || !strings.Contains(output, "out of luck") {
 			t.Errorf("the apply says %v:\n%s", err, output)
 		}
-		vm := again(t, target, workspace, "acc-seed-fault", lines...)
+		vm := applyVMLines(t, target, workspace, "acc-seed-fault", lines...)
 		other := []string{seedLine("seeds", "#!/bin/sh\n"), `power = "stopped"`}
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-fault", strings.Join(other, "\n"))))
 		fail()
@@ -457,7 +457,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 			t.Errorf("the update succeeds:\n%s", output)
 		}
 		wantDrive(t, target, vm, seedValue(vm, "slot"), seedValue(vm, "volume_id"))
-		vm = again(t, target, workspace, "acc-seed-fault", other...)
+		vm = applyVMLines(t, target, workspace, "acc-seed-fault", other...)
 		wantSeeds(t, target, "seeds", anySeed, seedValue(vm, "volume_id"))
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		wantSeeds(t, target, "seeds", anySeed)

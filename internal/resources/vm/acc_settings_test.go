@@ -17,7 +17,7 @@ import (
 
 // settingsConfig configures a VM with additional attributes.
 func settingsConfig(target *acctest.Target, name, attributes string) string {
-	return target.Here(target.Provider() + fmt.Sprintf("resource \"proxmox_vm\" \"test\" {\n  name = %q\n  template = %d\n%s\n}\n", name, target.Template, attributes))
+	return target.Translate(target.Provider() + fmt.Sprintf("resource \"proxmox_vm\" \"test\" {\n  name = %q\n  template = %d\n%s\n}\n", name, target.Template, attributes))
 }
 
 const hardwareHCL = `
@@ -128,7 +128,7 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 			{
 				Config:            with(`scsi1 = { size_gib = 1, storage = "local-lvm" }, scsi2 = { size_gib = 1, storage = "local-lvm", on_removal = "destroy" }`),
 				ConfigStateChecks: nothingWaits,
-				Check:             target.CheckConfig(address, map[string]acctest.Want{"scsi1": acctest.HasPrefix(target.Here("local-lvm:")), "scsi2": acctest.HasPrefix(target.Here("local-lvm:"))}),
+				Check:             target.CheckConfig(address, map[string]acctest.Want{"scsi1": acctest.HasPrefix(target.Translate("local-lvm:")), "scsi2": acctest.HasPrefix(target.Translate("local-lvm:"))}),
 			},
 			{
 				Config:            with(`scsi1 = { size_gib = 2, storage = "shared-nfs", format = "qcow2" }, scsi2 = { size_gib = 1, on_removal = "destroy" }`),
@@ -139,7 +139,7 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 				Config:            with(""),
 				ConfigStateChecks: nothingWaits,
 				Check: target.CheckConfig(address, map[string]acctest.Want{
-					"scsi1": acctest.Absent, "scsi2": acctest.Absent, "unused0": acctest.HasPrefix(target.Here("shared-nfs:")), "unused1": acctest.Absent,
+					"scsi1": acctest.Absent, "scsi2": acctest.Absent, "unused0": acctest.HasPrefix(target.Translate("shared-nfs:")), "unused1": acctest.Absent,
 				}),
 			},
 			{

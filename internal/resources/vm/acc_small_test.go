@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccVM_small checks that plan and state contain only the configured values and those that only
+// TestAccVM_planAndStateStaySmall checks that plan and state contain only the configured values and those that only
 // Proxmox VE knows. It uses the README's first VM.
-func TestAccVM_small(t *testing.T) {
+func TestAccVM_planAndStateStaySmall(t *testing.T) {
 	t.Parallel()
 	const mostLines, mostBytes = 28, 2600
 	target := acctest.New(t)

@@ -65,7 +65,7 @@ resource "proxmox_vm" "test" {
 		said(t, apply(t, workspace, golden(t, target, "acc-template", `tags = ["a"]`)+vm), "1 changed")
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
-		accounted(t, target)
+		checkNoOrphanedVolumes(t, target)
 	}, pvelab.Options{Speed: fast})
 }
 
@@ -100,15 +100,15 @@ func TestAccTemplate_killed(t *testing.T) {
 		}
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
-		accounted(t, target)
+		checkNoOrphanedVolumes(t, target)
 	}
 }
 
-// TestAccTemplate_lostAnswer checks that only one template is created if the response is lost.
-func TestAccTemplate_lostAnswer(t *testing.T) {
+// TestAccTemplate_lostResponse checks that only one template is created if the response is lost.
+func TestAccTemplate_lostResponse(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
-	fault := target.Proxy.Break(proxy.Fault{Method: http.MethodPost, Path: createPath, Drop: pvelab.DropAfter})
+	fault := target.Proxy.Inject(proxy.Fault{Method: http.MethodPost, Path: createPath, Drop: pvelab.DropAfter})
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(golden(t, target, "acc-template", "")))
 	acctest.MustRun(t, workspace, applyArgs...)
@@ -116,5 +116,5 @@ func TestAccTemplate_lostAnswer(t *testing.T) {
 		t.Error("the answer was not lost, or the state names another template")
 	}
 	acctest.MustRun(t, workspace, destroyArgs...)
-	accounted(t, target)
+	checkNoOrphanedVolumes(t, target)
 }

@@ -16,23 +16,23 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// agentPatience limits the single guest agent request of a refresh. PVE itself gives up after three
+// agentTimeout limits the single guest agent request of a refresh. PVE itself gives up after three
 // seconds.
-const agentPatience = 5 * time.Second
+const agentTimeout = 5 * time.Second
 
 // findAddresses queries the agent of a running guest once, without waiting for it. Without a
 // response, it returns the addresses configured in the seed or in cloud-init, marked as stale if
 // the agent is enabled.
-func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guests.Found {
-	values := guests.Wanted(config)
-	found := guests.Configured(addressing(values, d))
+func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guests.FoundAddresses {
+	values := guests.EffectiveValues(config)
+	found := guests.ConfiguredAddresses(addressing(values, d))
 	if !agentEnabled(values) {
 		return found
 	}
 	if asks {
-		ctx, cancel := context.WithTimeout(ctx, agentPatience)
+		ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 		defer cancel()
-		if told, err := askAddresses(ctx, client, config, d); err == nil {
+		if told, err := agentAddresses(ctx, client, config, d); err == nil {
 			return told
 		}
 	}
@@ -40,10 +40,10 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	return found
 }
 
-// askAddresses returns the addresses that the guest agent reports.
-func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guests.Found, error) {
+// agentAddresses returns the addresses that the guest agent reports.
+func agentAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guests.FoundAddresses, error) {
 	interfaces, err := client.VMs.AgentInterfaces(ctx, config.Node, config.VMID)
-	values := guests.Wanted(config)
+	values := guests.EffectiveValues(config)
 	return addressesByMAC(values, addressing(values, d), interfaces), err
 }
 
@@ -78,14 +78,14 @@ func addressing(values map[string]string, d settings.Document) map[string]guests
 
 // addressesByMAC assigns the addresses that the agent reports to the network devices, by MAC
 // address.
-func addressesByMAC(values map[string]string, given map[string]guests.Addressing, interfaces []proxmox.AgentInterface) guests.Found {
+func addressesByMAC(values map[string]string, given map[string]guests.Addressing, interfaces []proxmox.AgentInterface) guests.FoundAddresses {
 	slots := map[string]string{}
 	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
 		if mac, ok := (vmsettings.NICMAC{}).Get(values[slot]); ok {
 			slots[strings.ToUpper(mac)] = slot
 		}
 	}
-	found := guests.Found{Slots: map[string][]netip.Prefix{}, Given: given}
+	found := guests.FoundAddresses{Slots: map[string][]netip.Prefix{}, Given: given}
 	found.AddByMAC(slots, interfaces)
 	return found
 }

@@ -30,7 +30,7 @@ func TestAddressesAfterAnApply(t *testing.T) {
 			t.Parallel()
 			d := newDevice(t, "9.2")
 			for _, address := range []string{"10.0.0.5", "10.0.0.6"} {
-				protocol.Must(t, d.settles(t, config(given(address))))
+				protocol.Must(t, d.applyWithoutErrors(t, config(given(address))))
 				want := "[" + address + "]"
 				if name == "the agent" {
 					want = "[10.0.0.5]"
@@ -43,13 +43,13 @@ func TestAddressesAfterAnApply(t *testing.T) {
 	}
 }
 
-// TestLateLease checks that wait_for = "addresses" also waits for DHCP.
-func TestLateLease(t *testing.T) {
+// TestWaitForAddressesWaitsForDHCP checks that wait_for = "addresses" also waits for DHCP.
+func TestWaitForAddressesWaitsForDHCP(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.lab.Faults().LateLeases(1500 * time.Second) // In the test's real time.
 	given := config(block{"power": nil, "agent": block{"enabled": true}, "wait_for": "addresses", "timeouts": block{"create": "1m"}, "cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}}})
-	protocol.Must(t, d.settles(t, given))
+	protocol.Must(t, d.applyWithoutErrors(t, given))
 	if has := fmt.Sprint(d.State.At(t, "addresses", "net0")["ipv4"]); has == "[]" || d.State["addresses_stale"] != false {
 		t.Errorf("the state has %s, stale %v", has, d.State["addresses_stale"])
 	}
@@ -65,8 +65,8 @@ func with(a, b block) block {
 	return merged
 }
 
-// settles applies and expects no errors. Warnings are allowed, because they announce restarts.
-func (d *device) settles(t *testing.T, config block) error {
+// applyWithoutErrors applies and expects no errors. Warnings are allowed, because they announce restarts.
+func (d *device) applyWithoutErrors(t *testing.T, config block) error {
 	t.Helper()
 	if diagnostics := d.try(t, config); len(diagnostics.Errors()) != 0 {
 		return fmt.Errorf("%s", diagnostics)

@@ -23,17 +23,17 @@ func TestHostDevice(t *testing.T) {
 		}
 	}
 	spare := block{"host_device": "/dev/sdb"}
-	d.refused(t, with("scsi1", spare), "Only root@pam can set")
+	d.wantPlanError(t, with("scsi1", spare), "Only root@pam can set")
 
-	d.lab.ByRoot(t)
-	d.refused(t, with("scsi0", spare), "scsi0 already has another disk")
-	d.refused(t, with("scsi1", block{"host_device": "/dev/sdb", "size_gib": 1.0}), "does not support size_gib")
+	d.lab.LoginAsRoot(t)
+	d.wantPlanError(t, with("scsi0", spare), "scsi0 already has another disk")
+	d.wantPlanError(t, with("scsi1", block{"host_device": "/dev/sdb", "size_gib": 1.0}), "does not support size_gib")
 	d.apply(t, with("scsi1", spare))
 	d.apply(t, with("scsi1", block{"host_device": "/dev/sdb", "backup": false}))
 	want("/dev/sdb,backup=0,size=976762584K")
-	d.refused(t, with("scsi0", spare), "scsi0 already has another disk")
-	d.refused(t, with("scsi1", block{"host_device": "/dev/sdc"}), "scsi1 already has another disk")
-	d.refused(t, with("scsi1", block{"storage": "local-lvm"}), "does not support storage")
+	d.wantPlanError(t, with("scsi0", spare), "scsi0 already has another disk")
+	d.wantPlanError(t, with("scsi1", block{"host_device": "/dev/sdc"}), "scsi1 already has another disk")
+	d.wantPlanError(t, with("scsi1", block{"storage": "local-lvm"}), "does not support storage")
 
 	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "20000", nil)
 	if len(diagnostics) != 0 {
@@ -45,25 +45,25 @@ func TestHostDevice(t *testing.T) {
 	want("")
 }
 
-// TestHostDeviceAlone boots a VM from a host disk, without any storage.
-func TestHostDeviceAlone(t *testing.T) {
+// TestHostDeviceAsOnlyDisk boots a VM from a host disk, without any storage.
+func TestHostDeviceAsOnlyDisk(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "8.4")
-	d.lab.ByRoot(t)
+	d.lab.LoginAsRoot(t)
 	metal := block{"name": "metal", "vmid": 20000, "node": "pve1", "disks": block{"sata0": block{"host_device": "/dev/sdb"}}, "cloud_init": block{}}
-	d.refused(t, metal, "The cloud-init drive needs a storage")
+	d.wantPlanError(t, metal, "The cloud-init drive needs a storage")
 	delete(metal, "cloud_init")
 	d.apply(t, metal)
 	metal["node"] = "pve2"
-	d.refused(t, metal, "it has devices of its node: /dev/sdb")
+	d.wantPlanError(t, metal, "it has devices of its node: /dev/sdb")
 	if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
 }
 
-// TestHostDeviceOfRoot checks that a token keeps a device that root passed through, but cannot
+// TestTokenCannotChangeHostDevice checks that a token keeps a device that root passed through, but cannot
 // change it.
-func TestHostDeviceOfRoot(t *testing.T) {
+func TestTokenCannotChangeHostDevice(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
@@ -71,20 +71,20 @@ func TestHostDeviceOfRoot(t *testing.T) {
 	protocol.Must(t, err)
 	protocol.Must(t, root.Configure(t.Context(), 20000, byhand.Params{"scsi1": "/dev/sdb"}))
 	d.apply(t, config(block{"disks": block{"scsi1": block{"host_device": "/dev/sdb"}}}))
-	d.refused(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a host device")
+	d.wantPlanError(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a host device")
 }
 
 // TestHostDeviceAndRestore checks that a host device is never restored from a backup.
 func TestHostDeviceAndRestore(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	d.lab.ByRoot(t)
+	d.lab.LoginAsRoot(t)
 	d.apply(t, config(nil))
 	backup := backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
 	for slot, says := range map[string]string{"scsi0": "restores it from the backup as a volume", "scsi1": "keep the original stopped"} {
 		_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, block{
 			"name": "copy", "vmid": 20001, "node": "pve1", "restore_from": backup, "disks": block{slot: block{"host_device": "/dev/sdb"}},
 		})
-		diagnostics.Says(t, says)
+		diagnostics.WantContains(t, says)
 	}
 }

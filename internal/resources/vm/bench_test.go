@@ -9,10 +9,10 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// asked lists the calls that the CLI makes for each VM in a plan without changes. Each budget is
+// planCallBudgets lists the calls that the CLI makes for each VM in a plan without changes. Each budget is
 // 75% above the actual allocations. One schema walk by the plugin framework takes tens of
 // thousands.
-var asked = map[string]protocol.Asked{
+var planCallBudgets = map[string]protocol.BudgetedCall{
 	"validate": {Call: protocol.Round.Validate, Budget: 6_000},
 	"upgrade":  {Call: protocol.Round.Upgrade, Budget: 11_000},
 	"read":     {Call: protocol.Round.Read, Budget: 12_500},
@@ -21,11 +21,11 @@ var asked = map[string]protocol.Asked{
 
 // TestAllocations limits the cost of a plan by allocations, because timing is unreliable on a busy
 // machine.
-func TestAllocations(t *testing.T) { usual(t).CheckAllocations(t, asked) }
+func TestAllocations(t *testing.T) { typicalRound(t).CheckAllocations(t, planCallBudgets) }
 
-// TestRefreshAsksTheAgentOnce enforces the call budget of a running VM with an agent: two calls,
+// TestRefreshQueriesAgentOnce enforces the call budget of a running VM with an agent: two calls,
 // plus the shared lists.
-func TestRefreshAsksTheAgentOnce(t *testing.T) {
+func TestRefreshQueriesAgentOnce(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "full", protocol.Object{
 		"vmid_range": protocol.Object{"first": 20000, "last": 29999},
@@ -60,10 +60,10 @@ func TestRefreshAsksTheAgentOnce(t *testing.T) {
 }
 
 // BenchmarkPlan measures the calls that TestAllocations limits.
-func BenchmarkPlan(b *testing.B) { usual(b).Benchmark(b, asked) }
+func BenchmarkPlan(b *testing.B) { typicalRound(b).Benchmark(b, planCallBudgets) }
 
-// usual returns the plan round of a typical VM.
-func usual(t testing.TB) protocol.Round {
+// typicalRound returns the plan round of a typical VM.
+func typicalRound(t testing.TB) protocol.Round {
 	t.Helper()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "full", protocol.Object{
 		"vmid_range": protocol.Object{"first": 20000, "last": 29999},

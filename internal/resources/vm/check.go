@@ -103,16 +103,16 @@ func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.V
 
 // checkWait rejects wait_for if the guest agent is disabled.
 func (d *vmDraft) checkWait() {
-	enabled := settings.Fields(d.Will()["agent"])["enabled"]
+	enabled := settings.Fields(d.PlannedSettings()["agent"])["enabled"]
 	if guests.Waits(d.Plan) && settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
 		d.Diags.AddAttributeError(settings.At("wait_for"), "Cannot wait for the guest agent: it is disabled", "wait_for needs the QEMU guest agent. Set agent.enabled = true, or remove wait_for.")
 	}
 }
 
-// checkAddressed warns if wait_for waits for an address that a new VM will not get: Linux sets up
+// checkAddressConfigured warns if wait_for waits for an address that a new VM will not get: Linux sets up
 // no network device if PVE's cloud-init drive configures none. Without a cloud-init drive, it
 // depends on the image.
-func (d *vmDraft) checkAddressed() {
+func (d *vmDraft) checkAddressConfigured() {
 	cloudInit := d.Config.Values[vmsettings.CloudInitGroup.Name]
 	given := settings.Fields(cloudInit)
 	if d.Plan.Text("wait_for") != guests.WaitAddresses || d.Plan.Text("power") == guests.PowerStopped || !settings.IsNull(d.Config.Values["seed"]) ||

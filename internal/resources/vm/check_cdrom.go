@@ -51,7 +51,7 @@ func (d *vmDraft) isUnclaimed(slot string) bool {
 // keepCloudInitDrive rejects a drive that would displace the cloud-init drive while cloud_init is
 // configured.
 func (d *vmDraft) keepCloudInitDrive(slot string) {
-	if settings.IsNull(d.Config.Values["cloud_init"]) || drivePlaceIn(d.Config).slot != "" {
+	if settings.IsNull(d.Config.Values["cloud_init"]) || driveLocationIn(d.Config).slot != "" {
 		return
 	}
 	d.Diags.AddAttributeError(d.driveAt(slot), slot+" is the cloud-init drive and cannot be removed",
@@ -122,5 +122,5 @@ func (d *vmDraft) checkImage(ctx context.Context, c *guests.Checker, here path.P
 	if slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid }) {
 		return
 	}
-	d.refuseAbsent(here, volid, c.Node, bool(found.Shared))
+	d.rejectMissingImage(here, volid, c.Node, bool(found.Shared))
 }

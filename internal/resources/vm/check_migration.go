@@ -17,13 +17,13 @@ func (d *vmDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
 	if !c.CanMigrate(ctx) {
 		return false
 	}
-	how, refusal, err := d.askMove(ctx, c)
+	how, refusal, err := d.queryMigration(ctx, c)
 	return c.CheckMove(ctx, how, refusal, err)
 }
 
-// askMove asks PVE whether the VM can be migrated. The VM's own seed does not prevent that, because
+// queryMigration asks PVE whether the VM can be migrated. The VM's own seed does not prevent that, because
 // it is recreated on the target node.
-func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+func (d *vmDraft) queryMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
 	target := d.Plan.Text("node")
 	migration, err := c.Client.VMs.CheckMigration(ctx, d.State.Text("node"), d.State.Integer("vmid"), target)
 	if err != nil {
@@ -55,14 +55,14 @@ func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal 
 		refusal = fmt.Sprintf("its CD-ROM drives contain images on a storage that is not shared, %s, which have to be ejected first", strings.Join(foreign, ", "))
 	}
 	if refusal == "" {
-		refusal, err = d.migrationRefusal(ctx, c, migration)
+		refusal, err = d.migrationBlocker(ctx, c, migration)
 	}
 	return how, refusal, err
 }
 
-// migrationRefusal returns why the migration task would fail even though PVE's precondition check
+// migrationBlocker returns why the migration task would fail even though PVE's precondition check
 // allows the node, or "" if no reason is known.
-func (d *vmDraft) migrationRefusal(ctx context.Context, c *guests.Checker, migration proxmox.Migration) (string, error) {
+func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migration proxmox.Migration) (string, error) {
 	if len(migration.LocalDisks) == 0 {
 		return "", nil
 	}

@@ -23,24 +23,24 @@ func (d *vmDraft) checkNode(ctx context.Context, c *guests.Checker) {
 	d.EachChange(func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
 		switch {
 		case s.Key == "cpu" && s.Name == "type" && settings.IsNull(d.Config.Values["architecture"]):
-			d.checkModel(ctx, c, at, settings.TextOf(planned))
+			d.checkCPUType(ctx, c, at, settings.TextOf(planned))
 		case s.Key == "cores", s.Key == "sockets":
-			d.checkCount(ctx, c)
+			d.checkCPUCount(ctx, c)
 		case s.Key == "cicustom", s.Key == "hookscript":
 			d.checkSnippet(ctx, c, at, settings.TextOf(planned))
 		}
 	})
 }
 
-// checkCount rejects a running VM with more vCPUs than the node has processors, because PVE would
+// checkCPUCount rejects a running VM with more vCPUs than the node has processors, because PVE would
 // not start it. Only some tokens can see the node's processor count.
-func (d *vmDraft) checkCount(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkCPUCount(ctx context.Context, c *guests.Checker) {
 	nodes, err := c.Client.View.Nodes(ctx)
 	i := slices.IndexFunc(nodes, func(n proxmox.Node) bool { return n.Node == c.Node })
 	if err != nil || i < 0 || nodes[i].MaxCPU == 0 || d.Plan.Text("power") == guests.PowerStopped {
 		return
 	}
-	cpu := settings.Fields(d.Will()["cpu"])
+	cpu := settings.Fields(d.PlannedSettings()["cpu"])
 	count := max(integerOf(cpu["cores"]), 1) * max(integerOf(cpu["sockets"]), 1)
 	if most := int64(nodes[i].MaxCPU); count > most {
 		d.Diags.AddAttributeError(settings.At("cpu"), fmt.Sprintf("Too many vCPUs: node %s has %d processors, not %d", c.Node, most, count), "PVE does not start a VM with more vCPUs "+
@@ -48,8 +48,8 @@ func (d *vmDraft) checkCount(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// checkModel requires a CPU type that the node supports.
-func (d *vmDraft) checkModel(ctx context.Context, c *guests.Checker, at path.Path, model string) {
+// checkCPUType requires a CPU type that the node supports.
+func (d *vmDraft) checkCPUType(ctx context.Context, c *guests.Checker, at path.Path, model string) {
 	models, err := c.Client.View.CPUModels(ctx, c.Node)
 	if err != nil {
 		c.ExplainNode(ctx, err)
@@ -92,9 +92,9 @@ func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.P
 		"The VM would not start. Put the snippet on the node first. If the same apply does that, take its name from a computed attribute of that resource.")
 }
 
-// checkCompany rejects settings whose prerequisites the VM lacks. has is what the VM already has,
+// checkPrerequisites rejects settings whose prerequisites the VM lacks. has is what the VM already has,
 // or inherits from its template.
-func (d *vmDraft) checkCompany(has attr.Value) {
+func (d *vmDraft) checkPrerequisites(has attr.Value) {
 	model := settings.Fields(d.Config.Values["machine"])["type"]
 	if settings.IsNull(model) {
 		model = settings.Fields(settings.Fields(has)["machine"])["type"]

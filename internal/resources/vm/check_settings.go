@@ -33,7 +33,7 @@ func (d *vmDraft) checkHardware() {
 		}
 	}
 	d.checkBootOrder()
-	will := d.Will()
+	will := d.PlannedSettings()
 	d.checkProcessors(settings.Fields(will["cpu"]))
 	d.checkMachine(settings.Fields(will["machine"]))
 	d.checkBalloon(settings.Fields(will["memory"]))
@@ -42,7 +42,7 @@ func (d *vmDraft) checkHardware() {
 
 // checkProtected rejects removing drives from a VM that stays protected.
 func (d *vmDraft) checkProtected(stays bool) {
-	if d.Creates() || !settings.IsTrue(settings.Fields(d.Has)["protection"]) || !stays {
+	if d.Creates() || !settings.IsTrue(settings.Fields(d.Actual)["protection"]) || !stays {
 		return
 	}
 	for _, slot := range removedDrives(d.Applied, d.Config, d.State) {
@@ -57,7 +57,7 @@ func (d *vmDraft) checkBus(at path.Path, slot string, disk map[string]attr.Value
 	for i := range vmsettings.DisksGroup.Settings {
 		s := &vmsettings.DisksGroup.Settings[i]
 		value := disk[s.Name]
-		if s.KnownTo(slot) || !settings.IsKnown(value) || s.IsAbsent(value) {
+		if s.SupportedOnBus(slot) || !settings.IsKnown(value) || s.IsAbsent(value) {
 			continue
 		}
 		d.Diags.AddAttributeError(at.AtName(s.Name), fmt.Sprintf("%s is not supported on %s disks", s.Name, bus),
@@ -76,8 +76,8 @@ func (d *vmDraft) checkLimits(at path.Path, limits map[string]attr.Value) {
 	for _, kind := range limitKinds {
 		for _, subject := range limitSubjects {
 			bound := kind + subject
-			d.checkBeside(at, limits, bound+"_max", bound)
-			d.checkBeside(at, limits, bound+"_max_seconds", bound+"_max")
+			d.checkLimitRequires(at, limits, bound+"_max", bound)
+			d.checkLimitRequires(at, limits, bound+"_max_seconds", bound+"_max")
 			if subject != "" && !isZero(limits[bound]) && !isZero(limits[kind]) {
 				d.Diags.AddAttributeError(at.AtName(bound), fmt.Sprintf("%s and %s are mutually exclusive", bound, kind),
 					"Set either the combined limit, or separate limits for reads and writes.")
@@ -86,7 +86,7 @@ func (d *vmDraft) checkLimits(at path.Path, limits map[string]attr.Value) {
 	}
 }
 
-func (d *vmDraft) checkBeside(at path.Path, limits map[string]attr.Value, name, needed string) {
+func (d *vmDraft) checkLimitRequires(at path.Path, limits map[string]attr.Value, name, needed string) {
 	if !isZero(limits[name]) && isZero(limits[needed]) && !isUnknown(limits[needed]) {
 		d.Diags.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set that too.")
 	}

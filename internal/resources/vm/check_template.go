@@ -37,7 +37,7 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	switch {
 	case c.Node == "" || c.Node == template.Node:
 	case tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
-		d.checkElsewhere(ctx, c, template)
+		d.checkCrossNodeClone(ctx, c, template)
 	default:
 		c.Node = "" // Skip the remaining checks of this node.
 	}
@@ -79,17 +79,17 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 			lacking = append(lacking, slot)
 		}
 	}
-	c.WarnLacking(lacking)
+	c.WarnMissingFromBackup(lacking)
 }
 
 // checkInherited checks the configuration against what the VM inherits from its template or backup.
 func (d *vmDraft) checkInherited(template *guestconfig.Config) {
 	d.template = template
-	d.Has = kind.Everything(guests.Wanted(template))
-	d.checkCompany(d.Has)
+	d.Actual = kind.AllSettings(guests.EffectiveValues(template))
+	d.checkPrerequisites(d.Actual)
 	d.checkBootDisk(template)
 	d.checkTemplateDrives(template)
-	d.checkDriveSlot(template.Get(drivePlaceIn(d.Config).slot))
+	d.checkDriveSlot(template.Get(driveLocationIn(d.Config).slot))
 	for slot, disk := range d.Elements("disks") {
 		d.checkTemplateDisk(template, slot, disk)
 	}
@@ -112,7 +112,7 @@ func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int)
 		return nil, false
 	}
 	config, err := readTemplate(ctx, c.Client, vmid)
-	if errors.Is(err, errNoGuest) && c.MayMake(vmid) {
+	if errors.Is(err, errNoGuest) && c.MayBePlannedTemplate(vmid) {
 		return nil, false // The apply finds the template, or reports that it is missing.
 	}
 	if err != nil {

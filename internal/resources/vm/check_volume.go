@@ -77,7 +77,7 @@ func (d *vmDraft) plannedBootStorage(config *guestconfig.Config) string {
 // contains.
 func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
 	if d.Client != nil {
-		if config, seen := d.Client.View.Seen(guestconfig.KindVM, d.State.Text("node"), d.State.Integer("vmid")); seen {
+		if config, seen := d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Text("node"), d.State.Integer("vmid")); seen {
 			return config
 		}
 	}

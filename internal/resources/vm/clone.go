@@ -22,11 +22,11 @@ func (a *vmApply) clone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	way, err := findWay(ctx, a.Client, template, a.Plan.Text("node"), a.storageOfClone())
+	way, err := findCloneRoute(ctx, a.Client, template, a.Plan.Text("node"), a.storageOfClone())
 	if err != nil {
 		return err
 	}
-	return a.Take(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
+	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
 }
 
 // storageOfClone returns the storage for a new VM's disks, or "" to keep the storages of its
@@ -38,10 +38,10 @@ func (a *vmApply) storageOfClone() string {
 	return cmp.Or(a.Plan.Text("storage"), a.Defaults.Storage)
 }
 
-// landing returns the target storage for volumes that a migration copies, or "" for the storage of
+// migrationStorage returns the target storage for volumes that a migration copies, or "" for the storage of
 // the same name. This is how a VM that was cloned on its template's node reaches its configured
 // storage.
-func (a *vmApply) landing() string {
+func (a *vmApply) migrationStorage() string {
 	if !a.First {
 		return ""
 	}
@@ -50,7 +50,7 @@ func (a *vmApply) landing() string {
 
 // cloneSpec describes the clone. If no description is configured, it passes on the template's,
 // which the marker would otherwise replace.
-func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way way) lifecycle.CloneSpec {
+func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way cloneRoute) lifecycle.CloneSpec {
 	description := a.Plan.Text("description")
 	if settings.IsNull(a.Config.Values["description"]) {
 		description = codec.SplitDescription(template.Description())
@@ -120,11 +120,11 @@ func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 	}
 }
 
-// checkElsewhere rejects an impossible clone to a node other than the template's, and warns if the
+// checkCrossNodeClone rejects an impossible clone to a node other than the template's, and warns if the
 // VM has to be migrated there.
-func (d *vmDraft) checkElsewhere(ctx context.Context, c *guests.Checker, template *guestconfig.Config) {
+func (d *vmDraft) checkCrossNodeClone(ctx context.Context, c *guests.Checker, template *guestconfig.Config) {
 	here := settings.At("node")
-	way, err := findWay(ctx, c.Client, template, c.Node, d.storage())
+	way, err := findCloneRoute(ctx, c.Client, template, c.Node, d.storage())
 	switch {
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err)

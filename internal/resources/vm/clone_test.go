@@ -50,34 +50,34 @@ func testLinkedClone(t *testing.T, d *device) {
 	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 9000))
 }
 
-// TestLinkedCloneStays checks that a linked clone of a local disk can be neither created on nor
+// TestLocalLinkedCloneStaysOnItsNode checks that a linked clone of a local disk can be neither created on nor
 // migrated to another node.
-func TestLinkedCloneStays(t *testing.T) {
+func TestLocalLinkedCloneStaysOnItsNode(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.template(t, 9500, byhand.Params{"scsi0": "local-zfs:1"})
 	linked := func(node string) block { return config(block{"template": 9500, "linked_clone": true, "node": node}) }
-	d.refused(t, linked("pve2"), "Linked clones of template 9500 can only be created on pve1")
+	d.wantPlanError(t, linked("pve2"), "Linked clones of template 9500 can only be created on pve1")
 	d.apply(t, linked("pve1"))
 	if disk := d.real(t)["scsi0"]; !strings.HasPrefix(disk, "local-zfs:base-9500-disk-0/vm-20000-disk-0,") {
 		t.Errorf("scsi0 is %s", disk)
 	}
-	d.refused(t, linked("pve2"), "Cannot migrate the VM from pve1 to pve2", "it is a linked clone", "local-zfs:base-9500-disk-0/vm-20000-disk-0")
+	d.wantPlanError(t, linked("pve2"), "Cannot migrate the VM from pve1 to pve2", "it is a linked clone", "local-zfs:base-9500-disk-0/vm-20000-disk-0")
 }
 
-// TestNoLinkedClone checks that a linked clone is rejected on LVM, which has no base images.
-func TestNoLinkedClone(t *testing.T) {
+// TestLinkedCloneIsRejectedOnLVM checks that a linked clone is rejected on LVM, which has no base images.
+func TestLinkedCloneIsRejectedOnLVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/storage", byhand.Params{"storage": "thick", "type": "lvm", "vgname": "data", "content": "images"}, nil))
 	d.template(t, 9500, byhand.Params{"scsi0": "thick:1"})
-	d.refused(t, config(block{"template": 9500, "linked_clone": true}), "Cannot create a linked clone of template 9500", "scsi0 is thick:vm-9500-disk-0")
+	d.wantPlanError(t, config(block{"template": 9500, "linked_clone": true}), "Cannot create a linked clone of template 9500", "scsi0 is thick:vm-9500-disk-0")
 	d.apply(t, config(block{"template": 9500}))
 }
 
-// TestCloneElsewhere checks that a template with local disks is cloned on its own node. The VM is
+// TestCrossNodeCloneMigrates checks that a template with local disks is cloned on its own node. The VM is
 // then migrated before its first start, with its disks going to the configured storage.
-func TestCloneElsewhere(t *testing.T) {
+func TestCrossNodeCloneMigrates(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		// local are the settings of a template created for this case.
@@ -107,7 +107,7 @@ func TestCloneElsewhere(t *testing.T) {
 			if plan == nil {
 				t.Fatal(diagnostics)
 			}
-			diagnostics.Warnings().Says(t, "The VM is cloned on pve1, and migrated to pve2 before its first start")
+			diagnostics.Warnings().WantContains(t, "The VM is cloned on pve1, and migrated to pve2 before its first start")
 			if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 				t.Fatal(diagnostics)
 			}
@@ -122,8 +122,8 @@ func TestCloneElsewhere(t *testing.T) {
 	}
 }
 
-// TestWhyCloneElsewhere checks that the plan names the storage that prevents a direct clone.
-func TestWhyCloneElsewhere(t *testing.T) {
+// TestCrossNodeCloneWarningNamesStorage checks that the plan names the storage that prevents a direct clone.
+func TestCrossNodeCloneWarningNamesStorage(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for _, test := range []struct {
@@ -157,8 +157,8 @@ func (d *device) moreStorages(t *testing.T) {
 	}
 }
 
-// TestNoCloneElsewhere checks that the plan names what PVE cannot copy to another node.
-func TestNoCloneElsewhere(t *testing.T) {
+// TestImpossibleCrossNodeCloneIsRejected checks that the plan names what PVE cannot copy to another node.
+func TestImpossibleCrossNodeCloneIsRejected(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		template byhand.Params
@@ -177,7 +177,7 @@ func TestNoCloneElsewhere(t *testing.T) {
 			d := newDevice(t, "9.2")
 			d.moreStorages(t)
 			d.template(t, 9500, test.template)
-			d.refused(t, config(block{"template": 9500, "node": "pve2", "storage": test.storage}), "clone template 9500 to pve2", test.says)
+			d.wantPlanError(t, config(block{"template": 9500, "node": "pve2", "storage": test.storage}), "clone template 9500 to pve2", test.says)
 		})
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// way describes how a clone gets to its target node.
-type way struct {
+// cloneRoute describes how a clone gets to its target node.
+type cloneRoute struct {
 	// node is where PVE creates the clone, or "" for the template's node. If that is not the target
 	// node, the VM is migrated before its first start.
 	node string
@@ -26,35 +26,35 @@ type way struct {
 	local string
 }
 
-// findWay works out how to clone a template to a node and storage, or why that is impossible. PVE
+// findCloneRoute works out how to clone a template to a node and storage, or why that is impossible. PVE
 // clones to another node only between shared storages. Anything else is cloned on the template's
 // node, and a migration then copies its disks.
-func findWay(ctx context.Context, client *proxmox.Client, template *guestconfig.Config, node, storage string) (way, error) {
+func findCloneRoute(ctx context.Context, client *proxmox.Client, template *guestconfig.Config, node, storage string) (cloneRoute, error) {
 	drives := driveStorages(template)
 	if len(drives) == 0 {
-		return way{node: node}, nil // PVE would reject a storage of another node.
+		return cloneRoute{node: node}, nil // PVE would reject a storage of another node.
 	}
 	if node == "" || node == template.Node {
-		return way{node: node, storage: storage}, nil
+		return cloneRoute{node: node, storage: storage}, nil
 	}
 	here, err := client.View.Storages(ctx, template.Node)
 	if err != nil {
-		return way{}, err
+		return cloneRoute{}, err
 	}
 	locals := slices.DeleteFunc(append(slices.Sorted(maps.Values(drives)), storage), func(name string) bool {
 		return name == "" || bool(storageIn(here, name).Shared)
 	})
 	if len(locals) == 0 {
-		return way{node: node, storage: storage}, nil
+		return cloneRoute{node: node, storage: storage}, nil
 	}
-	if device := deviceOfNode(template); device != "" {
-		return way{}, fmt.Errorf("its %s is a host device of %s, which prevents migration", device, template.Node)
+	if device := hostDeviceSlot(template); device != "" {
+		return cloneRoute{}, fmt.Errorf("its %s is a host device of %s, which prevents migration", device, template.Node)
 	}
 	there, err := client.View.Storages(ctx, node)
 	if err != nil {
-		return way{}, err
+		return cloneRoute{}, err
 	}
-	found := way{node: template.Node, storage: storage, local: locals[0]}
+	found := cloneRoute{node: template.Node, storage: storage, local: locals[0]}
 	if storage != "" && !storageIn(here, storage).Allows(kind.Content) {
 		found.storage = ""
 		if !slices.Contains([]string{"dir", "nfs", "cifs"}, storageIn(there, storage).Type) {
@@ -63,15 +63,15 @@ func findWay(ctx context.Context, client *proxmox.Client, template *guestconfig.
 	}
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
 		if err := checkCopy(template, slot, found, storage, here, there); err != nil {
-			return way{}, fmt.Errorf("its %s is on the storage %s of %s: %w", slot, drives[slot], template.Node, err)
+			return cloneRoute{}, fmt.Errorf("its %s is on the storage %s of %s: %w", slot, drives[slot], template.Node, err)
 		}
 	}
 	return found, nil
 }
 
-// deviceOfNode returns a slot in which the template uses a host device without a resource mapping,
+// hostDeviceSlot returns a slot in which the template uses a host device without a resource mapping,
 // or "" if there is none.
-func deviceOfNode(template *guestconfig.Config) string {
+func hostDeviceSlot(template *guestconfig.Config) string {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		value := template.Get(slot)
 		switch {
@@ -90,7 +90,7 @@ func isPassthrough(slot, value string) bool {
 
 // checkCopy returns an error if PVE cannot copy one of a template's drives to the target node and
 // storage.
-func checkCopy(template *guestconfig.Config, slot string, found way, storage string, here, there []proxmox.NodeStorage) error {
+func checkCopy(template *guestconfig.Config, slot string, found cloneRoute, storage string, here, there []proxmox.NodeStorage) error {
 	disk, err := codec.ParseDisk(template.Get(slot))
 	if err != nil {
 		return err

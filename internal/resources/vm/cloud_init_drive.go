@@ -25,50 +25,50 @@ import (
 // cloudInitSlots are the slots for a cloud-init drive, in PVE's order of preference.
 var cloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
 
-// drivePlace is the actual or configured location of a cloud-init drive. An empty field accepts any
+// driveLocation is the actual or configured location of a cloud-init drive. An empty field accepts any
 // value. Both are empty for a VM without the drive.
-type drivePlace struct{ slot, storage string }
+type driveLocation struct{ slot, storage string }
 
-func drivePlaceIn(d settings.Document) drivePlace {
+func driveLocationIn(d settings.Document) driveLocation {
 	cloudInit := settings.Fields(d.Values[vmsettings.CloudInitGroup.Name])
-	return drivePlace{settings.TextOf(cloudInit[vmsettings.DriveSlotName]), settings.TextOf(cloudInit[vmsettings.DriveStorageName])}
+	return driveLocation{settings.TextOf(cloudInit[vmsettings.DriveSlotName]), settings.TextOf(cloudInit[vmsettings.DriveStorageName])}
 }
 
-// drivePlaceOf finds a VM's cloud-init drive, including a pending one, which also keeps Proxmox VE
+// driveLocationOf finds a VM's cloud-init drive, including a pending one, which also keeps Proxmox VE
 // from adding a second.
-func drivePlaceOf(config *guestconfig.Config) drivePlace {
+func driveLocationOf(config *guestconfig.Config) driveLocation {
 	for _, values := range []map[string]string{config.Current, config.Pending} {
 		for slot, value := range values {
 			if drive, err := codec.ParseDisk(value); guestconfig.DiskSlots.Has(slot) && err == nil && drive.IsCloudInit() {
-				return drivePlace{slot, drive.Storage()}
+				return driveLocation{slot, drive.Storage()}
 			}
 		}
 	}
-	return drivePlace{}
+	return driveLocation{}
 }
 
 // differsFrom reports whether a drive is not where p requires it.
-func (p drivePlace) differsFrom(held drivePlace) bool {
+func (p driveLocation) differsFrom(held driveLocation) bool {
 	return p.slot != "" && p.slot != held.slot || p.storage != "" && p.storage != held.storage
 }
 
-// heldDrive returns the location of a VM's cloud-init drive according to its state.
-func heldDrive(state settings.Document) drivePlace {
+// driveInState returns the location of a VM's cloud-init drive according to its state.
+func driveInState(state settings.Document) driveLocation {
 	devices := settings.Entries(state.Values["devices"])
 	slot := guests.CloudInitDrive(devices)
-	return drivePlace{slot, codec.Disk{Volume: codec.VolumeIn(settings.TextOf(devices[slot]))}.Storage()}
+	return driveLocation{slot, codec.Disk{Volume: codec.VolumeIn(settings.TextOf(devices[slot]))}.Storage()}
 }
 
 // movesCloudInitDrive reports whether the drive of an existing VM is recreated elsewhere.
 func movesCloudInitDrive(config, state settings.Document) bool {
-	held := heldDrive(state)
-	return held.slot != "" && drivePlaceIn(config).differsFrom(held)
+	held := driveInState(state)
+	return held.slot != "" && driveLocationIn(config).differsFrom(held)
 }
 
 // checkCloudInitDrive rejects an occupied slot, and a move while the VM is running: PVE allows only
 // one cloud-init drive, and cannot hot-unplug it.
 func (d *vmDraft) checkCloudInitDrive() {
-	slot, here := drivePlaceIn(d.Config).slot, settings.At(vmsettings.CloudInitGroup.Name)
+	slot, here := driveLocationIn(d.Config).slot, settings.At(vmsettings.CloudInitGroup.Name)
 	if slot != "" && !d.isUnclaimed(slot) {
 		d.Diags.AddAttributeError(here.AtName(vmsettings.DriveSlotName), slot+" is configured twice", "It is also in disks or cdrom. Choose a free slot for the cloud-init drive.")
 		return
@@ -79,7 +79,7 @@ func (d *vmDraft) checkCloudInitDrive() {
 	d.checkDriveSlot(d.Device(slot))
 	if movesCloudInitDrive(d.Config, d.State) && d.keepsRunning() {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.Integer("vmid")),
-			fmt.Sprintf(`It is %s on storage %s. Set power = "stopped" for this apply, or configure that slot and storage.`, heldDrive(d.State).slot, heldDrive(d.State).storage))
+			fmt.Sprintf(`It is %s on storage %s. Set power = "stopped" for this apply, or configure that slot and storage.`, driveInState(d.State).slot, driveInState(d.State).storage))
 	}
 }
 
@@ -87,14 +87,14 @@ func (d *vmDraft) checkCloudInitDrive() {
 // in the configured slot.
 func (d *vmDraft) checkDriveSlot(device string) {
 	if drive, err := codec.ParseDisk(device); device != "" && err == nil && !drive.IsCloudInit() {
-		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), drivePlaceIn(d.Config).slot+" is in use",
+		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), driveLocationIn(d.Config).slot+" is in use",
 			"It contains "+device+". Choose a free slot for the cloud-init drive.")
 	}
 }
 
 // readCloudInitDrive refreshes the drive's slot and storage, if they are configured.
 func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
-	configured, held := drivePlaceIn(state), drivePlaceOf(config)
+	configured, held := driveLocationIn(state), driveLocationOf(config)
 	if !configured.differsFrom(held) {
 		return
 	}
@@ -110,13 +110,13 @@ func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 // removeMisplacedDrive deletes a cloud-init drive that is not where it is configured, so that the
 // next write recreates it. The drive contains only what PVE generates from the configuration.
 func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
-	held := drivePlaceOf(config)
-	if held.slot == "" || !drivePlaceIn(a.Config).differsFrom(held) {
+	held := driveLocationOf(config)
+	if held.slot == "" || !driveLocationIn(a.Config).differsFrom(held) {
 		return nil
 	}
 	a.movedDrive = held
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		if drivePlaceOf(config) != held {
+		if driveLocationOf(config) != held {
 			return proxmox.ConfigUpdate{}, nil
 		}
 		return proxmox.ConfigUpdate{Delete: []string{held.slot}}, nil
@@ -130,10 +130,10 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 // addCloudInitDrive adds the drive through which PVE passes cloud-init data, if cloud_init is
 // configured and the VM has no such drive.
 func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[string]string) (err error) {
-	if settings.IsNull(a.Config.Values[vmsettings.CloudInitGroup.Name]) || drivePlaceOf(config).slot != "" {
+	if settings.IsNull(a.Config.Values[vmsettings.CloudInitGroup.Name]) || driveLocationOf(config).slot != "" {
 		return nil
 	}
-	place, slots := drivePlaceIn(a.Config), cloudInitSlots
+	place, slots := driveLocationIn(a.Config), cloudInitSlots
 	if slot := cmp.Or(place.slot, a.movedDrive.slot); slot != "" {
 		slots = []string{slot}
 	}
@@ -151,7 +151,7 @@ var imageKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ip
 // outdatesImage reports whether an update changes the contents of a guest's cloud-init image. For
 // network devices, only the MAC address counts.
 func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool {
-	if config.Get(drivePlaceOf(config).slot) == "" {
+	if config.Get(driveLocationOf(config).slot) == "" {
 		return false // PVE generates the image when it adds the drive.
 	}
 	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {

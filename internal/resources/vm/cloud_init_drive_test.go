@@ -31,12 +31,12 @@ func TestCloudInitDriveSlotAndStorage(t *testing.T) {
 			at := func(slot, storage any, power string) block {
 				return merged(base, block{"power": power, "stop": block{"shutdown_timeout": "0s"}, "cloud_init": block{"user": "ops", "drive_slot": slot, "drive_storage": storage}})
 			}
-			d.refused(t, at("scsi0", nil, "stopped"), "Choose a free slot")
-			d.refused(t, at(nil, "nowhere", "stopped"), "nowhere")
+			d.wantPlanError(t, at("scsi0", nil, "stopped"), "Choose a free slot")
+			d.wantPlanError(t, at(nil, "nowhere", "stopped"), "nowhere")
 			d.apply(t, at("scsi1", "local-lvm", "running"))
 			d.wantCloudInitDrive(t, "scsi1", "local-lvm")
 
-			d.refused(t, at("sata1", nil, "running"), "Cannot move the cloud-init drive while VM 20000 is running")
+			d.wantPlanError(t, at("sata1", nil, "running"), "Cannot move the cloud-init drive while VM 20000 is running")
 			d.apply(t, at("sata1", nil, "stopped"))
 			d.wantCloudInitDrive(t, "sata1", "local-lvm")
 			d.apply(t, at(nil, "shared-nfs", "stopped"))
@@ -56,7 +56,7 @@ func TestEFIDiskFormat(t *testing.T) {
 	efi := func(storage, format string) block {
 		return config(block{"bios": "ovmf", "efi_disk": block{"storage": storage, "format": format}})
 	}
-	d.refused(t, efi("local-lvm", "qcow2"), "does not support the format qcow2")
+	d.wantPlanError(t, efi("local-lvm", "qcow2"), "does not support the format qcow2")
 	for _, format := range []string{"qcow2", "raw"} {
 		d.apply(t, efi("shared-nfs", format))
 		if disk := d.real(t)["efidisk0"]; !strings.HasSuffix(volumeIn(disk), "."+format) {
@@ -104,7 +104,7 @@ func TestBlankVM(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	_, diagnostics = first.Successor(t, blank)
-	diagnostics.Errors().Says(t, "the new one would have no system")
+	diagnostics.Errors().WantContains(t, "the new one would have no system")
 }
 
 // A new volume without a storage follows the boot disk to the storage that it is moved to.
@@ -112,9 +112,9 @@ func TestFormatIsCheckedOnTheBootDisksNewStorage(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	moved := config(block{"disks": block{"scsi0": block{"storage": "local-lvm"}}, "efi_disk": block{"format": "qcow2"}})
-	d.refused(t, moved, "Storage local-lvm does not support the format qcow2")
+	d.wantPlanError(t, moved, "Storage local-lvm does not support the format qcow2")
 	d.apply(t, config(nil))
-	d.refused(t, moved, "Storage local-lvm does not support the format qcow2")
+	d.wantPlanError(t, moved, "Storage local-lvm does not support the format qcow2")
 }
 
 func TestPendingCloudInitDrive(t *testing.T) {
@@ -139,7 +139,7 @@ func TestCloudInitDriveOfAProtectedVM(t *testing.T) {
 		return config(block{"storage": "local-lvm", "protection": protected, "cloud_init": block{"drive_slot": slot}})
 	}
 	d.apply(t, at("ide2", true))
-	d.refused(t, at("scsi1", true), "ide2", "protected")
+	d.wantPlanError(t, at("scsi1", true), "ide2", "protected")
 	d.apply(t, at("scsi1", false))
 	d.wantCloudInitDrive(t, "scsi1", "local-lvm")
 }

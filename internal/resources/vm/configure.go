@@ -24,7 +24,7 @@ import (
 // configure migrates the VM to its node, places the seed, resizes and moves volumes, and writes the
 // configuration. The order matters, because a disk's size is part of what is written.
 func (a *vmApply) configure(ctx context.Context) error {
-	config, err := a.reach(ctx)
+	config, err := a.moveToTarget(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 		return err
 	}
 	a.Configured = true
-	return a.noteHeld(ctx)
+	return a.recordVolumeUser(ctx)
 }
 
 // write writes the configuration, omitting what the node does not support. PVE appends each written
@@ -58,7 +58,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 // so a configured order needs a second write.
 func (a *vmApply) write(ctx context.Context) error {
 	err := a.Configure(ctx, a.compare)
-	if a.forgoUpgrade(err) {
+	if a.skipUnsupportedUpgrade(err) {
 		err = a.Configure(ctx, a.compare)
 	}
 	order := settings.At("boot_order")
@@ -75,12 +75,12 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	if err := errors.Join(a.keepGrowth(config, w.Now), a.attachSeed(w.Real, w.Now)); err != nil {
+	if err := errors.Join(a.syncDiskSizes(config, w.Desired), a.attachSeed(w.Actual, w.Desired)); err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
 	for _, slot := range a.destroyedSlots() {
 		if config.Get(slot) != "" { // A drive that is only pending was never plugged in.
-			w.Now[slot] = w.Real[slot] // Removed with its volume, in a separate call.
+			w.Desired[slot] = w.Actual[slot] // Removed with its volume, in a separate call.
 		}
 	}
 	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.First}
@@ -111,7 +111,7 @@ func (a *vmApply) wanted(config *guestconfig.Config) (*settings.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return w, a.addCloudInitDrive(config, w.Now)
+	return w, a.addCloudInitDrive(config, w.Desired)
 }
 
 // setsDrive reports whether an update sets a CD-ROM drive other than
@@ -140,11 +140,11 @@ func (a *vmApply) sizes() map[string]attr.Value {
 	return sizes
 }
 
-// keepGrowth updates the size in each configured disk's value to the volume's actual size. PVE
+// syncDiskSizes updates the size in each configured disk's value to the volume's actual size. PVE
 // writes a new size only into the active value. A pending value would restore the old size in the
 // configuration at the next start, and PVE would never correct it, because the volume already has
 // the new size.
-func (a *vmApply) keepGrowth(config *guestconfig.Config, values map[string]string) error {
+func (a *vmApply) syncDiskSizes(config *guestconfig.Config, values map[string]string) error {
 	disks := config.Disks()
 	for slot := range settings.Entries(a.Config.Values["disks"]) {
 		disk, err := codec.ParseDisk(values[slot])

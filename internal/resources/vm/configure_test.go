@@ -161,7 +161,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 }
 
 // A pending change counts as the current value, and is not written again.
-func TestUpdateKnowsPendingChanges(t *testing.T) {
+func TestUpdateSkipsPendingChanges(t *testing.T) {
 	t.Parallel()
 	config := configured110(guest)
 	config.Pending = map[string]string{"cores": "4"}
@@ -206,7 +206,7 @@ func TestUpdateAddsTheCloudInitDrive(t *testing.T) {
 }
 
 // Disks grow only to a configured size.
-func TestSizes(t *testing.T) {
+func TestSizesReturnsOnlyConfiguredSizes(t *testing.T) {
 	t.Parallel()
 	config := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"discard": true}}})
 	plan := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"size_gib": 4, "discard": true}}})

@@ -12,7 +12,7 @@ import (
 type vmApply struct {
 	*guests.Apply
 	seed       seedWork
-	reinstalls reinstalls
+	reinstalls reinstallDecision
 	// keepsPassword is set if the configured password is treated as the one that an imported VM
 	// already has.
 	keepsPassword bool
@@ -21,7 +21,7 @@ type vmApply struct {
 	// writesDrive is set if the last write sets a CD-ROM drive.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.
-	movedDrive drivePlace
+	movedDrive driveLocation
 	// outdatesImage is set once a setting contained in the cloud-init image has been written.
 	outdatesImage bool
 }
@@ -36,7 +36,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	a := &vmApply{Apply: begun}
 	finished := a.Run(ctx, func(ctx context.Context) error {
-		if err := a.make(ctx); err != nil {
+		if err := a.createVM(ctx); err != nil {
 			return err
 		}
 		return a.finish(ctx)
@@ -46,7 +46,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 }
 
-func (a *vmApply) make(ctx context.Context) error {
+func (a *vmApply) createVM(ctx context.Context) error {
 	if err := a.checkHeldFree(ctx); err != nil {
 		return err
 	}

@@ -25,22 +25,22 @@ func TestCloneSpecInheritsTheDescription(t *testing.T) {
 		}
 		d := documentOf(t, given)
 		a := &vmApply{Apply: &guests.Apply{Kind: kind, Config: d, Plan: d}}
-		spec := a.cloneSpec(t.Context(), template, way{node: "pve2"})
+		spec := a.cloneSpec(t.Context(), template, cloneRoute{node: "pve2"})
 		if spec.Description != want || spec.Node != "pve2" || spec.TemplateNode != "pve1" || spec.UID == "" {
 			t.Errorf("spec is %+v", spec)
 		}
 	}
 }
 
-// TestDeviceOfNode checks which devices keep a clone on its template's node.
-func TestDeviceOfNode(t *testing.T) {
+// TestHostDeviceSlot checks which devices keep a clone on its template's node.
+func TestHostDeviceSlot(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{
 		"serial0=socket": "", "serial0=/dev/ttyS0": "serial0", "parallel0=/dev/parport0": "parallel0", "ivshmem=size=32": "ivshmem",
 		"usb0=spice": "", "usb0=host=1234:5678": "usb0", "usb0=mapping=dongle": "", "hostpci0=0000:01:00,pcie=1": "hostpci0", "hostpci0=mapping=gpu": "",
 	} {
 		key, device, _ := strings.Cut(value, "=")
-		if got := deviceOfNode(configured110(map[string]string{key: device})); got != want {
+		if got := hostDeviceSlot(configured110(map[string]string{key: device})); got != want {
 			t.Errorf("%s: %q", value, got)
 		}
 	}
@@ -59,12 +59,12 @@ func TestAddresses(t *testing.T) {
 	nics := map[string]string{"net0": "virtio=BC:24:11:00:00:01", "net1": "virtio=BC:24:11:00:00:02", "ipconfig0": "ip=10.0.0.7/24,gw=10.0.0.1,ip6=auto", "ipconfig1": "ip=dhcp"}
 	seed := o{"storage": "local", "interfaces": o{"net1": o{"ipv4": o{"address": "10.0.1.8/24"}}}}
 	for name, test := range map[string]struct {
-		found guests.Found
+		found guests.FoundAddresses
 		want  map[string]string
 	}{
 		"the agent's, by MAC": {agent, map[string]string{"net0": "[10.0.0.9/24 2001:db8::5/64]"}},
-		"those of cloud-init": {guests.Configured(addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
-		"those of the seed":   {guests.Configured(addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
+		"those of cloud-init": {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
+		"those of the seed":   {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
 	} {
 		got := map[string]string{}
 		for slot, addresses := range test.found.Slots {

@@ -38,7 +38,7 @@ func TestDataSource(t *testing.T) {
 	theirs.At(t, "cloud_init", "custom").Want(t, protocol.Object{"user": "local:snippets/a.yaml"})
 }
 
-func TestDataSourceRefused(t *testing.T) {
+func TestDataSourceRejectsInvalidLookups(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for _, node := range []int{300, 301} {
@@ -54,6 +54,6 @@ func TestDataSourceRefused(t *testing.T) {
 		"Invalid Attribute Combinat": {"vmid": 300, "name": "twin"},
 	} {
 		_, said := d.lab.ReadDataSource(t, "proxmox_vm", by)
-		said.Errors().Says(t, says)
+		said.Errors().WantContains(t, says)
 	}
 }

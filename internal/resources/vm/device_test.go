@@ -58,15 +58,15 @@ func (d *device) apply(t *testing.T, config block) {
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
-	wantSeen(t, applied, d.State)
+	wantStateMatchesRefresh(t, applied, d.State)
 	if again, diagnostics := d.Plan(t, config); again == nil || !again.Empty() {
 		t.Fatalf("the plan is not empty: %v %s", again.Changes(t), diagnostics)
 	}
 }
 
-// wantSeen compares the state that an apply wrote with a refresh right after it. It skips stale
+// wantStateMatchesRefresh compares the state that an apply wrote with a refresh right after it. It skips stale
 // addresses, which were not queried.
-func wantSeen(t *testing.T, applied, found block) {
+func wantStateMatchesRefresh(t *testing.T, applied, found block) {
 	t.Helper()
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		unasked := applied["addresses_stale"] == true && slices.Contains([]string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}, name)
@@ -85,8 +85,8 @@ func (d *device) try(t *testing.T, config block) protocol.Diagnostics {
 	return append(diagnostics, plan.Apply(t)...)
 }
 
-// refused expects a plan to fail with the given words.
-func (d *device) refused(t *testing.T, config block, words ...string) {
+// wantPlanError expects a plan to fail with the given words.
+func (d *device) wantPlanError(t *testing.T, config block, words ...string) {
 	t.Helper()
 	plan, diagnostics := d.Plan(t, config)
 	if plan != nil {
@@ -195,7 +195,7 @@ func TestHardware(t *testing.T) {
 		d.apply(t, config(hardware))
 		d.has(t, hardwareKeys)
 		uuid := d.State.At(t, "smbios")["uuid"]
-		d.refused(t, config(block{"network": hardware["network"], "protection": true}), "the VM is protected")
+		d.wantPlanError(t, config(block{"network": hardware["network"], "protection": true}), "the VM is protected")
 
 		d.apply(t, config(block{"network": block{"net0": block{}}}))
 		d.has(t, map[string]string{
@@ -238,13 +238,13 @@ func TestSettingsOfNewerVersions(t *testing.T) {
 	for name, at := range map[string]string{
 		"memory": "memory.allow_ksm", "cpu": "cpu.guest_phys_bits", "machine": "machine.aw_bits", "network": `network["net0"].host_tunnel`, "pci": `pci["hostpci0"].driver`,
 	} {
-		eight.refused(t, config(block{name: given[name]}), "PVE 8.4 does not support "+at)
+		eight.wantPlanError(t, config(block{name: given[name]}), "PVE 8.4 does not support "+at)
 	}
 }
 
-// TestMachineRefused checks that the plan rejects machine settings that PVE would reject only after
+// TestInvalidMachineIsRejected checks that the plan rejects machine settings that PVE would reject only after
 // creating the guest.
-func TestMachineRefused(t *testing.T) {
+func TestInvalidMachineIsRejected(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for _, refusal := range []struct {
@@ -254,7 +254,7 @@ func TestMachineRefused(t *testing.T) {
 		{block{"type": "pc-i440fx-9.0", "viommu": "intel"}, "needs q35"},
 		{block{"type": "q35", "viommu": "intel", "aw_bits": 40}, "39 and 48"},
 	} {
-		d.refused(t, config(block{"machine": refusal.machine}), refusal.word)
+		d.wantPlanError(t, config(block{"machine": refusal.machine}), refusal.word)
 	}
 	// The template's value is not known before the clone.
 	diagnostics := d.try(t, config(block{"machine": block{"aw_bits": 40}}))
@@ -262,13 +262,13 @@ func TestMachineRefused(t *testing.T) {
 		t.Errorf("got %s", diagnostics)
 	}
 	d.apply(t, config(block{"machine": block{"viommu": "virtio", "aw_bits": 40}}))
-	d.refused(t, config(block{"cpu": block{"units": 10001}}), "10000")
-	d.refused(t, config(block{"machine": block{"aw_bits": 40}}), "aw_bits needs a virtual IOMMU")
+	d.wantPlanError(t, config(block{"cpu": block{"units": 10001}}), "10000")
+	d.wantPlanError(t, config(block{"machine": block{"aw_bits": 40}}), "aw_bits needs a virtual IOMMU")
 }
 
-// TestRootOnly checks that the plan rejects each root-only setting by name, unless root is logged
+// TestRootOnlySettingsAreRejected checks that the plan rejects each root-only setting by name, unless root is logged
 // in with its password.
-func TestRootOnly(t *testing.T) {
+func TestRootOnlySettingsAreRejected(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for at, attributes := range map[string]block{
@@ -288,7 +288,7 @@ func TestRootOnly(t *testing.T) {
 		"amd_sev.type":                      {"amd_sev": block{"type": "snp"}},
 		"intel_tdx.attestation":             {"intel_tdx": block{"type": "tdx", "attestation": true}},
 	} {
-		d.refused(t, config(attributes), "Only root@pam can set "+at, "logged in with its password")
+		d.wantPlanError(t, config(attributes), "Only root@pam can set "+at, "logged in with its password")
 	}
 
 	lab := d.lab
@@ -324,7 +324,7 @@ func TestRootOnly(t *testing.T) {
 	} {
 		changed := maps.Clone(given)
 		maps.Copy(changed, without)
-		owned.refused(t, config(changed), "Only root@pam can remove "+at)
+		owned.wantPlanError(t, config(changed), "Only root@pam can remove "+at)
 	}
 	owned.HandTo(root)
 	owned.apply(t, config(block{}))

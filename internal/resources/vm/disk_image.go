@@ -36,7 +36,7 @@ func (d *vmDraft) planImports() {
 			fields["import_from"] = before["import_from"]
 			planned[slot] = vmsettings.DisksGroup.Object(fields)
 			d.Plan.Values["disks"] = vmsettings.DisksGroup.Mapping(planned)
-			d.warnUndecided(settings.At("disks").AtMapKey(slot).AtName("import_from"), "disks")
+			d.warnUnknownSource(settings.At("disks").AtMapKey(slot).AtName("import_from"), "disks")
 		case settings.IsNull(before["import_from"]):
 			// No image is copied into a disk that was created blank or found by an import.
 		case !image.Equal(before["import_from"]):
@@ -121,7 +121,7 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
 	case !exists:
-		d.refuseAbsent(here, image, c.Node, bool(found.Shared))
+		d.rejectMissingImage(here, image, c.Node, bool(found.Shared))
 	case volume.Size > 0:
 		d.checkGrowth(at, slot, size, codec.Size(volume.Size), "of the image is")
 	}
@@ -147,7 +147,7 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path,
 	case err != nil:
 		explain.AddAttributeError(d.Diags, at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err)
 	case !exists && !planned:
-		d.refuseAbsent(at, archive, c.Node, bool(storage.Shared))
+		d.rejectMissingImage(at, archive, c.Node, bool(storage.Shared))
 	case storage.Type != "" && !storage.Allows(kind.Content):
 		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
 			fmt.Sprintf("Proxmox VE extracts it on the same storage, and %s does not allow the content images. Allow it there, or put the OVA on a storage that does.", storage.Storage))
@@ -164,8 +164,8 @@ func (d *vmDraft) findStorage(ctx context.Context, c *guests.Checker, name, cont
 	return tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, d.Diags)
 }
 
-// refuseAbsent reports an image that is missing on the VM's node.
-func (d *vmDraft) refuseAbsent(at path.Path, volid, node string, shared bool) {
+// rejectMissingImage reports an image that is missing on the VM's node.
+func (d *vmDraft) rejectMissingImage(at path.Path, volid, node string, shared bool) {
 	storage, _, _ := strings.Cut(volid, ":")
 	detail := "Upload it, or choose another."
 	if !shared {
@@ -188,14 +188,14 @@ func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (
 		}
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for _, slot := range a.missingImports(config) {
-			update.Set[slot] = w.Now[slot]
+			update.Set[slot] = w.Desired[slot]
 		}
 		return update, nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("import disks: %w", err)
 	}
-	return a.Reach(ctx, "")
+	return a.Relocate(ctx, "")
 }
 
 func (a *vmApply) missingImports(config *guestconfig.Config) []string {

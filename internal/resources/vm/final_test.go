@@ -6,9 +6,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestFinalPlan checks that the plan stays consistent when the CLI plans again with the values of
+// TestFinalPlanIsConsistent checks that the plan stays consistent when the CLI plans again with the values of
 // other resources known.
-func TestFinalPlan(t *testing.T) {
+func TestFinalPlanIsConsistent(t *testing.T) {
 	t.Parallel()
 	const unknown = protocol.Unknown
 	script := func(interfaces any) block {
@@ -44,7 +44,7 @@ func TestFinalPlan(t *testing.T) {
 				}
 				return config(given)
 			}
-			d.KeepsPromise(t, with(each[0]), with(each[1]))
+			d.WantConsistentFinalPlan(t, with(each[0]), with(each[1]))
 		})
 	}
 }

@@ -55,7 +55,7 @@ func TestForeignVolumeIsRejectedInThePlan(t *testing.T) {
 			t.Parallel()
 			d, volid := withForeignDisk(t, storage)
 			for action, disk := range map[string]block{"grow": {"size_gib": 2}, "move": {"storage": "shared-nfs"}, "convert": {"format": "vmdk"}} {
-				d.refused(t, config(block{"disks": block{"scsi1": disk}}), "Cannot "+action+" scsi1 of VM 20000", volid+" belongs to VMID 100")
+				d.wantPlanError(t, config(block{"disks": block{"scsi1": disk}}), "Cannot "+action+" scsi1 of VM 20000", volid+" belongs to VMID 100")
 			}
 			d.apply(t, config(block{"disks": block{"scsi1": block{"size_gib": 1, "backup": false}}}))
 		})
@@ -75,7 +75,7 @@ func TestForeignVolumeIsRejectedBeforeTheCall(t *testing.T) {
 			}
 			volid := unmanagedDisk(t, d, 100, "local-lvm")
 			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": volid}))
-			plan.Apply(t).Errors().Says(t, "a volume belongs to another guest", "belongs to VMID 100")
+			plan.Apply(t).Errors().WantContains(t, "a volume belongs to another guest", "belongs to VMID 100")
 			if size := d.volumeSize(t, volid); size != 1<<30 {
 				t.Errorf("the volume of VM 100 has %d bytes", size)
 			}
@@ -103,7 +103,7 @@ func TestForeignVolumeSurvivesDestroyAndRemoval(t *testing.T) {
 func TestForeignLocalVolumeBlocksMigration(t *testing.T) {
 	t.Parallel()
 	d, volid := withForeignDisk(t, "lvmthin")
-	d.refused(t, config(block{"node": "pve2"}), "the local volume "+volid+" belongs to VMID 100")
+	d.wantPlanError(t, config(block{"node": "pve2"}), "the local volume "+volid+" belongs to VMID 100")
 }
 
 func TestImportFromRunningVM(t *testing.T) {
@@ -114,7 +114,7 @@ func TestImportFromRunningVM(t *testing.T) {
 	}
 	theirs := unmanagedDisk(t, d, 103, "shared-nfs")
 	copied := &device{d.lab.Manage(t, "proxmox_vm"), d.lab}
-	copied.refused(t, from(theirs, "pve2"), "is on node pve1, not on pve2")
+	copied.wantPlanError(t, from(theirs, "pve2"), "is on node pve1, not on pve2")
 	plan, diagnostics := copied.Plan(t, from(theirs, "pve1"))
 	if plan == nil || len(diagnostics) != 0 {
 		t.Fatalf("a stopped source: %s", diagnostics)
@@ -122,8 +122,8 @@ func TestImportFromRunningVM(t *testing.T) {
 
 	protocol.Must(t, d.lab.Hand.Power(t.Context(), 103, "start"))
 	protocol.Must(t, d.lab.Hand.Power(t.Context(), 103, "suspend"))
-	plan.Apply(t).Errors().Says(t, "VM 103, is running and is not managed")
-	copied.refused(t, from(theirs, "pve1"), "VM 103, is running and is not managed", "Stop it first")
+	plan.Apply(t).Errors().WantContains(t, "VM 103, is running and is not managed")
+	copied.wantPlanError(t, from(theirs, "pve1"), "VM 103, is running and is not managed", "Stop it first")
 	var status struct {
 		QMP string `json:"qmpstatus"`
 	}
@@ -172,7 +172,7 @@ func TestRestoreThatKeepsTheOriginalVolume(t *testing.T) {
 		return block{"name": "copy", "node": "pve1", "vmid": 20000, "restore_from": from}
 	}
 	backup := d.backUp(t, 100)
-	d.refused(t, restore(backup), "Cannot restore scsi0: its options contain a space")
+	d.wantPlanError(t, restore(backup), "Cannot restore scsi0: its options contain a space")
 
 	// Without a client the plan checks nothing, as in a plan whose provider block is not known yet.
 	unchecked := protocol.New(t, provider.New("test")())
@@ -182,7 +182,7 @@ func TestRestoreThatKeepsTheOriginalVolume(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	d.HandTo(d.lab.Server)
-	plan.Apply(t).Errors().Says(t, "was not started", "scsi0 still refers to "+volid)
+	plan.Apply(t).Errors().WantContains(t, "was not started", "scsi0 still refers to "+volid)
 	if status, err := d.lab.Hand.Status(t.Context(), 20000); err != nil || status != "stopped" {
 		t.Errorf("the copy is %s (%v)", status, err)
 	}

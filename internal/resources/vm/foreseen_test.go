@@ -55,9 +55,9 @@ func TestErrorsFoundInThePlan(t *testing.T) {
 	}
 }
 
-// TestSnippetThatIsNotSeen checks that a token without Datastore.Allocate can use a snippet,
+// TestUnlistedSnippetIsAccepted checks that a token without Datastore.Allocate can use a snippet,
 // although PVE lists none to it.
-func TestSnippetThatIsNotSeen(t *testing.T) {
+func TestUnlistedSnippetIsAccepted(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{}))
@@ -87,14 +87,14 @@ func TestPlanWarnsOfPendingChanges(t *testing.T) {
 
 	const says = "Changes are pending until the VM is rebooted"
 	plan, diagnostics := d.Plan(t, with(3, nil))
-	diagnostics.Warnings().Says(t, says, "VM 20000 applies these at its next start: cpu", `reboot = "auto"`)
-	plan.Apply(t).Warnings().Says(t, says, "cores")
+	diagnostics.Warnings().WantContains(t, says, "VM 20000 applies these at its next start: cpu", `reboot = "auto"`)
+	plan.Apply(t).Warnings().WantContains(t, says, "cores")
 	d.Refresh(t)
 	again, diagnostics := d.Plan(t, with(3, nil))
 	if !again.Empty() {
 		t.Errorf("it would change %v", again.Changes(t))
 	}
-	diagnostics.Warnings().Says(t, says, "cores")
+	diagnostics.Warnings().WantContains(t, says, "cores")
 	if _, diagnostics := d.Plan(t, with(3, block{"power": "stopped"})); strings.Contains(diagnostics.String(), says) {
 		t.Errorf("a VM that is stopped goes on with nothing: %s", diagnostics)
 	}
@@ -109,18 +109,18 @@ func TestDiskInAnotherSlot(t *testing.T) {
 		return config(block{"disks": block{"scsi0": block{}, slot: block{"size_gib": 1, "storage": "local-lvm", "on_removal": removal}}})
 	}
 	d.apply(t, with("scsi1", "destroy"))
-	d.refused(t, with("scsi2", "destroy"), "scsi2 would be a new volume, and scsi1 destroyed")
+	d.wantPlanError(t, with("scsi2", "destroy"), "scsi2 would be a new volume, and scsi1 destroyed")
 	d.apply(t, with("scsi1", "detach"))
 	plan, diagnostics := d.Plan(t, with("scsi2", "detach"))
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "scsi2 will be new", "scsi1 (local-lvm:vm-20000-disk-0) is detached and keeps its data", "attach")
+	diagnostics.Warnings().WantContains(t, "scsi2 will be new", "scsi1 (local-lvm:vm-20000-disk-0) is detached and keeps its data", "attach")
 }
 
-// TestSeedBesideImage checks that the seed takes another slot if an image is configured in its
+// TestSeedAvoidsSlotOfImage checks that the seed takes another slot if an image is configured in its
 // default slot, both in a new VM and in one whose seed is already there.
-func TestSeedBesideImage(t *testing.T) {
+func TestSeedAvoidsSlotOfImage(t *testing.T) {
 	t.Parallel()
 	for name, before := range map[string]block{"new": nil, "changed": {}} {
 		t.Run(name, func(t *testing.T) {
@@ -168,12 +168,12 @@ func TestVMIDTakenByAnotherGuest(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
 	_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "other"}))
-	diagnostics.Warnings().Says(t, "vmid 20000 is still in use", "Terraform created it")
+	diagnostics.Warnings().WantContains(t, "vmid 20000 is still in use", "Terraform created it")
 }
 
-// TestHighVMID checks the warning for a VMID near the end of the range. VMIDs are allocated above
+// TestHighVMIDWarns checks the warning for a VMID near the end of the range. VMIDs are allocated above
 // the highest one in use, so it leaves few.
-func TestHighVMID(t *testing.T) {
+func TestHighVMIDWarns(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for vmid, warns := range map[int]bool{20000: false, 20040: false, 20090: true} {

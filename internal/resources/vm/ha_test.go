@@ -37,7 +37,7 @@ func TestHAAndReplication(t *testing.T) {
 		d.State.At(t, "replication", "pve2").Want(t, protocol.Object{"schedule": "*/30"})
 		stopped := with(block{"state": "stopped"}, block{"pve2": block{"enabled": false}, "pve3": block{}})
 		plan, said := d.Plan(t, stopped)
-		said.Warnings().Says(t, "The HA manager stops VM 20000")
+		said.Warnings().WantContains(t, "The HA manager stops VM 20000")
 		if said := plan.Apply(t).Errors(); len(said) != 0 {
 			t.Fatal(said)
 		}
@@ -45,7 +45,7 @@ func TestHAAndReplication(t *testing.T) {
 		if d.State["status"] != "stopped" {
 			t.Errorf("HA has left it %v", d.State["status"])
 		}
-		d.refused(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "Cannot replicate the VM to its own node, pve1")
+		d.wantPlanError(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "Cannot replicate the VM to its own node, pve1")
 		d.apply(t, with(nil, nil))
 		d.apply(t, with(block{}, block{"pve3": block{}}))
 		if said := destroy(t, d.Resource).Errors(); len(said) != 0 {
@@ -66,7 +66,7 @@ func TestHAGroup(t *testing.T) {
 	d.apply(t, with(nil))
 	grouped := with(block{"group": "second"})
 	plan, said := d.Plan(t, grouped)
-	said.Warnings().Says(t, "The HA manager moves the VM to pve2")
+	said.Warnings().WantContains(t, "The HA manager moves the VM to pve2")
 	if said := plan.Apply(t).Errors(); len(said) != 0 {
 		t.Fatal(said)
 	}

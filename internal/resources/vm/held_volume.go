@@ -102,7 +102,7 @@ func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase
 			d.checkFutureVolume(c, data, slot)
 		case volid == codec.VolumeIn(d.Device(slot)):
 			if d.Differs("node", "allowed_nodes", "ha", "replication") {
-				d.checkReach(ctx, c, slot, volid, d.State.Text("node"))
+				d.checkVolumeReachable(ctx, c, slot, volid, d.State.Text("node"))
 			}
 		default:
 			d.checkNewHeld(ctx, c, data, slot, volid)
@@ -138,7 +138,7 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData, slot, volid string) {
 	v, err := lifecycle.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
-		if !data.IsHeld(volid) { // Otherwise this run adopts it first.
+		if !data.IsManaged(volid) { // Otherwise this run adopts it first.
 			explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		}
 		return
@@ -146,7 +146,7 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	if !tfbase.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, d.Diags) {
 		return
 	}
-	d.checkReach(ctx, c, slot, volid, v.Holder.Node)
+	d.checkVolumeReachable(ctx, c, slot, volid, v.Holder.Node)
 	var inUse *lifecycle.VolumeInUseError
 	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.Integer("vmid")); !errors.As(err, &inUse) {
 		explain.AddAttributeError(d.Diags, heldAt(slot), "check whether "+volid+" is in use", err)
@@ -162,8 +162,8 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	}
 }
 
-// checkReach rejects a volume on a node's local storage unless the VM stays on that node.
-func (d *vmDraft) checkReach(ctx context.Context, c *guests.Checker, slot, volid, node string) {
+// checkVolumeReachable rejects a volume on a node's local storage unless the VM stays on that node.
+func (d *vmDraft) checkVolumeReachable(ctx context.Context, c *guests.Checker, slot, volid, node string) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.Client.View.IsShared(ctx, node, storage)
 	if err == nil && !shared {
@@ -234,8 +234,8 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 	return nil
 }
 
-// noteHeld records the VM as the user of the volumes that it has attached.
-func (a *vmApply) noteHeld(ctx context.Context) error {
+// recordVolumeUser records the VM as the user of the volumes that it has attached.
+func (a *vmApply) recordVolumeUser(ctx context.Context) error {
 	for _, volid := range a.newHeld() {
 		if err := lifecycle.NoteVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
 			return fmt.Errorf("record it as the user of %s: %w", volid, err)

@@ -2,9 +2,9 @@ package vm_test
 
 import "testing"
 
-// TestOthersSpellings checks that other providers' notations for "none" or for an address method
+// TestOtherProvidersNotationsGetHints checks that other providers' notations for "none" or for an address method
 // are rejected with the correct spelling.
-func TestOthersSpellings(t *testing.T) {
+func TestOtherProvidersNotationsGetHints(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	iso := block{"volume_id": "none"}

@@ -64,9 +64,9 @@ func TestCloudInitOfARunningVM(t *testing.T) {
 	}
 }
 
-// TestCloudInitImageIsMadeOnlyWhereItHelps checks that the image is regenerated only when needed.
+// TestCloudInitImageIsRegeneratedOnlyIfNeeded checks that the image is regenerated only when needed.
 // PVE generates it at each start, and most settings do not affect it.
-func TestCloudInitImageIsMadeOnlyWhereItHelps(t *testing.T) {
+func TestCloudInitImageIsRegeneratedOnlyIfNeeded(t *testing.T) {
 	t.Parallel()
 	with := func(power any, user string, more block) block {
 		if more["network"] == nil {

@@ -36,7 +36,7 @@ const privateImportedPassword = "imported_password"
 // password.
 func noteImportedPassword(ctx context.Context, f *guests.Refresh) {
 	switch {
-	case f.Look.Config.Get("cipassword") == "":
+	case f.Inspection.Config.Get("cipassword") == "":
 		tfbase.DropPrivate(ctx, f.Private, privateImportedPassword, f.Diags)
 	case f.Importing || settings.IsNull(f.State.Values["uid"]):
 		tfbase.SetPrivate(ctx, f.Private, privateImportedPassword, true, f.Diags)

@@ -38,14 +38,14 @@ func (d *vmDraft) planInherited() {
 
 // reportEffective sets cloud_init_effective.
 func reportEffective(state settings.Document, config *guestconfig.Config) {
-	state.Values[effectiveName] = (&settings.Reader{Values: guests.Wanted(config), Purpose: settings.Importing}).Object(effectiveGroup, "", nil)
+	state.Values[effectiveName] = (&settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing}).Object(effectiveGroup, "", nil)
 }
 
 // readInherited refreshes the VM-specific attributes that are reported even if they are not
 // configured.
 func readInherited(f *guests.Refresh, state settings.Document) {
-	reportEffective(state, f.Look.Config)
-	if storage := bootStorage(f.Look.Config); f.Inherited && storage != "" && settings.IsNull(state.Values["storage"]) {
+	reportEffective(state, f.Inspection.Config)
+	if storage := bootStorage(f.Inspection.Config); f.Inherited && storage != "" && settings.IsNull(state.Values["storage"]) {
 		state.Values["storage"] = types.StringValue(storage)
 	}
 	if !f.Inherited && importedOnly(state) {
@@ -74,7 +74,7 @@ func (a *vmApply) saveInherited(state settings.Document) {
 	if a.Latest == nil {
 		return
 	}
-	guests.Settle(state, "storage", bootStorage(a.Latest))
+	guests.SetIfUnknown(state, "storage", bootStorage(a.Latest))
 	if state.Values[effectiveName].IsUnknown() {
 		reportEffective(state, a.Latest)
 	}

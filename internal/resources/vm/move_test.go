@@ -12,9 +12,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestSeedMovesAlong checks that a VM's own seed is ejected and recreated on the target node,
+// TestSeedMovesWithVM checks that a VM's own seed is ejected and recreated on the target node,
 // because PVE does not migrate a VM with a local image. The user has to eject any other image.
-func TestSeedMovesAlong(t *testing.T) {
+func TestSeedMovesWithVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	at := func(node string) block {
@@ -28,7 +28,7 @@ func TestSeedMovesAlong(t *testing.T) {
 	if diagnostics := d.Refresh(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
-	d.refused(t, at("pve2"), "Cannot migrate the VM from pve1 to pve2", "seeds:iso/other.iso, which have to be ejected first")
+	d.wantPlanError(t, at("pve2"), "Cannot migrate the VM from pve1 to pve2", "seeds:iso/other.iso, which have to be ejected first")
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"revert": "ide3"}))
 
 	plan, diagnostics := d.Plan(t, at("pve2"))
@@ -101,7 +101,7 @@ func TestMoveAgainstHA(t *testing.T) {
 				binds(d, strict)
 				d.lab.NextRun(t)
 				if strict == 1 {
-					d.refused(t, at("pve2"), "HA keeps it on pve1 (home)")
+					d.wantPlanError(t, at("pve2"), "HA keeps it on pve1 (home)")
 				} else if plan, diagnostics := d.Plan(t, at("pve2")); plan == nil {
 					t.Errorf("a preference binds the VM: %s", diagnostics)
 				}
@@ -136,7 +136,7 @@ func TestMoveOfALockedVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"node": "pve1", "storage": "shared-nfs"}))
-	d.lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20000/migrate", Status: http.StatusInternalServerError, Text: "VM is locked (migrate)"})
+	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20000/migrate", Status: http.StatusInternalServerError, Text: "VM is locked (migrate)"})
 	plan, diagnostics := d.Plan(t, config(block{"node": "pve2", "storage": "shared-nfs"}))
 	if plan == nil || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "is locked") {
 		t.Errorf("the plan fails or says nothing of it: %s", diagnostics)

@@ -40,11 +40,11 @@ func (a *vmApply) build(ctx context.Context) error {
 		return err
 	}
 	created, err := lifecycle.CreateVM(ctx, a.Client, spec)
-	if a.forgoUpgrade(err) {
+	if a.skipUnsupportedUpgrade(err) {
 		delete(spec.Settings, upgradeKey)
 		created, err = lifecycle.CreateVM(ctx, a.Client, spec)
 	}
-	return a.Take(created, err)
+	return a.RecordCreated(created, err)
 }
 
 func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
@@ -74,9 +74,9 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	}, nil
 }
 
-// forgoUpgrade reports whether a node rejected ciupgrade as unknown. If so, the rest of the apply
+// skipUnsupportedUpgrade reports whether a node rejected ciupgrade as unknown. If so, the rest of the apply
 // omits it.
-func (a *vmApply) forgoUpgrade(refusal error) bool {
+func (a *vmApply) skipUnsupportedUpgrade(refusal error) bool {
 	if !slices.Contains(apierrors.UnknownParams(refusal), upgradeKey) {
 		return false
 	}
@@ -96,7 +96,7 @@ func (d *vmDraft) planNew() {
 	if guests.IsRestored(d.Plan) {
 		return
 	}
-	d.Has = kind.Everything(map[string]string{controllerKey: newController})
+	d.Actual = kind.AllSettings(map[string]string{controllerKey: newController})
 }
 
 // checkNew checks the configuration of a VM without a template.
@@ -105,7 +105,7 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
 	}
 	c.CheckNodeOfNew(ctx)
-	d.checkCompany(d.Has)
+	d.checkPrerequisites(d.Actual)
 	for slot, disk := range d.Elements("disks") {
 		d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
 	}

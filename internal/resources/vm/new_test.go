@@ -42,7 +42,7 @@ func TestNewFromImage(t *testing.T) {
 		if disk := d.real(t)["scsi0"]; !strings.HasSuffix(disk, "size=4G") {
 			t.Errorf("scsi0 is %s", disk)
 		}
-		d.refused(t, disks(3.0), "scsi0 is larger than configured")
+		d.wantPlanError(t, disks(3.0), "scsi0 is larger than configured")
 		if vm := d.State["disks"].(block)["scsi0"].(block); vm["import_from"] != image || d.State["template"] != nil || d.State["scsi_controller"] != nil {
 			t.Errorf("the state has template %v, controller %v, %v", d.State["template"], d.State["scsi_controller"], vm)
 		}
@@ -100,8 +100,8 @@ func TestDiskFromImage(t *testing.T) {
 	}
 }
 
-// TestNewRefused covers the errors that can be detected before a VM without a template is created.
-func TestNewRefused(t *testing.T) {
+// TestInvalidNewVMIsRejected covers the errors that can be detected before a VM without a template is created.
+func TestInvalidNewVMIsRejected(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	scsi0 := func(disk block) block { return fresh(block{"disks": block{"scsi0": disk}}) }
@@ -126,7 +126,7 @@ func TestNewRefused(t *testing.T) {
 		"an agent that is not asked": {fresh(block{"wait_for": "agent"}), "Cannot wait for the guest agent"},
 		"the disk of a template":     {config(block{"disks": block{"scsi0": block{"import_from": image}}}), "scsi0 comes from the template"},
 	} {
-		t.Run(name, func(t *testing.T) { d.refused(t, test.config, test.want) })
+		t.Run(name, func(t *testing.T) { d.wantPlanError(t, test.config, test.want) })
 	}
 }
 

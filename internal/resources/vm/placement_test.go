@@ -86,12 +86,12 @@ func TestSpreadSkipsNodesThatCannotHaveTheVM(t *testing.T) {
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/storage/local-lvm", byhand.Params{"nodes": "pve1,pve3"}, nil))
 	d := &device{lab.Manage(t, "proxmox_vm"), lab}
 	onLVM := block{"template": nil, "boot_order": []any{"scsi0"}, "disks": block{"scsi0": block{"storage": "local-lvm", "size_gib": 1}}}
-	d.refused(t, spread("db", merged(onLVM, block{"allowed_nodes": []any{"pve2"}})), "local-lvm")
-	d.refused(t, spread("db", block{"allowed_nodes": nil}), "allowed_nodes")
-	d.refused(t, spread("db", block{"node": "pve1"}), "cannot be specified when")
-	d.refused(t, spread("db", block{"network": block{"net0": block{"bridge": "vmbr77"}}}), `no bridge "vmbr77" on node pve3`)
+	d.wantPlanError(t, spread("db", merged(onLVM, block{"allowed_nodes": []any{"pve2"}})), "local-lvm")
+	d.wantPlanError(t, spread("db", block{"allowed_nodes": nil}), "allowed_nodes")
+	d.wantPlanError(t, spread("db", block{"node": "pve1"}), "cannot be specified when")
+	d.wantPlanError(t, spread("db", block{"network": block{"net0": block{"bridge": "vmbr77"}}}), `no bridge "vmbr77" on node pve3`)
 
-	d.try(t, spread("db", merged(onLVM, block{"allowed_nodes": []any{"pve2", "pve3", "pve9"}}))).Says(t, "Placement skips some of allowed_nodes", "pve2: ", "pve9: ")
+	d.try(t, spread("db", merged(onLVM, block{"allowed_nodes": []any{"pve2", "pve3", "pve9"}}))).WantContains(t, "Placement skips some of allowed_nodes", "pve2: ", "pve9: ")
 	if d.State["node"] != "pve3" {
 		t.Errorf("the VM is on %v", d.State["node"])
 	}
@@ -105,7 +105,7 @@ func TestRangeWithExceptions(t *testing.T) {
 	t.Parallel()
 	lab := threeNodes(t, block{"vmid_range": block{"first": 8998, "last": 9004, "except": []any{9000, 9001, 8999, 9004, 77777}}})
 	d := &device{lab.Manage(t, "proxmox_vm"), lab}
-	d.refused(t, config(block{"vmid": 8999}), "outside the range", "8998-9004 except 8999, 9000, 9001, 9004.")
+	d.wantPlanError(t, config(block{"vmid": 8999}), "outside the range", "8998-9004 except 8999, 9000, 9001, 9004.")
 	var ids []string
 	for _, name := range []string{"a", "b", "c"} {
 		vm := lab.Manage(t, "proxmox_vm")
@@ -116,8 +116,8 @@ func TestRangeWithExceptions(t *testing.T) {
 		t.Errorf("the VMs got the ids %v", ids)
 	}
 	lab.NextRun(t)
-	d.refused(t, config(block{"vmid": nil}), "3 of its 3 ids are in use")
+	d.wantPlanError(t, config(block{"vmid": nil}), "3 of its 3 ids are in use")
 
 	inside := threeNodes(t, block{"vmid_range": block{"first": 100, "last": 9199}})
-	(&device{inside.Manage(t, "proxmox_vm"), inside}).refused(t, config(block{"vmid": 103}), "Add 9000 to vmid_range.except")
+	(&device{inside.Manage(t, "proxmox_vm"), inside}).wantPlanError(t, config(block{"vmid": 103}), "Add 9000 to vmid_range.except")
 }

@@ -30,7 +30,7 @@ type vmDraft struct {
 	// replacesSystem is set if a new VM replaces one that was cloned, restored or imported.
 	replacesSystem bool
 
-	reinstalls reinstalls
+	reinstalls reinstallDecision
 	// vm is the VM being reinstalled and reinstallFrom its template, or nil. sources is the result
 	// of [diskSources], and sourcesKnown is set if that depends on no unknown value.
 	vm, reinstallFrom *guestconfig.Config
@@ -97,7 +97,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 // check verifies the plan's prerequisites against the cluster.
 func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.relocates = false
-	stands := d.checkOwnership(ctx, c)
+	stands := d.checkSourceOrChanges(ctx, c)
 	c.CheckValues(ctx)
 	if !stands || !c.CheckPlaced(ctx, d.uses()) {
 		return
@@ -110,9 +110,9 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.checkNode(ctx, c)
 }
 
-// checkOwnership checks the source of a new VM, or the changes to an existing one. It reports
+// checkSourceOrChanges checks the source of a new VM, or the changes to an existing one. It reports
 // whether the remaining checks can run.
-func (d *vmDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
+func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return false
@@ -125,7 +125,7 @@ func (d *vmDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
 		default:
 			d.checkNew(ctx, c)
 		}
-		d.checkAddressed()
+		d.checkAddressConfigured()
 		return true
 	}
 	if d.Moves() && !d.checkMove(ctx, c) {
@@ -134,7 +134,7 @@ func (d *vmDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
 	c.CheckMembership(ctx)
 	d.checkDiskRemovals(ctx, c)
 	d.checkHostDeviceOptions(c)
-	d.checkCompany(d.State.Object())
+	d.checkPrerequisites(d.State.Object())
 	return true
 }
 
@@ -147,7 +147,7 @@ func (d *vmDraft) planTemplate() {
 		d.Plan.Values["template"] = config
 	case settings.IsNull(config):
 	case d.Undecided(config) && !d.inPlace() && (!knowsTemplate(d.State) || !expectsTemplate(d.Client)):
-		d.warnUndecided(settings.At("template"), "template")
+		d.warnUnknownSource(settings.At("template"), "template")
 	default:
 		d.Plan.Values["template"] = config
 		if knowsTemplate(d.State) && !config.Equal(state) && !d.inPlace() {
@@ -156,9 +156,9 @@ func (d *vmDraft) planTemplate() {
 	}
 }
 
-// warnUndecided warns that a VM's source is unknown and may turn out to differ. The CLI aborts an
+// warnUnknownSource warns that a VM's source is unknown and may turn out to differ. The CLI aborts an
 // apply whose plan changes midway.
-func (d *vmDraft) warnUndecided(at path.Path, ignored string) {
+func (d *vmDraft) warnUnknownSource(at path.Path, ignored string) {
 	d.Diags.AddAttributeWarning(at, "The VM's source is unknown until apply, and may force its replacement",
 		"This plan keeps the VM. If the value turns out to differ from what the VM was created from, the next plan replaces the VM, "+
 			"and other changes to it fail in this apply. To plan the replacement now, use -replace. To keep the VM, set lifecycle { ignore_changes = ["+ignored+"] }.")
@@ -218,7 +218,7 @@ func (d *vmDraft) storages() map[string]path.Path {
 			wanted[own] = settings.At("storage")
 		}
 	})
-	if place := drivePlaceIn(d.Config); place.storage != "" && place.storage != heldDrive(d.State).storage {
+	if place := driveLocationIn(d.Config); place.storage != "" && place.storage != driveInState(d.State).storage {
 		wanted[place.storage] = settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveStorageName)
 	}
 	return wanted

@@ -39,7 +39,7 @@ func finished(changes o) o {
 // imports marks the guest as imported, so its state contains all its settings.
 func imports(d *vmDraft) {
 	d.Imported = true
-	d.State.Put(d.Has)
+	d.State.Put(d.Actual)
 	d.State.Values["template"] = types.Int64Value(0)
 }
 
@@ -49,7 +49,7 @@ func drafted(t *testing.T, config, state o, change func(*vmDraft)) (*vmDraft, di
 	var diags diag.Diagnostics
 	d := &vmDraft{Draft: &guests.Draft{Kind: kind, Config: documentOf(t, config), State: documentOf(t, state), Diags: &diags}}
 	if d.State.Exists() {
-		d.Has = kind.Everything(has)
+		d.Actual = kind.AllSettings(has)
 	}
 	if change != nil {
 		change(d)
@@ -222,7 +222,7 @@ func TestDraftCreates(t *testing.T) {
 	}
 }
 
-func TestDraftRefuses(t *testing.T) {
+func TestDraftRejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		config, state o
@@ -236,7 +236,7 @@ func TestDraftRefuses(t *testing.T) {
 		"a disk in a drive":                 {config: o{"name": "web", "disks": o{"scsi0": o{}, "ide2": o{"size_gib": 1}}}, want: "ide2 for a disk: it is a CD-ROM drive"},
 		"a disk without size":               {config: o{"name": "web", "disks": o{"scsi0": o{}, "scsi1": o{}}}, want: "needs a size"},
 		"another version of the TPM": {config: o{"name": "web", "tpm": o{"version": "v2.0"}}, change: func(d *vmDraft) {
-			d.Has = kind.Everything(map[string]string{"tpmstate0": "local-lvm:vm-20001-disk-2,size=4M,version=v1.2"})
+			d.Actual = kind.AllSettings(map[string]string{"tpmstate0": "local-lvm:vm-20001-disk-2,size=4M,version=v1.2"})
 		}, want: "tpm.version cannot be changed"},
 		"a burst without its base":         {config: o{"name": "web", "disks": o{"scsi0": o{"limits": o{"iops_read_max": 5}}}}, want: "iops_read_max needs iops_read"},
 		"bounds in all and apart":          {config: o{"name": "web", "disks": o{"scsi0": o{"limits": o{"mbps": 5, "mbps_write": 5}}}}, want: "mbps_write and mbps are mutually exclusive"},

@@ -54,7 +54,7 @@ func TestPoolMoves(t *testing.T) {
 		d.lab.NextRun(t)
 		d.Refresh(t)
 		d.State.Want(t, block{"pool": nil})
-		d.lab.Spoil(t, pvelab.Fault{Method: http.MethodPut, Path: "/pools", Drop: pvelab.DropAfter})
+		d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: "/pools", Drop: pvelab.DropAfter})
 		d.apply(t, pooled("two"))
 		in("two")
 
@@ -70,7 +70,7 @@ func TestPoolOfTheSameRun(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	pooled := config(block{"pool": "web"})
-	d.refused(t, pooled, `There is no pool "web"`, "pool = proxmox_pool.web.name")
+	d.wantPlanError(t, pooled, `There is no pool "web"`, "pool = proxmox_pool.web.name")
 	if plan, diagnostics := d.Plan(t, config(block{"pool": protocol.Unknown})); plan == nil {
 		t.Errorf("a pool that is not known yet is refused: %s", diagnostics)
 	}
@@ -93,8 +93,8 @@ func TestPoolOfTheSameRun(t *testing.T) {
 	}
 }
 
-// TestPoolMoveNeeds checks that the plan verifies the privileges that PVE requires on both pools.
-func TestPoolMoveNeeds(t *testing.T) {
+// TestPoolMoveNeedsPrivilegesOnBothPools checks that the plan verifies the privileges that PVE requires on both pools.
+func TestPoolMoveNeedsPrivilegesOnBothPools(t *testing.T) {
 	t.Parallel()
 	const guest = "VM.Allocate VM.Audit VM.Config.Options VM.PowerMgmt "
 	for name, test := range map[string]struct{ one, two, says string }{

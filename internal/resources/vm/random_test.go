@@ -103,13 +103,13 @@ func (r *Random) object(g *settings.Group, at string, before o) o {
 	made := o{}
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		if s.Source == settings.Structural && madeUp(at) {
+		if s.Source == settings.Structural && generatesStructuralSettings(at) {
 			if r.likely() {
 				made[s.Name] = r.value(s.Form, at+s.Name)
 			}
 			continue
 		}
-		if s.Source != settings.Configured && s.Source != settings.Required || s.Root != nil && samples[at+s.Name] == nil || !s.KnownIn(r.Version) || slices.Contains(handmade, at+s.Name) {
+		if s.Source != settings.Configured && s.Source != settings.Required || s.Root != nil && samples[at+s.Name] == nil || !s.SupportedIn(r.Version) || slices.Contains(handmade, at+s.Name) {
 			continue
 		}
 		if s.Source == settings.Required || r.likely() {
@@ -117,7 +117,7 @@ func (r *Random) object(g *settings.Group, at string, before o) o {
 		}
 	}
 	for _, sub := range g.Groups {
-		if sub == vmsettings.DisksGroup || sub == vmsettings.NetworkGroup || isRoots(sub) || slices.Contains(handmade, at+sub.Name) {
+		if sub == vmsettings.DisksGroup || sub == vmsettings.NetworkGroup || isRootOnly(sub) || slices.Contains(handmade, at+sub.Name) {
 			continue
 		}
 		if !r.likely() {
@@ -142,16 +142,16 @@ func (r *Random) object(g *settings.Group, at string, before o) o {
 	return made
 }
 
-// isRoots reports whether only root can configure a device at all.
-func isRoots(g *settings.Group) bool {
+// isRootOnly reports whether only root can configure a device at all.
+func isRootOnly(g *settings.Group) bool {
 	return slices.ContainsFunc(g.Settings, func(s settings.Setting) bool {
 		return s.Source == settings.Required && s.Root != nil
 	})
 }
 
-// madeUp reports whether a device's structural settings are generated like any other. Those of
+// generatesStructuralSettings reports whether a device's structural settings are generated like any other. Those of
 // disks have their own generator.
-func madeUp(at string) bool { return at == "efi_disk." || at == "tpm." }
+func generatesStructuralSettings(at string) bool { return at == "efi_disk." || at == "tpm." }
 
 func (r *Random) value(f settings.Form, at string) any {
 	if all := samples[at]; all != nil {
@@ -408,9 +408,9 @@ func leftSlots(config, before o, real map[string]string) []string {
 	return left
 }
 
-// TestRandomKnowsEverySetting checks that every setting is generated, because one without a sample
+// TestRandomCoversEverySetting checks that every setting is generated, because one without a sample
 // would never be tested.
-func TestRandomKnowsEverySetting(t *testing.T) {
+func TestRandomCoversEverySetting(t *testing.T) {
 	t.Parallel()
 	r := &Random{Rand: rand.New(rand.NewPCG(1, 1)), Version: proxmox.Version{Major: 9, Minor: 2}}
 	seen := map[string]bool{}

@@ -20,7 +20,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if f.Gone() {
-		f.Diags.AddWarning(kind.Describe(f.State)+" no longer exists", f.Lost())
+		f.Diags.AddWarning(kind.Describe(f.State)+" no longer exists", f.GoneReason())
 		if !leavesSeeds(ctx, f) {
 			resp.State.RemoveResource(ctx)
 			return
@@ -31,13 +31,13 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	state := f.Read(ctx)
 	if f.Importing {
-		fillImported(state, f.Look.Config)
+		fillImported(state, f.Inspection.Config)
 	}
 	state.Values["status"] = types.StringValue(shownStatus(state.Text("status"), state))
 	noteReinstall(ctx, f)
 	noteImportedPassword(ctx, f)
 	readInherited(f, state)
-	readCloudInitDrive(state, f.Look.Config)
+	readCloudInitDrive(state, f.Inspection.Config)
 	readSeed(ctx, f, state)
 	checkDrives(ctx, f, state)
 	f.Save(ctx, state)

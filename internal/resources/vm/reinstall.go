@@ -26,7 +26,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.Prepare(ctx); err != nil {
 		return err
 	}
-	config, err := a.reach(ctx)
+	config, err := a.moveToTarget(ctx)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	if a.reinstalls.wanted {
 		fresh.Source = reinstallSource(a.Plan)
 	}
-	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.Spend(), fresh.Source)
+	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
 		return fmt.Errorf("discard the disks of an unfinished reinstall: %w", err)
 	}

@@ -54,16 +54,16 @@ type reinstallNote struct {
 
 // noteReinstall saves a [reinstallNote] for the plan, which does not read the VM again.
 func noteReinstall(ctx context.Context, f *guests.Refresh) {
-	swap, inProgress := lifecycle.SwapOf(f.Look.Config)
-	if inProgress || lifecycle.HasStaged(f.Look.Config) {
-		tfbase.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Look.Config), swap.Again}, f.Diags)
+	swap, inProgress := lifecycle.SwapOf(f.Inspection.Config)
+	if inProgress || lifecycle.HasStaged(f.Inspection.Config) {
+		tfbase.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Inspection.Config), swap.Again}, f.Diags)
 	} else {
 		tfbase.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
 	}
 }
 
-// reinstalls describes whether an update reinstalls the VM. Plan and apply both derive it.
-type reinstalls struct {
+// reinstallDecision describes whether an update reinstalls the VM. Plan and apply both derive it.
+type reinstallDecision struct {
 	// wanted is set if disks are replaced, and possible if that depends on unknown values.
 	wanted, possible bool
 	// unfinished is set if an earlier run started a reinstall.
@@ -71,15 +71,15 @@ type reinstalls struct {
 	note       reinstallNote
 }
 
-func loadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) reinstalls {
+func loadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) reinstallDecision {
 	note, unfinished := tfbase.GetPrivate[reinstallNote](ctx, private, privateReinstall, diags)
-	return reinstalls{note: note, unfinished: unfinished}
+	return reinstallDecision{note: note, unfinished: unfinished}
 }
 
 // decide compares the VM's configured source with its previous one. Only a fully created VM that
 // sets reinstall is reinstalled. If its source is unknown because it was imported, only the trigger
 // causes a reinstall.
-func (r *reinstalls) decide(config, plan, state settings.Document) {
+func (r *reinstallDecision) decide(config, plan, state settings.Document) {
 	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) || !state.Provisioned() {
 		return
 	}
@@ -106,7 +106,7 @@ func (r *reinstalls) decide(config, plan, state settings.Document) {
 }
 
 // hasSwapped reports whether an earlier run already swapped in the planned disks.
-func (r *reinstalls) hasSwapped(plan settings.Document) bool {
+func (r *reinstallDecision) hasSwapped(plan settings.Document) bool {
 	return r.note.Swapped && r.note.Source == reinstallSource(plan)
 }
 
@@ -185,7 +185,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	vmid := d.State.Integer("vmid")
 	var seen bool
 	var err error
-	if d.vm, seen = d.Client.View.Seen(guestconfig.KindVM, d.State.Text("node"), vmid); !seen {
+	if d.vm, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Text("node"), vmid); !seen {
 		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Text("node"), vmid); err != nil {
 			explain.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
 			return false
@@ -242,7 +242,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	d.checkNewDisks(ctx, c, reject)
 	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
 	// a call to check that, not the plan that the apply repeats.
-	if _, refreshed := d.Client.View.Seen(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
+	if _, refreshed := d.Client.View.CachedConfig(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
 		return
 	}
 	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)
@@ -272,5 +272,5 @@ func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject f
 			d.checkImport(ctx, c, at, slot, source, given["size_gib"])
 		}
 	}
-	d.CheckDescription(note.Word())
+	d.CheckDescription(note.Encode())
 }

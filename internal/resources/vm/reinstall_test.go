@@ -142,9 +142,9 @@ func TestReinstallWithUnknownSource(t *testing.T) {
 		if len(plan.Replace) != 0 {
 			t.Errorf("it is replaced for %v", plan.Replace)
 		}
-		d.KeepsPromise(t, unknown, reinstallable(9000, "1", nil))
+		d.WantConsistentFinalPlan(t, unknown, reinstallable(9000, "1", nil))
 	}
-	d.KeepsPromise(t, reinstallable(protocol.Unknown, "1", nil), reinstallable(9001, "1", nil))
+	d.WantConsistentFinalPlan(t, reinstallable(protocol.Unknown, "1", nil), reinstallable(9001, "1", nil))
 }
 
 func TestReinstallIsRejectedInThePlan(t *testing.T) {
@@ -152,23 +152,23 @@ func TestReinstallIsRejectedInThePlan(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, reinstallable(9000, "1", block{"power": "stopped"}))
 	keep := func(slot string) block { return block{"reinstall": block{"keep": []any{slot}, "trigger": "2"}} }
-	d.refused(t, reinstallable(9000, "2", keep("scsi0")), "its system disk scsi0 is in keep")
-	d.refused(t, reinstallable(9000, "2", keep("scsi7")), "there is no disk scsi7 to keep")
-	d.refused(t, reinstallable(9000, "2", block{"node": "pve2"}), "template 9000 is on node pve1, not on pve2")
-	d.refused(t, reinstallable(9000, "2", block{"disks": block{"scsi0": block{"size_gib": 1}}}), "scsi0 is larger than configured")
-	d.refused(t, reinstallable(9099, "1", nil), "there is no guest 9099")
+	d.wantPlanError(t, reinstallable(9000, "2", keep("scsi0")), "its system disk scsi0 is in keep")
+	d.wantPlanError(t, reinstallable(9000, "2", keep("scsi7")), "there is no disk scsi7 to keep")
+	d.wantPlanError(t, reinstallable(9000, "2", block{"node": "pve2"}), "template 9000 is on node pve1, not on pve2")
+	d.wantPlanError(t, reinstallable(9000, "2", block{"disks": block{"scsi0": block{"size_gib": 1}}}), "scsi0 is larger than configured")
+	d.wantPlanError(t, reinstallable(9099, "1", nil), "there is no guest 9099")
 
 	plan, _ := d.Plan(t, reinstallable(9000, "2", nil))
 	before := d.volumesOfVM(t, "local-lvm")
 	d.snapshot(t, "s1")
-	d.refused(t, reinstallable(9000, "2", nil), "it has snapshots", "s1")
-	plan.Apply(t).Errors().Says(t, "its snapshots refer to the old disks")
+	d.wantPlanError(t, reinstallable(9000, "2", nil), "it has snapshots", "s1")
+	plan.Apply(t).Errors().WantContains(t, "its snapshots refer to the old disks")
 	if after := d.volumesOfVM(t, "local-lvm"); !slices.Equal(before, after) {
 		t.Errorf("the volumes were %v, and are %v", before, after)
 	}
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"protection": 1}))
 	d.Refresh(t)
-	d.refused(t, reinstallable(9000, "2", nil), "it is protected")
+	d.wantPlanError(t, reinstallable(9000, "2", nil), "it is protected")
 }
 
 // TestReinstallResumes fails a reinstall at each of its mutating calls, and continues with the
@@ -189,8 +189,8 @@ func TestReinstallResumes(t *testing.T) {
 				d.apply(t, reinstallable(9000, "1", nil))
 				before := d.real(t)
 				fault.Status, fault.Text = http.StatusBadRequest, "injected"
-				fix := d.lab.Spoil(t, fault)
-				d.Apply(t, reinstallable(9000, "2", nil)).Errors().Says(t, "injected")
+				fix := d.lab.InjectFault(t, fault)
+				d.Apply(t, reinstallable(9000, "2", nil)).Errors().WantContains(t, "injected")
 				fix()
 				d.LosePrivate()
 				d.Refresh(t)
@@ -218,7 +218,7 @@ func TestReinstallWhoseCopyFails(t *testing.T) {
 	before := d.real(t)
 	id, err := d.lab.Faults().AddTask(pvelab.TaskFault{Type: "qmconfig", Exit: "no space left"})
 	protocol.Must(t, err)
-	d.Apply(t, reinstallable(9000, "2", nil)).Errors().Says(t, "create the new disks", "no space left")
+	d.Apply(t, reinstallable(9000, "2", nil)).Errors().WantContains(t, "create the new disks", "no space left")
 	d.lab.Faults().Remove(id)
 	d.has(t, map[string]string{"scsi0": before["scsi0"], "description": before["description"], "sata5": ""})
 	d.WantEmpty(t, reinstallable(9000, "1", nil))
@@ -228,13 +228,13 @@ func TestReinstallWhoseCopyFails(t *testing.T) {
 // failReinstall fails a reinstall at a call, and refreshes.
 func (d *device) failReinstall(t *testing.T, config block, method, path string) {
 	t.Helper()
-	fix := d.lab.Spoil(t, pvelab.Fault{Method: method, Path: "/nodes/pve1/qemu/20000" + path, Status: http.StatusBadRequest, Text: "injected"})
-	d.Apply(t, config).Errors().Says(t, "injected")
+	fix := d.lab.InjectFault(t, pvelab.Fault{Method: method, Path: "/nodes/pve1/qemu/20000" + path, Status: http.StatusBadRequest, Text: "injected"})
+	d.Apply(t, config).Errors().WantContains(t, "injected")
 	fix()
 	d.Refresh(t)
 }
 
-func TestReinstallGivenUpTwiceReturnsToItsSource(t *testing.T) {
+func TestReinstallAbandonedTwiceReturnsToItsSource(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, reinstallable(9000, "1", nil))
@@ -276,5 +276,5 @@ func TestReinstallSeesSnapshotsWithoutAParent(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/qemu/20000/snapshot/first", nil))
 	d.Refresh(t)
 	d.has(t, map[string]string{"parent": ""})
-	d.refused(t, reinstallable(9000, "2", block{"power": "stopped"}), "it has snapshots", "second")
+	d.wantPlanError(t, reinstallable(9000, "2", block{"power": "stopped"}), "it has snapshots", "second")
 }

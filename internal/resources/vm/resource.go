@@ -38,14 +38,14 @@ func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 
 // kind describes how VMs differ from containers.
 var kind = &guests.Kind{
-	Kind:           guestconfig.KindVM,
-	NameAttribute:  "name",
-	Birthmark:      vmsettings.Birthmark,
-	Table:          vmsettings.Table,
-	Network:        vmsettings.NetworkGroup,
-	MAC:            vmsettings.NICMAC{}.Get,
-	Clones:         func(settings.Document) bool { return true },
-	Content:        "images",
-	Addresses:      findAddresses,
-	AddressSources: addressSources,
+	Kind:             guestconfig.KindVM,
+	NameAttribute:    "name",
+	FallbackIdentity: vmsettings.FallbackIdentity,
+	Table:            vmsettings.Table,
+	Network:          vmsettings.NetworkGroup,
+	MAC:              vmsettings.NICMAC{}.Get,
+	Clones:           func(settings.Document) bool { return true },
+	Content:          "images",
+	Addresses:        findAddresses,
+	AddressSources:   addressSources,
 }

@@ -18,15 +18,15 @@ func TestAttach(t *testing.T) {
 		disks["scsi0"] = block{}
 		return config(block{"power": nil, "disks": disks})
 	}
-	d.refused(t, with(block{"scsi1": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "It has no unused volumes")
+	d.wantPlanError(t, with(block{"scsi1": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "It has no unused volumes")
 	d.apply(t, with(block{"scsi1": block{"size_gib": 1, "storage": "local-lvm"}}))
 	d.awaitBoot(t)
 	d.apply(t, with(block{}))
 	const volume = "local-lvm:vm-20000-disk-0"
 	d.has(t, map[string]string{"scsi1": "", "unused0": volume})
-	d.refused(t, with(block{"scsi2": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "Its unused volumes are: "+volume)
-	d.refused(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "Cannot change size_gib of scsi2 while attaching", "change it afterwards")
-	d.refused(t, config(block{"power": nil, "disks": block{"scsi0": block{"attach": volume}}}), "scsi0 has a volume already")
+	d.wantPlanError(t, with(block{"scsi2": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "Its unused volumes are: "+volume)
+	d.wantPlanError(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "Cannot change size_gib of scsi2 while attaching", "change it afterwards")
+	d.wantPlanError(t, config(block{"power": nil, "disks": block{"scsi0": block{"attach": volume}}}), "scsi0 has a volume already")
 
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "ssd": true}}))
 	d.has(t, map[string]string{"scsi2": volume + ",size=1G,ssd=1", "unused0": ""})
@@ -38,9 +38,9 @@ func TestAttach(t *testing.T) {
 	}
 }
 
-// TestPendingOnlyDisks checks that a manually added disk counts as unknown even while it is only
+// TestPendingDiskBlocksDestroy checks that a manually added disk counts as unknown even while it is only
 // pending.
-func TestPendingOnlyDisks(t *testing.T) {
+func TestPendingDiskBlocksDestroy(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"power": nil}))
@@ -84,19 +84,19 @@ func TestDisksOfARunningVM(t *testing.T) {
 	if again := d.uptimeTask(t); again != started {
 		t.Errorf("the VM was started again: %s, then %s", started, again)
 	}
-	d.refused(t, config(block{"power": nil, "disks": block{}, "cpu": block{"cores": 2}}), "scsi0 cannot be removed")
+	d.wantPlanError(t, config(block{"power": nil, "disks": block{}, "cpu": block{"cores": 2}}), "scsi0 cannot be removed")
 }
 
-// TestRestartOfWhatWasStartedByHand checks that a manually started VM is restarted for pending
+// TestManuallyStartedVMIsRestarted checks that a manually started VM is restarted for pending
 // changes, although power is configured as stopped and not enforced.
-func TestRestartOfWhatWasStartedByHand(t *testing.T) {
+func TestManuallyStartedVMIsRestarted(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"reboot": "auto"}))
 	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "start"))
 	d.lab.NextRun(t)
 	d.Refresh(t)
-	protocol.Must(t, d.settles(t, config(block{"reboot": "auto", "cpu": block{"cores": 3}})))
+	protocol.Must(t, d.applyWithoutErrors(t, config(block{"reboot": "auto", "cpu": block{"cores": 3}})))
 	d.Refresh(t)
 	if waits := fmt.Sprint(d.State["reboot_required"]); waits != "[]" || d.State["status"] != "running" {
 		t.Errorf("the VM is %v, and waiting is %s", d.State["status"], waits)
@@ -117,7 +117,7 @@ func TestDevicesThatCannotBeRemoved(t *testing.T) {
 		return config(changed)
 	}
 	drive := block{"ide2": block{"volume_id": "none"}}
-	d.refused(t, with(block{"cdrom": drive}), "ide2 is the cloud-init drive and cannot be removed", "use seed instead")
+	d.wantPlanError(t, with(block{"cdrom": drive}), "ide2 is the cloud-init drive and cannot be removed", "use seed instead")
 	d.apply(t, config(all))
 	for _, refusal := range []struct {
 		changes block
@@ -128,7 +128,7 @@ func TestDevicesThatCannotBeRemoved(t *testing.T) {
 		{block{"network": nil}, []string{"net0 cannot be removed"}},
 		{block{"cdrom": drive}, []string{"ide2 is the cloud-init drive and cannot be removed", "use seed instead"}},
 	} {
-		d.refused(t, with(refusal.changes), refusal.words...)
+		d.wantPlanError(t, with(refusal.changes), refusal.words...)
 	}
 	// A setting that is no longer configured removes no device, and blocks none of the other
 	// changes.
@@ -221,9 +221,9 @@ func TestRejectedChangeIsReverted(t *testing.T) {
 	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,size=1G", "boot": "order=scsi0;scsi1"})
 }
 
-// TestOffWhereUnknown checks that a disabled option is omitted on a bus that lacks it: PVE rejects
+// TestDisabledOptionIsOmittedOnUnsupportedBus checks that a disabled option is omitted on a bus that lacks it: PVE rejects
 // even ssd=0 for a virtio disk.
-func TestOffWhereUnknown(t *testing.T) {
+func TestDisabledOptionIsOmittedOnUnsupportedBus(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"disks": block{"scsi0": block{}, "virtio0": block{"size_gib": 1, "storage": "local-lvm", "ssd": false}}}))

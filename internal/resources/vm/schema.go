@@ -21,9 +21,9 @@ import (
 // settings.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := vmsettings.Table.Attributes()
-	maps.Copy(attributes, guests.Attributes(guests.Words{
-		Kind: "VM", Made: "created, configured, started and waited for", MadeOn: "the provider's `defaults.node`, else the template's node",
-		Moves: "live if possible, together with its local volumes",
+	maps.Copy(attributes, guests.Attributes(guests.SchemaTexts{
+		Kind: "VM", ProvisioningSteps: "created, configured, started and waited for", DefaultNode: "the provider's `defaults.node`, else the template's node",
+		Migration: "live if possible, together with its local volumes",
 	}))
 	maps.Copy(attributes, placeAttributes())
 	maps.Copy(attributes, reportedAttributes())

@@ -8,9 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestSecretsAreKeptNowhere checks that write-only values reach the guest, and appear in no plan or
+// TestSecretsAreNotStored checks that write-only values reach the guest, and appear in no plan or
 // state after a create, update, read or failure.
-func TestSecretsAreKeptNowhere(t *testing.T) {
+func TestSecretsAreNotStored(t *testing.T) {
 	t.Parallel()
 	const password = "correct-horse-7-battery"
 	d := newDevice(t, "9.2")

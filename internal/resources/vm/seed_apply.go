@@ -24,8 +24,8 @@ type seedWork struct {
 	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
 	wanted *seedModel
 	note   seedNote
-	// heldSlot is the seed's drive in the state, or "".
-	heldSlot string
+	// stateSlot is the seed's drive in the state, or "".
+	stateSlot string
 	// macs are the MAC addresses that the seed assigns to network devices that do not exist yet.
 	macs map[string]string
 }
@@ -33,7 +33,7 @@ type seedWork struct {
 // placeSeed uploads the planned image before the guest's configuration refers to it.
 func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) error {
 	held, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
-	a.seed.heldSlot = held.Slot.ValueString()
+	a.seed.stateSlot = held.Slot.ValueString()
 	wanted, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags)
 	if !ok {
 		a.seed.note.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
@@ -57,7 +57,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 		return fmt.Errorf("build the seed: %w", err)
 	}
 	name := seedconfig.Name{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
-	wanted.Settle(name, made.InstanceID, made.Size())
+	wanted.SetImage(name, made.InstanceID, made.Size())
 	a.retireSeed(ctx, seedImage{a.Guest.Node, name.String()})
 	a.seed.note.CTime = 0
 	stored, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, made)
@@ -71,7 +71,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 // retireSeed records that a new image replaces the one in the state. The new image is listed for
 // deletion too, because a failure before the state is written would leave it behind.
 func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
-	old, exists := heldSeed(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
+	old, exists := seedInState(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
 	note := &a.seed.note
 	note.Outdated = slices.DeleteFunc(note.Outdated, func(each seedImage) bool { return each == fresh || each == old })
 	if exists && old != fresh {
@@ -130,7 +130,7 @@ func newMAC() string {
 // attachSeed inserts the seed into its drive, and ejects one that is no longer wanted. real
 // contains the current values, and now the desired ones.
 func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
-	slot := a.seed.heldSlot
+	slot := a.seed.stateSlot
 	if now[slot] == real[slot] && a.isOwnSeed(mediumIn(real[slot])) {
 		now[slot] = vmsettings.EmptyDrive
 	}
@@ -171,7 +171,7 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 		return
 	}
 	a.seed.note.Outdated = slices.DeleteFunc(a.seed.note.Outdated, func(each seedImage) bool {
-		if named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0; named && a.sees(ctx, each) {
+		if named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0; named && a.canAccessSeed(ctx, each) {
 			return false
 		}
 		users, err := otherUsers(ctx, a.Client, each)
@@ -183,9 +183,9 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 	})
 }
 
-// sees reports whether an image is accessible on the guest's node. The same volume ID on the
+// canAccessSeed reports whether an image is accessible on the guest's node. The same volume ID on the
 // guest's previous node is a different file, unless the storage is shared.
-func (a *vmApply) sees(ctx context.Context, held seedImage) bool {
+func (a *vmApply) canAccessSeed(ctx context.Context, held seedImage) bool {
 	if held.Node == a.Latest.Node {
 		return true
 	}
@@ -220,7 +220,7 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 	if !ok {
 		return
 	}
-	planned.Lose()
+	planned.ClearImage()
 	for _, each := range []*types.String{&planned.InstanceID, &planned.Slot} {
 		if each.IsUnknown() {
 			*each = types.StringNull()
@@ -232,17 +232,17 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 // restoreTimeout limits reinserting a seed, which is done even after the update has timed out.
 const restoreTimeout = 20 * time.Second
 
-// reach moves the VM to its pool and node. If that fails, it reinserts a seed that was ejected for
+// moveToTarget moves the VM to its pool and node. If that fails, it reinserts a seed that was ejected for
 // the migration.
-func (a *vmApply) reach(ctx context.Context) (*guestconfig.Config, error) {
+func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
 	if !a.Moves() {
-		return a.Reach(ctx, a.landing())
+		return a.Relocate(ctx, a.migrationStorage())
 	}
 	ejected, err := a.ejectSeed(ctx)
 	source := a.Guest.Node
 	var config *guestconfig.Config
 	if err == nil {
-		config, err = a.Reach(ctx, a.landing())
+		config, err = a.Relocate(ctx, a.migrationStorage())
 	}
 	if err != nil && len(ejected) > 0 {
 		a.restoreSeed(ctx, source, ejected)

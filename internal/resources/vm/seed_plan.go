@@ -30,8 +30,8 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	held, _ := seedOf(ctx, d.State.Values["seed"], d.Diags)
 	c := d.seedContext(given)
 	planned, err := seedconfig.Draft{
-		Config: given.Model, State: held.Model, There: held.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(held.Storage),
-		WasGiven: d.seed.Given, Context: c, SameContext: c != nil && given.UsesSecrets() && !d.Differs("name") && !d.MACsChange(),
+		Config: given.Model, State: held.Model, Exists: held.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(held.Storage),
+		HadInstanceID: d.seed.Given, Context: c, SameContext: c != nil && given.UsesSecrets() && !d.Differs("name") && !d.MACsChange(),
 	}.Plan(ctx)
 	if err != nil {
 		d.Diags.AddAttributeError(settings.At("seed"), "Cannot build the seed", err.Error())

@@ -24,7 +24,7 @@ import (
 // readSeed checks that the seed is in its drive and on the guest's node. If it is not, the next
 // apply recreates it.
 func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
-	values := guests.Wanted(f.Look.Config)
+	values := guests.EffectiveValues(f.Inspection.Config)
 	held, ok := seedOf(ctx, state.Values["seed"], f.Diags)
 	if !ok && f.Importing {
 		findSeed(ctx, f, state, values)
@@ -34,15 +34,15 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	if !ok || volid == "" {
 		return
 	}
-	image, err := seedconfig.Look(ctx, f.Client, f.Look.Node, volid)
+	image, err := seedconfig.Lookup(ctx, f.Client, f.Inspection.Node, volid)
 	size, ctime := int64(image.Size), int64(image.CTime)
 	note, problem := loadSeedNote(ctx, f.Private, f.Diags), ""
-	unmoved := note.Node == f.Look.Node && note.CTime != 0
+	unmoved := note.Node == f.Inspection.Node && note.CTime != 0
 	switch {
 	case err != nil:
 		explain.AddWarning(f.Diags, "read the seed "+volid+"; its last known state is kept", err)
-	case size == 0 && note.Node != "" && note.Node != f.Look.Node:
-		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", note.Node, f.Look.Node)
+	case size == 0 && note.Node != "" && note.Node != f.Inspection.Node:
+		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", note.Node, f.Inspection.Node)
 	case size == 0:
 		problem = "The seed " + volid + " was deleted"
 	case size != held.Size.ValueInt64(), unmoved && ctime != note.CTime:
@@ -54,19 +54,19 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		if size != 0 && !unmoved {
 			// On a shared storage, the image is available on the guest's current node. The node
 			// that it was uploaded to may be down when it has to be deleted.
-			note.Node, note.CTime = f.Look.Node, ctime
+			note.Node, note.CTime = f.Inspection.Node, ctime
 			tfbase.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
 		}
 		return
 	}
 	f.Diags.AddWarning(problem, "The next apply restores it.")
 	// The image is dropped from the state but may still exist, so list it for deletion.
-	lost := seedImage{cmp.Or(note.Node, f.Look.Node), volid}
+	lost := seedImage{cmp.Or(note.Node, f.Inspection.Node), volid}
 	if !slices.Contains(note.Outdated, lost) {
 		note.Outdated = append(note.Outdated, lost)
 		tfbase.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
 	}
-	held.Lose()
+	held.ClearImage()
 	state.Values["seed"] = seedValue(ctx, state, held, f.Diags)
 }
 
@@ -79,11 +79,11 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 		if volid == "" || volid == vmsettings.NoMedium {
 			continue
 		}
-		size, err := seedconfig.Size(ctx, f.Client, f.Look.Node, volid)
+		size, err := seedconfig.Size(ctx, f.Client, f.Inspection.Node, volid)
 		if err != nil || size != 0 {
 			continue // Do not warn if the check fails.
 		}
-		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), fmt.Sprintf("%s is not on node %s", volid, f.Look.Node),
+		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), fmt.Sprintf("%s is not on node %s", volid, f.Inspection.Node),
 			kind.Describe(state)+" refers to it and cannot start there. It was deleted, or the VM was migrated: "+
 				"an image on a storage that is not shared has to be on the VM's own node.")
 	}
@@ -97,13 +97,13 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 		if !ok || name.UID != f.Guest.UID {
 			continue
 		}
-		size, err := seedconfig.Size(ctx, f.Client, f.Look.Node, name.String())
+		size, err := seedconfig.Size(ctx, f.Client, f.Inspection.Node, name.String())
 		if err != nil || size == 0 {
 			continue
 		}
 		found := seedModel{Model: seedconfig.NullModel(seedType(state)), Slot: types.StringValue(slot)}
 		found.Storage = types.StringValue(name.Storage)
-		found.Settle(name, "", size)
+		found.SetImage(name, "", size)
 		state.Values["seed"] = seedValue(ctx, state, found, f.Diags)
 		drives := settings.Entries(state.Values[vmsettings.CDROMGroup.Name])
 		delete(drives, slot)
@@ -115,9 +115,9 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 	}
 }
 
-// heldSeed returns the image in a state. It is on the guest's node, unless the private state names
+// seedInState returns the image in a state. It is on the guest's node, unless the private state names
 // another.
-func heldSeed(ctx context.Context, state settings.Document, node string, note seedNote, diags *diag.Diagnostics) (seedImage, bool) {
+func seedInState(ctx context.Context, state settings.Document, node string, note seedNote, diags *diag.Diagnostics) (seedImage, bool) {
 	held, ok := seedOf(ctx, state.Values["seed"], diags)
 	return seedImage{cmp.Or(note.Node, node), held.VolumeID.ValueString()}, ok && held.VolumeID.ValueString() != ""
 }
@@ -125,7 +125,7 @@ func heldSeed(ctx context.Context, state settings.Document, node string, note se
 // seedsOf returns the images of the guest in a state: the one in its drive, and those that were
 // replaced.
 func seedsOf(ctx context.Context, state settings.Document, node string, note seedNote, diags *diag.Diagnostics) []seedImage {
-	held, ok := heldSeed(ctx, state, node, note, diags)
+	held, ok := seedInState(ctx, state, node, note, diags)
 	if !ok || slices.Contains(note.Outdated, held) {
 		return note.Outdated
 	}
@@ -136,7 +136,7 @@ func seedsOf(ctx context.Context, state settings.Document, node string, note see
 // the guest, it fails with an error that names that VM.
 func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, note seedNote, diags *diag.Diagnostics) {
 	known := seedsOf(ctx, state, state.Text("node"), note, diags)
-	for _, each := range append(known, straysOf(ctx, client, state, known, diags)...) {
+	for _, each := range append(known, orphanedSeeds(ctx, client, state, known, diags)...) {
 		users, err := otherUsers(ctx, client, each)
 		if err == nil && len(users) > 0 {
 			seedconfig.AddInUse(diags, each.VolID, users)
@@ -149,10 +149,10 @@ func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Doc
 	}
 }
 
-// straysOf returns the guest's images that no state records. They come from a run that was killed
+// orphanedSeeds returns the guest's images that no state records. They come from a run that was killed
 // before it saved its upload, or from a tainted guest, whose private state the CLI does not pass to
 // the destroy. Their names contain the guest's uid.
-func straysOf(ctx context.Context, client *proxmox.Client, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedImage {
+func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedImage {
 	var strays []seedImage
 	for _, place := range seedPlaces(ctx, state, known, diags) {
 		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
@@ -191,7 +191,7 @@ func seedPlaces(ctx context.Context, state settings.Document, known []seedImage,
 // is not meant for any other VM, so VMs on an unreachable node are ignored.
 func otherUsers(ctx context.Context, client *proxmox.Client, held seedImage) ([]proxmox.VolumeUser, error) {
 	users, err := seedconfig.Users(ctx, client, held.Node, held.VolID)
-	if proxmox.IsUnasked(err) {
+	if proxmox.IsUncheckedVMs(err) {
 		err = nil
 	}
 	return users, err
@@ -202,8 +202,8 @@ func otherUsers(ctx context.Context, client *proxmox.Client, held seedImage) ([]
 // that the guest still uses under its new owner does not count.
 func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
 	known := seedsOf(ctx, f.State, f.State.Text("node"), loadSeedNote(ctx, f.Private, f.Diags), f.Diags)
-	left := slices.DeleteFunc(append(known, straysOf(ctx, f.Client, f.State, known, f.Diags)...), func(each seedImage) bool {
-		if f.Look.Config != nil && f.Look.Config.SlotOf(each.VolID) != "" {
+	left := slices.DeleteFunc(append(known, orphanedSeeds(ctx, f.Client, f.State, known, f.Diags)...), func(each seedImage) bool {
+		if f.Inspection.Config != nil && f.Inspection.Config.SlotOf(each.VolID) != "" {
 			return true
 		}
 		_, exists, err := f.Client.Storage.Volume(ctx, each.Node, each.VolID)

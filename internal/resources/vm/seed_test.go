@@ -137,9 +137,9 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 	}
 }
 
-// TestSeedOfACopy checks that an image that a copy of the VM uses is not deleted when the VM gets a
+// TestSeedUsedByACopyIsKept checks that an image that a copy of the VM uses is not deleted when the VM gets a
 // new one.
-func TestSeedOfACopy(t *testing.T) {
+func TestSeedUsedByACopyIsKept(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, seeded(nil, nil))
@@ -154,9 +154,9 @@ func TestSeedOfACopy(t *testing.T) {
 	wantImages(t, d.lab)
 }
 
-// TestSeedOutOfItsDrive checks that a manually ejected image is still deleted with the VM, and is
+// TestEjectedSeedIsReinsertedOrDeleted checks that a manually ejected image is still deleted with the VM, and is
 // reinserted by an apply.
-func TestSeedOutOfItsDrive(t *testing.T) {
+func TestEjectedSeedIsReinsertedOrDeleted(t *testing.T) {
 	t.Parallel()
 	for name, back := range map[string]bool{"destroyed": false, "put back, then destroyed": true} {
 		t.Run(name, func(t *testing.T) {
@@ -181,9 +181,9 @@ func TestSeedOutOfItsDrive(t *testing.T) {
 	}
 }
 
-// TestSeedReplacedByHand checks that a manually replaced image is detected, even if it has the same
+// TestManuallyReplacedSeedIsDetected checks that a manually replaced image is detected, even if it has the same
 // size.
-func TestSeedReplacedByHand(t *testing.T) {
+func TestManuallyReplacedSeedIsDetected(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, seeded(nil, nil))
@@ -237,9 +237,9 @@ func TestSeedOfALostVM(t *testing.T) {
 	wantImages(t, d.lab)
 }
 
-// TestSeedBesideANodeThatIsAway checks that a VM's own seed, which is not meant for other VMs, is
+// TestSeedIsDeletedWhileANodeIsOffline checks that a VM's own seed, which is not meant for other VMs, is
 // deleted with it even if some VMs cannot be checked.
-func TestSeedBesideANodeThatIsAway(t *testing.T) {
+func TestSeedIsDeletedWhileANodeIsOffline(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve2", 300, byhand.Params{"memory": "64"}))
@@ -254,8 +254,8 @@ func TestSeedBesideANodeThatIsAway(t *testing.T) {
 	}
 }
 
-// TestSeedThatIsHeld checks that a running VM keeps its seed if the eject fails.
-func TestSeedThatIsHeld(t *testing.T) {
+// TestSeedIsKeptIfEjectFails checks that a running VM keeps its seed if the eject fails.
+func TestSeedIsKeptIfEjectFails(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	running := block{"power": nil}
@@ -278,9 +278,9 @@ func TestSeedThatIsHeld(t *testing.T) {
 	wantImages(t, d.lab)
 }
 
-// TestSharedSeedThatIsHeld is the same for a standalone seed. It is ejected from a running VM's
+// TestSharedSeedIsEjectedBeforeDeletion is the same for a standalone seed. It is ejected from a running VM's
 // drive, and if that fails, the error names the VM.
-func TestSharedSeedThatIsHeld(t *testing.T) {
+func TestSharedSeedIsEjectedBeforeDeletion(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		// slot is the drive: either one that the template has, or one that is pending until the
@@ -367,7 +367,7 @@ func TestSeedParts(t *testing.T) {
 		"interfaces":                      {"network_config": network, "interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}},
 		"network_config_wo_version":       {"network_config_wo": network},
 	} {
-		d.refused(t, seeded(seed, running), words)
+		d.wantPlanError(t, seeded(seed, running), words)
 	}
 }
 
@@ -388,9 +388,9 @@ func TestSeedLimit(t *testing.T) {
 	d := newDevice(t, "9.2")
 	half := script + strings.Repeat("#", 16<<20)
 	both := block{"user_data": half, "vendor_data_wo": half, "vendor_data_wo_version": 1}
-	d.refused(t, seeded(both, nil), "Cannot build the seed", "33554452 bytes together", "33554432")
+	d.wantPlanError(t, seeded(both, nil), "Cannot build the seed", "33554452 bytes together", "33554432")
 	both["meta_data"] = protocol.Unknown
-	d.refused(t, seeded(both, nil), "33554452 bytes together")
+	d.wantPlanError(t, seeded(both, nil), "33554452 bytes together")
 }
 
 // TestImportedSeedHidesCloudInit checks that an import does not set both, which would make a

@@ -17,7 +17,7 @@ func TestOddSpellings(t *testing.T) {
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", protocol.Object{
 		"vmid_range": protocol.Object{"first": 20000, "last": 29999}, "defaults": protocol.Object{"bridge": "vmbr0"},
 	})
-	lab.ByRoot(t)
+	lab.LoginAsRoot(t)
 	base := protocol.Object{"name": "odd", "template": 9000, "power": "stopped"}
 	spelling.Try(t, workers, func() *protocol.Resource { return lab.Manage(t, "proxmox_vm") }, base, spelling.Cases(vm.Table, oddSamples()))
 }

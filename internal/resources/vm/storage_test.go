@@ -35,12 +35,12 @@ func TestFormatThatTheStorageLacks(t *testing.T) {
 			storage := d.lab.DiskStorage(kind)
 			d.lab.NextRun(t)
 			says := "Storage " + storage + " does not support the format qcow2"
-			d.refused(t, config(block{"storage": storage, "disks": block{"scsi0": block{"format": "qcow2"}}}), says, "supports raw")
-			d.refused(t, config(block{"disks": block{"scsi1": merged(qcow2On(storage), block{"size_gib": 1})}}), says)
-			d.refused(t, block{"name": "new", "node": "pve1", "disks": block{"scsi0": merged(qcow2On(storage), block{"import_from": cloudImage})}}, says)
+			d.wantPlanError(t, config(block{"storage": storage, "disks": block{"scsi0": block{"format": "qcow2"}}}), says, "supports raw")
+			d.wantPlanError(t, config(block{"disks": block{"scsi1": merged(qcow2On(storage), block{"size_gib": 1})}}), says)
+			d.wantPlanError(t, block{"name": "new", "node": "pve1", "disks": block{"scsi0": merged(qcow2On(storage), block{"import_from": cloudImage})}}, says)
 		}
 		d.apply(t, config(block{"disks": block{"scsi0": qcow2On("shared-nfs")}}))
-		d.refused(t, config(block{"disks": block{"scsi0": qcow2On("local-lvm")}}), "does not support the format qcow2")
+		d.wantPlanError(t, config(block{"disks": block{"scsi0": qcow2On("local-lvm")}}), "does not support the format qcow2")
 	})
 }
 
@@ -54,7 +54,7 @@ func TestMoveIsComparedWithTheRequest(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	d.HandTo(d.lab.Server)
-	plan.Apply(t).Errors().Says(t, "does not support the format qcow2", "created raw instead")
+	plan.Apply(t).Errors().WantContains(t, "does not support the format qcow2", "created raw instead")
 }
 
 func TestSizeThatLVMRoundsUp(t *testing.T) {
@@ -68,7 +68,7 @@ func TestSizeThatLVMRoundsUp(t *testing.T) {
 	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,backup=0,size=2252M"})
 	d.apply(t, with(2250, true))
 	d.apply(t, with(2301, true))
-	d.refused(t, with(2290, true), "larger than configured")
+	d.wantPlanError(t, with(2290, true), "larger than configured")
 }
 
 func TestVolumesAreCreatedAndDeletedInTasks(t *testing.T) {
@@ -100,7 +100,7 @@ func TestMoveThatWouldEndReplication(t *testing.T) {
 				protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/replication", byhand.Params{"id": "20000-0", "target": "pve2", "type": "local"}, nil))
 				d.lab.NextRun(t)
 			}
-			d.refused(t, on(block{"storage": "local-lvm"}, replication), "Volumes on local-lvm cannot be replicated")
+			d.wantPlanError(t, on(block{"storage": "local-lvm"}, replication), "Volumes on local-lvm cannot be replicated")
 			_, diagnostics := d.Plan(t, on(block{"storage": "shared-nfs"}, replication))
 			diagnostics.Single(t, "Volumes on a shared storage are not replicated")
 			d.apply(t, on(block{"storage": "local-lvm", "replicate": false}, replication))
@@ -133,7 +133,7 @@ func TestMigrationWithSnapshots(t *testing.T) {
 			d.apply(t, on("pve1"))
 			d.snapshot(t, "s1")
 			if test.rejected != "" {
-				d.refused(t, on(test.target), "Cannot migrate the VM from pve1 to "+test.target, test.rejected)
+				d.wantPlanError(t, on(test.target), "Cannot migrate the VM from pve1 to "+test.target, test.rejected)
 			} else if errors := d.Apply(t, on(test.target)).Errors(); len(errors) != 0 || d.State["node"] != test.target {
 				t.Errorf("the VM is on %v: %s", d.State["node"], errors)
 			}
@@ -147,7 +147,7 @@ func TestMoveOfADiskInASnapshot(t *testing.T) {
 	d.apply(t, config(block{"storage": "local-lvm"}))
 	d.snapshot(t, "s1")
 	with := func(disks block) block { return config(block{"storage": "local-lvm", "disks": disks}) }
-	d.refused(t, with(block{"scsi0": block{"storage": "shared-nfs"}}), "Cannot move scsi0 of VM 20000: a snapshot refers to the volume", "s1")
+	d.wantPlanError(t, with(block{"scsi0": block{"storage": "shared-nfs"}}), "Cannot move scsi0 of VM 20000: a snapshot refers to the volume", "s1")
 	d.apply(t, with(block{"scsi1": block{"size_gib": 1}}))
 	d.apply(t, with(block{"scsi1": block{"size_gib": 1, "storage": "shared-nfs"}}))
 }
@@ -167,7 +167,7 @@ func TestMovesThatNeedAStoppedVM(t *testing.T) {
 			d := newDevice(t, test.version)
 			target := d.lab.DiskStorage(test.target)
 			d.apply(t, config(merged(test.on("local-lvm"), block{"power": "running"})))
-			d.refused(t, config(merged(test.on(target), block{"power": "running", "reboot": "auto"})), "while VM 20000 is running", test.says)
+			d.wantPlanError(t, config(merged(test.on(target), block{"power": "running", "reboot": "auto"})), "while VM 20000 is running", test.says)
 			d.apply(t, config(test.on(target)))
 		})
 	}
@@ -198,12 +198,12 @@ func TestLeftoverCloudInitVolume(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/storage/local-lvm/content",
 		byhand.Params{"vmid": 20000, "filename": "vm-20000-cloudinit", "size": "4M"}, nil))
 	errors := d.Apply(t, config(block{"storage": "local-lvm"})).Errors()
-	errors.Says(t, "no guest has VMID 20000, but a leftover volume does", "pvesm free")
-	if errors.Mention("is taken") {
+	errors.WantContains(t, "no guest has VMID 20000, but a leftover volume does", "pvesm free")
+	if errors.Contains("is taken") {
 		t.Errorf("the id is reported as taken: %s", errors)
 	}
 	d.lab.NextRun(t)
-	d.Apply(t, config(block{"storage": "local-lvm", "vmid": nil})).Warnings().Says(t, "a leftover volume")
+	d.Apply(t, config(block{"storage": "local-lvm", "vmid": nil})).Warnings().WantContains(t, "a leftover volume")
 	d.State.Want(t, block{"vmid": 20001.0})
 }
 
@@ -217,8 +217,8 @@ func TestTemplateWithPassthroughDevices(t *testing.T) {
 	}
 	template(9500, "0000:01:00.0")
 	template(9501, "mapping=gpu")
-	d.refused(t, config(block{"template": 9500}), "Only root@pam can clone template 9500", "hostpci0")
+	d.wantPlanError(t, config(block{"template": 9500}), "Only root@pam can clone template 9500", "hostpci0")
 	d.lab.Restrict(t, map[string]string{"/": "VM.Audit VM.Allocate VM.Clone VM.Config.Options VM.Config.CPU VM.Config.Memory VM.Config.Disk VM.Config.Network " +
 		"VM.PowerMgmt Datastore.Audit Datastore.AllocateSpace SDN.Use Sys.Audit"})
-	d.refused(t, config(block{"template": 9501}), "Mapping.Use", "/mapping/pci/gpu")
+	d.wantPlanError(t, config(block{"template": 9501}), "Mapping.Use", "/mapping/pci/gpu")
 }

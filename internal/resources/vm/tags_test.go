@@ -12,8 +12,8 @@ import (
 
 const clusterOptions = "/cluster/options"
 
-// TestTagsOfAnyCase checks that the cluster's lowercasing of tags causes no diff.
-func TestTagsOfAnyCase(t *testing.T) {
+// TestTagCaseCausesNoDiff checks that the cluster's lowercasing of tags causes no diff.
+func TestTagCaseCausesNoDiff(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		d := newDevice(t, version)

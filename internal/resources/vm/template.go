@@ -53,7 +53,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 		if err != nil {
 			return err
 		}
-		if err := a.Take(lifecycle.CreateVM(ctx, a.Client, spec)); err != nil {
+		if err := a.RecordCreated(lifecycle.CreateVM(ctx, a.Client, spec)); err != nil {
 			return err
 		}
 		return a.finishTemplate(ctx)
@@ -75,7 +75,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
 	guest := templateKind.GuestOf(ctx, state, req.Private, diags)
 	look, err := client.Inspect(ctx, guest)
@@ -98,7 +98,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if look.Ownership == proxmox.Ours && !look.Config.Template() {
 		diags.AddWarning(templateKind.Describe(state)+" is no longer a template", "It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
-	reader := &settings.Reader{Values: guests.Wanted(look.Config), Purpose: settings.Refreshing}
+	reader := &settings.Reader{Values: guests.EffectiveValues(look.Config), Purpose: settings.Refreshing}
 	if settings.IsNull(state.Values["name"]) {
 		reader.Purpose = settings.Importing
 		state.Values[settings.AppliedName] = settings.Applied{}.Value(templateKind.Attached(reader.Values)) // The attached volumes are imported with the template.
@@ -107,7 +107,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	state.Values["node"], state.Values["uid"] = types.StringValue(look.Node), types.StringValue(guest.UID)
 	state.Values["provisioned"] = types.BoolValue(look.Ownership != proxmox.Unfinished)
 	state.Save(ctx, &resp.State.Raw, diags)
-	guests.SaveBirth(ctx, resp.Private, look.Config, diags)
+	guests.SaveFallbackIdentity(ctx, resp.Private, look.Config, diags)
 }
 
 // Update changes settings other than the volumes, on which a template's clones depend. It also
@@ -135,14 +135,14 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // template. It then writes the remaining settings, such as the tags of a template in a pool. The
 // same write marks the template as finished in its marker.
 func (a *vmApply) finishTemplate(ctx context.Context) error {
-	config, err := a.Reach(ctx, "")
+	config, err := a.Relocate(ctx, "")
 	if err != nil {
 		return err
 	}
 	if err := a.Grow(ctx, config, a.sizes()); err != nil {
 		return err
 	}
-	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.Spend(), a.Progress(ctx)); err != nil {
+	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.TakePermission(), a.Progress(ctx)); err != nil {
 		return err
 	}
 	compare := func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -201,11 +201,11 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Put((&settings.Reader{Purpose: settings.Settling}).Object(templateTable, "", a.Plan.Object()))
 	state.Values["vmid"], state.Values["uid"] = types.Int64Value(int64(a.Guest.VMID)), types.StringValue(a.Guest.UID)
 	state.Values["provisioned"] = types.BoolValue(finished)
-	guests.Settle(state, "node", a.Guest.Node)
+	guests.SetIfUnknown(state, "node", a.Guest.Node)
 	if state.Values[settings.AppliedName].IsUnknown() {
-		state.Values[settings.AppliedName] = templateTable.Given(a.Config).Value(templateVolumes(a.Config))
+		state.Values[settings.AppliedName] = templateTable.ConfiguredPaths(a.Config).Value(templateVolumes(a.Config))
 	}
-	state.SetNull()
+	state.SetUnknownsNull()
 	state.Save(ctx, into, a.Diags)
 	guests.SaveIdentity(ctx, identity, state, a.Diags)
 	a.SavePrivate(ctx)

@@ -29,14 +29,14 @@ func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d := &vmDraft{Draft: begun}
 	d.fillTemplate(ctx)
 	d.WarnReplacedImages()
-	r.planSuccession(ctx, d)
+	r.planTemplateReplacement(ctx, d)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
 	if d.Changes() && len(d.Replaces) == 0 {
 		d.CheckTexts()
 		d.checkHardware()
 		d.checkCloudInitDrive()
 		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
-			d.checkTemplateOfOurs(ctx, c)
+			d.checkManagedTemplate(ctx, c)
 		}
 	}
 	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
@@ -71,25 +71,25 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 	if d.Creates() {
-		d.Has = templateKind.Everything(map[string]string{controllerKey: newController})
+		d.Actual = templateKind.AllSettings(map[string]string{controllerKey: newController})
 		return
 	}
-	d.Look(ctx)
-	if !d.Imported && drivePlaceIn(d.Plan).differsFrom(drivePlaceIn(d.State)) {
+	d.LoadActual(ctx)
+	if !d.Imported && driveLocationIn(d.Plan).differsFrom(driveLocationIn(d.State)) {
 		d.Replaces.Append(settings.At(vmsettings.CloudInitGroup.Name))
 	}
 	for _, g := range templateTable.Groups {
-		if g.Volume != nil && d.remakes(g) {
+		if g.Volume != nil && d.recreatesVolumes(g) {
 			d.Replaces.Append(settings.At(g.Name))
 		}
 	}
 }
 
-// remakes reports whether the planned volumes differ from the existing ones in a way that forces
+// recreatesVolumes reports whether the planned volumes differ from the existing ones in a way that forces
 // replacement. PVE changes volume options in place, and can grow volumes until the VM is converted.
 // The source images of an imported template are not known.
-func (d *vmDraft) remakes(g *settings.Group) bool {
-	planned, held, real := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Has)[g.Name])
+func (d *vmDraft) recreatesVolumes(g *settings.Group) bool {
+	planned, held, real := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Actual)[g.Name])
 	for slot, element := range planned {
 		if held[slot] == nil {
 			return true
@@ -113,9 +113,9 @@ func elementsOf(g *settings.Group, value attr.Value) map[string]attr.Value {
 	return map[string]attr.Value{g.Device: value}
 }
 
-// checkTemplateOfOurs verifies the prerequisites for creating or changing a managed template
+// checkManagedTemplate verifies the prerequisites for creating or changing a managed template
 // against the cluster.
-func (d *vmDraft) checkTemplateOfOurs(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guests.Checker) {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return
@@ -144,9 +144,9 @@ func expectsTemplate(client *proxmox.Client) bool {
 	return client != nil && client.View.Expects(newTemplate, "", "")
 }
 
-// planSuccession reports how a new template affects the VMs that refer to it, and checks that the
+// planTemplateReplacement reports how a new template affects the VMs that refer to it, and checks that the
 // replaced template can be destroyed.
-func (r *Template) planSuccession(ctx context.Context, d *vmDraft) {
+func (r *Template) planTemplateReplacement(ctx context.Context, d *vmDraft) {
 	switch vmid := d.Config.Values["vmid"]; {
 	case d.Client == nil:
 	case len(d.Replaces) > 0:

@@ -18,7 +18,7 @@ func TestTemplateWithUnmanagedLinkedClone(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Clone(t.Context(), 9100, 100, "theirs", byhand.Params{"full": 0}))
 	for _, next := range []block{templateOfSize(2, nil), nil} {
 		d.lab.NextRun(t)
-		d.refused(t, next, "Cannot destroy template 9100: it has linked clones", `VM 100 "theirs" on pve1`)
+		d.wantPlanError(t, next, "Cannot destroy template 9100: it has linked clones", `VM 100 "theirs" on pve1`)
 	}
 }
 

@@ -20,25 +20,25 @@ import (
 
 // templateTable contains the VM settings that clones inherit, and the sources of the template's
 // disks.
-var templateTable = unfilled(vmsettings.Table.Without(func(s *settings.Setting) bool {
+var templateTable = configuredOnly(vmsettings.Table.Without(func(s *settings.Setting) bool {
 	return s.IsDerived() || s.Name == "host_device" || s.Name == vmsettings.HeldName ||
 		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}, s.Name)
 }, "on_boot", vmsettings.StartupGroup.Name, vmsettings.MigrationGroup.Name))
 
-// unfilled changes a table so that it reports only configured settings.
-func unfilled(g *settings.Group) *settings.Group {
+// configuredOnly changes a table so that it reports only configured settings.
+func configuredOnly(g *settings.Group) *settings.Group {
 	for i := range g.Settings {
 		g.Settings[i].Filled = false
 	}
 	for _, sub := range g.Groups {
-		unfilled(sub)
+		configuredOnly(sub)
 	}
 	return g
 }
 
 // templateKind is the VM kind with fewer settings.
 var templateKind = &guests.Kind{
-	Kind: guestconfig.KindVM, NameAttribute: "name", Birthmark: vmsettings.Birthmark, Table: templateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
+	Kind: guestconfig.KindVM, NameAttribute: "name", FallbackIdentity: vmsettings.FallbackIdentity, Table: templateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
 }
 
 // Schema describes the resource.

@@ -93,7 +93,7 @@ func TestTemplateDisks(t *testing.T) {
 			disk["import_from"] = image
 			return block{"name": "debian", "bios": "ovmf", "efi_disk": block{"type": "4m"}, "disks": block{"scsi0": disk}}
 		}
-		d.refused(t, of(block{"size_gib": 2.0}), "size_gib = 3")
+		d.wantPlanError(t, of(block{"size_gib": 2.0}), "size_gib = 3")
 		d.apply(t, of(block{"size_gib": 8.0, "discard": true}))
 		if disk := d.configOf(t)["scsi0"]; disk != "shared-nfs:9100/base-9100-disk-1.qcow2,discard=on,size=8G" {
 			t.Errorf("scsi0 is %s", disk)
@@ -113,17 +113,17 @@ func TestTemplateDisks(t *testing.T) {
 	})
 }
 
-// TestTemplateRefused checks that an unmanaged template is never taken over, and that none is
+// TestTemplateRejectsUnmanagedOrOutOfRangeVMID checks that an unmanaged template is never taken over, and that none is
 // created outside the range.
-func TestTemplateRefused(t *testing.T) {
+func TestTemplateRejectsUnmanagedOrOutOfRangeVMID(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")
 	blank := func(vmid int) block {
 		return block{"name": "x", "vmid": vmid, "disks": block{"scsi0": block{"size_gib": 1.0}}}
 	}
 	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 9101, byhand.Params{"name": "foreign", "template": 1}))
-	d.refused(t, blank(9101), "vmid 9101 is taken")
-	d.refused(t, blank(20000), "outside the range")
+	d.wantPlanError(t, blank(9101), "vmid 9101 is taken")
+	d.wantPlanError(t, blank(20000), "outside the range")
 	if _, diagnostics := d.lab.Import(t, "proxmox_template", "9101", nil); !strings.Contains(diagnostics.String(), "no marker") {
 		t.Errorf("a stranger's template is imported: %s", diagnostics)
 	}
@@ -166,11 +166,11 @@ func TestTemplateInPool(t *testing.T) {
 	}
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"scsi5": "shared-nfs:1"}))
 	d.Refresh(t)
-	d.Apply(t, nil).Says(t, "scsi5")
+	d.Apply(t, nil).WantContains(t, "scsi5")
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"delete": "scsi5", "force": 1}))
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"template": 0}))
-	d.Refresh(t).Says(t, "no longer a template")
-	d.Apply(t, nil).Says(t, "no longer a template")
+	d.Refresh(t).WantContains(t, "no longer a template")
+	d.Apply(t, nil).WantContains(t, "no longer a template")
 }
 
 func (d *device) configOf(t *testing.T) map[string]string {

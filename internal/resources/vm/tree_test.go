@@ -328,13 +328,13 @@ func TestReaderKeepsEmpty(t *testing.T) {
 }
 
 // PVE returns a single space for a value that was set to empty.
-func TestReaderKnowsBlanks(t *testing.T) {
+func TestReaderTreatsBlankAsEmpty(t *testing.T) {
 	t.Parallel()
 	r := &settings.Reader{Values: map[string]string{"name": "web", "tags": " ", "ciuser": " "}, Purpose: settings.Importing}
 	want(t, r.Object(vmsettings.Table, "", nil), o{"tags": nil, "cloud_init": nil})
 }
 
-func TestReaderSettles(t *testing.T) {
+func TestReaderResolvesUnknownValues(t *testing.T) {
 	t.Parallel()
 	plan := o{
 		"name": "web", "description": unknown{}, "cpu": o{"cores": 8, "sockets": unknown{}, "type": unknown{}},

@@ -21,7 +21,7 @@ func TestCloneTimesOut(t *testing.T) {
 		d, given = newDevice(t, "9.2"), timeout
 		held := d.lab.Hold(t, pvelab.TaskFault{Type: "qmclone"})
 		diagnostics = d.try(t, config(block{"power": nil, "timeouts": block{"create": timeout}}))
-		return d.lab.Faults().Hits(held) > 0 && diagnostics.Mention("timed out after")
+		return d.lab.Faults().Hits(held) > 0 && diagnostics.Contains("timed out after")
 	})
 	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "timed out after "+given) {
 		t.Errorf("got %s", diagnostics)
@@ -33,12 +33,12 @@ func TestCloneTimesOut(t *testing.T) {
 	if plan, diagnostics := d.Plan(t, config(block{"power": nil, "timeouts": block{"create": given}})); plan == nil || plan.Empty() || len(plan.Replace) != 0 {
 		t.Errorf("the same configuration does not plan to finish it: %s", diagnostics)
 	}
-	d.goesOn(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
+	d.wantResumes(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
 }
 
-// TestRefusedAfterTheClone checks that a PVE error after the clone keeps the VM. The next apply
+// TestErrorAfterCloneKeepsVM checks that a PVE error after the clone keeps the VM. The next apply
 // repairs it once it is untainted, as the error explains.
-func TestRefusedAfterTheClone(t *testing.T) {
+func TestErrorAfterCloneKeepsVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	_, err := d.lab.Faults().Add(pvelab.Fault{
@@ -52,11 +52,11 @@ func TestRefusedAfterTheClone(t *testing.T) {
 			t.Errorf("%q is missing in %s", word, diagnostics)
 		}
 	}
-	d.goesOn(t, given)
+	d.wantResumes(t, given)
 }
 
-// goesOn applies again, and expects the same VM to be finished and running, with an empty plan.
-func (d *device) goesOn(t *testing.T, config block) {
+// wantResumes applies again, and expects the same VM to be finished and running, with an empty plan.
+func (d *device) wantResumes(t *testing.T, config block) {
 	t.Helper()
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Error(diagnostics)
@@ -81,7 +81,7 @@ func TestKilledInAnUpdate(t *testing.T) {
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
-	if diagnostics := destroy(t, d.Resource); len(diagnostics) != 1 || !diagnostics.Warnings().Mention("has data disks") {
+	if diagnostics := destroy(t, d.Resource); len(diagnostics) != 1 || !diagnostics.Warnings().Contains("has data disks") {
 		t.Error(diagnostics)
 	}
 }

@@ -86,7 +86,7 @@ func (a *vmApply) wait(ctx context.Context) error {
 		})
 	case guests.WaitAddresses:
 		return a.Poll(ctx, "the VM's addresses", func() (bool, error) {
-			found, err := askAddresses(ctx, a.Client, a.Latest, a.Plan)
+			found, err := agentAddresses(ctx, a.Client, a.Latest, a.Plan)
 			return found.Complete(), err
 		})
 	}
@@ -98,6 +98,6 @@ func (a *vmApply) save(ctx context.Context, finished bool) {
 	state := a.Result(ctx, finished)
 	a.saveSeed(ctx, state)
 	a.saveInherited(state)
-	guests.Settle(state, "status", shownStatus(a.Status(), state))
+	guests.SetIfUnknown(state, "status", shownStatus(a.Status(), state))
 	a.Save(ctx, state)
 }

@@ -20,9 +20,9 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestUpgradeOnNodesThatDoNotKnowIt checks that the other settings are written, with a warning, if
+// TestUnsupportedCloudInitUpgradeIsSkipped checks that the other settings are written, with a warning, if
 // a node does not support ciupgrade.
-func TestUpgradeOnNodesThatDoNotKnowIt(t *testing.T) {
+func TestUnsupportedCloudInitUpgradeIsSkipped(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	old := httptest.NewTLSServer(withoutUpgrade(t, d.lab))
@@ -87,8 +87,8 @@ func TestStateWithoutApplied(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"tags": []any{"a"}}))
 	d.Forget(t, "applied")
-	d.GivePrivate(t, "applied", []string{"tags"})
-	d.GivePrivate(t, "disks", []string{"scsi0"})
+	d.SetPrivate(t, "applied", []string{"tags"})
+	d.SetPrivate(t, "disks", []string{"scsi0"})
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
 		t.Fatalf("it cannot be destroyed: %s", diagnostics)
 	}
@@ -100,18 +100,18 @@ func TestStateWithoutApplied(t *testing.T) {
 	}
 }
 
-// TestHardwareThatIsNoDevice checks that hardware that "devices" does not list leaves that
+// TestOtherHardwareLeavesDevicesUnchanged checks that hardware that "devices" does not list leaves that
 // attribute unchanged.
-func TestHardwareThatIsNoDevice(t *testing.T) {
+func TestOtherHardwareLeavesDevicesUnchanged(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{}))
 	d.apply(t, config(block{"rng": block{"source": "/dev/urandom"}}))
 }
 
-// TestImportOfTwoWithOneUID copies one VM's marker into another's notes, with the other's VMID. An
+// TestImportRejectsDuplicateUID copies one VM's marker into another's notes, with the other's VMID. An
 // import by uid picks neither.
-func TestImportOfTwoWithOneUID(t *testing.T) {
+func TestImportRejectsDuplicateUID(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{}))

@@ -18,10 +18,10 @@ func (d *vmDraft) uses() []tfbase.Use {
 		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
 	if image := settings.Fields(d.Plan.Values["seed"])["volume_id"]; image != nil && image.IsUnknown() {
-		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Spare: d.spareSeed})
+		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Skip: d.spareSeed})
 	}
 	if d.relocates {
-		uses = append(uses, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Spare: func(need privileges.Need) bool {
+		uses = append(uses, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Skip: func(need privileges.Need) bool {
 			return need.Privilege == "VM.Config.Disk" && d.storage() == ""
 		}})
 	}
@@ -37,11 +37,11 @@ func (d *vmDraft) usesOfInherited() []tfbase.Use {
 	var uses []tfbase.Use
 	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup, vmsettings.VirtiofsGroup} {
 		use := g.Uses[len(g.Uses)-1]
-		for _, device := range settings.Entries(settings.Fields(d.Has)[g.Name]) {
+		for _, device := range settings.Entries(settings.Fields(d.Actual)[g.Name]) {
 			if name := use.Name(settings.Fields(device)); name != "" {
 				uses = append(uses, tfbase.Use{
 					Capability: use.Capability, Action: "clone a device of the resource mapping " + name, Scope: privileges.Scope{use.Object: {name}},
-					Spare: func(need privileges.Need) bool { return need.Object() != use.Object },
+					Skip: func(need privileges.Need) bool { return need.Object() != use.Object },
 				})
 			}
 		}

@@ -51,7 +51,7 @@ type move struct{ slot, storage, format string }
 
 // moves returns the volumes whose storage or format differs from the configuration.
 func (a *vmApply) moves(config *guestconfig.Config) []move {
-	real := guests.Wanted(config)
+	real := guests.EffectiveValues(config)
 	var moves []move
 	for _, v := range a.volumes() {
 		disk, err := codec.ParseDisk(real[v.slot])
@@ -115,7 +115,7 @@ func (a *vmApply) destroyedSlots() []string {
 // which may protect the VM, and after a write that disables protection.
 func (a *vmApply) destroyVolumes(ctx context.Context) error {
 	if a.liftsProtection() {
-		if _, err := lifecycle.Configure(ctx, a.Client, a.Guest, a.Spend(), func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if _, err := lifecycle.Configure(ctx, a.Client, a.Guest, a.TakePermission(), func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			update := proxmox.ConfigUpdate{}
 			if config.Wanted("protection") != "" {
 				update.Delete = []string{"protection"}
@@ -129,7 +129,7 @@ func (a *vmApply) destroyVolumes(ctx context.Context) error {
 	if len(slots) == 0 {
 		return nil
 	}
-	return lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Spend(), func(config *guestconfig.Config) []string {
+	return lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.TakePermission(), func(config *guestconfig.Config) []string {
 		return slices.DeleteFunc(slices.Clone(slots), func(slot string) bool { return config.Get(slot) == "" })
 	})
 }
@@ -148,7 +148,7 @@ func (a *vmApply) liftsProtection() bool {
 func removedDrives(applied settings.Applied, config, state settings.Document) []string {
 	slots := append(removedVolumes(applied, config), guests.Removed(vmsettings.CDROMGroup.Name, applied, config)...)
 	if movesCloudInitDrive(config, state) {
-		slots = append(slots, heldDrive(state).slot)
+		slots = append(slots, driveInState(state).slot)
 	}
 	return slots
 }

@@ -43,7 +43,7 @@ func inventory(t *testing.T, target *acctest.Target) (guests int, volids []strin
 	all, err := target.Hand.LiveGuests(t.Context())
 	acctest.Must(t, err)
 	for _, guest := range all {
-		if target.Mine(guest.VMID) {
+		if target.InRange(guest.VMID) {
 			guests++
 		}
 	}

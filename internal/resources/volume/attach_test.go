@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-func TestVMPlanRefusals(t *testing.T) {
+func TestVMPlanRejectsInvalidAttachments(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	_, volid := created(t, lab, "local-zfs")
@@ -37,7 +37,7 @@ func TestVMPlanRefusals(t *testing.T) {
 	wantRefused(t, lab.Manage(t, "proxmox_vm"), vmWith(volid, object{"name": "second"}), "Cannot attach a volume twice")
 }
 
-func TestVMPlanRefusalsBeforeTheVolumeExists(t *testing.T) {
+func TestVMPlanRejectsBeforeTheVolumeExists(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	if plan, diagnostics := lab.Manage(t, "proxmox_volume").Plan(t, volumeOn("local-lvm", nil)); plan == nil {
@@ -63,9 +63,9 @@ func TestDeletionIsRefusedWhicheverIsPlannedFirst(t *testing.T) {
 
 	refresh(t, lab, vm, volume)
 	plan, diagnostics := volume.Plan(t, nil)
-	diagnostics.Warnings().Says(t, "is still in use")
+	diagnostics.Warnings().WantContains(t, "is still in use")
 	wantRefused(t, vm, vmWith(volid, object{"disks": nil}), "it is in use")
-	plan.Apply(t).Errors().Says(t, "it is in use")
+	plan.Apply(t).Errors().WantContains(t, "it is in use")
 
 	refresh(t, lab, vm, volume)
 	vm.Plan(t, nil)
@@ -144,7 +144,7 @@ func TestVolumeIsInOneBackupAndIsNotRestored(t *testing.T) {
 
 	apply(t, lab, vm, nil)
 	restored := vmWith(volid, object{"restore_from": holding[0]})
-	apply(t, lab, vm, restored).Says(t, "A proxmox_volume is not restored")
+	apply(t, lab, vm, restored).WantContains(t, "A proxmox_volume is not restored")
 	wantEmpty(t, lab, vm, restored)
 	if real := configOf(t, lab, 20001); !strings.HasPrefix(real["scsi1"], volid+",") || real["unused0"] == "" {
 		t.Errorf("the restored VM has %v", real)

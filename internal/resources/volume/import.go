@@ -49,12 +49,12 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		return
 	}
 	m := model{Name: types.StringValue(fmt.Sprintf("vm-%d-%s", v.Holder.VMID, v.Slot))}
-	m.take(v)
+	m.setFrom(v)
 	for name, value := range map[string]attr.Value{"name": m.Name, "volume_id": m.VolumeID, "holder_vmid": m.HolderVMID, "node": m.Node, "uid": m.UID} {
 		diags.Append(resp.State.SetAttribute(ctx, path.Root(name), value)...)
 	}
 	m.identify(ctx, resp.Identity, diags)
-	saveBirth(ctx, resp.Private, v.Holder, diags)
+	saveFallbackIdentity(ctx, resp.Private, v.Holder, diags)
 }
 
 // findImported finds a volume, and rejects one whose VM is not a holder and cannot become one.
@@ -63,7 +63,7 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 	if err := client.Gate.CheckRange(owner); err != nil {
 		return lifecycle.HeldVolume{}, err
 	}
-	s, err := client.Gate.Look(ctx, owner)
+	s, err := client.Gate.Observe(ctx, owner)
 	if err != nil {
 		return lifecycle.HeldVolume{}, err
 	}
@@ -84,7 +84,7 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 		return v, fmt.Errorf("%s is an unmanaged VM. To make it the volume's holder, import %q: the next apply marks and protects it", who, adopt+volid)
 	case config.Template():
 		return v, fmt.Errorf("%s is a template", who)
-	case !v.Holder.Known():
+	case !v.Holder.HasFallbackIdentity():
 		return v, fmt.Errorf("%s has no SMBIOS UUID, which identifies it until it is marked: give it one first", who)
 	}
 	status, err := client.VMs.Status(ctx, config.Node, config.VMID)

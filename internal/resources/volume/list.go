@@ -47,24 +47,24 @@ func (r *Resource) List(ctx context.Context, req list.ListRequest, stream *list.
 		return
 	}
 	listing.Search{
-		Kind: r, Doing: "list volumes", Timeout: r.Data.Timeouts.Read,
+		Kind: r, Action: "list volumes", Timeout: r.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) {
-			looks, err := listing.Looks(ctx, client, r.Data.VMIDRange, listing.Filter{Node: f.Node}, guestconfig.KindVM)
+			looks, err := listing.GuestReaders(ctx, client, r.Data.VMIDRange, listing.Filter{Node: f.Node}, guestconfig.KindVM)
 			var candidates []listing.Candidate
 			for guest, err := range listing.Read(ctx, looks) {
 				if err != nil {
 					candidates = append(candidates, func(context.Context) (*listing.Item, error) { return nil, err })
 				}
-				for _, v := range slices.DeleteFunc(guest.Volumes, f.leavesOut) {
+				for _, v := range slices.DeleteFunc(guest.Volumes, f.excludes) {
 					candidates = append(candidates, func(context.Context) (*listing.Item, error) { return item(v), nil })
 				}
 			}
 			return candidates, err
 		},
-	}.Into(ctx, req, stream)
+	}.Stream(ctx, req, stream)
 }
 
-func (f filter) leavesOut(v lifecycle.HeldVolume) bool {
+func (f filter) excludes(v lifecycle.HeldVolume) bool {
 	return v.Name == "" || !f.Storage.IsNull() && f.Storage.ValueString() != v.Disk.Storage()
 }
 

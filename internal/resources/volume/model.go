@@ -37,27 +37,27 @@ func (m *model) String() string { return fmt.Sprintf("volume %q", m.Name.ValueSt
 
 func (m *model) size() codec.Size { return settings.BytesOf(m.SizeGiB) }
 
-// privateBirth is the private state key of the holder's [birth].
-const privateBirth = "birth"
+// privateFallbackIdentity is the private state key of the holder's [fallbackIdentity].
+const privateFallbackIdentity = "birth"
 
-// birth identifies the holder while it has no marker.
-type birth struct {
+// fallbackIdentity identifies the holder while it has no marker.
+type fallbackIdentity struct {
 	SMBIOSUUID string `json:"smbios_uuid"`
 	CTime      int64  `json:"ctime"`
 }
 
 // holder returns the VM that owns the volume, according to the state.
 func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
-	born, _ := tfbase.GetPrivate[birth](ctx, private, privateBirth, diags)
+	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)
 	return proxmox.Guest{
 		Kind: guestconfig.KindVM, VMID: int(m.HolderVMID.ValueInt64()), Node: m.Node.ValueString(), UID: m.UID.ValueString(),
 		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime,
 	}
 }
 
-// take copies the actual values from Proxmox VE. It keeps the model's size if the storage only
+// setFrom copies the actual values from Proxmox VE. It keeps the model's size if the storage only
 // rounded it up.
-func (m *model) take(v lifecycle.HeldVolume) {
+func (m *model) setFrom(v lifecycle.HeldVolume) {
 	if v.Name != "" {
 		m.Name = types.StringValue(v.Name)
 	}
@@ -73,6 +73,6 @@ func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, 
 	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID}, diags)
 }
 
-func saveBirth(ctx context.Context, private tfbase.PrivateWriter, holder proxmox.Guest, diags *diag.Diagnostics) {
-	tfbase.SetPrivate(ctx, private, privateBirth, birth{holder.SMBIOSUUID, holder.CTime}, diags)
+func saveFallbackIdentity(ctx context.Context, private tfbase.PrivateWriter, holder proxmox.Guest, diags *diag.Diagnostics) {
+	tfbase.SetPrivate(ctx, private, privateFallbackIdentity, fallbackIdentity{holder.SMBIOSUUID, holder.CTime}, diags)
 }

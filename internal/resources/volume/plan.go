@@ -87,7 +87,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		where.Node = plan.Node.ValueString()
 	}
 	r.Data.Volumes.Create(plan.Name.ValueString(), where)
-	explain.AddError(diags, "find an id for the holder of "+plan.String(), r.Data.Client.IDs.Room(ctx))
+	explain.AddError(diags, "find an id for the holder of "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
 	return plan
 }
 
@@ -170,7 +170,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 		return plan
 	}
 	r.claimName(&plan, tfbase.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
-	r.Data.Hold(state.VolumeID.ValueString())
+	r.Data.NoteManaged(state.VolumeID.ValueString())
 	changes := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
 	if !changes && len(resp.RequiresReplace) == 0 || !r.Data.RequireQuorum(ctx, diags) {
 		return plan

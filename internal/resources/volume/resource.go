@@ -33,7 +33,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if client == nil {
 		return
 	}
-	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
+	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
 	v, warnings, err := lifecycle.CreateVolume(bounded, client, lifecycle.VolumeSpec{
 		Name: plan.Name.ValueString(), Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(),
@@ -48,10 +48,10 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
-	plan.take(v)
+	plan.setFrom(v)
 	diags.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, diags)
-	saveBirth(ctx, resp.Private, v.Holder, diags)
+	saveFallbackIdentity(ctx, resp.Private, v.Holder, diags)
 }
 
 // errGone means that a volume is confirmed not to exist.
@@ -60,7 +60,7 @@ var errGone = errors.New("the volume no longer exists")
 // locate reads the holder in one call, and finds the volume in it. A holder that lost its marker
 // but still has the volume is returned without a uid, so that the data stays in the state.
 func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmox.Guest) (lifecycle.HeldVolume, error) {
-	s, err := client.Gate.Look(ctx, holder)
+	s, err := client.Gate.Observe(ctx, holder)
 	if err != nil {
 		return lifecycle.HeldVolume{}, err
 	}
@@ -75,9 +75,9 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 	// The adoption of another volume, or a killed adoption, may have marked it.
 	adopted := holder.UID == "" && lifecycle.HoldsVolumes(config)
 	// Terraform drops private state when the provider is killed in an update.
-	unproven := !holder.Known() && v.Holder.UID == ""
+	unproven := !holder.HasFallbackIdentity() && v.Holder.UID == ""
 	switch {
-	case s.Ownership() == proxmox.Stranger && (!found || !adopted && !unproven):
+	case s.Ownership() == proxmox.Unmanaged && (!found || !adopted && !unproven):
 		return v, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	case found && unproven && holder.UID != "":
 		return v, fmt.Errorf("%s has %s but no marker. If it is the volume's holder, add this line to its notes: %s", holder, v.ID(), codec.Marker{UID: holder.UID, VMID: holder.VMID})
@@ -100,7 +100,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
 	v, err := locate(ctx, client, &state, state.holder(ctx, resp.Private, diags))
 	switch {
@@ -113,13 +113,13 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		explain.AddError(diags, "read "+state.String(), err)
 	default:
 		uid := state.UID
-		state.take(v)
+		state.setFrom(v)
 		if v.Holder.UID == "" {
 			state.UID = uid // The next apply writes the marker again.
 		}
 		diags.Append(resp.State.Set(ctx, &state)...)
 		state.identify(ctx, resp.Identity, diags)
-		saveBirth(ctx, resp.Private, v.Holder, diags)
+		saveFallbackIdentity(ctx, resp.Private, v.Holder, diags)
 	}
 }
 
@@ -131,7 +131,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if client == nil {
 		return
 	}
-	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
+	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
 	defer cancel()
 	holder := state.holder(ctx, req.Private, diags)
 	defer r.Data.Volumes.LockHolder(holder.VMID)()
@@ -181,7 +181,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
+	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
 	holder := state.holder(ctx, req.Private, diags)
 	defer r.Data.Volumes.LockHolder(holder.VMID)()

@@ -96,7 +96,7 @@ func wantEmpty(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config obj
 func wantRefused(t *testing.T, r *protocol.Resource, config object, words ...string) {
 	t.Helper()
 	_, diagnostics := r.Plan(t, config)
-	diagnostics.Errors().Says(t, words...)
+	diagnostics.Errors().WantContains(t, words...)
 }
 
 // created creates a volume whose holder is VM 20000, and returns it with its ID.
@@ -172,7 +172,7 @@ func TestRefreshIsOneCall(t *testing.T) {
 	}
 }
 
-func TestVolumePlanRefusals(t *testing.T) {
+func TestVolumePlanRejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	volume, volid := created(t, lab, "local-lvm")
@@ -189,7 +189,7 @@ func TestVolumePlanRefusals(t *testing.T) {
 	wantRefused(t, volume, volumeOn("local-lvm", object{"node": "pve2"}), "its storage is local")
 	wantRefused(t, lab.Manage(t, "proxmox_volume"), volumeOn("local-lvm", nil), "Two volumes have the name")
 	plan, diagnostics := volume.Plan(t, volumeOn("local-zfs", nil))
-	diagnostics.Warnings().Says(t, "Replacing a volume destroys its data")
+	diagnostics.Warnings().WantContains(t, "Replacing a volume destroys its data")
 	if plan == nil || len(plan.Replace) != 1 {
 		t.Errorf("another storage plans %v", plan)
 	}
@@ -216,7 +216,7 @@ func TestVolumePlanRefusals(t *testing.T) {
 	plan, _ = volume.Plan(t, nil)
 	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "101", "ostemplate", "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "rootfs", "local-lvm:1", "mp0", volid+",mp=/data")
 	lab.NextRun(t)
-	plan.Apply(t).Errors().Says(t, "it is in use", "container 101")
+	plan.Apply(t).Errors().WantContains(t, "it is in use", "container 101")
 }
 
 func TestHolderOnSharedStorageMigrates(t *testing.T) {
@@ -248,7 +248,7 @@ func TestHolderDriftIsRepaired(t *testing.T) {
 
 	lab.Through(t, "pve2")
 	protocol.Must(t, lab.Faults().NodeOffline("pve1"))
-	volume.Refresh(t).Warnings().Says(t, "its last known state is kept")
+	volume.Refresh(t).Warnings().WantContains(t, "its last known state is kept")
 }
 
 func TestAnotherVMUnderTheHoldersIDIsLeftAlone(t *testing.T) {
@@ -266,16 +266,16 @@ func TestAnotherVMUnderTheHoldersIDIsLeftAlone(t *testing.T) {
 		t.Errorf("the other VM has %v: %s", lab.Contents(20000), diagnostics)
 	}
 	forgetful.LosePrivate()
-	forgetful.Refresh(t).Errors().Says(t, "but no marker")
-	refreshed.Refresh(t).Warnings().Says(t, "was deleted outside Terraform")
+	forgetful.Refresh(t).Errors().WantContains(t, "but no marker")
+	refreshed.Refresh(t).Warnings().WantContains(t, "was deleted outside Terraform")
 }
 
 func TestFailedDeletionProtectsTheHolderAgain(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	volume, _ := created(t, lab, "local-lvm")
-	lab.Spoil(t, pvelab.Fault{Method: http.MethodDelete, Path: holderPath, Status: http.StatusInternalServerError, Text: "not now"})
-	volume.Apply(t, nil).Errors().Says(t, "not now")
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: holderPath, Status: http.StatusInternalServerError, Text: "not now"})
+	volume.Apply(t, nil).Errors().WantContains(t, "not now")
 	wantEmpty(t, lab, volume, volumeOn("local-lvm", nil))
 }
 
@@ -284,9 +284,9 @@ func TestOnlyAnUnusedVolumeOfTheSameNameIsTakenOver(t *testing.T) {
 	lab := newLab(t, "9.2")
 	first, volid := created(t, lab, "local-lvm")
 	second := lab.Manage(t, "proxmox_volume")
-	apply(t, lab, second, volumeOn("local-lvm", nil)).Says(t, "was left by an interrupted apply")
+	apply(t, lab, second, volumeOn("local-lvm", nil)).WantContains(t, "was left by an interrupted apply")
 	second.State.Want(t, object{"volume_id": volid})
-	first.Refresh(t).Warnings().Says(t, "was deleted outside Terraform")
+	first.Refresh(t).Warnings().WantContains(t, "was deleted outside Terraform")
 
 	vm := lab.Manage(t, "proxmox_vm")
 	apply(t, lab, vm, vmWith(volid, nil))
@@ -327,10 +327,10 @@ func TestImportAndList(t *testing.T) {
 		"20000": "Invalid import id", own: "is destroyed with it", "local-lvm:vm-20000-disk-7": "it is not a disk of", "adopt:local-lvm:vm-100-disk-0": "outside",
 	} {
 		_, diagnostics := lab.Import(t, "proxmox_volume", id, nil)
-		diagnostics.Errors().Says(t, words)
+		diagnostics.Errors().WantContains(t, words)
 	}
 	_, diagnostics = lab.Import(t, "proxmox_vm", "20000", nil)
-	diagnostics.Errors().Says(t, "is the holder of a volume")
+	diagnostics.Errors().WantContains(t, "is the holder of a volume")
 }
 
 func TestAdoptADataVMWithTwoDisks(t *testing.T) {
@@ -339,7 +339,7 @@ func TestAdoptADataVMWithTwoDisks(t *testing.T) {
 	do(t, lab, "POST", "/nodes/pve1/qemu", "vmid", "20000", "name", "data-vm", "description", "Managed by Terraform", "onboot", "1", "scsi0", "local-lvm:1", "scsi1", "local-lvm:1")
 	data := lab.Contents(20000)
 	_, diagnostics := lab.Import(t, "proxmox_volume", "local-lvm:vm-20000-disk-0", nil)
-	diagnostics.Errors().Says(t, `import "adopt:local-lvm:vm-20000-disk-0"`)
+	diagnostics.Errors().WantContains(t, `import "adopt:local-lvm:vm-20000-disk-0"`)
 
 	var volumes []*protocol.Resource
 	var plans []*protocol.Plan
@@ -348,7 +348,7 @@ func TestAdoptADataVMWithTwoDisks(t *testing.T) {
 		volume, _ := lab.Import(t, "proxmox_volume", fmt.Sprint("adopt:local-lvm:vm-20000-disk-", i), nil)
 		wantRefused(t, volume, nil, "its holder has no marker")
 		plan, diagnostics := volume.Plan(t, named(i))
-		diagnostics.Warnings().Says(t, "becomes the protected holder")
+		diagnostics.Warnings().WantContains(t, "becomes the protected holder")
 		volumes, plans = append(volumes, volume), append(plans, plan)
 	}
 	for i, plan := range plans {

@@ -101,7 +101,7 @@ func TestAccMoveInOneApply(t *testing.T) {
 	if _, marked := settingsOf(t, hand, 101); err == nil || marked {
 		t.Fatalf("a reused VMID was adopted:\n%s", output)
 	}
-	acctest.Says(t, output, "the VMID belongs to another guest")
+	acctest.OutputContains(t, output, "the VMID belongs to another guest")
 
 	acctest.Must(t, hand.Configure(ctx, 101, byhand.Params{"name": "web-b"}))
 	before := map[int]map[string]string{}
@@ -109,7 +109,7 @@ func TestAccMoveInOneApply(t *testing.T) {
 		before[vmid], _ = settingsOf(t, hand, vmid)
 	}
 	instance, calls := metaData(t, hand, 100), len(target.Proxy.Calls())
-	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 imported, 0 added", "0 destroyed")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 imported, 0 added", "0 destroyed")
 	for _, call := range target.Proxy.Calls()[calls:] {
 		if call.Method != http.MethodGet && !strings.HasSuffix(call.Path, "/config") && !strings.Contains(call.Path, "/agent/") && !strings.Contains(call.Path, "/users/") {
 			t.Errorf("the move called %s", call)
@@ -145,7 +145,7 @@ func TestAccMoveUnderASharedName(t *testing.T) {
 
 	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_pool" "prod" { name = "prod" }`))
 	output, _ := workspace.Apply(t.Context())
-	acctest.Says(t, output, "another provider wrote it")
+	acctest.OutputContains(t, output, "another provider wrote it")
 
 	acctest.Must(t, workspace.Write(target.Provider()+`
 moved {
@@ -155,10 +155,10 @@ moved {
 resource "proxmox_pool" "production" { name = "prod" }`))
 	output, err := workspace.Apply(t.Context())
 	if err != nil && strings.HasPrefix(acctest.MustRun(t, workspace, "version"), "OpenTofu v1.11.") {
-		acctest.Says(t, output, "another provider wrote it", "terraform state rm")
+		acctest.OutputContains(t, output, "another provider wrote it", "terraform state rm")
 		return
 	}
-	acctest.Says(t, output, "0 added, 0 changed, 0 destroyed")
+	acctest.OutputContains(t, output, "0 added, 0 changed, 0 destroyed")
 	acctest.EmptyPlan(t, workspace)
 }
 
@@ -172,7 +172,7 @@ func TestAccQueryGeneratesAdoptions(t *testing.T) {
 	acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), "main.tfquery.hcl"), []byte(query), 0o600))
 
 	acctest.MustRun(t, workspace, "query", "-generate-config-out=found.tf")
-	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 imported, 0 added, 1 changed, 0 destroyed")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 imported, 0 added, 1 changed, 0 destroyed")
 	if _, marked := settingsOf(t, target.Hand, target.First); !marked {
 		t.Error("the VM has no marker")
 	}

@@ -33,7 +33,7 @@ func TestFirstPasswordAfterAdoptionIsNotWritten(t *testing.T) {
 			diagnostics = r.Apply(t, withPassword(1))
 			wantNoErrors(t, diagnostics)
 			first := metaData(t, lab.Hand, 100)
-			if written := first != instance; written != test.hasNone || diagnostics.Mention("is not written") == written {
+			if written := first != instance; written != test.hasNone || diagnostics.Contains("is not written") == written {
 				t.Errorf("written: %t; %s", written, diagnostics)
 			}
 			r.WantEmpty(t, withPassword(1))

@@ -82,7 +82,7 @@ func (s *server) moveTo(
 // UpgradeResourceState rejects the state of another provider's type of the same name if the CLI has
 // stripped the attributes that identify the object.
 func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
-	if req.RawState != nil && !sharedTypes[req.TypeName].opens && isForeign(req.TypeName, req.RawState.JSON) {
+	if req.RawState != nil && !sharedTypes[req.TypeName].compatible && isForeign(req.TypeName, req.RawState.JSON) {
 		return &tfprotov6.UpgradeResourceStateResponse{Diagnostics: []*tfprotov6.Diagnostic{foreignStateError(req.TypeName)}}, nil
 	}
 	return s.Server.UpgradeResourceState(ctx, req)

@@ -13,8 +13,8 @@ type sharedType struct {
 	key string
 	// id is the format of the import ID, or "" if there is nothing to import.
 	id string
-	// opens is set if the identifying attributes have the same names in both providers.
-	opens bool
+	// compatible is set if the identifying attributes have the same names in both providers.
+	compatible bool
 }
 
 // sharedTypes includes the short names that bpg/proxmox has announced for its 1.0.
@@ -23,18 +23,18 @@ type sharedType struct {
 // also make `terraform show` fail on every existing state of this provider until its next apply.
 var sharedTypes = map[string]sharedType{
 	"proxmox_acl":             {key: "principal", id: "<principal>:<role>:<path>"},
-	"proxmox_acme_account":    {key: "contacts", opens: true},
+	"proxmox_acme_account":    {key: "contacts", compatible: true},
 	"proxmox_apt_repository":  {key: "handle"},
-	"proxmox_backup_job":      {key: "guests", opens: true},
+	"proxmox_backup_job":      {key: "guests", compatible: true},
 	"proxmox_certificate":     {key: "node", id: "<node>"},
 	"proxmox_cluster_options": {key: "migration"},
 	"proxmox_container":       {key: "vmid", id: "adopt:<vmid>"},
 	"proxmox_group":           {key: "name", id: "<name>"},
 	"proxmox_pool":            {key: "name", id: "<name>"},
 	"proxmox_role":            {key: "name", id: "<name>"},
-	"proxmox_sdn_subnet":      {key: "dhcp_ranges", opens: true},
+	"proxmox_sdn_subnet":      {key: "dhcp_ranges", compatible: true},
 	"proxmox_sdn_vnet":        {key: "name", id: "<name>"},
-	"proxmox_user":            {key: "expires_at", opens: true},
+	"proxmox_user":            {key: "expires_at", compatible: true},
 	"proxmox_user_token":      {key: "name", id: "<user_id>!<name>"},
 	"proxmox_vm":              {key: "vmid", id: "adopt:<vmid>"},
 }

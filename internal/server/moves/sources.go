@@ -37,10 +37,10 @@ func sourceOf(typeName string) (source, bool) {
 
 var (
 	bpgVM = source{
-		to: "proxmox_vm", id: vmid, except: isTemplate,
-		guest: knownBy("name", "network_device.mac_address", "network.*.mac_address", "mac_addresses"),
+		to: "proxmox_vm", id: vmid, except: rejectTemplate,
+		guest: identifiedBy("name", "network_device.mac_address", "network.*.mac_address", "mac_addresses"),
 	}
-	bpgFile      = source{to: "proxmox_image", id: fileOn("node_name"), except: isNoImage}
+	bpgFile      = source{to: "proxmox_image", id: fileOn("node_name"), except: rejectNonImage}
 	bpgInterface = source{to: "proxmox_network_interface", id: joined("node_name", "name")}
 	bpgStorage   = named("proxmox_storage", "id")
 	bpgZone      = named("proxmox_sdn_zone", "id")
@@ -57,7 +57,7 @@ const oneFirewall = "A single proxmox_firewall manages the options, rules, IP se
 var sources = map[string]source{
 	// bpg/proxmox.
 	"vm": bpgVM, "vm2": bpgVM, "cloned_vm": bpgVM,
-	"container": {to: "proxmox_container", id: vmid, except: isTemplate, guest: knownBy("initialization.hostname", "network_interface.mac_address")},
+	"container": {to: "proxmox_container", id: vmid, except: rejectTemplate, guest: identifiedBy("initialization.hostname", "network_interface.mac_address")},
 
 	"download_file": bpgFile, "file": bpgFile, "oci_image": bpgFile,
 
@@ -110,9 +110,9 @@ var sources = map[string]source{
 	"pool": named("proxmox_pool", "pool_id", "poolid"),
 
 	// Telmate/proxmox.
-	"vm_qemu":         {to: "proxmox_vm", id: vmid, guest: knownBy("name", "network.macaddr")},
-	"lxc":             {to: "proxmox_container", id: vmid, except: isTemplate, guest: knownBy("hostname", "network.hwaddr")},
-	"lxc_guest":       {to: "proxmox_container", id: vmid, guest: knownBy("name", "network.mac", "networks.*.mac")},
+	"vm_qemu":         {to: "proxmox_vm", id: vmid, guest: identifiedBy("name", "network.macaddr")},
+	"lxc":             {to: "proxmox_container", id: vmid, except: rejectTemplate, guest: identifiedBy("hostname", "network.hwaddr")},
+	"lxc_guest":       {to: "proxmox_container", id: vmid, guest: identifiedBy("name", "network.mac", "networks.*.mac")},
 	"storage_iso":     {to: "proxmox_image", id: fileOn("pve_node")},
 	"lxc_disk":        {instead: "The volume is one of the mount_points of its container."},
 	"cloud_init_disk": {instead: "The file stays in the VM's drive. To manage its content, give the VM a seed."},
@@ -144,7 +144,7 @@ func vmid(old oldState) string {
 	return strconv.Itoa(id)
 }
 
-func knownBy(namePath string, macPaths ...string) func(oldState) (string, []string) {
+func identifiedBy(namePath string, macPaths ...string) func(oldState) (string, []string) {
 	return func(old oldState) (string, []string) {
 		var macs []string
 		for _, mac := range old.texts(macPaths...) {
@@ -157,7 +157,7 @@ func knownBy(namePath string, macPaths ...string) func(oldState) (string, []stri
 	}
 }
 
-func isTemplate(old oldState) string {
+func rejectTemplate(old oldState) string {
 	if !old.isTrue("template") {
 		return ""
 	}
@@ -175,7 +175,7 @@ func fileOn(nodeAttribute string) func(oldState) string {
 	}
 }
 
-func isNoImage(old oldState) string {
+func rejectNonImage(old oldState) string {
 	_, file, _ := strings.Cut(old.text("id"), ":")
 	content, _, _ := strings.Cut(file, "/")
 	if slices.Contains([]string{"", "iso", "vztmpl", "import"}, content) {

@@ -11,7 +11,7 @@
 // them, and nested sets, in its schema.
 //
 // Without packing, the plan of an unchanged VM allocates several times as much. The package can be
-// removed once the framework looks up paths without copying. TestPackedAndNot checks that both ways
+// removed once the framework looks up paths without copying. TestPackedMatchesUnpacked checks that both ways
 // behave the same.
 package packed
 
@@ -35,51 +35,51 @@ const suffix = "_packed"
 // attribute is the name of the variant's only attribute.
 const attribute = "packed"
 
-// shape is the type of a packed value.
-var shape = tftypes.Object{AttributeTypes: map[string]tftypes.Type{attribute: tftypes.String}}
+// packedType is the type of a packed value.
+var packedType = tftypes.Object{AttributeTypes: map[string]tftypes.Type{attribute: tftypes.String}}
 
 // Resource is the interface that a resource must implement to have a packed variant.
 type Resource interface {
 	resource.ResourceWithConfigure
 	resource.ResourceWithModifyPlan
 	resource.ResourceWithIdentity
-	// SpareConfig removes redundant values from a configuration generated from a state.
-	SpareConfig(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics)
+	// OmitDefaults removes redundant values from a configuration generated from a state.
+	OmitDefaults(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics)
 }
 
 // Of returns the constructor of a resource's packed variant.
 func Of(constructor func() Resource) func() resource.Resource {
-	of := new(full)
+	of := new(realSchema)
 	return func() resource.Resource { return &variant{constructor(), of} }
 }
 
-// full caches the resource's real schema and type.
-type full struct {
+// realSchema caches the resource's real schema and type.
+type realSchema struct {
 	once   sync.Once
-	schema typed
+	schema cachedTypeSchema
 	typ    tftypes.Type
 }
 
-// typed is a schema that caches its type, which the framework would rebuild on every call.
-type typed struct {
+// cachedTypeSchema is a schema that caches its type, which the framework would rebuild on every call.
+type cachedTypeSchema struct {
 	schema.Schema
 	typ attr.Type
 }
 
 // Type returns the type of the schema's values.
-func (t typed) Type() attr.Type { return t.typ }
+func (t cachedTypeSchema) Type() attr.Type { return t.typ }
 
 type variant struct {
 	Resource
-	of *full
+	of *realSchema
 }
 
-// full returns the resource's real schema and type.
-func (v *variant) full(ctx context.Context) *full {
+// realSchema returns the resource's real schema and type.
+func (v *variant) realSchema(ctx context.Context) *realSchema {
 	v.of.once.Do(func() {
 		var resp resource.SchemaResponse
 		v.Resource.Schema(ctx, resource.SchemaRequest{}, &resp)
-		v.of.schema = typed{resp.Schema, resp.Schema.Type()}
+		v.of.schema = cachedTypeSchema{resp.Schema, resp.Schema.Type()}
 		v.of.typ = v.of.schema.typ.TerraformType(ctx)
 	})
 	return v.of
@@ -163,7 +163,7 @@ func (v *variant) Delete(ctx context.Context, req resource.DeleteRequest, resp *
 
 // unpack converts a packed state, plan or configuration to the resource's real schema.
 func (v *variant) unpack(ctx context.Context, packed tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
-	of := v.full(ctx)
+	of := v.realSchema(ctx)
 	unpacked := tfsdk.State{Schema: of.schema, Raw: tftypes.NewValue(of.typ, nil)}
 	if packed.Raw.IsNull() {
 		return unpacked
@@ -181,20 +181,20 @@ func (v *variant) unpack(ctx context.Context, packed tfsdk.State, diags *diag.Di
 // pack reverses unpack. old is the packed value that the framework passed in.
 func pack(unpacked, old tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
 	if unpacked.Raw.IsNull() {
-		return tfsdk.State{Schema: old.Schema, Raw: tftypes.NewValue(shape, nil)}
+		return tfsdk.State{Schema: old.Schema, Raw: tftypes.NewValue(packedType, nil)}
 	}
 	content, err := tfprotov6.NewDynamicValue(unpacked.Raw.Type(), unpacked.Raw)
 	if err != nil {
 		diags.AddError("Cannot encode the resource's data", "This is a bug in the provider: "+err.Error())
 		return old
 	}
-	return tfsdk.State{Schema: old.Schema, Raw: holding(content)}
+	return tfsdk.State{Schema: old.Schema, Raw: packedValue(content)}
 }
 
-// holding wraps encoded content in a packed value.
-func holding(content tfprotov6.DynamicValue) tftypes.Value {
+// packedValue wraps encoded content in a packed value.
+func packedValue(content tfprotov6.DynamicValue) tftypes.Value {
 	text := tftypes.NewValue(tftypes.String, string(content.MsgPack))
-	return tftypes.NewValue(shape, map[string]tftypes.Value{attribute: text})
+	return tftypes.NewValue(packedType, map[string]tftypes.Value{attribute: text})
 }
 
 // contentOf returns the encoded content of a packed value.

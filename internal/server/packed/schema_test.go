@@ -17,7 +17,7 @@ import (
 func SchemasOf(ctx context.Context, p provider.Provider) map[string]schema.Schema {
 	schemas := map[string]schema.Schema{}
 	for name, each := range variantsOf(ctx, p) {
-		schemas[name] = each.full(ctx).schema.Schema
+		schemas[name] = each.realSchema(ctx).schema.Schema
 	}
 	return schemas
 }

@@ -108,10 +108,10 @@ var lenient = tfprotov6.UnmarshalOpts{ValueFromJSONOpts: tftypes.ValueFromJSONOp
 // every state that it reads. Other versions are left to the framework.
 func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
 	v, packed := s.variants[req.TypeName]
-	if !packed || req.RawState == nil || req.Version != v.full(ctx).schema.Version {
+	if !packed || req.RawState == nil || req.Version != v.realSchema(ctx).schema.Version {
 		return s.Server.UpgradeResourceState(ctx, req)
 	}
-	typ := v.full(ctx).typ
+	typ := v.realSchema(ctx).typ
 	if encoded, done := transcode(typ, req.RawState.JSON); done {
 		return &tfprotov6.UpgradeResourceStateResponse{UpgradedState: &tfprotov6.DynamicValue{MsgPack: encoded}}, nil
 	}
@@ -182,13 +182,13 @@ func (s *server) GenerateResourceConfig(ctx context.Context, req *tfprotov6.Gene
 	if err != nil || !packed || resp.Config == nil {
 		return resp, err
 	}
-	of := v.full(ctx)
+	of := v.realSchema(ctx)
 	config := tfsdk.State{Schema: of.schema}
 	if config.Raw, err = resp.Config.Unmarshal(of.typ); err != nil || config.Raw.IsNull() {
 		return resp, err
 	}
 	var diags diag.Diagnostics
-	v.SpareConfig(ctx, &config, &diags)
+	v.OmitDefaults(ctx, &config, &diags)
 	if diags.HasError() {
 		return resp, nil
 	}
@@ -210,7 +210,7 @@ func packAll(values ...**tfprotov6.DynamicValue) error {
 		if null {
 			continue
 		}
-		packed, err := tfprotov6.NewDynamicValue(shape, holding(**value))
+		packed, err := tfprotov6.NewDynamicValue(packedType, packedValue(**value))
 		if err != nil {
 			return err
 		}
@@ -224,7 +224,7 @@ func unpack(value **tfprotov6.DynamicValue) error {
 	if *value == nil {
 		return nil
 	}
-	packed, err := (*value).Unmarshal(shape)
+	packed, err := (*value).Unmarshal(packedType)
 	if err != nil || packed.IsNull() {
 		return err
 	}

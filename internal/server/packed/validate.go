@@ -22,13 +22,13 @@ func (v *variant) ValidateConfig(ctx context.Context, req resource.ValidateConfi
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	of := v.full(ctx)
+	of := v.realSchema(ctx)
 	value, err := of.schema.typ.ValueFromTerraform(ctx, req.Config.Raw)
 	if err != nil {
 		resp.Diagnostics.AddError("Cannot read the resource's configuration", err.Error())
 		return
 	}
-	check := validation{config: req.Config, allowed: req.ClientCapabilities.WriteOnlyAttributesAllowed, diags: &resp.Diagnostics}
+	check := validation{config: req.Config, writeOnlyAllowed: req.ClientCapabilities.WriteOnlyAttributesAllowed, diags: &resp.Diagnostics}
 	validateObject(ctx, check, path.Empty(), of.schema.Attributes, value)
 	if own, also := v.Resource.(resource.ResourceWithValidateConfig); also {
 		// Use a separate response, so that validation continues after schema errors.
@@ -41,9 +41,9 @@ func (v *variant) ValidateConfig(ctx context.Context, req resource.ValidateConfi
 // validation is the state of one pass over a configuration.
 type validation struct {
 	config tfsdk.Config
-	// allowed is whether the CLI supports write-only attributes.
-	allowed bool
-	diags   *diag.Diagnostics
+	// writeOnlyAllowed is whether the CLI supports write-only attributes.
+	writeOnlyAllowed bool
+	diags            *diag.Diagnostics
 }
 
 // validateObject validates the attributes of an object. The attributes of a null object are null
@@ -103,7 +103,7 @@ func (c validation) configured(at path.Path, attribute schema.Attribute, value a
 	switch {
 	case attribute.IsComputed() && !attribute.IsOptional():
 		c.diags.AddAttributeError(at, "Cannot set a read-only attribute", at.String()+" is reported by the provider. Remove it from the configuration.")
-	case attribute.IsWriteOnly() && !c.allowed:
+	case attribute.IsWriteOnly() && !c.writeOnlyAllowed:
 		c.diags.AddAttributeError(at, "This CLI version does not support write-only attributes", at.String()+" needs Terraform 1.11 or OpenTofu 1.11, or newer.")
 	case attribute.GetDeprecationMessage() != "" && !value.IsUnknown():
 		c.diags.AddAttributeWarning(at, "Deprecated attribute", attribute.GetDeprecationMessage())

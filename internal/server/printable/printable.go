@@ -24,13 +24,13 @@ type printable struct{ packed.Server }
 
 // Longer texts are cut in the middle, because they start with the problem and end with the remedy.
 const (
-	longestSummary = 500
-	longestDetail  = 12_000
+	maxSummaryLength = 500
+	maxDetailLength  = 12_000
 )
 
-// text removes control characters other than newline and tab, and format characters such as
+// sanitize removes control characters other than newline and tab, and format characters such as
 // bidirectional overrides. It then shortens the result to about longest characters.
-func text(s string, longest int) string {
+func sanitize(s string, longest int) string {
 	clean := []rune(strings.Map(func(r rune) rune {
 		if r != '\n' && (unicode.IsControl(r) && r != '\t' || unicode.Is(unicode.Cf, r)) {
 			return -1
@@ -46,7 +46,7 @@ func text(s string, longest int) string {
 
 func clean(diagnostics []*tfprotov6.Diagnostic) {
 	for _, each := range diagnostics {
-		each.Summary, each.Detail = text(each.Summary, longestSummary), text(each.Detail, longestDetail)
+		each.Summary, each.Detail = sanitize(each.Summary, maxSummaryLength), sanitize(each.Detail, maxDetailLength)
 	}
 }
 
@@ -109,7 +109,7 @@ func (p printable) ListResource(ctx context.Context, req *tfprotov6.ListResource
 	stream, err := p.Server.ListResource(ctx, req)
 	if err == nil {
 		stream.Results = each(stream.Results, func(result *tfprotov6.ListResourceResult) {
-			result.DisplayName = text(result.DisplayName, longestSummary)
+			result.DisplayName = sanitize(result.DisplayName, maxSummaryLength)
 			clean(result.Diagnostics)
 		})
 	}
@@ -123,7 +123,7 @@ func (p printable) InvokeAction(ctx context.Context, req *tfprotov6.InvokeAction
 		stream.Events = each(stream.Events, func(event *tfprotov6.InvokeActionEvent) {
 			switch said := event.Type.(type) {
 			case tfprotov6.ProgressInvokeActionEventType:
-				said.Message = text(said.Message, longestSummary)
+				said.Message = sanitize(said.Message, maxSummaryLength)
 				event.Type = said
 			case tfprotov6.CompletedInvokeActionEventType:
 				clean(said.Diagnostics)

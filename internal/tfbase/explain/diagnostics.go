@@ -45,7 +45,7 @@ func describe(action string, err error) (summary, detail string) {
 	if e.cause != "" {
 		summary += ": " + e.cause
 	}
-	detail = e.said
+	detail = e.message
 	if detail == "" {
 		detail = err.Error()
 	}

@@ -19,8 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// said returns a PVE error response with the given message.
-func said(status int, text string) error {
+// apiError returns a PVE error response with the given message.
+func apiError(status int, text string) error {
 	return &apierrors.Error{Status: status, Reason: text, Message: text, Method: "GET", Path: "/nodes/pve1/qemu/20000/config"}
 }
 
@@ -36,52 +36,52 @@ func TestAddError(t *testing.T) {
 		summary, detail []string
 	}{
 		"unauthorized": {
-			said(http.StatusUnauthorized, "Authentication failed!"),
+			apiError(http.StatusUnauthorized, "Authentication failed!"),
 			[]string{"token is not accepted"},
 			[]string{"expired", "pveum user token list", "token_id"},
 		},
 		"a privilege is missing": {
-			said(http.StatusForbidden, "Permission check failed (/sdn/zones/localnetwork/vmbr0, SDN.Use)"),
+			apiError(http.StatusForbidden, "Permission check failed (/sdn/zones/localnetwork/vmbr0, SDN.Use)"),
 			[]string{"lacks SDN.Use on /sdn/zones/localnetwork/vmbr0"},
 			[]string{"pveum acl modify /sdn/zones/localnetwork/vmbr0", "privilege separation", "bridge"},
 		},
 		"one of several privileges is missing": {
-			said(http.StatusForbidden, "Permission check failed (/storage/local, Datastore.Audit|Datastore.AllocateSpace)"),
+			apiError(http.StatusForbidden, "Permission check failed (/storage/local, Datastore.Audit|Datastore.AllocateSpace)"),
 			[]string{"Datastore.Audit or Datastore.AllocateSpace on /storage/local"},
 			[]string{"pveum role add"},
 		},
 		"an ISO image may not be deleted": {
-			said(http.StatusForbidden, "Permission check failed (/storage/seeds, Datastore.Allocate)"),
+			apiError(http.StatusForbidden, "Permission check failed (/storage/seeds, Datastore.Allocate)"),
 			[]string{"Datastore.Allocate on /storage/seeds"},
 			[]string{"Datastore.Allocate is needed to ", "to delete ISO images; "},
 		},
 		"a tag is not for everybody": {
-			said(http.StatusForbidden, "Permission check failed (/, Sys.Modify for modifying tag 'prod')"),
+			apiError(http.StatusForbidden, "Permission check failed (/, Sys.Modify for modifying tag 'prod')"),
 			[]string{`lacks Sys.Modify on /, which the tag "prod" requires`},
 			[]string{"registered-tags", "user-tag-access", "another tag"},
 		},
 		"only root may": {
-			said(http.StatusInternalServerError, "only root can set 'args' config"),
+			apiError(http.StatusInternalServerError, "only root can set 'args' config"),
 			[]string{"permission denied"},
 			[]string{"even to root's own"},
 		},
 		"a digest that no longer holds": {
-			said(http.StatusInternalServerError, "checksum mismatch (file change by other user?)"),
+			apiError(http.StatusInternalServerError, "checksum mismatch (file change by other user?)"),
 			[]string{"changed concurrently"},
 			[]string{"Apply again"},
 		},
 		"a locked guest": {
-			said(http.StatusInternalServerError, "VM is locked (backup)"),
+			apiError(http.StatusInternalServerError, "VM is locked (backup)"),
 			[]string{"locked by another operation"},
 			[]string{"qm unlock"},
 		},
 		"a lock that was not to be had": {
-			said(http.StatusInternalServerError, "can't lock file '/var/lock/qemu-server/lock-20000.conf' - got timeout"),
+			apiError(http.StatusInternalServerError, "can't lock file '/var/lock/qemu-server/lock-20000.conf' - got timeout"),
 			[]string{"timed out waiting for another operation's lock"},
 			[]string{"Nothing was started"},
 		},
 		"an id that is taken": {
-			said(http.StatusInternalServerError, "unable to create VM 20000: config file already exists"),
+			apiError(http.StatusInternalServerError, "unable to create VM 20000: config file already exists"),
 			[]string{"already exists"},
 			[]string{"never taken over"},
 		},
@@ -101,22 +101,22 @@ func TestAddError(t *testing.T) {
 			[]string{"vmbr9", "proxmox_node"},
 		},
 		"a storage that is not there": {
-			said(http.StatusInternalServerError, "storage 'nope' does not exist"),
+			apiError(http.StatusInternalServerError, "storage 'nope' does not exist"),
 			[]string{"no such storage"},
 			[]string{"pvesm status"},
 		},
 		"a storage for other content": {
-			said(http.StatusInternalServerError, "storage 'seeds' does not support vm images"),
+			apiError(http.StatusInternalServerError, "storage 'seeds' does not support vm images"),
 			[]string{"does not allow this content type"},
 			[]string{"pvesm set"},
 		},
 		"a pool that is not there": {
-			said(http.StatusForbidden, "Permission check failed (pool 'nope' does not exist)"),
+			apiError(http.StatusForbidden, "Permission check failed (pool 'nope' does not exist)"),
 			[]string{"pool 'nope' does not exist"},
 			[]string{"depends_on to that resource"},
 		},
 		"a guest that PVE does not find": {
-			said(http.StatusInternalServerError, "Configuration file 'nodes/pve1/qemu-server/20000.conf' does not exist"),
+			apiError(http.StatusInternalServerError, "Configuration file 'nodes/pve1/qemu-server/20000.conf' does not exist"),
 			[]string{"it does not exist"},
 			[]string{"Check its name or id"},
 		},
@@ -126,7 +126,7 @@ func TestAddError(t *testing.T) {
 			[]string{"timeouts"},
 		},
 		"a node that is down": {
-			said(595, "No route to host"),
+			apiError(595, "No route to host"),
 			[]string{"cannot be reached"},
 			[]string{"8006", "fallback_endpoints"},
 		},
@@ -141,7 +141,7 @@ func TestAddError(t *testing.T) {
 			[]string{"dc1", "dc2"},
 		},
 		"a lost answer": {
-			&apierrors.LostAnswerError{Method: "POST", Path: "/nodes/pve1/qemu/9000/clone", Err: errors.New("EOF")},
+			&apierrors.LostResponseError{Method: "POST", Path: "/nodes/pve1/qemu/9000/clone", Err: errors.New("EOF")},
 			[]string{"response from Proxmox VE was lost"},
 			[]string{"POST /nodes/pve1/qemu/9000/clone", "may or may not"},
 		},
@@ -151,12 +151,12 @@ func TestAddError(t *testing.T) {
 			[]string{"UPID:pve1:", "timeouts"},
 		},
 		"a stranger": {
-			&proxmox.OwnershipError{Ownership: proxmox.Stranger, VMID: 20000, Node: "pve1", UID: "7d9c1f6e-0000-4000-8000-000000000001", Detail: "it carries another guest's marker"},
+			&proxmox.OwnershipError{Ownership: proxmox.Unmanaged, VMID: 20000, Node: "pve1", UID: "7d9c1f6e-0000-4000-8000-000000000001", Detail: "it carries another guest's marker"},
 			[]string{"not managed by this provider"},
 			[]string{"VM 20000", "another guest's marker", "Nothing was done", "shows the original guest as deleted"},
 		},
 		"a stranger that nobody took for ours": {
-			&proxmox.OwnershipError{Ownership: proxmox.Stranger, VMID: 20000, Node: "pve1", Detail: "it carries no marker"},
+			&proxmox.OwnershipError{Ownership: proxmox.Unmanaged, VMID: 20000, Node: "pve1", Detail: "it carries no marker"},
 			[]string{"not managed by this provider"},
 			[]string{"VM 20000 on pve1 is an unmanaged guest", "Nothing was done", "adopt:20000"},
 		},
@@ -196,7 +196,7 @@ func TestAddError(t *testing.T) {
 			[]string{"20000-20009", "4 of its 10", "PROXMOX_VMID_RANGE"},
 		},
 		"a range that an entry ends": {
-			&proxmox.ExhaustedError{Range: proxmox.VMIDRange{First: 20000, Last: 20009}, Used: 4, Highest: 20009, Entry: "terraform/id-20009"},
+			&proxmox.ExhaustedError{Range: proxmox.VMIDRange{First: 20000, Last: 20009}, Used: 4, Highest: 20009, Pool: "terraform/id-20009"},
 			[]string{"exhausted"},
 			[]string{`the pool "terraform/id-20009" reserves 20009`, "pveum pool delete terraform/id-20009"},
 		},
@@ -208,7 +208,7 @@ func TestAddError(t *testing.T) {
 		},
 		"a protected guest": {lifecycle.ErrProtected, []string{"protected"}, []string{"Nothing was stopped", "protection = false"}},
 		"a container whose lock nobody lifts": {
-			&lifecycle.AbandonedError{Kind: guestconfig.KindContainer, VMID: 20007, Node: "pve1", Err: errors.New("it is locked")},
+			&lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: 20007, Node: "pve1", Err: errors.New("it is locked")},
 			[]string{"stale lock"},
 			[]string{"pct unlock 20007", "pct destroy 20007"},
 		},
@@ -218,7 +218,7 @@ func TestAddError(t *testing.T) {
 			[]string{"backup", "qm unlock"},
 		},
 		"a lock that nobody lifts": {
-			&lifecycle.AbandonedError{VMID: 20007, Node: "pve1", Err: &proxmox.OwnershipError{Ownership: proxmox.Stub, VMID: 20007, Node: "pve1"}},
+			&lifecycle.StaleLockError{VMID: 20007, Node: "pve1", Err: &proxmox.OwnershipError{Ownership: proxmox.Stub, VMID: 20007, Node: "pve1"}},
 			[]string{"stale lock"},
 			[]string{"qm unlock 20007", "root on node pve1"},
 		},
@@ -235,13 +235,13 @@ func TestAddError(t *testing.T) {
 			if diags.ErrorsCount() != 1 {
 				t.Fatalf("got %v, want one error", diags)
 			}
-			holds(t, "summary", diags[0].Summary(), append(test.summary, "Cannot clone template 9000"))
-			holds(t, "detail", diags[0].Detail(), test.detail)
+			assertContains(t, "summary", diags[0].Summary(), append(test.summary, "Cannot clone template 9000"))
+			assertContains(t, "detail", diags[0].Detail(), test.detail)
 		})
 	}
 }
 
-func TestAddErrorOfNothing(t *testing.T) {
+func TestNilErrorAddsNoDiagnostic(t *testing.T) {
 	t.Parallel()
 
 	var diags diag.Diagnostics
@@ -268,7 +268,7 @@ func TestAddWarningAndAttributeError(t *testing.T) {
 	}
 }
 
-func holds(t *testing.T, what, text string, parts []string) {
+func assertContains(t *testing.T, what, text string, parts []string) {
 	t.Helper()
 
 	for _, part := range parts {

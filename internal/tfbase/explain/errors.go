@@ -18,8 +18,8 @@ import (
 type explanation struct {
 	// cause is a short reason for the summary.
 	cause string
-	// said is the message from the client or PVE. It defaults to the error's text.
-	said string
+	// message is the message from the client or PVE. It defaults to the error's text.
+	message string
 	// remedy tells the user what to do. It may be empty.
 	remedy string
 }
@@ -28,14 +28,14 @@ type explanation struct {
 // to least specific.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
-		fence, ownership, foreignVolume, creation, keptLost, boundary, stopped, interrupted, withoutQuorum, lostAnswer, connection, signingIn, refused, conflict, missing, late,
+		fence, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, connection, loginFailed, accessDenied, conflict, missing, contextEnded,
 	} {
 		if e, ok := find(err); ok {
-			e.said = withLog(err, e.said)
+			e.message = withLog(err, e.message)
 			return e
 		}
 	}
-	return explanation{said: withLog(err, "")}
+	return explanation{message: withLog(err, "")}
 }
 
 // withLog appends the end of a failed task's log to the message.
@@ -50,10 +50,10 @@ func withLog(err error, said string) string {
 	return fmt.Sprintf("%s\n\nLast lines of the task log (%s):\n  %s", said, task.UPID, strings.Join(task.LogTail, "\n  "))
 }
 
-// keptLost explains that a volume to be kept is missing. Only the user may decide to give up its
+// keptVolumeMissing explains that a volume to be kept is missing. Only the user may decide to give up its
 // data.
-func keptLost(err error) (explanation, bool) {
-	var lost *lifecycle.KeptLostError
+func keptVolumeMissing(err error) (explanation, bool) {
+	var lost *lifecycle.KeptVolumeMissingError
 	if !errors.As(err, &lost) {
 		return explanation{}, false
 	}
@@ -64,8 +64,8 @@ func keptLost(err error) (explanation, bool) {
 	}, true
 }
 
-// stopped explains an operation that was aborted together with its task.
-func stopped(err error) (explanation, bool) {
+// taskAborted explains an operation that was aborted together with its task.
+func taskAborted(err error) (explanation, bool) {
 	var task *proxmox.StoppedError
 	if !errors.As(err, &task) {
 		return explanation{}, false
@@ -87,21 +87,21 @@ func interrupted(err error) (explanation, bool) {
 		said = fmt.Sprintf("The request was sent, and Proxmox VE may have started its task: %v.", wait.Err)
 	}
 	return explanation{
-		cause:  "stopped waiting for a task that may still be running",
-		said:   said,
-		remedy: "Nothing is lost: the task continues in Proxmox VE, and the next apply checks its result. If the wait timed out, increase the resource's timeouts.",
+		cause:   "stopped waiting for a task that may still be running",
+		message: said,
+		remedy:  "Nothing is lost: the task continues in Proxmox VE, and the next apply checks its result. If the wait timed out, increase the resource's timeouts.",
 	}, true
 }
 
-func lostAnswer(err error) (explanation, bool) {
-	var lost *apierrors.LostAnswerError
+func lostResponse(err error) (explanation, bool) {
+	var lost *apierrors.LostResponseError
 	if !errors.As(err, &lost) {
 		return explanation{}, false
 	}
 	return explanation{
-		cause:  "the response from Proxmox VE was lost",
-		said:   fmt.Sprintf("%s %s was sent, but the connection closed before the response arrived: %v.", lost.Method, lost.Path, lost.Err),
-		remedy: "The change may or may not have been made; the next plan will show which. Apply again once the node can be reached.",
+		cause:   "the response from Proxmox VE was lost",
+		message: fmt.Sprintf("%s %s was sent, but the connection closed before the response arrived: %v.", lost.Method, lost.Path, lost.Err),
+		remedy:  "The change may or may not have been made; the next plan will show which. Apply again once the node can be reached.",
 	}, true
 }
 
@@ -114,15 +114,15 @@ func connection(err error) (explanation, bool) {
 	switch {
 	case errors.As(err, &certificate):
 		return explanation{
-			cause:  certificate.Cause,
-			said:   fmt.Sprintf("%s: %s.", certificate.Endpoint, certificate.Problem),
-			remedy: Sentence(certificate.Remedy),
+			cause:   certificate.Cause,
+			message: fmt.Sprintf("%s: %s.", certificate.Endpoint, certificate.Problem),
+			remedy:  Sentence(certificate.Remedy),
 		}, true
 	case errors.As(err, &cluster):
 		return explanation{
-			cause:  "the endpoint belongs to another cluster",
-			said:   Sentence(cluster.Error()),
-			remedy: "No other request was sent to it. Correct endpoint or fallback_endpoints, or update cluster if the cluster was renamed.",
+			cause:   "the endpoint belongs to another cluster",
+			message: Sentence(cluster.Error()),
+			remedy:  "No other request was sent to it. Correct endpoint or fallback_endpoints, or update cluster if the cluster was renamed.",
 		}, true
 	case apierrors.IsUnavailable(err):
 		return explanation{
@@ -135,12 +135,12 @@ func connection(err error) (explanation, bool) {
 	}
 }
 
-// refused explains authentication and permission errors.
-func refused(err error) (explanation, bool) {
+// accessDenied explains authentication and permission errors.
+func accessDenied(err error) (explanation, bool) {
 	if apierrors.IsUnauthorized(err) {
 		return explanation{
-			cause: "the API token is not accepted",
-			said:  answered(err),
+			cause:   "the API token is not accepted",
+			message: formatResponse(err),
 			remedy: "The token was deleted or has expired, its secret was regenerated, or the id names another token or realm. " +
 				"Check token_id (user@realm!name), list the tokens with `pveum user token list <user>@<realm>`, and set the matching secret.",
 		}, true
@@ -148,34 +148,34 @@ func refused(err error) (explanation, bool) {
 	if !apierrors.IsPermission(err) {
 		return explanation{}, false
 	}
-	where, lacking, known := privileges.Refused(err)
+	where, lacking, known := privileges.Denied(err)
 	if !known {
 		return explanation{
 			cause:  "permission denied",
-			remedy: "Operations that are restricted to root@pam are denied to every API token, even to root's own.\n\n" + Separation,
+			remedy: "Operations that are restricted to root@pam are denied to every API token, even to root's own.\n\n" + PrivilegeSeparationHint,
 		}, true
 	}
 	if tag, ok := apierrors.RefusedTag(err); ok {
-		return refusedTag(tag, where, lacking[0]), true
+		return restrictedTag(tag, where, lacking[0]), true
 	}
 	return explanation{
 		cause:  fmt.Sprintf("the API token lacks %s on %s", strings.Join(lacking, " or "), where),
-		remedy: grant(where, lacking),
+		remedy: grantRemedy(where, lacking),
 	}, true
 }
 
-// refusedTag explains that adding or removing a tag is restricted.
-func refusedTag(tag, where, privilege string) explanation {
+// restrictedTag explains that adding or removing a tag is restricted.
+func restrictedTag(tag, where, privilege string) explanation {
 	return explanation{
 		cause: fmt.Sprintf("the API token lacks %s on %s, which the tag %q requires", privilege, where, tag),
 		remedy: "The tag is a registered tag, or the cluster restricts which tags users may add and remove (registered-tags and user-tag-access, in " +
 			"Proxmox VE under Datacenter, Options). Choose another tag, allow this one there, or grant the privilege, which also allows changing " +
-			"the cluster's settings.\n\n" + Separation,
+			"the cluster's settings.\n\n" + PrivilegeSeparationHint,
 	}
 }
 
-// grant explains what the privileges are needed for and how to grant the first one.
-func grant(where string, lacking []string) string {
+// grantRemedy explains what the privileges are needed for and how to grant the first one.
+func grantRemedy(where string, lacking []string) string {
 	var text strings.Builder
 	for _, privilege := range lacking {
 		if purposes := privileges.Purposes(where, privilege); len(purposes) > 0 {
@@ -192,11 +192,11 @@ func grant(where string, lacking []string) string {
 		text.WriteString("If the guest is in a pool, grant it on /pool/<pool> instead: that applies to all guests in the pool, including a replacement of this " +
 			"one, until they leave the pool.\n\n")
 	}
-	return text.String() + Separation
+	return text.String() + PrivilegeSeparationHint
 }
 
-// answered formats PVE's raw response.
-func answered(err error) string {
+// formatResponse formats PVE's raw response.
+func formatResponse(err error) string {
 	var answer *apierrors.Error
 	if !errors.As(err, &answer) {
 		return ""
@@ -204,8 +204,8 @@ func answered(err error) string {
 	return fmt.Sprintf("%s %s returned %d %s", answer.Method, answer.Path, answer.Status, Sentence(answer.Reason))
 }
 
-// Separation explains privilege separation, the most common surprise with API tokens.
-const Separation = "A token with privilege separation does not inherit its user's privileges: each privilege must be granted both to the token and to the user."
+// PrivilegeSeparationHint explains privilege separation, the most common surprise with API tokens.
+const PrivilegeSeparationHint = "A token with privilege separation does not inherit its user's privileges: each privilege must be granted both to the token and to the user."
 
 // conflict explains a conflict with another operation or an existing object.
 func conflict(err error) (explanation, bool) {
@@ -282,8 +282,8 @@ func missing(err error) (explanation, bool) {
 	}
 }
 
-// late explains a cancellation or timeout that occurred before Proxmox VE responded.
-func late(err error) (explanation, bool) {
+// contextEnded explains a cancellation or timeout that occurred before Proxmox VE responded.
+func contextEnded(err error) (explanation, bool) {
 	const after = "Tasks that Proxmox VE has already started continue, and the next plan shows their result. "
 	switch {
 	case errors.Is(err, context.Canceled):

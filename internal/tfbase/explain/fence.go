@@ -11,26 +11,26 @@ import (
 
 // fence explains why a fence was rejected, or why a started fence could not be verified.
 func fence(err error) (explanation, bool) {
-	var begun *fencing.BegunError
+	var begun *fencing.PartialError
 	var refusal *proxmox.FenceRefusal
-	var unproven *fencing.UnprovenError
-	var unfit *lifecycle.UnfitError
+	var unproven *fencing.UnverifiedError
+	var unfit *lifecycle.NotPossibleError
 	switch {
 	case errors.As(err, &begun):
-		return explainBegun(begun), true
+		return explainStartedFence(begun), true
 	case errors.Is(err, proxmox.ErrFenceScope):
 		return explanation{
-			cause: "it is not in the fence scope",
-			said:  Sentence(err.Error()) + " Nothing was stopped.",
+			cause:   "it is not in the fence scope",
+			message: Sentence(err.Error()) + " Nothing was stopped.",
 			remedy: "Fencing can stop unmanaged guests, so its targets must be listed in the provider block: fence_scope = { vmids = [101] } for guests, " +
 				"fence_scope = { nodes = [\"pve2\"] } for nodes.",
 		}, true
 	case errors.As(err, &unfit):
-		return explanation{cause: "the command is not possible for this guest or its current state", said: Sentence(unfit.Error()) + " Nothing was done."}, true
+		return explanation{cause: "the command is not possible for this guest or its current state", message: Sentence(unfit.Error()) + " Nothing was done."}, true
 	case errors.As(err, &refusal):
 		e := explanation{
-			cause: "the check " + refusal.Check + " failed",
-			said:  Sentence(refusal.Error()) + " Nothing was stopped.",
+			cause:   "the check " + refusal.Check + " failed",
+			message: Sentence(refusal.Error()) + " Nothing was stopped.",
 		}
 		if refusal.Err != nil {
 			e.remedy = explain(refusal.Err).remedy
@@ -47,10 +47,10 @@ func fence(err error) (explanation, bool) {
 	}
 }
 
-// explainBegun explains the underlying error and adds what the fence has done so far.
-func explainBegun(begun *fencing.BegunError) explanation {
+// explainStartedFence explains the underlying error and adds what the fence has done so far.
+func explainStartedFence(begun *fencing.PartialError) explanation {
 	e := explain(begun.Err)
 	e.cause = cmp.Or(e.cause, "it failed after it had started")
-	e.said += "\n\n" + Sentence(begun.Outcome())
+	e.message += "\n\n" + Sentence(begun.Outcome())
 	return e
 }

@@ -10,14 +10,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// AddLacks adds one error that lists all privileges known to be missing for an action (an
+// AddMissingPrivileges adds one error that lists all privileges known to be missing for an action (an
 // infinitive phrase), and reports whether there are any. Privileges that may be granted are left
 // for the API call to check.
-func AddLacks(diags *diag.Diagnostics, action string, held proxmox.Permissions, lacks []privileges.Lack) bool {
+func AddMissingPrivileges(diags *diag.Diagnostics, action string, held proxmox.Permissions, lacks []privileges.Lack) bool {
 	var lines []string
 	for _, lack := range lacks {
 		if lack.Proof == privileges.Missing {
-			lines = append(lines, lackLine(lack))
+			lines = append(lines, missingPrivilegeLine(lack))
 		}
 	}
 	if len(lines) == 0 {
@@ -25,17 +25,17 @@ func AddLacks(diags *diag.Diagnostics, action string, held proxmox.Permissions, 
 	}
 	if held.Empty() {
 		diags.AddError("Cannot "+action+": the API token has no privileges",
-			"The token is valid, but nothing is granted to it.\n\n"+Separation+"\n\nGrant roles to the token itself (`pveum acl modify <path> --tokens '<user>@<realm>!<name>' --roles <role>`) as well as to its "+
+			"The token is valid, but nothing is granted to it.\n\n"+PrivilegeSeparationHint+"\n\nGrant roles to the token itself (`pveum acl modify <path> --tokens '<user>@<realm>!<name>' --roles <role>`) as well as to its "+
 				"user, or turn off privilege separation (`pveum user token modify <user>@<realm> <name> --privsep 0`) so that it has its user's "+
 				"privileges.\n\nRequired privileges:\n"+strings.Join(lines, "\n"))
 		return true
 	}
 	diags.AddError(fmt.Sprintf("Cannot %s: the API token lacks %s", action, Plural(len(lines), "a privilege", "privileges")),
-		"These are missing:\n"+strings.Join(lines, "\n")+"\n\nA name in braces is a placeholder for any object of that kind. Privileges granted on a pool apply to its guests.\n\n"+Separation)
+		"These are missing:\n"+strings.Join(lines, "\n")+"\n\nA name in braces is a placeholder for any object of that kind. Privileges granted on a pool apply to its guests.\n\n"+PrivilegeSeparationHint)
 	return true
 }
 
-func lackLine(lack privileges.Lack) string {
+func missingPrivilegeLine(lack privileges.Lack) string {
 	line := fmt.Sprintf("  %s on %s, to %s", lack.Privilege, lack.Path, lack.Need.Why)
 	if lack.Capability != "" {
 		line += " (" + lack.Capability + ")"

@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// TestAddLacks checks that all missing privileges are listed at once, and that unconfirmed ones are
+// TestAddMissingPrivileges checks that all missing privileges are listed at once, and that unconfirmed ones are
 // left to the API call.
-func TestAddLacks(t *testing.T) {
+func TestAddMissingPrivileges(t *testing.T) {
 	t.Parallel()
 
 	clone := privileges.Lack{Path: "/vms/9000", Privilege: "VM.Clone", Capability: "vm.create", Need: privileges.Need{Why: "clone the template"}}
@@ -34,14 +34,14 @@ func TestAddLacks(t *testing.T) {
 			t.Parallel()
 
 			var diags diag.Diagnostics
-			if added := explain.AddLacks(&diags, "make it", test.held, test.lacks); added != (test.summary != nil) || added != diags.HasError() {
+			if added := explain.AddMissingPrivileges(&diags, "make it", test.held, test.lacks); added != (test.summary != nil) || added != diags.HasError() {
 				t.Fatalf("added %v: %v", added, diags)
 			}
 			if test.summary == nil {
 				return
 			}
-			holds(t, "summary", diags[0].Summary(), test.summary)
-			holds(t, "detail", diags[0].Detail(), test.detail)
+			assertContains(t, "summary", diags[0].Summary(), test.summary)
+			assertContains(t, "detail", diags[0].Detail(), test.detail)
 		})
 	}
 }

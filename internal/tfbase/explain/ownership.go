@@ -12,13 +12,13 @@ import (
 // ownership explains why a guest may not be changed.
 func ownership(err error) (explanation, bool) {
 	var (
-		abandoned *lifecycle.AbandonedError
+		abandoned *lifecycle.StaleLockError
 		refusal   *proxmox.OwnershipError
 	)
 	if errors.As(err, &abandoned) {
 		return explanation{
-			cause: "the guest has a stale lock from a task that is no longer running",
-			said:  Sentence(abandoned.Error()),
+			cause:   "the guest has a stale lock from a task that is no longer running",
+			message: Sentence(abandoned.Error()),
 			remedy: fmt.Sprintf("An API token cannot remove this lock. As root on node %[1]s, run `%[2]s unlock %[3]d`; if the guest is incomplete and not needed, also "+
 				"run `%[2]s destroy %[3]d`. Then apply again.",
 				abandoned.Node, abandoned.Kind.Tool(), abandoned.VMID),
@@ -28,9 +28,9 @@ func ownership(err error) (explanation, bool) {
 		return explanation{}, false
 	}
 	return explanation{
-		cause:  standingCause(refusal),
-		said:   Sentence(refusal.Error()),
-		remedy: standingRemedy(refusal),
+		cause:   ownershipCause(refusal),
+		message: Sentence(refusal.Error()),
+		remedy:  ownershipRemedy(refusal),
 	}, true
 }
 
@@ -40,42 +40,42 @@ func creation(err error) (explanation, bool) {
 		unfinished *lifecycle.UnfinishedError
 		taken      *proxmox.TakenError
 		exhausted  *proxmox.ExhaustedError
-		ledger     *proxmox.NoLedgerError
+		ledger     *proxmox.ReservationPoolError
 	)
 	switch {
 	case errors.As(err, &ledger):
 		return explanation{
-			cause: "its VMID cannot be reserved",
-			said:  Sentence(ledger.Error()),
+			cause:   "its VMID cannot be reserved",
+			message: Sentence(ledger.Error()),
 			remedy: fmt.Sprintf("Create the pool named in defaults.pool with proxmox_connection (pool = %q, and make the guests depend "+
 				"on it), and grant Pool.Allocate and Pool.Audit on /pool/%s with propagation.", ledger.Pool, ledger.Pool),
 		}, true
 	case errors.As(err, &unfinished):
 		return explanation{
-			cause: "an earlier run left it unfinished",
-			said:  Sentence(unfinished.Error()),
+			cause:   "an earlier run left it unfinished",
+			message: Sentence(unfinished.Error()),
 			remedy: fmt.Sprintf("To finish it: `terraform import <address> %d`, then apply. To start over: destroy %s %d in Proxmox VE, then apply.",
 				unfinished.VMID, unfinished.Kind, unfinished.VMID),
 		}, true
 	case errors.As(err, &taken):
 		return explanation{
-			cause: "the VMID is already in use",
-			said:  Sentence(taken.Error()),
+			cause:   "the VMID is already in use",
+			message: Sentence(taken.Error()),
 			remedy: "Choose another vmid, or omit it to get a free one. If the VMID belongs to the guest that this one replaces, remove " +
 				"create_before_destroy from this resource and from those that depend on it, which pass it on: two guests cannot have the same VMID.",
 		}, true
-	case errors.As(err, &exhausted) && exhausted.Entry != "":
+	case errors.As(err, &exhausted) && exhausted.Pool != "":
 		return explanation{
-			cause: "vmid_range is exhausted",
-			said:  Sentence(exhausted.Error()),
+			cause:   "vmid_range is exhausted",
+			message: Sentence(exhausted.Error()),
 			remedy: fmt.Sprintf("A guest with that VMID was created and destroyed, or the pool was created manually. "+
-				"To use the ids below it, run `pveum pool delete %s` on a node; ids of destroyed guests may then be reused. Or raise vmid_range.last.", exhausted.Entry),
+				"To use the ids below it, run `pveum pool delete %s` on a node; ids of destroyed guests may then be reused. Or raise vmid_range.last.", exhausted.Pool),
 		}, true
 	case errors.As(err, &exhausted):
 		return explanation{
-			cause:  "vmid_range is exhausted",
-			said:   Sentence(exhausted.Error()),
-			remedy: "Raise vmid_range.last, or PROXMOX_VMID_RANGE if the range is set there.",
+			cause:   "vmid_range is exhausted",
+			message: Sentence(exhausted.Error()),
+			remedy:  "Raise vmid_range.last, or PROXMOX_VMID_RANGE if the range is set there.",
 		}, true
 	case errors.Is(err, proxmox.ErrNoRange):
 		return explanation{cause: "no VMID range is configured", remedy: RangeRemedy}, true
@@ -84,15 +84,15 @@ func creation(err error) (explanation, bool) {
 	}
 }
 
-// boundary explains errors that the provider raises without calling Proxmox VE.
-func boundary(err error) (explanation, bool) {
+// safeguard explains errors that the provider raises without calling Proxmox VE.
+func safeguard(err error) (explanation, bool) {
 	var outside *proxmox.OutOfRangeError
 	switch {
 	case errors.As(err, &outside):
 		return explanation{
-			cause:  "the VMID is outside the configured range",
-			said:   Sentence(outside.Error()),
-			remedy: "Guests are created only in vmid_range, and templates only in template_range. Choose a vmid in that range, or widen the range.",
+			cause:   "the VMID is outside the configured range",
+			message: Sentence(outside.Error()),
+			remedy:  "Guests are created only in vmid_range, and templates only in template_range. Choose a vmid in that range, or widen the range.",
 		}, true
 	case errors.Is(err, lifecycle.ErrProtected):
 		return explanation{
@@ -105,13 +105,13 @@ func boundary(err error) (explanation, bool) {
 	}
 }
 
-func standingCause(refusal *proxmox.OwnershipError) string {
+func ownershipCause(refusal *proxmox.OwnershipError) string {
 	switch refusal.Ownership {
 	case proxmox.Damaged:
 		return "the guest's ownership marker is missing"
 	case proxmox.Stub:
 		return "the guest is being cloned or destroyed"
-	case proxmox.Stranger:
+	case proxmox.Unmanaged:
 		return "the guest is not managed by this provider"
 	case proxmox.Gone:
 		if refusal.UID == "" {
@@ -129,14 +129,14 @@ func standingCause(refusal *proxmox.OwnershipError) string {
 	return "the guest may not be changed"
 }
 
-func standingRemedy(refusal *proxmox.OwnershipError) string {
+func ownershipRemedy(refusal *proxmox.OwnershipError) string {
 	switch refusal.Ownership {
 	case proxmox.Damaged:
 		return "The line that marks the guest as managed by this provider was deleted from its description. " +
 			"Set restore_marker = true in the guest's own resource, or add the marker to the guest's description (Notes) on a line of its own, and apply again."
 	case proxmox.Stub:
 		return "Apply again when that has finished."
-	case proxmox.Stranger:
+	case proxmox.Unmanaged:
 		if refusal.UID == "" {
 			return "Nothing was done to it. The provider changes only guests that it created or adopted: " +
 				fmt.Sprintf("to adopt this one, import it with the id adopt:%d and apply.", refusal.VMID)

@@ -86,16 +86,16 @@ func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsS
 		return
 	}
 	search := Search{
-		Kind: importer, Doing: "list " + kind.String() + "s", Timeout: base.Data.Timeouts.Read,
+		Kind: importer, Action: "list " + kind.String() + "s", Timeout: base.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]Candidate, error) {
-			looks, err := Looks(ctx, client, base.Data.VMIDRange, filter.Filter, kind)
+			looks, err := GuestReaders(ctx, client, base.Data.VMIDRange, filter.Filter, kind)
 			if filter.Unmanaged.ValueBool() {
 				return unmanagedCandidates(looks), err
 			}
 			return Candidates(looks, asGuest), err
 		},
 	}
-	search.Into(ctx, req, stream)
+	search.Stream(ctx, req, stream)
 }
 
 // asGuest converts a guest to an item of its list resource.
@@ -105,22 +105,22 @@ func asGuest(_ context.Context, guest Guest) (*Item, error) {
 	}}, nil
 }
 
-// Look reads a guest and reports whether it has this provider's marker. Holders, whether of a
+// GuestReader reads a guest and reports whether it has this provider's marker. Holders, whether of a
 // proxmox_volume or of the volumes of a container being reinstalled, do not count as guests.
-type Look func(ctx context.Context) (guest Guest, ours bool, err error)
+type GuestReader func(ctx context.Context) (guest Guest, ours bool, err error)
 
-// Looks returns a reader for each guest of the given kinds that is in the range and matches the
+// GuestReaders returns a reader for each guest of the given kinds that is in the range and matches the
 // filter, sorted by VMID. Templates are excluded.
-func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, filter Filter, kinds ...guestconfig.Kind) ([]Look, error) {
+func GuestReaders(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, filter Filter, kinds ...guestconfig.Kind) ([]GuestReader, error) {
 	guests, err := client.View.Guests(ctx)
 	if err != nil {
 		return nil, err
 	}
 	guests = slices.DeleteFunc(slices.Clone(guests), func(r proxmox.Resource) bool {
-		return !slices.Contains(kinds, guestconfig.Kind(r.Type)) || !bounds.Contains(r.VMID) || !filter.wants(r)
+		return !slices.Contains(kinds, guestconfig.Kind(r.Type)) || !bounds.Contains(r.VMID) || !filter.matches(r)
 	})
 	slices.SortFunc(guests, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
-	var looks []Look
+	var looks []GuestReader
 	for _, r := range guests {
 		if !filter.Name.IsNull() {
 			if r, err = client.View.Current(ctx, r); err != nil {
@@ -128,7 +128,7 @@ func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange
 			}
 		}
 		if filter.hasName(r.Name) {
-			looks = append(looks, func(ctx context.Context) (Guest, bool, error) { return look(ctx, client, r) })
+			looks = append(looks, func(ctx context.Context) (Guest, bool, error) { return readGuest(ctx, client, r) })
 		}
 	}
 	return looks, nil
@@ -136,7 +136,7 @@ func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange
 
 // Candidates converts guest readers to candidates. The caller's item function builds the item for
 // each managed guest.
-func Candidates(looks []Look, item func(context.Context, Guest) (*Item, error)) []Candidate {
+func Candidates(looks []GuestReader, item func(context.Context, Guest) (*Item, error)) []Candidate {
 	candidates := make([]Candidate, len(looks))
 	for i, look := range looks {
 		candidates[i] = func(ctx context.Context) (*Item, error) {
@@ -150,7 +150,7 @@ func Candidates(looks []Look, item func(context.Context, Guest) (*Item, error)) 
 	return candidates
 }
 
-func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Guest, bool, error) {
+func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Guest, bool, error) {
 	guest := Guest{VMID: r.VMID, Kind: guestconfig.Kind(r.Type), Node: r.Node, Name: r.Name}
 	config, err := client.Pending(ctx, guest.Kind, r.Node, r.VMID)
 	if apierrors.IsNotFound(err) {
@@ -166,21 +166,21 @@ func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Gues
 	_, holds := lifecycle.HoldsFor(config)
 	guest.Marker = marker
 	guest.unmanaged = !ours && !holds && !config.Template()
-	guest.identifiable = proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), MACs: config.MACs()}.Known()
+	guest.identifiable = proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), MACs: config.MACs()}.HasFallbackIdentity()
 	if lifecycle.HoldsVolumes(config) {
 		holds, guest.Volumes = true, lifecycle.OwnDisks(config)
 	}
-	return guest, ours && !holds && (!config.Template() || client.OfTemplates()), nil
+	return guest, ours && !holds && (!config.Template() || client.ManagesTemplates()), nil
 }
 
 // Read reads guests concurrently and yields them in order, whether managed or not.
-func Read(ctx context.Context, looks []Look) iter.Seq2[Guest, error] {
+func Read(ctx context.Context, looks []GuestReader) iter.Seq2[Guest, error] {
 	type seen struct {
 		guest Guest
 		err   error
 	}
 	return func(yield func(Guest, error) bool) {
-		for each := range ordered(looks, atOnce, func(look Look) seen {
+		for each := range ordered(looks, concurrency, func(look GuestReader) seen {
 			guest, _, err := look(ctx)
 			return seen{guest, err}
 		}) {
@@ -191,16 +191,16 @@ func Read(ctx context.Context, looks []Look) iter.Seq2[Guest, error] {
 	}
 }
 
-// Unread records that a guest on a node could not be read, so its marker is unknown.
-type Unread struct {
+// UnreadGuest records that a guest on a node could not be read, so its marker is unknown.
+type UnreadGuest struct {
 	Node string
 	Err  error
 }
 
 // UIDs returns the marker UIDs of the guests of a kind in the range, and the guests whose nodes did
 // not respond.
-func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, kind guestconfig.Kind) (uids map[string]bool, unread []Unread, err error) {
-	looks, err := Looks(ctx, client, bounds, Filter{}, kind)
+func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, kind guestconfig.Kind) (uids map[string]bool, unread []UnreadGuest, err error) {
+	looks, err := GuestReaders(ctx, client, bounds, Filter{}, kind)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -208,7 +208,7 @@ func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange,
 	for guest, err := range Read(ctx, looks) {
 		switch {
 		case apierrors.IsUnavailable(err) && ctx.Err() == nil:
-			unread = append(unread, Unread{guest.Node, err})
+			unread = append(unread, UnreadGuest{guest.Node, err})
 		case err != nil:
 			return nil, nil, err
 		default:
@@ -218,7 +218,7 @@ func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange,
 	return uids, unread, nil
 }
 
-func (f Filter) wants(r proxmox.Resource) bool {
+func (f Filter) matches(r proxmox.Resource) bool {
 	return (f.Node.IsNull() || f.Node.ValueString() == r.Node) && (f.Pool.IsNull() || f.Pool.ValueString() == r.Pool) && f.hasTags(r.Tags)
 }
 

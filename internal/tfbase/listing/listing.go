@@ -34,8 +34,8 @@ type Candidate func(ctx context.Context) (*Item, error)
 type Search struct {
 	// Kind is the resource being listed.
 	Kind Importer
-	// Doing is the action for error messages, such as "list VMs".
-	Doing string
+	// Action is the action for error messages, such as "list VMs".
+	Action string
 	// Timeout limits the whole listing.
 	Timeout time.Duration
 	// Candidates is called when the results are requested.
@@ -76,9 +76,9 @@ func Open(
 	return client
 }
 
-// Into streams the results in candidate order, up to the requested limit. Objects on an unreachable
+// Stream streams the results in candidate order, up to the requested limit. Objects on an unreachable
 // node yield a warning, because their ownership cannot be determined.
-func (s Search) Into(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
+func (s Search) Stream(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
 	stream.Results = func(push func(list.ListResult) bool) {
 		ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 		defer cancel()
@@ -111,7 +111,7 @@ func (s Search) result(ctx context.Context, req list.ListRequest, look Candidate
 	switch {
 	case isGap(err) && ctx.Err() == nil:
 		result := list.ListResult{}
-		explain.AddWarning(&result.Diagnostics, s.Doing, err)
+		explain.AddWarning(&result.Diagnostics, s.Action, err)
 		return &result
 	case err != nil:
 		return new(s.failed(err))
@@ -129,19 +129,19 @@ func (s Search) result(ctx context.Context, req list.ListRequest, look Candidate
 
 func (s Search) failed(err error) list.ListResult {
 	var diags diag.Diagnostics
-	explain.AddError(&diags, s.Doing, err)
+	explain.AddError(&diags, s.Action, err)
 	return list.ListResult{Diagnostics: diags}
 }
 
-// atOnce is the number of candidates checked concurrently.
-const atOnce = 8
+// concurrency is the number of candidates checked concurrently.
+const concurrency = 8
 
 // window returns how many candidates to check ahead, at most the limit.
 func window(limit int64) int {
-	if limit > 0 && limit < atOnce {
+	if limit > 0 && limit < concurrency {
 		return int(limit)
 	}
-	return atOnce
+	return concurrency
 }
 
 // ordered maps items concurrently, window at a time, and yields the results in order. When the

@@ -26,7 +26,7 @@ func read(ctx context.Context, kind Importer, result list.ListResult) *list.List
 	imported.Private = empty(imported.Private)
 	kind.ImportState(ctx, resource.ImportStateRequest{Identity: clone(identity)}, &imported)
 	if imported.Diagnostics.HasError() {
-		return unread(result, imported.Diagnostics)
+		return skipWithWarning(result, imported.Diagnostics)
 	}
 	found := resource.ReadResponse{State: imported.State, Identity: clone(identity), Private: imported.Private}
 	kind.Read(ctx, resource.ReadRequest{State: imported.State, Identity: clone(identity), Private: imported.Private}, &found)
@@ -34,16 +34,16 @@ func read(ctx context.Context, kind Importer, result list.ListResult) *list.List
 	case found.State.Raw.IsNull() && !found.Diagnostics.HasError():
 		return nil
 	case found.Diagnostics.HasError(), len(found.Diagnostics) > 0 && found.State.Raw.Equal(imported.State.Raw):
-		return unread(result, found.Diagnostics)
+		return skipWithWarning(result, found.Diagnostics)
 	}
 	result.Diagnostics.Append(found.Diagnostics...)
 	result.Resource.Raw = found.State.Raw
 	return &result
 }
 
-// unread replaces a result whose resource cannot be read with warnings, so that the other results
+// skipWithWarning replaces a result whose resource cannot be read with warnings, so that the other results
 // can still be listed.
-func unread(result list.ListResult, problems diag.Diagnostics) *list.ListResult {
+func skipWithWarning(result list.ListResult, problems diag.Diagnostics) *list.ListResult {
 	diags := result.Diagnostics
 	for _, each := range problems {
 		diags.AddWarning("Cannot read "+result.DisplayName+", so it is not listed: "+each.Summary(), each.Detail())

@@ -33,7 +33,7 @@ func GuestAttributes() map[string]schema.Attribute {
 
 // unmanagedCandidates returns candidates for the guests without a marker. A guest that cannot be
 // adopted yields a warning.
-func unmanagedCandidates(looks []Look) []Candidate {
+func unmanagedCandidates(looks []GuestReader) []Candidate {
 	candidates := make([]Candidate, len(looks))
 	for i, look := range looks {
 		candidates[i] = func(ctx context.Context) (*Item, error) {

@@ -62,7 +62,7 @@ func Tag() validator.String {
 
 // Slot accepts the slots that PVE provides for a kind of device.
 func Slot(slots guestconfig.Slots) validator.String {
-	return matching("a slot: "+slots.String(), slots.Takes)
+	return matching("a slot: "+slots.String(), slots.Accepts)
 }
 
 // MAC accepts a unicast MAC address: six colon-separated pairs of hexadecimal digits. PVE rejects

@@ -37,7 +37,7 @@ func (v *verification) add(path, text string) {
 // PVE::JSONSchema does. It returns the verified values, or the errors by parameter.
 func (m *Method) Verify(raw map[string]any) (values map[string]any, failed map[string]string) {
 	chosen := m.Parameters.chosen(raw)
-	in := normalise(raw, chosen.Properties)
+	in := normalize(raw, chosen.Properties)
 	v := &verification{errors: map[string]string{}, dialect: m.dialect}
 	v.object("", chosen.Properties, in, chosen.closed())
 	if len(v.errors) > 0 {
@@ -49,13 +49,13 @@ func (m *Method) Verify(raw map[string]any) (values map[string]any, failed map[s
 	}
 	out := map[string]any{}
 	for k, value := range in {
-		out[k] = settle(value)
+		out[k] = handlerValue(value)
 	}
 	return out, nil
 }
 
-// settle converts the values of a JSON body to the types that handlers read.
-func settle(value any) any {
+// handlerValue converts the values of a JSON body to the types that handlers read.
+func handlerValue(value any) any {
 	switch t := value.(type) {
 	case bool:
 		if t {
@@ -65,7 +65,7 @@ func settle(value any) any {
 	case []any:
 		out := make([]string, 0, len(t))
 		for _, e := range t {
-			s, _ := settle(e).(string)
+			s, _ := handlerValue(e).(string)
 			out = append(out, s)
 		}
 		return out
@@ -74,9 +74,9 @@ func settle(value any) any {
 	}
 }
 
-// normalise joins arrays given for a list format and wraps single values given
+// normalize joins arrays given for a list format and wraps single values given
 // for an array, as PVE does for forms.
-func normalise(raw map[string]any, props map[string]*Property) map[string]any {
+func normalize(raw map[string]any, props map[string]*Property) map[string]any {
 	out := maps.Clone(raw)
 	if out == nil {
 		out = map[string]any{}
@@ -89,7 +89,7 @@ func normalise(raw map[string]any, props map[string]*Property) map[string]any {
 		switch t := value.(type) {
 		case []any:
 			if p.Type == "string" && strings.HasSuffix(p.Format.Name, "-list") {
-				out[k] = strings.Join(settle(t).([]string), ",") //nolint:forcetypeassert // settle makes it one.
+				out[k] = strings.Join(handlerValue(t).([]string), ",") //nolint:forcetypeassert // settle makes it one.
 			}
 		case string:
 			if p.Type == "array" && t != "" && t != "0" {

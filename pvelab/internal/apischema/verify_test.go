@@ -46,7 +46,7 @@ func sampleMethod(t *testing.T) *Method {
 	return m
 }
 
-func TestVerifyRefusals(t *testing.T) {
+func TestVerifyRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	m := sampleMethod(t)
 	const notMAC = "invalid format - value does not look like a valid unicast MAC address\n\n"

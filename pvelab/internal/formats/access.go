@@ -38,11 +38,11 @@ var userIDRE = regexp.MustCompile(`^[^\s:/]+@` + realmName + `$`)
 func CheckUserID(value string) error {
 	switch n := utf8.RuneCountInString(value); {
 	case n < minUserName:
-		return refusal("user name '%s' is too short", value)
+		return valueError("user name '%s' is too short", value)
 	case n > maxUserName:
 		return fmt.Errorf("user name '%s' is too long (%d > %d)", value, n, maxUserName)
 	case !userIDRE.MatchString(value):
-		return refusal("value '%s' does not look like a valid user name", value)
+		return valueError("value '%s' does not look like a valid user name", value)
 	}
 	return nil
 }
@@ -51,10 +51,10 @@ var poolIDRE = regexp.MustCompile(`^` + poolPart + `(/` + poolPart + `){0,2}$`)
 
 func checkPoolID(value string) error {
 	if len(strings.Split(strings.TrimRight(value, "/"), "/")) > maxPoolDepth {
-		return refusal("pool name '%s' nested too deeply (max levels = 3)", value)
+		return valueError("pool name '%s' nested too deeply (max levels = 3)", value)
 	}
 	if !poolIDRE.MatchString(value) {
-		return refusal("pool name '%s' contains invalid characters", value)
+		return valueError("pool name '%s' contains invalid characters", value)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func registerPrivileges(name string, agentPrivileges bool) {
 		if known[value] {
 			return nil
 		}
-		return refusal("invalid privilege '%s'", value)
+		return valueError("invalid privilege '%s'", value)
 	}
 	registerFormat(name, check)
 	if strings.HasSuffix(name, OlderSuffix) {

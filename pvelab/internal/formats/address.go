@@ -32,7 +32,7 @@ func registerAddressFormats() {
 		if isIP(v) || formats["dns-name"](v) == nil {
 			return nil
 		}
-		return refusal("value does not look like a valid address: %s", v)
+		return valueError("value does not look like a valid address: %s", v)
 	})
 	registerCheck("lxc-ip-with-ll-iface", func(v string) bool {
 		ip, _, _ := strings.Cut(v, "%")

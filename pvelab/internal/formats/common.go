@@ -68,15 +68,15 @@ var vlanRE = regexp.MustCompile(`^(\d+)(?:-(\d+))?$`)
 func checkVLAN(value string) error {
 	m := vlanRE.FindStringSubmatch(value)
 	if m == nil {
-		return refusal("invalid VLAN configuration '%s'", value)
+		return valueError("invalid VLAN configuration '%s'", value)
 	}
 	for _, tag := range m[1:] {
 		if n := number(tag); tag != "" && (n < 2 || n > 4094) {
-			return refusal("invalid VLAN tag '%s'", tag)
+			return valueError("invalid VLAN tag '%s'", tag)
 		}
 	}
 	if m[2] != "" && number(m[1]) >= number(m[2]) {
-		return refusal("VLAN range must go from lower to higher tag '%s'", value)
+		return valueError("VLAN range must go from lower to higher tag '%s'", value)
 	}
 	return nil
 }
@@ -105,5 +105,5 @@ func checkTimezone(value string) error {
 	if value == "host" || value == "UTC" || isZone && slices.Contains(areas, area) {
 		return nil
 	}
-	return refusal("invalid time zone '%s'", value)
+	return valueError("invalid time zone '%s'", value)
 }

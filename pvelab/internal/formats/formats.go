@@ -41,12 +41,12 @@ func registerPattern(name, expr, text string) {
 		if re.MatchString(value) {
 			return nil
 		}
-		return refusal(text, value)
+		return valueError(text, value)
 	})
 }
 
-// refusal returns PVE's error message with the value substituted.
-func refusal(text, value string) error {
+// valueError returns PVE's error message with the value substituted.
+func valueError(text, value string) error {
 	return errors.New(strings.ReplaceAll(text, "%s", value))
 }
 

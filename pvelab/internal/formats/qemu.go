@@ -23,13 +23,13 @@ func registerQemuFormats() {
 		if knownDrive(value) {
 			return nil
 		}
-		return refusal("invalid boot disk '%s'", value)
+		return valueError("invalid boot disk '%s'", value)
 	})
 	registerFormat("pve-qm-bootdev", func(value string) error {
 		if knownDrive(value) || isSlot(value, "net", "usb", "hostpci") {
 			return nil
 		}
-		return refusal("invalid boot device '%s'", value)
+		return valueError("invalid boot device '%s'", value)
 	})
 	registerFormat("pve-phys-bits", func(value string) error {
 		n, err := strconv.Atoi(value)
@@ -60,7 +60,7 @@ func checkHotplug(value string) error {
 	}
 	for _, f := range SplitList(value) {
 		if !hotplugRE.MatchString(f) {
-			return refusal("invalid hotplug feature '%s'", f)
+			return valueError("invalid hotplug feature '%s'", f)
 		}
 	}
 	return nil
@@ -70,7 +70,7 @@ func knownDrive(name string) bool { return isSlot(name, "ide", "sata", "scsi", "
 
 func checkMountPath(value string) error {
 	if strings.Contains(value, "/./") || slices.Contains(strings.Split(value, "/"), "..") {
-		return refusal("%s contains illegal character sequences", value)
+		return valueError("%s contains illegal character sequences", value)
 	}
 	return nil
 }
@@ -103,10 +103,10 @@ func checkCPU(cpu map[string]string, allowed []string) error {
 		return errors.New("CPU is missing cputype")
 	}
 	if custom, ok := strings.CutPrefix(model, "custom-"); ok {
-		return refusal("Custom cputype '%s' not found", custom)
+		return valueError("Custom cputype '%s' not found", custom)
 	}
 	if !slices.Contains(CPUModels, model) {
-		return refusal("Built-in cputype '%s' is not defined (missing 'custom-' prefix?)", model)
+		return valueError("Built-in cputype '%s' is not defined (missing 'custom-' prefix?)", model)
 	}
 	for _, flag := range strings.Split(cpu["flags"], ";") {
 		if flag != "" && !slices.Contains(allowed, flag[1:]) {

@@ -70,10 +70,10 @@ func registerID(name, what string) {
 func checkReplicationID(value string) error {
 	m := jobRE.FindStringSubmatch(value)
 	if m == nil {
-		return refusal("invalid replication job id '%s'", value)
+		return valueError("invalid replication job id '%s'", value)
 	}
 	if number(m[1]) < minVMID {
-		return refusal("invalid replication job id '%s' (guest IDs < 100 are reserved)", value)
+		return valueError("invalid replication job id '%s' (guest IDs < 100 are reserved)", value)
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func checkWeekday(value string) error {
 	if weekdayRE.MatchString(value) {
 		return nil
 	}
-	return refusal("unable to parse day of week '%s'", value)
+	return valueError("unable to parse day of week '%s'", value)
 }
 
 // calendarRE matches one part of a calendar event: weekdays, a date, a time, or a keyword such as
@@ -93,7 +93,7 @@ var calendarRE = regexp.MustCompile(`^(?i)(((mon|tue|wed|thu|fri|sat|sun)[a-z]*(
 func checkCalendarEvent(value string) error {
 	for _, part := range strings.Fields(value) {
 		if !calendarRE.MatchString(part) {
-			return refusal("invalid calendar event '%s' - unable to parse calendar event\n", value)
+			return valueError("invalid calendar event '%s' - unable to parse calendar event\n", value)
 		}
 	}
 	return nil
@@ -105,7 +105,7 @@ func checkPrune(kept map[string]string) error {
 	}
 	for k, v := range kept {
 		if strings.HasPrefix(k, "keep-") && k != "keep-all" && v != "0" {
-			return refusal("keep-all cannot be set together with other options.", "")
+			return valueError("keep-all cannot be set together with other options.", "")
 		}
 	}
 	return nil

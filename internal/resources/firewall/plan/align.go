@@ -18,8 +18,8 @@ const (
 	costTop = scale + 1
 	// costHard is just below the cost of an add plus a remove.
 	costHard = costAdd + costRemove - 1
-	// never exceeds the cost of any alignment.
-	never = 1 << 30
+	// costInfinite exceeds the cost of any alignment.
+	costInfinite = 1 << 30
 )
 
 // merge aligns the wanted rules with the current ones at the least cost. A new rule goes directly
@@ -199,7 +199,7 @@ func (p *pairing) cost(i, j int) int {
 		return 0
 	case p.surplus[old] <= 0 || p.surplus[want] >= 0:
 		// One of them appears elsewhere in the other list, so it is moved instead.
-		return never
+		return costInfinite
 	case p.options.Live && change(old, want, p.options) == hard:
 		return costHard
 	default:

@@ -13,9 +13,9 @@ type effect int
 const (
 	// neutral changes only comments or logging.
 	neutral effect = iota
-	// arrives enables a rule, leaves disables one.
-	arrives
-	leaves
+	// enables enables a rule, leaves disables one.
+	enables
+	disables
 	// tighter blocks more or allows less, looser does the opposite.
 	tighter
 	looser
@@ -29,9 +29,9 @@ func change(old, want Rule, o Options) effect {
 	case sameEffect(old, want):
 		return neutral
 	case !old.Enabled:
-		return arrives
+		return enables
 	case !want.Enabled:
-		return leaves
+		return disables
 	case o.Exact || old.Type == typeGroup || want.Type == typeGroup:
 		return hard
 	}

@@ -15,7 +15,7 @@ func TestLongListsNeverMoreOpen(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 11))
-		w := world{policy: "DROP", newPolicy: "DROP", options: plan.Options{Live: true, Exact: seed%2 == 0}}
+		w := scenario{policy: "DROP", newPolicy: "DROP", options: plan.Options{Live: true, Exact: seed%2 == 0}}
 		for len(w.before) < 70 {
 			w.before = append(w.before, sample(r, 10)...)
 		}

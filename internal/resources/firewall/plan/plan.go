@@ -76,7 +76,7 @@ func Rules(current, wanted []Rule, o Options) []Step {
 	if o.Live {
 		p.live()
 	} else {
-		p.idle()
+		p.inactive()
 	}
 	return p.steps
 }

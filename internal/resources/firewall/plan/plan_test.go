@@ -73,16 +73,16 @@ func edited(random *rand.Rand, list []plan.Rule, most int) []plan.Rule {
 	return out
 }
 
-// world is the old and the new list of a plan, with their policies.
-type world struct {
+// scenario is the old and the new list of a plan, with their policies.
+type scenario struct {
 	before, after     []plan.Rule
 	policy, newPolicy string
 	options           plan.Options
 }
 
-func random(seed uint64) world {
+func random(seed uint64) scenario {
 	r := rand.New(rand.NewPCG(seed, 7))
-	w := world{before: sample(r, 8), policy: "DROP", newPolicy: "DROP", options: plan.Options{Live: true}}
+	w := scenario{before: sample(r, 8), policy: "DROP", newPolicy: "DROP", options: plan.Options{Live: true}}
 	w.after = sample(r, 8)
 	switch r.IntN(6) {
 	case 0, 1:
@@ -102,7 +102,7 @@ func random(seed uint64) world {
 }
 
 // walk follows a plan and checks each intermediate list.
-func (w world) walk(t *testing.T, name string) {
+func (w scenario) walk(t *testing.T, name string) {
 	t.Helper()
 	list, policy := w.before, w.policy
 	steps := plan.Rules(w.before, w.after, w.options)
@@ -125,7 +125,7 @@ func (w world) walk(t *testing.T, name string) {
 }
 
 // wrong describes a packet that an intermediate list decides incorrectly, if there is one.
-func (w world) wrong(list []plan.Rule, policy string) string {
+func (w scenario) wrong(list []plan.Rule, policy string) string {
 	for _, p := range packets {
 		now := allows(list, p, policy)
 		old, late := allows(w.before, p, w.policy), allows(w.after, p, w.newPolicy)
@@ -166,8 +166,8 @@ func TestNeverMoreOpen(t *testing.T) {
 	}
 }
 
-// TestExact checks that an exact plan also never blocks traffic that both lists allow.
-func TestExact(t *testing.T) {
+// TestExactNeverBlocksMore checks that an exact plan also never blocks traffic that both lists allow.
+func TestExactNeverBlocksMore(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(number) {
 		w := random(seed)
@@ -176,8 +176,8 @@ func TestExact(t *testing.T) {
 	}
 }
 
-// TestIdle checks that an inactive list takes fewer calls overall, and rarely one more.
-func TestIdle(t *testing.T) {
+// TestInactiveListTakesFewerSteps checks that an inactive list takes fewer calls overall, and rarely one more.
+func TestInactiveListTakesFewerSteps(t *testing.T) {
 	t.Parallel()
 	var all, allLive, longer int
 	for seed := range uint64(number) {
@@ -202,8 +202,8 @@ func TestIdle(t *testing.T) {
 	}
 }
 
-// TestInterrupted replans from every intermediate list, as after a crash.
-func TestInterrupted(t *testing.T) {
+// TestInterruptedPlanResumesSafely replans from every intermediate list, as after a crash.
+func TestInterruptedPlanResumesSafely(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(number / 4) {
 		w := random(seed)
@@ -232,8 +232,8 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// TestOwned checks that rules that are not owned stay unchanged and in order.
-func TestOwned(t *testing.T) {
+// TestUnownedRulesAreKept checks that rules that are not owned stay unchanged and in order.
+func TestUnownedRulesAreKept(t *testing.T) {
 	t.Parallel()
 	owned := func(r plan.Rule) bool { return strings.HasSuffix(r.Comment, "!") }
 	mark := func(list []plan.Rule) []plan.Rule {
@@ -261,7 +261,7 @@ func TestOwned(t *testing.T) {
 		for _, step := range steps {
 			final = step.Apply(final)
 		}
-		w := world{before: mixed, after: final, policy: "DROP", newPolicy: "DROP", options: options}
+		w := scenario{before: mixed, after: final, policy: "DROP", newPolicy: "DROP", options: options}
 		list := mixed
 		for i, step := range steps {
 			list = step.Apply(list)
@@ -289,8 +289,8 @@ func filter(list []plan.Rule, keep func(plan.Rule) bool) []plan.Rule {
 	return out
 }
 
-// TestCalls counts the steps of common changes.
-func TestCalls(t *testing.T) {
+// TestStepCounts counts the steps of common changes.
+func TestStepCounts(t *testing.T) {
 	t.Parallel()
 	many := make([]plan.Rule, 200)
 	for i := range many {

@@ -50,7 +50,7 @@ func (p *planner) sort() {
 		case s.want == nil:
 			p.removes = append(p.removes, task{slot: s})
 		case *s.old != *s.want:
-			p.file(task{slot: s}, change(*s.old, *s.want, p.options))
+			p.schedule(task{slot: s}, change(*s.old, *s.want, p.options))
 		}
 	}
 	byPlace := func(a, b task) int { return a.slot.index - b.slot.index }
@@ -58,13 +58,13 @@ func (p *planner) sort() {
 	slices.SortStableFunc(p.removes, byPlace)
 }
 
-func (p *planner) file(t task, e effect) {
+func (p *planner) schedule(t task, e effect) {
 	switch e {
 	case neutral, tighter:
 		p.first = append(p.first, t)
-	case arrives:
+	case enables:
 		p.adds = append(p.adds, t)
-	case leaves:
+	case disables:
 		p.removes = append(p.removes, t)
 	case looser:
 		p.last = append(p.last, t)
@@ -93,7 +93,7 @@ func (p *planner) moves() map[*slot]bool {
 		if e == hard && p.options.Live {
 			continue
 		}
-		p.file(task{slot: to, from: from}, e)
+		p.schedule(task{slot: to, from: from}, e)
 		done[to], done[from], leaving[*to.want] = true, true, leaving[*to.want][1:]
 	}
 	return done
@@ -101,7 +101,7 @@ func (p *planner) moves() map[*slot]bool {
 
 // live orders the steps for an active list.
 func (p *planner) live() {
-	final := p.atOnce()
+	final := p.combineLast()
 	for _, t := range p.first {
 		p.do(t)
 	}
@@ -123,9 +123,9 @@ func (p *planner) live() {
 	}
 }
 
-// atOnce extracts the last add and the last remove if one call can do both, as a replace or a move.
+// combineLast extracts the last add and the last remove if one call can do both, as a replace or a move.
 // Nothing may happen between the two, so the policy must not change.
-func (p *planner) atOnce() task {
+func (p *planner) combineLast() task {
 	if p.options.Turn || len(p.adds) == 0 || len(p.removes) == 0 {
 		return task{}
 	}
@@ -151,9 +151,9 @@ func (p *planner) adjacent(a, b *slot) bool {
 	return true
 }
 
-// idle produces the fewest steps for an inactive list. New rules are added last and in reverse
+// inactive produces the fewest steps for an inactive list. New rules are added last and in reverse
 // order, since each is inserted at the top.
-func (p *planner) idle() {
+func (p *planner) inactive() {
 	for _, t := range slices.Concat(p.first, p.last) {
 		p.do(t)
 	}
@@ -173,20 +173,20 @@ func (p *planner) do(t task) {
 	s := t.slot
 	switch {
 	case t.from != nil:
-		p.carry(t.from, s)
+		p.moveOrReplace(t.from, s)
 	case s.now == nil:
 		p.add(s)
 	case s.want == nil:
-		p.steps = append(p.steps, Step{Kind: Remove, At: p.place(s)})
+		p.steps = append(p.steps, Step{Kind: Remove, At: p.position(s)})
 	default:
-		p.steps = append(p.steps, Step{Kind: Replace, At: p.place(s), Rule: *s.want})
+		p.steps = append(p.steps, Step{Kind: Replace, At: p.position(s), Rule: *s.want})
 	}
 	p.put(s, s.want)
 }
 
-// carry moves a rule to another slot, or replaces it in place.
-func (p *planner) carry(from, to *slot) {
-	at, target := p.place(from), p.place(to)
+// moveOrReplace moves a rule to another slot, or replaces it in place.
+func (p *planner) moveOrReplace(from, to *slot) {
+	at, target := p.position(from), p.position(to)
 	p.put(from, nil)
 	if *from.old != *to.want {
 		p.steps = append(p.steps, Step{Kind: Replace, At: at, Rule: *to.want})
@@ -256,7 +256,7 @@ func conflicts(rule Rule, before []Rule, o Options) bool {
 // add inserts a rule. It starts at the top, so it stays disabled until it has been moved into
 // place.
 func (p *planner) add(s *slot) {
-	target, rule := p.place(s), *s.want
+	target, rule := p.position(s), *s.want
 	waits := p.options.Live && rule.Enabled && target > 0
 	rule.Enabled = rule.Enabled && !waits
 	p.steps = append(p.steps, Step{Kind: Insert, Rule: rule})
@@ -268,5 +268,5 @@ func (p *planner) add(s *slot) {
 	}
 }
 
-// place returns the position of a slot among the existing rules.
-func (p *planner) place(s *slot) int { return p.present.before(s.index) }
+// position returns the position of a slot among the existing rules.
+func (p *planner) position(s *slot) int { return p.present.before(s.index) }

@@ -45,20 +45,20 @@ func (f Firewall) Allows(p Packet) bool {
 	if filter, filtered := f.Filters[p.Interface]; filtered && p.Direction == "out" && !f.among(filter, p.Source) {
 		return false
 	}
-	verdict := f.judge(f.Rules, p)
+	verdict := f.evaluate(f.Rules, p)
 	if verdict == "" {
 		verdict = f.Policy[p.Direction]
 	}
 	return verdict == "ACCEPT"
 }
 
-// judge returns the action of the first matching rule, or "" if none matches.
-func (f Firewall) judge(list []proxmox.FirewallRule, p Packet) string {
+// evaluate returns the action of the first matching rule, or "" if none matches.
+func (f Firewall) evaluate(list []proxmox.FirewallRule, p Packet) string {
 	for _, r := range list {
 		switch {
 		case !r.Enabled || r.Interface != "" && r.Interface != p.Interface:
 		case r.Type == "group":
-			if verdict := f.judge(f.Groups[r.Action], p); verdict != "" {
+			if verdict := f.evaluate(f.Groups[r.Action], p); verdict != "" {
 				return verdict
 			}
 		case f.matches(r, p):

@@ -25,7 +25,7 @@ var CDROMGroup = &settings.Group{
 	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
 		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
-		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.AtOnce,
+		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.Immediate,
 		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none")}},
 		Doc:  "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty.",
 	}},

@@ -42,30 +42,30 @@ var NetworkGroup = &settings.Group{
 			Doc:  "The MAC address. If omitted, PVE generates one for a new device.",
 		},
 		{
-			Name: "bridge", Place: settings.Prop{Name: "bridge"}, Live: settings.AtOnce, Kept: true,
+			Name: "bridge", Place: settings.Prop{Name: "bridge"}, Live: settings.Immediate, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "The bridge or VNet to attach the device to. For a new device, defaults to the provider's `defaults.bridge`.",
 		},
 		{
-			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guests.VLAN, Live: settings.AtOnce,
+			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guests.VLAN, Live: settings.Immediate,
 			Doc: "The VLAN tag of the device's traffic.",
 		},
 		{
-			Name: "trunks", Place: settings.Prop{Name: "trunks"}, Live: settings.AtOnce,
+			Name: "trunks", Place: settings.Prop{Name: "trunks"}, Live: settings.Immediate,
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
 				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "must be a VLAN or a range such as 20-29"))}},
 			Doc: "The VLAN trunks that are passed to the guest tagged, such as `[\"10\", \"20-29\"]`.",
 		},
 		{
-			Name: "firewall", Place: settings.Prop{Name: "firewall"}, Live: settings.AtOnce, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Name: "firewall", Place: settings.Prop{Name: "firewall"}, Live: settings.Immediate, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether PVE's firewall filters the device's traffic.",
 		},
 		{
-			Name: "link_down", Place: settings.Prop{Name: "link_down"}, Live: settings.AtOnce, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Name: "link_down", Place: settings.Prop{Name: "link_down"}, Live: settings.Immediate, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether the link is disconnected, as if the cable were unplugged.",
 		},
 		{
-			Name: "rate_mbps", Place: settings.Prop{Name: "rate"}, Form: settings.Number{}, Live: settings.AtOnce,
+			Name: "rate_mbps", Place: settings.Prop{Name: "rate"}, Form: settings.Number{}, Live: settings.Immediate,
 			Doc: "The rate limit in MB/s.",
 		},
 		{
@@ -77,7 +77,7 @@ var NetworkGroup = &settings.Group{
 			Doc: "The number of packet queues (multiqueue).",
 		},
 		{
-			Name: "host_tunnel", Place: settings.Prop{Name: "host-tunnel"}, Form: settings.Boolean{}, Live: settings.Unnoticed, Since: "9.2",
+			Name: "host_tunnel", Place: settings.Prop{Name: "host-tunnel"}, Form: settings.Boolean{}, Live: settings.AtRestartUnlisted, Since: "9.2",
 			Doc: "Whether to offload UDP tunnel segmentation to the node; `virtio` only. If omitted, the machine version decides.",
 		},
 		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
@@ -92,21 +92,21 @@ var CloudInitGroup = &settings.Group{
 		"The data source `proxmox_vm` shows the values inherited from the template.",
 	Settings: []settings.Setting{
 		{
-			Name: "user", Live: settings.AtOnce, Key: "ciuser", Place: settings.Whole{},
+			Name: "user", Live: settings.Immediate, Key: "ciuser", Place: settings.Whole{},
 			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "The user to create instead of the image's default user.",
 		},
 		{
-			Name: "ssh_keys", Live: settings.AtOnce, Key: "sshkeys", Place: settings.Whole{},
+			Name: "ssh_keys", Live: settings.Immediate, Key: "sshkeys", Place: settings.Whole{},
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
 			Doc:  "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them.",
 		},
 		{
-			Name: "upgrade", Live: settings.AtOnce, Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
+			Name: "upgrade", Live: settings.Immediate, Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
 			Doc: "Whether all packages are upgraded at the first boot.",
 		},
 		{
-			Name: "type", Live: settings.AtOnce, Key: "citype", Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
+			Name: "type", Live: settings.Immediate, Key: "citype", Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
 			Doc: "The cloud-init data format. If omitted, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
 		},
 		{
@@ -119,7 +119,7 @@ var CloudInitGroup = &settings.Group{
 			Doc: "The storage of the cloud-init drive. Defaults to the VM's. A change needs the VM to be stopped.",
 		},
 		{
-			Name: "password_wo", Live: settings.AtOnce, Source: settings.Secret,
+			Name: "password_wo", Live: settings.Immediate, Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc: "The user's password. Write-only: it is never stored in the state or plan. It is set when the VM is created and when `password_wo_version` changes. " +
 				"The first one configured for an imported VM that has a password is not written.",
@@ -146,12 +146,12 @@ var CloudInitGroup = &settings.Group{
 			Doc:  "The DNS settings. If none are set, PVE uses the node's.",
 			Settings: []settings.Setting{
 				{
-					Name: "servers", Live: settings.AtOnce, Key: "nameserver", Place: settings.Whole{},
+					Name: "servers", Live: settings.Immediate, Key: "nameserver", Place: settings.Whole{},
 					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())}},
 					Doc:  "The name servers' addresses.",
 				},
 				{
-					Name: "domain", Live: settings.AtOnce, Key: "searchdomain", Place: settings.Whole{},
+					Name: "domain", Live: settings.Immediate, Key: "searchdomain", Place: settings.Whole{},
 					Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 					Doc:  "The search domain.",
 				},
@@ -173,7 +173,7 @@ var InterfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipco
 
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
-		Name: name, Live: settings.AtOnce, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
+		Name: name, Live: settings.Immediate, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
 		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
 	}
 }

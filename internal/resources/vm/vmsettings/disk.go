@@ -25,7 +25,7 @@ var DisksGroup = &settings.Group{
 		"Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{
 		{
-			Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}}, Live: settings.AtOnce,
+			Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}}, Live: settings.Immediate,
 			Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}}},
 			Doc:  "The size in GiB; a fraction must be a whole number of MiB. A disk can only grow: the plan rejects a smaller size.",
 		},
@@ -64,7 +64,7 @@ var DisksGroup = &settings.Group{
 			Doc: "Whether to pass the guest's discard (TRIM) requests to the storage.",
 		},
 		{
-			Name: "detect_zeroes", Place: settings.Prop{Name: "detect_zeroes"}, Form: settings.Boolean{}, Live: settings.Unnoticed,
+			Name: "detect_zeroes", Place: settings.Prop{Name: "detect_zeroes"}, Form: settings.Boolean{}, Live: settings.AtRestartUnlisted,
 			Doc: "Whether to detect writes of zeroes and turn them into discards. If omitted, this follows `discard`.",
 		},
 		{
@@ -84,38 +84,38 @@ var DisksGroup = &settings.Group{
 			Doc: "Whether the disk is read-only; `scsi` and `virtio` only.",
 		},
 		{
-			Name: "scsi_block", Place: settings.Prop{Name: "scsiblock"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Buses: []string{"scsi"}, Live: settings.Unnoticed,
+			Name: "scsi_block", Place: settings.Prop{Name: "scsiblock"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Buses: []string{"scsi"}, Live: settings.AtRestartUnlisted,
 			Doc: "Whether to pass SCSI commands through to a host block device; `scsi` only.",
 		},
 		{
-			Name: "snapshot", Place: settings.Prop{Name: "snapshot"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.Unnoticed,
+			Name: "snapshot", Place: settings.Prop{Name: "snapshot"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtRestartUnlisted,
 			Doc: "Whether to use QEMU's snapshot mode, which discards the guest's writes when the VM stops.",
 		},
 		{
-			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.AtOnce,
+			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.Immediate,
 			Doc: "Whether backups include the disk.",
 		},
 		{
-			Name: "replicate", Place: settings.Prop{Name: "replicate"}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.AtOnce,
+			Name: "replicate", Place: settings.Prop{Name: "replicate"}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.Immediate,
 			Doc: "Whether replication jobs include the disk.",
 		},
 		{
-			Name: "shared", Place: settings.Prop{Name: "shared"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
+			Name: "shared", Place: settings.Prop{Name: "shared"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.Immediate,
 			Doc: "Whether to mark a volume on local storage as available on every node.",
 		},
 		{
-			Name: "serial", Place: settings.Prop{Name: "serial"}, Live: settings.Unnoticed,
+			Name: "serial", Place: settings.Prop{Name: "serial"}, Live: settings.AtRestartUnlisted,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,60}$`), "must have at most 60 letters, digits and -_.!~*'(), with "+
 				"other characters percent-encoded")}},
 			Doc: "The serial number that the guest sees, percent-encoded.",
 		},
 		{
-			Name: "wwn", Place: settings.Prop{Name: "wwn"}, Buses: []string{"scsi", "sata", "ide"}, Live: settings.Unnoticed,
+			Name: "wwn", Place: settings.Prop{Name: "wwn"}, Buses: []string{"scsi", "sata", "ide"}, Live: settings.AtRestartUnlisted,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9a-fA-F]{16}$`), "must be 0x followed by 16 hexadecimal digits")}},
 			Doc:  "The World Wide Name (WWN) that the guest sees, such as `0x5000c50015ea71aa`; not for `virtio`.",
 		},
 		{
-			Name: "model", Place: settings.Prop{Name: "model"}, Buses: []string{"ide"}, Live: settings.Unnoticed,
+			Name: "model", Place: settings.Prop{Name: "model"}, Buses: []string{"ide"}, Live: settings.AtRestartUnlisted,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,120}$`), "must have at most 120 letters, digits and -_.!~*'(), with "+
 				"other characters percent-encoded")}},
 			Doc: "The model that the guest sees, percent-encoded; `ide` only.",
@@ -131,11 +131,11 @@ var DisksGroup = &settings.Group{
 			Doc:  "The product that the guest sees; `scsi` only.",
 		},
 		{
-			Name: "read_error", Place: settings.Prop{Name: "rerror"}, Form: settings.Choice("ignore", "report", "stop"), Live: settings.Unnoticed,
+			Name: "read_error", Place: settings.Prop{Name: "rerror"}, Form: settings.Choice("ignore", "report", "stop"), Live: settings.AtRestartUnlisted,
 			Doc: "The action on a read error: `report` it to the guest, `ignore` it or `stop` the VM.",
 		},
 		{
-			Name: "write_error", Place: settings.Prop{Name: "werror"}, Form: settings.Choice("enospc", "ignore", "report", "stop"), Live: settings.Unnoticed,
+			Name: "write_error", Place: settings.Prop{Name: "werror"}, Form: settings.Choice("enospc", "ignore", "report", "stop"), Live: settings.AtRestartUnlisted,
 			Doc: "The action on a write error: `report`, `ignore`, `stop`, or `enospc`, which stops the VM if the storage is full and reports other errors.",
 		},
 	},
@@ -177,16 +177,16 @@ var limitsGroup = &settings.Group{
 }
 
 func bandwidthSetting(name, property, doc string) settings.Setting {
-	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Number{}, Live: settings.AtOnce, Doc: doc}
+	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Number{}, Live: settings.Immediate, Doc: doc}
 }
 
 func operationsSetting(name, property, doc string) settings.Setting {
-	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{}, Live: settings.AtOnce, Doc: doc}
+	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{}, Live: settings.Immediate, Doc: doc}
 }
 
 func burstSetting(name, property, of string) settings.Setting {
 	return settings.Setting{
-		Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{Least: 1}, Live: settings.AtOnce,
+		Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{Least: 1}, Live: settings.Immediate,
 		Doc: "The maximum burst length in seconds; requires `" + of + "`.",
 	}
 }

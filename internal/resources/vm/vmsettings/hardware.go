@@ -31,7 +31,7 @@ var AgentGroup = &settings.Group{
 		},
 		{
 			Name: "fstrim_cloned_disks", Key: "agent", Place: settings.Prop{Name: "fstrim_cloned_disks", Head: &agentSwitch},
-			Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.MostlyAtOnce,
+			Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.MostlyImmediate,
 			Doc: "Whether the agent runs fstrim after a disk is cloned or moved. If no agent option was set before, the change is pending until the next start.",
 		},
 		{
@@ -52,11 +52,11 @@ var MigrationGroup = &settings.Group{
 	Doc:  "Limits for live migration.",
 	Settings: []settings.Setting{
 		{
-			Name: "downtime_seconds", Key: "migrate_downtime", Place: settings.Whole{}, Absent: types.Float64Value(0.1), Form: settings.Number{}, Live: settings.AtOnce,
+			Name: "downtime_seconds", Key: "migrate_downtime", Place: settings.Whole{}, Absent: types.Float64Value(0.1), Form: settings.Number{}, Live: settings.Immediate,
 			Doc: "The maximum downtime at the end of a migration, in seconds.",
 		},
 		{
-			Name: "speed_mbps", Key: "migrate_speed", Place: settings.Whole{}, Absent: types.Int64Value(0), Form: settings.Integer{}, Live: settings.AtOnce,
+			Name: "speed_mbps", Key: "migrate_speed", Place: settings.Whole{}, Absent: types.Int64Value(0), Form: settings.Integer{}, Live: settings.Immediate,
 			Doc: "The bandwidth limit in MB/s; 0 is unlimited.",
 		},
 	},
@@ -150,7 +150,7 @@ var audioGroup = &settings.Group{
 	Doc: "The sound card.",
 	Settings: []settings.Setting{
 		{
-			Name: "device", Source: settings.Required, Key: "audio0", Place: settings.Prop{Name: "device", Alone: true}, Form: settings.Choice("ich9-intel-hda", "intel-hda", "AC97"),
+			Name: "device", Source: settings.Required, Key: "audio0", Place: settings.Prop{Name: "device", Essential: true}, Form: settings.Choice("ich9-intel-hda", "intel-hda", "AC97"),
 			Doc: "The model: `ich9-intel-hda` (for `q35`), `intel-hda` or `AC97`.",
 		},
 		{
@@ -161,11 +161,11 @@ var audioGroup = &settings.Group{
 }
 
 var rngGroup = &settings.Group{
-	Name: "rng", Device: "rng0", Uses: []settings.Use{hardware, nodesRandomness},
+	Name: "rng", Device: "rng0", Uses: []settings.Use{hardware, hardwareRNG},
 	Doc: "The VirtIO random number generator (RNG).",
 	Settings: []settings.Setting{
 		{
-			Name: "source", Source: settings.Required, Key: "rng0", Place: settings.Prop{Name: "source", Bare: true, Alone: true}, Form: settings.Choice("/dev/urandom", "/dev/random", "/dev/hwrng"),
+			Name: "source", Source: settings.Required, Key: "rng0", Place: settings.Prop{Name: "source", Bare: true, Essential: true}, Form: settings.Choice("/dev/urandom", "/dev/random", "/dev/hwrng"),
 			Doc: "The entropy source on the node; `/dev/hwrng` requires `Mapping.Use` on `/mapping/hwrng`.",
 		},
 		{
@@ -352,13 +352,13 @@ var TPMGroup = &settings.Group{
 }
 
 var volumeStorageSetting = settings.Setting{
-	Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
+	Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.Immediate, Filled: true,
 	Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 	Doc:  "The volume's storage. For a new volume, defaults to the VM's `storage`. Changing this moves the volume.",
 }
 
 var formatSetting = settings.Setting{
-	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"), Live: settings.AtOnce,
+	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"), Live: settings.Immediate,
 	Doc: "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
 }
 

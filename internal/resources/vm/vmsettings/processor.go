@@ -68,11 +68,11 @@ var cpuGroup = &settings.Group{
 			Doc: "The highest basic CPUID leaf that the guest may ask for; 30 helps Windows with Hyper-V on recent Intel processors.",
 		},
 		{
-			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Absent: types.Float64Value(0), Form: settings.Number{Most: 128}, Live: settings.AtOnce,
+			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Absent: types.Float64Value(0), Form: settings.Number{Most: 128}, Live: settings.Immediate,
 			Doc: "The CPU usage limit, in cores; 0 is unlimited.",
 		},
 		{
-			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 10000}, Live: settings.AtOnce,
+			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 10000}, Live: settings.Immediate,
 			Doc: "The VM's CPU weight relative to other guests. PVE uses 100 by default (1024 with cgroup v1), and caps it at 10000.",
 		},
 		{
@@ -98,11 +98,11 @@ var memoryGroup = &settings.Group{
 			Doc: "Memory in MiB.",
 		},
 		{
-			Name: "balloon_mib", Key: "balloon", Place: settings.Whole{}, Form: settings.Integer{}, Live: settings.MostlyAtOnce,
+			Name: "balloon_mib", Key: "balloon", Place: settings.Whole{}, Form: settings.Integer{}, Live: settings.MostlyImmediate,
 			Doc: "The minimum memory in MiB for ballooning. 0 disables the balloon device, at the next start.",
 		},
 		{
-			Name: "shares", Key: "shares", Place: settings.Whole{}, Absent: types.Int64Value(1000), Form: settings.Integer{Most: 50000}, Live: settings.AtOnce,
+			Name: "shares", Key: "shares", Place: settings.Whole{}, Absent: types.Int64Value(1000), Form: settings.Integer{Most: 50000}, Live: settings.Immediate,
 			Doc: "The VM's weight for automatic ballooning, relative to other VMs; 0 disables automatic ballooning.",
 		},
 		{

@@ -28,7 +28,7 @@ var sharedMemoryGroup = &settings.Group{
 	Doc: "Memory that the VM shares with other VMs of its node or with the node itself (ivshmem).",
 	Settings: []settings.Setting{
 		{
-			Name: "size_mib", Source: settings.Required, Key: "ivshmem", Place: settings.Prop{Name: "size", Alone: true}, Root: settings.Always, Form: settings.Integer{Least: 1},
+			Name: "size_mib", Source: settings.Required, Key: "ivshmem", Place: settings.Prop{Name: "size", Essential: true}, Root: settings.Always, Form: settings.Integer{Least: 1},
 			Doc: "Its size in MiB.",
 		},
 		{
@@ -60,7 +60,7 @@ var sevGroup = &settings.Group{
 	Doc: "AMD SEV memory encryption.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Source: settings.Required, Key: "amd-sev", Place: settings.Prop{Name: "type", Bare: true, Alone: true}, Root: settings.Always, Form: settings.Choice("std", "es", "snp"),
+			Name: "type", Source: settings.Required, Key: "amd-sev", Place: settings.Prop{Name: "type", Bare: true, Essential: true}, Root: settings.Always, Form: settings.Choice("std", "es", "snp"),
 			Doc: "The technology: `std` (SEV), `es` (SEV-ES) or `snp` (SEV-SNP).",
 		},
 		sevSetting("no_debug", "no-debug", false, "Whether debugging of the guest is forbidden."),
@@ -81,7 +81,7 @@ var tdxGroup = &settings.Group{
 	Doc: "Intel TDX memory encryption.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Source: settings.Required, Key: "intel-tdx", Place: settings.Prop{Name: "type", Bare: true, Alone: true}, Root: settings.Always, Form: settings.Choice("tdx"), Since: "9.1",
+			Name: "type", Source: settings.Required, Key: "intel-tdx", Place: settings.Prop{Name: "type", Bare: true, Essential: true}, Root: settings.Always, Form: settings.Choice("tdx"), Since: "9.1",
 			Doc: "The technology: `tdx`.",
 		},
 		{

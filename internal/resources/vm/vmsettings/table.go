@@ -30,7 +30,7 @@ const (
 var Table = &settings.Group{
 	Settings: []settings.Setting{
 		{
-			Name: "name", Source: settings.Required, Key: "name", Place: settings.Whole{}, Live: settings.AtOnce,
+			Name: "name", Source: settings.Required, Key: "name", Place: settings.Whole{}, Live: settings.Immediate,
 			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The VM's name, a valid DNS name. It need not be unique, and the provider does not identify the VM by it.",
 		},
@@ -60,7 +60,7 @@ var Table = &settings.Group{
 			Doc: "The slots to boot from, in order, such as `[\"scsi0\", \"net0\"]`.",
 		},
 		{
-			Name: "hotplug", Key: "hotplug", Place: settings.Whole{}, Live: settings.MostlyAtOnce, Absent: settings.TextSetOf(hotplugDefault...), Uses: []settings.Use{hardware},
+			Name: "hotplug", Key: "hotplug", Place: settings.Whole{}, Live: settings.MostlyImmediate, Absent: settings.TextSetOf(hotplugDefault...), Uses: []settings.Use{hardware},
 			Form: settings.TextSet{Spelling: hotplugList, Words: []string{"network", "disk", "usb", "cpu", "memory", "cloudinit"}},
 			Doc: "The hotplug features: `network`, `disk`, `usb`, `cpu`, `memory` (requires `cpu.numa`) and `cloudinit`. `[]` disables hotplug. " +
 				"A change that involves `cpu` or `memory` is pending until the next start.",
@@ -106,7 +106,7 @@ var Table = &settings.Group{
 			Doc: "Whether to freeze the CPU at startup, until the monitor command `cont`.",
 		},
 		{
-			Name: "vm_state_storage", Key: "vmstatestorage", Place: settings.Whole{}, Live: settings.AtOnce,
+			Name: "vm_state_storage", Key: "vmstatestorage", Place: settings.Whole{}, Live: settings.Immediate,
 			Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 			Doc:  "The storage for the RAM state of snapshots and hibernation. If omitted, PVE chooses one.",
 		},
@@ -125,7 +125,7 @@ var Table = &settings.Group{
 		guests.OnWaitTimeout("VM"),
 		guests.Reboot("VM"),
 		guests.EnforcePower("VM"),
-		guests.RestoreMarker("VM", Birthmark),
+		guests.RestoreMarker("VM", FallbackIdentity),
 	},
 	Groups: []*settings.Group{
 		cpuGroup, memoryGroup, numaGroup, AgentGroup, stopGroup, onDestroyGroup, ReinstallGroup, StartupGroup, MigrationGroup,
@@ -140,5 +140,5 @@ var stopGroup = guests.StopGroup("VM", "the guest OS")
 var onDestroyGroup = guests.OnDestroyGroup("VM", "destroyed or replaced",
 	"What to do about disks that come from neither the template nor the configuration, including detached ones (`unused0`)")
 
-// Birthmark describes how a VM is recognized if its marker is lost.
-const Birthmark = "SMBIOS UUID and creation time"
+// FallbackIdentity describes how a VM is recognized if its marker is lost.
+const FallbackIdentity = "SMBIOS UUID and creation time"

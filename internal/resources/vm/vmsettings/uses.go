@@ -18,10 +18,10 @@ var (
 		return storage
 	}}
 	// The node's hardware RNG requires a separate privilege.
-	nodesRandomness = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: says("source", "/dev/hwrng")}
-	waitUses        = []settings.Use{
-		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: says("wait_for", WaitAgent, WaitCloudInit, guests.WaitAddresses)},
-		{Capability: "vm.cloud-init-status", Action: "wait for cloud-init", If: says("wait_for", WaitCloudInit)},
+	hardwareRNG = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: attributeIsOneOf("source", "/dev/hwrng")}
+	waitUses    = []settings.Use{
+		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: attributeIsOneOf("wait_for", WaitAgent, WaitCloudInit, guests.WaitAddresses)},
+		{Capability: "vm.cloud-init-status", Action: "wait for cloud-init", If: attributeIsOneOf("wait_for", WaitCloudInit)},
 	}
 )
 
@@ -30,8 +30,8 @@ func mapped(capability, action, object string) settings.Use {
 	return settings.Use{Capability: capability, Action: action, Object: object, Name: func(device map[string]attr.Value) string { return settings.TextOf(device["mapping"]) }}
 }
 
-// says returns a predicate that matches devices whose attribute has one of the given values.
-func says(attribute string, words ...string) func(map[string]attr.Value) bool {
+// attributeIsOneOf returns a predicate that matches devices whose attribute has one of the given values.
+func attributeIsOneOf(attribute string, words ...string) func(map[string]attr.Value) bool {
 	return func(device map[string]attr.Value) bool {
 		return slices.Contains(words, settings.TextOf(device[attribute]))
 	}

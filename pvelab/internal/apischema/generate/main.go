@@ -41,11 +41,11 @@ func generate(source io.Reader, file string) error {
 	return os.WriteFile(file, out, 0o644) //nolint:gosec // a source file.
 }
 
-// folder is an API path with its methods by verb and its child paths.
-type folder struct {
+// apiNode is an API path with its methods by verb and its child paths.
+type apiNode struct {
 	Path     string                    `json:"path"`
 	Info     map[string]map[string]any `json:"info"`
-	Children []folder                  `json:"children"`
+	Children []apiNode                 `json:"children"`
 }
 
 // extract returns the methods in an apidoc.js, one per line, sorted by path and verb.
@@ -55,7 +55,7 @@ func extract(raw []byte) ([]byte, error) {
 		return nil, errors.New("no apiSchema: this is no apidoc.js of an API viewer")
 	}
 	// The viewer's own code follows the schema.
-	var root []folder
+	var root []apiNode
 	decoder := json.NewDecoder(bytes.NewReader(after))
 	decoder.UseNumber()
 	if err := decoder.Decode(&root); err != nil {
@@ -82,7 +82,7 @@ func place(method map[string]any) string {
 	return fmt.Sprint(method["path"], " ", method["method"])
 }
 
-func methodsOf(folders []folder) []map[string]any {
+func methodsOf(folders []apiNode) []map[string]any {
 	var methods []map[string]any
 	for _, f := range folders {
 		for _, info := range f.Info {
