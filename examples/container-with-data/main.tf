@@ -1,5 +1,5 @@
-# A database in a container. Its data are on a volume of their own: a new template
-# rebuilds the container and keeps the data.
+# A database in a container, with the data on a separate volume: changing the template
+# reinstalls the container and keeps the data.
 
 terraform {
   required_providers {
@@ -18,7 +18,7 @@ variable "template" {
 }
 
 variable "data" {
-  description = "The volume of the data. It grows, and never shrinks."
+  description = "The storage for the data and root volumes, and the data volume's size in GiB, which can only grow."
   type = object({
     storage  = string
     size_gib = number
@@ -47,6 +47,6 @@ resource "proxmox_container" "database" {
 }
 
 output "vmid" {
-  description = "The container's id, which stays."
+  description = "The container's VMID, which a reinstall does not change."
   value       = proxmox_container.database.vmid
 }

@@ -1,6 +1,6 @@
 # Three VMs of different sizes, cloned from one template. The endpoint, the
-# token and the ids that may be used come from PROXMOX_* variables, such as
-# `pvelab` prints for its embedded lab.
+# API token and the VMID range come from PROXMOX_* environment variables, such as
+# those that `pvelab`, the Proxmox VE simulator, prints.
 
 terraform {
   required_providers {

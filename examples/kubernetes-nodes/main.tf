@@ -1,5 +1,6 @@
 # The machines of a Kubernetes cluster: a control plane that is spread over the
-# nodes of Proxmox VE, and workers. Each joins by its seed.
+# nodes of Proxmox VE, and workers. Each gets its role and the join token from its
+# seed (a cloud-init ISO), in /etc/kubernetes/join.
 
 terraform {
   required_providers {
@@ -19,7 +20,7 @@ variable "control_plane" {
 
   validation {
     condition     = var.control_plane % 2 == 1
-    error_message = "An even number of members survives no more failures than one less."
+    error_message = "control_plane must be odd: 4 members, for example, tolerate no more failures than 3."
   }
 }
 
@@ -30,7 +31,7 @@ variable "workers" {
 }
 
 variable "template" {
-  description = "The template's id. Its disks are on a shared storage, so that every node can clone it."
+  description = "The template's VMID. Its disks must be on a shared storage, so that every node can clone it."
   type        = number
 }
 
@@ -40,13 +41,13 @@ variable "storage" {
 }
 
 variable "join_token" {
-  description = "What a machine joins with. It is in no state: only its hash is."
+  description = "The token for joining the Kubernetes cluster. The state stores only hashes of the user data that contains the token."
   type        = string
   ephemeral   = true
 }
 
 variable "join_version" {
-  description = "Counted up when join_token changes."
+  description = "Increase this number when join_token changes, so that the seeds are written again."
   type        = number
   default     = 1
 }
@@ -91,6 +92,6 @@ resource "proxmox_vm" "machine" {
 }
 
 output "placement" {
-  description = "The node of each machine."
+  description = "The Proxmox VE node of each machine, by machine name."
   value       = { for name, vm in proxmox_vm.machine : name => vm.node }
 }

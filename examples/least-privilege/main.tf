@@ -1,8 +1,7 @@
-# A user with a token that may do what this configuration does, and nothing else. The
-# provider's other configuration, admin, creates them with the credentials in the environment,
-# which have to be allowed to manage roles, users and permissions; all else is done with the new
-# token. proxmox_connection reports each missing privilege before a
-# guest is created.
+# A user and an API token with only the privileges that this configuration needs. The provider
+# alias "admin" creates them with the credentials from the environment, which must be allowed
+# to manage roles, users and permissions. The default provider then uses the new token.
+# proxmox_connection reports each missing privilege before a guest is created.
 
 terraform {
   required_providers {
@@ -11,30 +10,30 @@ terraform {
 }
 
 variable "name" {
-  description = "What user, roles and pool are called."
+  description = "The name of the user and the pool, and the prefix of the role names."
   type        = string
   default     = "least"
 }
 
 variable "template" {
-  description = "The template's id."
+  description = "The template's VMID."
   type        = number
 }
 
 variable "storage" {
-  description = "Where the disks are."
+  description = "The storage on which the token may allocate disks."
   type        = string
   default     = "local-lvm"
 }
 
 variable "also" {
-  description = "What else the token has to be able to do, such as \"firewall\"."
+  description = "The capabilities that proxmox_connection checks in addition to vm.create, such as \"firewall\"."
   type        = set(string)
   default     = []
 }
 
 variable "require" {
-  description = "Whether nothing is made while something is missing."
+  description = "Whether the apply fails before the VM is created if a privilege or another prerequisite is missing."
   type        = bool
   default     = true
 }
@@ -124,6 +123,6 @@ resource "proxmox_vm" "this" {
 }
 
 output "privileges" {
-  description = "What each capability stands on: proven, inferred or missing."
+  description = "For each capability, whether the token has its privileges: proven (on all objects concerned), inferred (on some) or missing."
   value       = { for name, found in proxmox_connection.this.privileges : name => found.state }
 }

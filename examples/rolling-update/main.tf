@@ -1,7 +1,7 @@
 # Rolls a new image out to two kinds of VMs in one apply:
 #
 # - web servers are reinstalled in place, and keep their VMID, MAC address, firewall and data disk;
-# - the database server is replaced, and finds its data on a volume that outlives it.
+# - the database server is replaced, and its data is kept on a separate proxmox_volume.
 #
 # The provider needs vmid_range and a default node, or PROXMOX_VMID_RANGE and PROXMOX_NODE.
 
@@ -75,7 +75,7 @@ resource "proxmox_vm" "database" {
 }
 
 output "vms" {
-  description = "What identifies each VM, and its disks."
+  description = "The uid, MAC address, system disk and data disk of each VM, by name."
   value = {
     for name, vm in merge(proxmox_vm.web, { database = proxmox_vm.database }) :
     name => { uid = vm.uid, mac = vm.addresses.net0.mac, system = vm.devices.scsi0, data = vm.devices.scsi1 }

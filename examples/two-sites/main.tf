@@ -3,8 +3,8 @@
 #   terraform apply                    the service runs at dc1, its standby at dc2 is stopped
 #   terraform apply -var active=dc2    dc1's VM is stopped and verified; then dc2's is started
 #
-# Nothing starts at dc2 before the fence at dc1 confirms that the VM there is stopped
-# and stays so. If dc1 is unreachable, the apply fails there.
+# The VM at dc2 starts only after the fence (proxmox_fence_action) confirms that the VM at dc1
+# is stopped and will stay stopped. If dc1 is unreachable, the apply fails at the fence.
 
 terraform {
   required_providers {
@@ -21,12 +21,12 @@ variable "active" {
 
   validation {
     condition     = contains(["dc1", "dc2"], var.active)
-    error_message = "The sites are dc1 and dc2."
+    error_message = "active must be dc1 or dc2."
   }
 }
 
 variable "sites" {
-  description = "How to reach each site."
+  description = "The API endpoint, token and CA file of each site, with the keys dc1 and dc2."
   type = map(object({
     endpoint     = string
     token_id     = string
@@ -36,8 +36,8 @@ variable "sites" {
   sensitive = true
 }
 
-# The VM at dc1 is unmanaged: it can be stopped only because its id is listed in the
-# fence scope.
+# The VM at dc1 is unmanaged: it can be stopped only because its VMID is listed in
+# fence_scope.
 provider "proxmox" {
   alias        = "dc1"
   endpoint     = var.sites["dc1"].endpoint
@@ -57,7 +57,7 @@ provider "proxmox" {
   defaults     = { node = "pve1", storage = "local-zfs" }
 }
 
-# Whether the replica of the standby's disks is up to date; see below.
+# Whether the replica of the standby's disks is up to date. The fence's precondition checks this.
 data "proxmox_replication" "erp" {
   provider = proxmox.dc2
   job      = "20001-0"
@@ -78,8 +78,8 @@ resource "proxmox_fence_action" "erp_dc1" {
   unfence_on_destroy = true
 
   lifecycle {
-    # With this Terraform lifts the fence only after what depends on it has
-    # changed: dc2 is stopped before dc1 starts.
+    # Makes Terraform update erp_dc2 before it destroys the fence, so the VM at
+    # dc2 is stopped before the VM at dc1 starts.
     create_before_destroy = true
 
     precondition {
@@ -98,13 +98,13 @@ resource "proxmox_vm" "erp_dc2" {
   template = 9000
   power    = var.active == "dc2" ? "running" : "stopped"
 
-  # Its disks are copied to another node of dc2, where HA starts it when its own node fails:
-  # the loss of one node right after the move loses no more than five minutes.
+  # The disks are replicated to pve2 of dc2, where HA starts the VM if its node fails. Even right
+  # after the failover to dc2, a node failure loses at most five minutes of data.
   replication = { pve2 = { schedule = "*/5" } }
   ha          = {}
 }
 
 output "fence" {
-  description = "How the fence at dc1 stands; empty while the service runs there."
+  description = "The state of the fence at dc1, such as fenced. Null while the service runs at dc1."
   value       = one(proxmox_fence_action.erp_dc1[*].state)
 }

@@ -1,4 +1,4 @@
-# Web servers behind firewalls: as many as there are addresses.
+# Web servers with static addresses and firewalls: one VM for each entry in var.servers.
 
 terraform {
   required_providers {
@@ -7,7 +7,7 @@ terraform {
 }
 
 variable "servers" {
-  description = "The servers' addresses by their names."
+  description = "The servers to create: a map of server name to IPv4 address, without a prefix length."
   type        = map(string)
 }
 
@@ -18,7 +18,7 @@ variable "template" {
 }
 
 variable "network" {
-  description = "Where the servers are, and who may sign in there."
+  description = "The servers' bridge, prefix length and gateway, and the addresses or networks (admins) that may connect with SSH."
   type = object({
     bridge  = string
     prefix  = number
@@ -28,7 +28,7 @@ variable "network" {
 }
 
 variable "seed_storage" {
-  description = "A storage for ISO images, where the seeds are kept."
+  description = "The storage for the cloud-init seed ISOs (content iso)."
   type        = string
 }
 
@@ -78,11 +78,11 @@ resource "proxmox_firewall" "web" {
 }
 
 output "addresses" {
-  description = "The addresses that the servers have, as their agents say."
+  description = "The IPv4 address of each server, as reported by its guest agent."
   value       = { for name, vm in proxmox_vm.web : name => vm.ipv4_address }
 }
 
 output "vmids" {
-  description = "The servers' ids."
+  description = "The VMID of each server, by name."
   value       = { for name, vm in proxmox_vm.web : name => vm.vmid }
 }

@@ -7,12 +7,12 @@ variables {
 run "first" {
   assert {
     condition     = proxmox_container.database.status == "running"
-    error_message = "It is ${proxmox_container.database.status}."
+    error_message = "The container is ${proxmox_container.database.status}, not running."
   }
 
   assert {
     condition     = proxmox_container.database.mount_points["mp0"].in_backup
-    error_message = "The data are in no backup."
+    error_message = "The data volume mp0 is not included in backups."
   }
 }
 
@@ -24,7 +24,7 @@ run "larger" {
 
   assert {
     condition     = output.vmid == var.before
-    error_message = "It was replaced."
+    error_message = "Growing the data volume replaced the container."
   }
 }
 
@@ -37,6 +37,6 @@ run "next_release" {
 
   assert {
     condition     = output.vmid == var.before && proxmox_container.database.status == "running"
-    error_message = "It was replaced, and not reinstalled."
+    error_message = "The container was replaced instead of reinstalled, or is not running."
   }
 }

@@ -2,13 +2,13 @@
 
 data "proxmox_backups" "all" {}
 
-# The newest backup of the VM that had the id 20001.
+# The newest backup of the VM that had VMID 20001.
 resource "proxmox_vm" "restored" {
   name         = "db-1-restored"
   node         = "pve1"
   restore_from = data.proxmox_backups.all.latest["20001"]
 
-  # latest changes with every backup, and a new restore_from forces replacement.
+  # `latest` changes with every backup, and changing restore_from forces replacement.
   lifecycle {
     ignore_changes = [restore_from]
   }

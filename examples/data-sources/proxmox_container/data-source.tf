@@ -1,7 +1,7 @@
 # Example: Look up a container
 
-# Any container, managed or not. By id, by host name, or by the uid in
-# its marker.
+# Finds any container, managed or not, by vmid, hostname or uid (the id in the
+# ownership marker in a managed guest's notes).
 data "proxmox_container" "dns" {
   hostname = "dns"
 }

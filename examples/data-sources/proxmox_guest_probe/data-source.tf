@@ -8,6 +8,6 @@ data "proxmox_guest_probe" "erp" {
 check "erp" {
   assert {
     condition     = coalesce(data.proxmox_guest_probe.erp.service_active, false)
-    error_message = "PostgreSQL does not run."
+    error_message = "PostgreSQL is not running, or its state could not be read."
   }
 }

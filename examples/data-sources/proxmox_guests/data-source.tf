@@ -14,11 +14,11 @@ output "bridges" {
 
 # Example: List the guests of a node
 
-# Guests that HA would restart, whatever their current state.
 data "proxmox_guests" "node" {
   node = "pve2"
 }
 
+# The guests that HA is asked to keep running, whatever their current state.
 output "wanted_by_ha" {
   value = [for g in data.proxmox_guests.node.guests : g.vmid if g.ha_requested == "started"]
 }

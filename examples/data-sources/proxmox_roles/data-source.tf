@@ -2,7 +2,7 @@
 
 data "proxmox_roles" "all" {}
 
-# The privileges of a built-in role, plus one.
+# The privileges of the built-in role PVEAuditor, plus VM.Console.
 resource "proxmox_role" "auditor" {
   name       = "Auditor"
   privileges = setunion(data.proxmox_roles.all.roles["PVEAuditor"].privileges, ["VM.Console"])

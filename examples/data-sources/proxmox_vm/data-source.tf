@@ -1,6 +1,7 @@
 # Example: Look up a VM
 
-# Any VM, managed or not. By id, by name, or by the uid in its marker.
+# Finds any VM, managed or not, by vmid, name or uid (the id in the ownership
+# marker in a managed guest's notes).
 data "proxmox_vm" "router" {
   name = "router"
 }

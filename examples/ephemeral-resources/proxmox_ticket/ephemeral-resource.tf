@@ -10,8 +10,8 @@ ephemeral "proxmox_ticket" "operator" {
   password = var.password
 }
 
-# Ephemeral values can be used only in provider blocks, write-only attributes and
-# provisioners.
+# This local is ephemeral like the ticket: use it in a provider block, a write-only
+# attribute or a provisioner.
 locals {
   cookie = "PVEAuthCookie=${urlencode(ephemeral.proxmox_ticket.operator.ticket)}"
 }

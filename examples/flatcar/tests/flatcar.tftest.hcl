@@ -7,11 +7,11 @@ variables {
 run "host" {
   assert {
     condition     = proxmox_vm.host.status == "running" && strcontains(proxmox_vm.host.devices.scsi0, "size=20G")
-    error_message = "It is ${proxmox_vm.host.status}, with the disk ${proxmox_vm.host.devices.scsi0}."
+    error_message = "Expected a running VM with a 20 GiB disk, got: ${proxmox_vm.host.status}, ${proxmox_vm.host.devices.scsi0}."
   }
 
   assert {
     condition     = startswith(proxmox_vm.host.seed.volume_id, "seeds:iso/")
-    error_message = "It has no seed."
+    error_message = "The VM's seed ISO is not on the storage seeds."
   }
 }

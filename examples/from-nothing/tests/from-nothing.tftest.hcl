@@ -15,16 +15,16 @@ run "two_servers" {
 
   assert {
     condition     = alltrue([for vm in proxmox_vm.server : vm.status == "running"]) && strcontains(proxmox_vm.server["b"].devices.scsi0, "size=40G")
-    error_message = "Not all servers run, or b has another disk."
+    error_message = "A server is not running, or the disk of server b is not 40 GiB."
   }
 
   assert {
     condition     = proxmox_container.dns.status == "running"
-    error_message = "The container is ${proxmox_container.dns.status}."
+    error_message = "The container is ${proxmox_container.dns.status}, not running."
   }
 }
 
-# A new image is there for a third server, and leaves the others as they are.
+# A third server is created from a new image. The existing servers are not replaced.
 run "another_image" {
   variables {
     servers = { a = 20, b = 40, c = 20 }
@@ -43,6 +43,6 @@ run "another_image" {
 
   assert {
     condition     = proxmox_image.server.volume_id == "local:import/debian-13-2.qcow2"
-    error_message = "The image is ${proxmox_image.server.volume_id}."
+    error_message = "The image is ${proxmox_image.server.volume_id}, not debian-13-2.qcow2."
   }
 }

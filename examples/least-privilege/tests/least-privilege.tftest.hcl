@@ -5,16 +5,16 @@ variables {
 run "enough" {
   assert {
     condition     = contains(["proven", "inferred"], output.privileges["vm.create"])
-    error_message = "vm.create is ${output.privileges["vm.create"]}."
+    error_message = "The privileges for vm.create are ${output.privileges["vm.create"]}."
   }
 
   assert {
     condition     = proxmox_vm.this.pool == "least"
-    error_message = "The VM is in the pool ${proxmox_vm.this.pool}."
+    error_message = "The VM is in the pool ${proxmox_vm.this.pool}, not in the pool least."
   }
 }
 
-# This token may stop guests, and no node.
+# The token may stop guests, but may not shut down nodes.
 run "not_enough" {
   variables {
     also    = ["node.shutdown"]
@@ -23,6 +23,6 @@ run "not_enough" {
 
   assert {
     condition     = output.privileges["node.shutdown"] == "missing" && !proxmox_connection.this.ready
-    error_message = "The token may shut nodes down."
+    error_message = "Expected node.shutdown to be missing, and the connection not to be ready."
   }
 }

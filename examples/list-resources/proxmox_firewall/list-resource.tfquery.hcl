@@ -3,7 +3,7 @@ list "proxmox_firewall" "guests" {
   provider = proxmox
 }
 
-# Also those of the cluster, its nodes and security groups.
+# Also the cluster firewall, the node firewalls and the security groups.
 list "proxmox_firewall" "all" {
   provider = proxmox
 

@@ -1,6 +1,6 @@
 # Example: Register a Let's Encrypt account
 
-# Proxmox VE allows this only to root@pam, logged in with a password.
+# Only root@pam, logged in with a password, can manage ACME accounts.
 resource "proxmox_acme_account" "default" {
   name             = "default"
   contacts         = ["admin@example.com"]

@@ -1,6 +1,6 @@
 # Example: Switch to the no-subscription repository
 
-# Packages without a subscription.
+# This repository needs no subscription key.
 resource "proxmox_apt_repository" "no_subscription" {
   node   = "pve1"
   handle = "no-subscription"

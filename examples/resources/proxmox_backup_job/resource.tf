@@ -1,6 +1,6 @@
 # Example: Back up all guests every night
 
-# All guests but a template, each night.
+# All guests except the template with VMID 9000.
 resource "proxmox_backup_job" "nightly" {
   id       = "nightly"
   schedule = "02:30"
@@ -18,7 +18,7 @@ resource "proxmox_backup_job" "nightly" {
 
 # Example: Back up a pool every hour
 
-# The guests of a pool more often.
+# Monday to Friday, every hour from 08:00 to 18:00.
 resource "proxmox_backup_job" "prod" {
   id        = "prod-hourly"
   schedule  = "mon..fri 8..18:00"

@@ -1,6 +1,6 @@
 # Example: Order a certificate with ACME
 
-# Ordered by ACME, and renewed by the node itself.
+# The node renews the certificate automatically.
 resource "proxmox_certificate" "pve1" {
   node = "pve1"
   acme = {

@@ -1,7 +1,7 @@
 # Example: Check a cluster's prerequisites
 
 resource "proxmox_connection" "dc1" {
-  cluster      = "dc1"       # another cluster behind the endpoint is an error
+  cluster      = "dc1"       # fails if the endpoint belongs to a different cluster
   pool         = "terraform" # created if missing; must match the provider's defaults.pool
   capabilities = ["vm.create", "vm.cloud-init", "id-ledger", "seed_iso"]
 

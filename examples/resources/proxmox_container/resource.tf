@@ -14,8 +14,8 @@ resource "proxmox_container" "db" {
   network  = { net0 = { name = "eth0", bridge = "vmbr0", ipv4 = { method = "dhcp" } } }
   features = { nesting = true }
 
-  # A changed template rebuilds the root volume and brings mp0 back, with its data.
-  # Without this, it would destroy and recreate the container.
+  # Changing the template rebuilds the root volume and keeps mp0 with its data.
+  # Without reinstall, that change would destroy and recreate the container.
   reinstall = { keep = ["mp0"] }
 }
 

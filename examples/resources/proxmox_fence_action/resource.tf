@@ -1,9 +1,9 @@
 # Example: Stop an unmanaged VM
 
-# Unmanaged guests and nodes must be listed in the provider's
-# fence_scope: fence_scope = { vmids = [101], nodes = ["pve2"] }
+# Unmanaged guests and nodes must be listed in the provider block:
+#   fence_scope = { vmids = [101], nodes = ["pve2"] }
 
-# Resources that depend on it wait until the VM is verified to be stopped.
+# Resources that depend on this fence wait until the VM is verified to be stopped.
 resource "proxmox_fence_action" "erp" {
   action          = "vm.stop"
   vmid            = 101

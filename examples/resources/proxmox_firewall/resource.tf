@@ -24,7 +24,7 @@ resource "proxmox_firewall" "web" {
 
 resource "proxmox_firewall" "monitoring" {
   scope   = { security_group = "monitoring" }
-  foreign = true # required for a firewall that is not a managed guest's
+  foreign = true # required for security groups, and for node and cluster firewalls
 
   rules = [
     { direction = "in", action = "ACCEPT", protocol = "tcp", destination_port = "9100", source = "10.0.8.1" },

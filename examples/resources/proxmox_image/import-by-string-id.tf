@@ -3,7 +3,7 @@ import {
   id = "pve1/local:iso/talos-1.11-metal-amd64.iso"
 }
 
-# With a checksum, the apply has Proxmox VE compare the file.
+# In the next apply, Proxmox VE verifies the imported file against checksum.
 resource "proxmox_image" "talos" {
   storage  = "local"
   content  = "iso"

@@ -8,13 +8,13 @@ resource "proxmox_image" "debian" {
   url       = "https://images.example.com/debian-13-genericcloud-amd64-20251117.qcow2"
   checksum  = "sha512:cf83e1357eefb8bdf1542850d66d8007d620e4050b5715dc83f4a921d36ce9ce47d0d13c5d85f2b0ff8318d2877eec2f63b931bd47417a81a538327af927da3e"
 
-  # The next image has another name, and is downloaded before this one is deleted.
+  # Download a new image before the old one is deleted. Each needs a different file_name.
   lifecycle { create_before_destroy = true }
 }
 
 # Example: Attach an installer ISO
 
-# An installer, in a VM's drive.
+# The ISO is downloaded, then inserted into the VM's CD-ROM drive.
 resource "proxmox_image" "talos" {
   storage  = "local"
   content  = "iso"
@@ -30,7 +30,7 @@ resource "proxmox_vm" "talos" {
 
 # Example: Download a container template
 
-# One of those that `pveam available` lists.
+# `pveam available` lists the values for appliance.
 resource "proxmox_image" "alpine" {
   storage   = "local"
   content   = "vztmpl"

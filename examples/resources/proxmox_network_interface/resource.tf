@@ -1,6 +1,6 @@
 # Example: Create a VLAN-aware bridge on a bond
 
-# A bridge for guests, without an address of the node's own.
+# A bridge for guests. The node has no IP address on this bridge.
 resource "proxmox_network_interface" "guests" {
   node    = "pve1"
   name    = "vmbr1"
@@ -11,7 +11,7 @@ resource "proxmox_network_interface" "guests" {
   }
 }
 
-# The bond that it is on.
+# The bond that is the bridge's port.
 resource "proxmox_network_interface" "uplink" {
   node = "pve1"
   name = "bond0"

@@ -1,7 +1,7 @@
 # Example: Map a GPU on several nodes
 
-# No VM starts with a device unless id, subsystem_id and iommu_group are exactly its own.
-# `pvesh get /nodes/pve1/hardware/pci` shows them, and the plan names those that differ.
+# id, subsystem_id and iommu_group must match the device exactly, or a VM that uses it does not start.
+# `pvesh get /nodes/pve1/hardware/pci` shows the values, and the plan reports any mismatch.
 resource "proxmox_pci_mapping" "gpu" {
   name    = "gpu"
   comment = "For rendering"

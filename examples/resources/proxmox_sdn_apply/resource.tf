@@ -13,10 +13,10 @@ resource "proxmox_sdn_vnet" "web" {
   tag  = 20
 }
 
-# Applies both, and each change of them.
+# Applies the SDN configuration after the zone or the VNet is created or changed.
 resource "proxmox_sdn_apply" "networks" {
   triggers = [proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]
 }
 
-# Is destroyed last, and applies their deletion.
+# Destroyed after the zone and the VNet, so that their deletion is applied too.
 resource "proxmox_sdn_apply" "last" {}

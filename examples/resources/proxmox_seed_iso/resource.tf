@@ -1,7 +1,7 @@
 # Example: Create a seed and attach it to a VM
 
-# A node of a Kubernetes cluster: its seed is prepared ahead, and its network is
-# matched by the address of its device.
+# The seed (a cloud-init ISO) of a Kubernetes node. The seed is created before the VM,
+# so both set the same fixed MAC address to identify the network device.
 resource "proxmox_seed_iso" "k8s" {
   storage   = "seeds"
   host_name = "k8s-1"

@@ -1,7 +1,7 @@
 # Example: Set static addresses
 
-# Static addresses, without DHCP: the devices are found by their MAC addresses,
-# which PVE gives them.
+# Static addresses, without DHCP: cloud-init matches each network device by the
+# MAC address that Proxmox VE assigns to it.
 resource "proxmox_vm" "db" {
   for_each = { a = "10.0.0.11", b = "10.0.0.12" }
 

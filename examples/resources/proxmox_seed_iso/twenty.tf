@@ -1,6 +1,6 @@
 # Example: Keep secret user data out of the state
 
-# Twenty workers, each with a seed of its own: the host name is the VM's.
+# Twenty workers, each with its own seed. The host name defaults to the VM's name.
 variable "join_token" {
   type      = string
   ephemeral = true
@@ -16,7 +16,7 @@ resource "proxmox_vm" "worker" {
   seed = {
     storage = "seeds"
 
-    # Write-only: not stored in the plan or the state. Change the version to upload it again.
+    # Write-only: not stored in the plan or the state. Change user_data_wo_version to upload new user data.
     user_data_wo         = <<-EOT
       #cloud-config
       write_files:

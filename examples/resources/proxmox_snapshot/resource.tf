@@ -5,7 +5,7 @@ resource "proxmox_vm" "db" {
   template = 9000
 }
 
-# The action proxmox_rollback rolls the VM back to it.
+# The action proxmox_rollback rolls the VM back to this snapshot.
 resource "proxmox_snapshot" "before_upgrade" {
   vmid        = proxmox_vm.db.vmid
   uid         = proxmox_vm.db.uid

@@ -37,7 +37,7 @@ resource "proxmox_storage" "backups" {
 
 # Example: Add shared LVM on iSCSI
 
-# Shared LVM on an iSCSI LUN. With the content "none" no guest can take the LUN itself.
+# Shared LVM on an iSCSI LUN. With the content "none" no guest can use the LUN directly.
 resource "proxmox_storage" "san" {
   name    = "san"
   content = ["none"]

@@ -1,6 +1,6 @@
 # Example: Build a template from a cloud image
 
-# The provider block must set the VMIDs for templates:
+# The provider block must set the VMID range for templates:
 #   template_range = { first = 9000, last = 9099 }
 
 resource "proxmox_template" "debian" {
@@ -18,7 +18,7 @@ resource "proxmox_template" "debian" {
   lifecycle { create_before_destroy = true }
 }
 
-# Example: Clone it
+# Example: Clone the template
 
 resource "proxmox_vm" "web" {
   name     = "web-1"

@@ -2,6 +2,6 @@ import {
   to = proxmox_vm.web
   identity = {
     vmid = 20007
-    uid  = "6f1f3c0a-6c56-4c0f-9c39-0c3d1c2f9a41" # optional; the import fails if another guest has the vmid
+    uid  = "6f1f3c0a-6c56-4c0f-9c39-0c3d1c2f9a41" # optional; the import fails if the guest has a different uid
   }
 }

@@ -107,7 +107,7 @@ resource "proxmox_vm" "desktop" {
 
 # Example: High availability with replication
 
-# Its disk, on ZFS, is copied to another node, where HA starts the VM when its own fails.
+# The VM's ZFS disk is replicated to pve2. If pve1 fails, HA starts the VM on pve2.
 resource "proxmox_vm" "available" {
   name          = "available-1"
   template      = data.proxmox_template.debian.vmid

@@ -14,7 +14,7 @@ run "first_image" {
 
   assert {
     condition     = startswith(output.vms.database.data, proxmox_volume.database.volume_id)
-    error_message = "The database server has ${output.vms.database.data}."
+    error_message = "The database server's data disk is ${output.vms.database.data}, not the volume proxmox_volume.database."
   }
 }
 

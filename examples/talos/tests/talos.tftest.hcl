@@ -9,12 +9,12 @@ variables {
 run "two_nodes" {
   assert {
     condition     = alltrue([for vm in proxmox_vm.node : vm.status == "running" && strcontains(vm.devices.scsi0, "size=20G")])
-    error_message = "Not all nodes run from a disk of 20 GiB."
+    error_message = "A node is not running, or its disk is not 20 GiB."
   }
 
   assert {
     condition     = proxmox_vm.node["control-1"].seed.volume_id != proxmox_vm.node["worker-1"].seed.volume_id
-    error_message = "Both nodes have one machine configuration."
+    error_message = "The two nodes share a seed ISO, and so have the same machine configuration."
   }
 }
 

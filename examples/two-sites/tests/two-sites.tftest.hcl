@@ -1,5 +1,5 @@
-# The sites come from TF_VAR_sites. The replica is taken as read: its job can be made
-# only when the stand-in is there.
+# The sites come from TF_VAR_sites. The replication data source is overridden as ready,
+# because the replication job cannot exist before the standby VM does.
 
 override_data {
   target = data.proxmox_replication.erp
@@ -9,7 +9,7 @@ override_data {
 run "at_dc1" {
   assert {
     condition     = proxmox_vm.erp_dc2.status == "stopped" && output.fence == null
-    error_message = "The stand-in is ${proxmox_vm.erp_dc2.status}."
+    error_message = "Expected a stopped standby VM and no fence. The standby VM is ${proxmox_vm.erp_dc2.status}."
   }
 }
 
@@ -20,7 +20,7 @@ run "moved" {
 
   assert {
     condition     = output.fence == "fenced" && proxmox_vm.erp_dc2.status == "running"
-    error_message = "The fence is ${coalesce(output.fence, "not there")}, the stand-in ${proxmox_vm.erp_dc2.status}."
+    error_message = "Expected the state fenced and a running standby VM, got: ${coalesce(output.fence, "not there")}, ${proxmox_vm.erp_dc2.status}."
   }
 }
 

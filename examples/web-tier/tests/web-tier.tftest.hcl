@@ -15,12 +15,12 @@ run "two_servers" {
 
   assert {
     condition     = output.addresses["web-a"] == "10.0.0.11"
-    error_message = "web-a has ${output.addresses["web-a"]}."
+    error_message = "web-a has the address ${output.addresses["web-a"]}, not 10.0.0.11."
   }
 
   assert {
     condition     = proxmox_vm.web["web-b"].status == "running"
-    error_message = "web-b is ${proxmox_vm.web["web-b"].status}."
+    error_message = "web-b is ${proxmox_vm.web["web-b"].status}, not running."
   }
 }
 

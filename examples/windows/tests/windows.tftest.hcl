@@ -6,16 +6,16 @@ variables {
 run "install" {
   assert {
     condition     = proxmox_vm.windows.status == "running" && strcontains(proxmox_vm.windows.devices.ide0, "netinst.iso")
-    error_message = "It is ${proxmox_vm.windows.status}, with ${proxmox_vm.windows.devices.ide0} in its drive."
+    error_message = "Expected a running VM with the installation ISO in ide0, got: ${proxmox_vm.windows.status}, ${proxmox_vm.windows.devices.ide0}."
   }
 
   assert {
     condition     = strcontains(proxmox_vm.windows.devices.tpmstate0, "version=v2.0")
-    error_message = "Its TPM is ${proxmox_vm.windows.devices.tpmstate0}."
+    error_message = "The VM's TPM is not version 2.0: ${proxmox_vm.windows.devices.tpmstate0}."
   }
 }
 
-# The media go, and the machine stays.
+# The ISO images are ejected, and the VM is not replaced.
 run "installed" {
   variables {
     installed = true
@@ -24,6 +24,6 @@ run "installed" {
 
   assert {
     condition     = output.vmid == var.before && startswith(proxmox_vm.windows.devices.ide0, "none,")
-    error_message = "It is VM ${output.vmid}, with ${proxmox_vm.windows.devices.ide0} in its drive."
+    error_message = "Expected the same VMID and an empty drive ide0, got: ${output.vmid}, ${proxmox_vm.windows.devices.ide0}."
   }
 }
