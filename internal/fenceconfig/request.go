@@ -58,16 +58,16 @@ var Docs = map[string]string{
 	"uid": "The `uid` of the `proxmox_vm`, for a managed VM. If set, the fence fails for a VM with another uid. If omitted, any VM " +
 		"managed by this provider is accepted.",
 	"nics":    "The network devices to take down, such as `net0`.",
-	"foreign": "Whether to allow unmanaged guests: a VM whose VMID, or a node whose name, is listed in the provider's `fence_scope`. Fencing a node always requires it.",
+	"foreign": "Whether to allow fencing unmanaged guests. The VMID or the node must be listed in the provider's `fence_scope`. Must be `true` to fence a node.",
 	"timeout": "The timeout for performing and verifying the fence, or for undoing it. Defaults to `" + DefaultTimeout + "`.",
-	"guest_timeout": "How long each guest of a node may take to shut down before it is stopped by force. HA gets the same time. Defaults to `" + DefaultGuestTimeout +
+	"guest_timeout": "How long each guest of a node may take to shut down before it is stopped by force. This also applies to guests that HA manages. Defaults to `" + DefaultGuestTimeout +
 		"`.",
-	"require_durable": "Whether to reject a fence that would not survive a restart: a guest has `onboot`, or its requested HA state cannot be read. HA is asked to stop the " +
-		"guests that it manages.",
-	"precondition": "Conditions that must be met before anything is stopped. One that cannot be verified counts as unmet.",
-	"replication":  "A replica that must be recent.",
-	"job":          "The replication job, such as `101-0`. One that has failed since its last success is not ready, whatever its lag.",
-	"max_lag":      "How old the replica may be, such as `5m`.",
+	"require_durable": "Whether to fail if a stopped guest could start again by itself, for example because it has `onboot` enabled or its requested HA state " +
+		"cannot be read. Being managed by HA does not cause a failure: HA is asked to stop the guest.",
+	"precondition": "Conditions that must be met before anything is stopped. A condition that cannot be verified counts as unmet.",
+	"replication":  "Requires that the last run of a storage replication job succeeded, and optionally that its replica is recent.",
+	"job":          "The ID of the replication job, such as `101-0`. If the job has failed since its last success, the condition is unmet, however recent the replica is.",
+	"max_lag":      "How old the replica may be, such as `5m`. Defaults to no limit.",
 	"quorum":       "Has no effect: a fence always requires a node with quorum.",
 }
 

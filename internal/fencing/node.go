@@ -106,8 +106,8 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 
 const msgGuestsHidden = "the token may not be able to see every guest of node %s, so the provider cannot verify that none is running: grant VM.Audit on /vms"
 
-const msgTasksHidden = "the token cannot see the node's tasks, so a backup that has unlocked a guest and is about to restart it would go " +
-	"undetected: grant Sys.Audit on /nodes/%s"
+const msgTasksHidden = "the token cannot see the node's tasks, so the provider cannot detect a backup that is about to restart a guest " +
+	"that is no longer locked: grant Sys.Audit on /nodes/%s"
 
 // seesGuests reports whether the token can see every guest.
 func seesGuests(p proxmox.Permissions) bool {

@@ -226,7 +226,7 @@ type KeptVolumeMissingError struct {
 }
 
 func (e *KeptVolumeMissingError) Error() string {
-	return e.Slot + " is in reinstall.keep, but neither the container nor its temporary holder has it"
+	return e.Slot + " is in reinstall.keep, but neither the container nor the temporary container that holds its volumes during a reinstall has it"
 }
 
 // checkKeptVolumes returns an error if a kept mount point is missing or is not a volume.
@@ -352,7 +352,7 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 }
 
 // errHolderNotEmpty reports that a holder is not empty.
-var errHolderNotEmpty = errors.New("the temporary container still has volumes")
+var errHolderNotEmpty = errors.New("the temporary container of the reinstall still has volumes")
 
 // heldSlots returns the slots of a holder's volumes, except its root volume.
 func heldSlots(config *guestconfig.Config) []string {

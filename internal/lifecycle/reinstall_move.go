@@ -20,7 +20,7 @@ const taskMove = "move_volume"
 // errProtectedMove reports that a volume was not moved because a container is protected. PVE
 // removes the volume from the source before the target's protection rejects it, which leaves it in
 // neither. The digests of both configurations guard against protection being enabled concurrently.
-var errProtectedMove = errors.New("one of the two containers is protected, so Proxmox VE would lose the volume: turn off protection first")
+var errProtectedMove = errors.New("the source or target container is protected, so Proxmox VE would lose the volume during the move: turn off protection first")
 
 // misplacedError reports that a slot is filled in both containers or in neither. This is based on
 // two reads, and PVE may have moved the volume between them.

@@ -42,7 +42,7 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 		left = Created{}
 	}
 	if failed != nil {
-		return left, fmt.Errorf("creation of %s: %w", proxmox.NameGuest(guest.GuestKind(), guest.VMID, "", node), failed)
+		return left, fmt.Errorf("creation of %s failed: %w", proxmox.NameGuest(guest.GuestKind(), guest.VMID, "", node), failed)
 	}
 	if s.Ownership().Owned() && s.Config().Lock() != "" {
 		return left, &proxmox.LockedError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), Lock: s.Config().Lock()}

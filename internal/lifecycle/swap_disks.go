@@ -127,7 +127,7 @@ func SpareSlots(config *guestconfig.Config) []string {
 }
 
 // ErrNoSpareSlot reports that a VM has too few free slots for its new disks.
-var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: free one, or add disks to reinstall.keep")
+var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: free a slot, or add disks to reinstall.keep so that fewer are replaced")
 
 // DiscardStaged removes the disks that an earlier run staged from a different source. It returns
 // own if there was nothing to remove.

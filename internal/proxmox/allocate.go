@@ -66,7 +66,7 @@ type TakenError struct {
 }
 
 func (e *TakenError) Error() string {
-	return fmt.Sprintf("VMID %d is already in use, and the existing guest is not adopted (%s)", e.VMID, e.Detail)
+	return fmt.Sprintf("VMID %d is already in use, and the provider does not take over the existing guest (%s)", e.VMID, e.Detail)
 }
 
 // CheckAvailable returns an [*ExhaustedError] if no VMID is available according to the shared view of the

@@ -21,7 +21,7 @@ type FenceScope struct {
 }
 
 // ErrFenceScope reports that a guest or node is outside the client's fence scope.
-var ErrFenceScope = errors.New("not in the fence scope, which is required to stop anything that this provider does not manage")
+var ErrFenceScope = errors.New("not in the fence scope: the provider stops what it does not manage only if fence_scope lists it")
 
 // FenceTarget is a single-use permission to stop, start or change the network links of a guest in
 // the fence scope, regardless of who owns it.

@@ -12,11 +12,11 @@ import (
 // Errors for invalid permissions, returned before any call is made.
 var (
 	// ErrNoPermission reports that the gate did not grant a permission for the call.
-	ErrNoPermission = errors.New("the ownership gate did not permit this call")
+	ErrNoPermission = errors.New("the request was not sent because no ownership check permitted it: this is a bug in the provider")
 	// ErrPermissionSpent reports that the permission has already been used for its one call.
-	ErrPermissionSpent = errors.New("the ownership gate's permission has already been used")
+	ErrPermissionSpent = errors.New("the request was not sent because its ownership check was already used for another request: this is a bug in the provider")
 	// ErrWrongKind reports that a permission for a VM was used on a container, or vice versa.
-	ErrWrongKind = errors.New("the ownership gate's permission is for a different kind of guest")
+	ErrWrongKind = errors.New("the request was not sent because its ownership check was for a different kind of guest: this is a bug in the provider")
 )
 
 // ErrNoRange reports that no VMID range is configured.

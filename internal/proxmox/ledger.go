@@ -230,4 +230,4 @@ func (e *ReservationPoolError) Error() string {
 	return fmt.Sprintf("VMIDs are reserved as nested pools in the pool %q, which does not exist", e.Pool)
 }
 
-var errPoolDepth = errors.New("is nested too deeply: PVE allows three levels of pools, and VMIDs are reserved as nested pools in this one")
+var errPoolDepth = errors.New("is nested too deeply: PVE allows three levels of pools, and VMIDs are reserved as pools nested inside this pool")

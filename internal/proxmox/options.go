@@ -143,7 +143,7 @@ func (o *Options) check(p *wire.Problems) {
 	o.TemplateRange.check("TemplateRange", p)
 	if shared := o.VMIDRange.firstShared(o.TemplateRange); shared != 0 {
 		p.Add("TemplateRange", fmt.Sprintf("overlaps the VMID range for guests, %s, for example at %d: move one of the ranges, or list "+
-			"the shared VMIDs in the except attribute of one", o.VMIDRange, shared))
+			"the shared VMIDs in the except attribute of either range", o.VMIDRange, shared))
 	}
 }
 

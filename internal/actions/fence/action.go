@@ -46,8 +46,8 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 		return s
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Fences a VM or a node once, and verifies the result.\n\n" +
-			"`proxmox_fence_action` does the same and keeps the result in the state. All checks run before anything is stopped.",
+		MarkdownDescription: "Fences a VM or a node once: stops the VM, disconnects its network, or stops all guests of the node, and verifies the result.\n\n" +
+			"The resource `proxmox_fence_action` does the same and keeps the result in the state. All checks run before anything is stopped.",
 		Attributes: map[string]schema.Attribute{
 			"action": required(text("action", fenceconfig.ActionNames())),
 			"node":   required(text("node", validators.NodeName())),
@@ -112,6 +112,6 @@ func (a *fenceAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	}
 	f.Progress("fence state: " + string(proof.State))
 	if proof.State != fencing.Fenced {
-		resp.Diagnostics.AddWarning("The fence state is "+string(proof.State), strings.Join(proof.Reasons, "\n"))
+		resp.Diagnostics.AddWarning("The fence may not be in effect, or may not last: its state is "+string(proof.State), strings.Join(proof.Reasons, "\n"))
 	}
 }

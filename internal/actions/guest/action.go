@@ -54,7 +54,7 @@ type operation struct {
 func (a *guestAction) Schema(_ context.Context, _ action.SchemaRequest, resp *action.SchemaResponse) {
 	attributes := map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
-			Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VM or container, inside the provider's `vmid_range`.",
+			Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VMID of the VM or container, which must be inside the provider's `vmid_range`.",
 		},
 		"uid": schema.StringAttribute{
 			Optional: true, MarkdownDescription: "The guest's `uid`. If set, the action fails when another guest has the VMID. If " +

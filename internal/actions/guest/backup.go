@@ -35,7 +35,7 @@ var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
 var backup = &operation{
 	verb: "back up", timeout: "4h",
 	doc: "Backs up a VM or a container.\n\n" +
-		"The action reports its progress and the backup's volume id, which `restore_from` of `proxmox_vm` and `proxmox_container` restores. Backups on the " +
+		"The action reports its progress and the backup's volume ID. To restore the backup, use that ID in `restore_from` of `proxmox_vm` or `proxmox_container`. Backups on the " +
 		"same node wait for each other.",
 	attributes: map[string]schema.Attribute{
 		"storage": schema.StringAttribute{
@@ -47,7 +47,7 @@ var backup = &operation{
 				"storage without snapshots is suspended. Defaults to `snapshot`.",
 		},
 		"compress": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{stringvalidator.OneOf("zstd", "gzip", "lzo", "none")}, MarkdownDescription: "`zstd`, `gzip`, `lzo` or `none`. A Proxmox Backup Server uses its own compression. Defaults to `zstd`.",
+			Optional: true, Validators: []validator.String{stringvalidator.OneOf("zstd", "gzip", "lzo", "none")}, MarkdownDescription: "The compression: `zstd`, `gzip`, `lzo` or `none`. A Proxmox Backup Server uses its own compression. Defaults to `zstd`.",
 		},
 		"notes": schema.StringAttribute{
 			Optional: true, MarkdownDescription: "The backup's notes, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are filled in.",
@@ -57,7 +57,7 @@ var backup = &operation{
 		},
 		"keep": schema.SingleNestedAttribute{
 			Optional: true, Attributes: keepAttributes(),
-			MarkdownDescription: "The retention of the guest's backups on the storage, including this one. All others are pruned, except protected ones. Requires `Datastore.Allocate` " +
+			MarkdownDescription: "How many of the guest's backups to keep on the storage, counting the new backup. All others are pruned, except protected ones. Requires `Datastore.Allocate` " +
 				"on the storage. Defaults to the storage's retention.",
 		},
 	},
@@ -89,7 +89,7 @@ var backup = &operation{
 			Notes: stringAttr(ctx, config, "notes"), Protected: boolAttr(ctx, config, "protected"), Keep: retention(ctx, config),
 		}, say)
 		if err == nil {
-			say(fmt.Sprintf("%s is backed up: %s", guest, cmp.Or(made, "the storage does not list the backup to this token")))
+			say(fmt.Sprintf("%s is backed up: %s", guest, cmp.Or(made, "the volume ID is unknown because the token cannot see the backup on the storage")))
 		}
 		return err
 	},
@@ -98,7 +98,7 @@ var backup = &operation{
 func keepAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{}
 	for _, period := range periods {
-		doc := fmt.Sprintf("The number of %s backups to keep: the last of each period.", period)
+		doc := fmt.Sprintf("The number of %s backups to keep. Only the latest backup of each period is kept.", period)
 		if period == "last" {
 			doc = "The number of most recent backups to keep."
 		}

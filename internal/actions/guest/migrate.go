@@ -32,15 +32,15 @@ var migrate = &operation{
 	verb: "migrate", timeout: "1h",
 	doc: "Migrates a VM or a container to another node.\n\n" +
 		"A running VM is migrated live. A container is shut down, moved and started again. If the guest's resource sets another `node`, the next apply moves " +
-		"it back: list both nodes in its `allowed_nodes`.",
+		"the guest back. To prevent that, list both nodes in the resource's `allowed_nodes`.",
 	attributes: map[string]schema.Attribute{
 		"node": schema.StringAttribute{
 			Required: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "The target node. Nothing happens if the guest is already there.",
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.StorageName()},
-			MarkdownDescription: "The target storage for volumes that are not on a shared storage. Defaults to the storage of the same name. It is rejected for a guest that HA " +
-				"manages, for which Proxmox VE ignores it.",
+			MarkdownDescription: "The target storage for volumes that are not on a shared storage. Defaults to the storage of the same name on the target node. " +
+				"Proxmox VE ignores this attribute for a guest that HA manages, so the action fails if such a guest has a local volume on any other storage.",
 		},
 	},
 	uses: func(_ context.Context, _ tfsdk.Config, guest *proxmox.Guest) []tfbase.Use {

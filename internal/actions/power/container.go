@@ -16,10 +16,10 @@ var container = &kind{
 	guest: "container", command: lifecycle.CommandContainer,
 	docs: map[string]string{
 		"": "Starts, stops, shuts down or reboots a managed container, and waits for the result.\n\n`pause` and `resume` are rejected, " +
-			"since Proxmox VE's call for them is experimental and fails. A command that does not apply is rejected with the " +
-			"reason before anything is changed.",
-		"command": "`start`, `stop`, `shutdown` or `reboot`.",
-		"vmid":    "The container, inside the provider's `vmid_range`.",
+			"since Proxmox VE's call for them is experimental and fails. A command that is not possible in the container's current state, " +
+			"such as `reboot` while it is stopped, is rejected before anything is changed.",
+		"command": "The power command: `start`, `stop`, `shutdown` or `reboot`.",
+		"vmid":    "The container's VMID, which must be inside the provider's `vmid_range`.",
 		"uid": "The `uid` of the `proxmox_container`. If set, the action fails when another guest has the VMID. If omitted, any " +
 			"container managed by this provider is accepted.",
 		"force_stop": "Whether to force a stop if the shutdown times out.",

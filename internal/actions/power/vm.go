@@ -18,10 +18,10 @@ var vm = &kind{
 	guest: "VM", foreign: true, command: lifecycle.Command,
 	docs: map[string]string{
 		"": "Starts, stops, shuts down, reboots, pauses or resumes a VM, and waits for the result.\n\n" +
-			"The HA manager starts and stops a VM that it manages, and updates its requested state. A command that does not apply is rejected before any call, " +
-			"with the reason.",
-		"command":    "One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
-		"vmid":       "The VM.",
+			"If HA manages the VM, the HA manager starts or stops it, and the VM's requested HA state changes accordingly. A command that is not possible " +
+			"in the VM's current state, such as `reboot` while it is stopped, is rejected before anything is changed.",
+		"command":    "The power command. One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
+		"vmid":       "The VM's VMID.",
 		"uid":        "The `uid` of the `proxmox_vm`. If set, the action fails when another guest has the VMID. If omitted, any VM managed by this provider is accepted.",
 		"foreign":    "Whether to allow an unmanaged VM that is listed in the provider's `fence_scope`. Such a VM can only be started, stopped and shut down.",
 		"force_stop": "Whether to force a stop if the shutdown times out.",

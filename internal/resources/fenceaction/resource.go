@@ -160,11 +160,11 @@ func warn(proof fencing.Proof, diags *diag.Diagnostics) {
 	reasons := strings.Join(proof.Reasons, "\n")
 	switch proof.State {
 	case fencing.Transient:
-		diags.AddWarning("The fence holds, but is not durable", reasons)
+		diags.AddWarning("The fence is in effect, but may not last", reasons)
 	case fencing.Unknown:
-		diags.AddWarning("Cannot verify whether the fence holds", reasons)
+		diags.AddWarning("Cannot verify whether the fence is in effect", reasons)
 	case fencing.Lapsed:
-		diags.AddWarning("The fence has lapsed", reasons+"\n\nIt is performed again when triggers change, or with refence = true.")
+		diags.AddWarning("The fence has lapsed", reasons+"\n\nThe fence is no longer in effect. To perform it again, change triggers or set refence = true.")
 	case fencing.Fenced:
 	}
 }
@@ -223,7 +223,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if resumed, _ := tfbase.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
 		r.Data.Fences.Record(state.target(), before)
 		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
-			"The new fence continues from here, and will restore what this one stopped: "+formatBefore(before)+". If the apply ends before the new fence is created, nothing restores it.")
+			"The new fence continues from here: undoing it will also restore what the old fence stopped ("+formatBefore(before)+
+				"). If the apply ends before the new fence is created, these guests and links must be restored manually.")
 		return
 	}
 	if !state.UnfenceOnDestroy.ValueBool() {
@@ -231,7 +232,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if r.Data.Fences.WasPerformed(state.target()) {
 		resp.Diagnostics.AddWarning("Guests and links that the replaced fence stopped will not be restored",
-			"The new fence was created first, with create_before_destroy, and holds. It restores only what it found running itself, not what this one found: "+formatBefore(before))
+			"Because of create_before_destroy, the new fence is already in effect. Undoing it will restore only what the new fence stopped, "+
+				"not what the old fence had stopped: "+formatBefore(before))
 		return
 	}
 	fence := state.Fence(ctx, &resp.Diagnostics)

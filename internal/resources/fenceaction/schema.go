@@ -26,7 +26,7 @@ import (
 func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Fences a VM or a node: stops the VM, disconnects its network, or stops all guests of the node, and verifies the result.\n\n" +
-			"Let a service at another site depend on this resource, so that it starts only once the old one is known to be down. All checks run before anything is " +
+			"For a failover, make the standby service depend on this resource, so that it starts only once the primary is known to be down. All checks run before anything is " +
 			"stopped, and a result that cannot be verified is `unknown`, never `fenced`.\n\n" +
 			"To fence guests that the provider does not manage, set `foreign = true` and list them in the provider's `fence_scope`.\n\n" +
 			"Each refresh verifies the fence again. If somebody or HA has started a guest since, the fence is reported as `lapsed` and not repeated, so that a " +
@@ -39,14 +39,14 @@ func attributes() map[string]schema.Attribute {
 	all := map[string]schema.Attribute{
 		"unfence_on_destroy": flag("Whether destroying this resource restarts the guests that ran before, or reconnects the links, once the node is online and quorate. This also sets " +
 			"HA's requested state back to `started`. Otherwise destroying it only removes it from the state."),
-		"refence": flag("Whether the next apply repeats a fence that has lapsed."),
+		"refence": flag("Whether the next apply repeats a fence that has lapsed: a guest runs again, or a link is up."),
 		"triggers": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType,
 			MarkdownDescription: "Arbitrary values. Changing one performs the fence again.",
 		},
 		"state": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "The fence's state. `fenced`: verified and durable. `transient`: verified now, but `reasons` lists what could undo it. `unknown`: cannot be verified, " +
+			MarkdownDescription: "The fence's state. `fenced`: verified, and nothing is known that would undo it. `transient`: verified now, but `reasons` lists what could undo it. `unknown`: cannot be verified, " +
 				"such as for a node that is off. `lapsed`: a guest runs again, or a link is up.",
 		},
 		"reasons": schema.ListAttribute{
@@ -55,12 +55,12 @@ func attributes() map[string]schema.Attribute {
 		},
 		"checks": schema.MapAttribute{
 			Computed: true, ElementType: types.BoolType, PlanModifiers: []planmodifier.Map{mapplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "The checks of the last verification, and whether each passed: `stopped`, `links-down`, `node`, `onboot-off` and `ha`. `not-locked` appears, as " +
-				"`false`, while a backup, migration or rollback may start a guest.",
+			MarkdownDescription: "The checks of the last verification, and whether each passed: `stopped`, `links-down`, `node`, `onboot-off`, `ha` and `guests-visible`. " +
+				"Two more appear only as `false`: `not-locked` while a backup, migration or rollback may start a guest, and `kind` if the VMID is no longer a VM.",
 		},
 		"fenced_at": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "When the fence was performed and verified, in UTC (RFC 3339). Null if it failed partway: the next apply replaces it with a fence that continues from there.",
+			MarkdownDescription: "When the fence was performed and verified, in UTC (RFC 3339). Null if the fence failed partway: the next apply then replaces the resource and finishes the fence.",
 		},
 		"before": beforeAttribute(),
 	}
@@ -75,14 +75,14 @@ func beforeAttribute() schema.Attribute {
 		MarkdownDescription: "The guests that ran and the links that were up before the fence, which `unfence_on_destroy` restores. Null if there were none.",
 		Attributes: map[string]schema.Attribute{
 			"guests": schema.ListNestedAttribute{
-				Computed: true, MarkdownDescription: "The guests.",
+				Computed: true, MarkdownDescription: "The guests that ran before the fence.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"kind":         computed.String("`vm` or `container`."),
+					"kind":         computed.String("The kind of guest: `vm` or `container`."),
 					"vmid":         computed.Int64("The guest's VMID."),
 					"ha_requested": computed.String("The guest's requested HA state, such as `started`. Empty if HA does not manage the guest, or the state cannot be read."),
 				}},
 			},
-			"links_up": computed.StringList("The network devices."),
+			"links_up": computed.StringList("The network devices whose links were up before the fence, such as `net0`."),
 		},
 	}
 }
