@@ -123,7 +123,7 @@ func (p page) privileges() (string, error) {
 	}
 	var b strings.Builder
 	b.WriteString("## Privileges\n\nThe API token needs these privileges. The names are those of Proxmox VE 9; those of version 8 are in parentheses where they differ. " +
-		"[Tokens and privileges](../guides/tokens-and-privileges.md) explains how to grant them, and the placeholders in braces. " +
+		"[Tokens and privileges](../guides/tokens-and-privileges.md) explains how to grant them, and what the placeholders in braces mean. " +
 		"Bold rows are capability names for `proxmox_connection`. A privilege is listed only under the first capability that needs it.\n\n" +
 		"| Privilege | Path | Needed to |\n|---|---|---|\n")
 	type right struct{ path, privilege string }

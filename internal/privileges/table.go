@@ -41,7 +41,7 @@ var (
 	needCluster      = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "list the cluster's members and identify the node that responds"}
 	needHA           = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "check whether the HA manager would restart the guest"}
 	needAgent        = Need{Path: guestPath, Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor", Alternative: "VM.GuestAgent.Unrestricted", Why: "query the guest agent"}
-	needLinkBridge   = Need{Path: bridgePath, Privilege: "SDN.Use", Why: "write a device that is attached to the bridge"}
+	needLinkBridge   = Need{Path: bridgePath, Privilege: "SDN.Use", Why: "change a network device that is attached to the bridge"}
 	needList         = Need{Path: guestPath, Privilege: "VM.Audit", Why: "see the guest in Proxmox VE's lists"}
 	NeedSeeAllGuests = Need{Path: guestsPath, Privilege: "VM.Audit", Why: "see every guest of the node, so that none is overlooked"}
 	NeedShutdown     = Need{Path: nodePath, Privilege: "Sys.PowerMgmt", Why: "shut down the node"}
@@ -50,7 +50,7 @@ var (
 	needImage        = Need{Path: isoPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "use the image"}
 	needReplicate    = Need{Path: guestPath, Privilege: "VM.Replicate", Path8: "/storage", Privilege8: "Datastore.Allocate", Why: "create, change and remove replication jobs"}
 	needPrivileged   = Need{Path: rootPath, Privilege: "Sys.Modify", Why: "create a privileged container, whose root is the node's root"}
-	needLink         = Need{Path: guestPath, Privilege: "VM.Config.Network", Why: "change the device's link"}
+	needLink         = Need{Path: guestPath, Privilege: "VM.Config.Network", Why: "disconnect and reconnect the network device"}
 )
 
 // needMapping returns the need for a device of a resource mapping. Mappings are cluster-wide, and
@@ -80,7 +80,7 @@ var backupNeeds = []Need{
 
 // imageNeeds are the needs for managing files on a storage.
 var imageNeeds = []Need{
-	{Path: storagePath, Privilege: "Datastore.AllocateTemplate", Why: "upload and download images and templates to the storage"},
+	{Path: storagePath, Privilege: "Datastore.AllocateTemplate", Why: "add images and templates to the storage, by upload or from a URL"},
 	{Path: storagePath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "list the files on the storage"},
 	{Path: storagePath, Privilege: "Datastore.Allocate", Why: "delete images and templates"},
 }
@@ -123,7 +123,7 @@ var capabilities = []Capability{
 		},
 	},
 	{
-		Name: "vm.copy-disk", Doc: "Create a VM's disk from another VM's: `import_from`",
+		Name: "vm.copy-disk", Doc: "Create a VM's disk as a copy of another VM's disk: `import_from`",
 		Needs: []Need{{Path: sourcePath, Privilege: "VM.Clone", Why: "copy another VM's disk"}, needNewDisk, needAddDisk, needAudit},
 	},
 	{
@@ -143,11 +143,11 @@ var capabilities = []Capability{
 		Needs: []Need{needCDROM, needImage, needAudit},
 	},
 	{
-		Name: "vm.seed", Doc: "Put a VM's own `seed` into its drive",
+		Name: "vm.seed", Doc: "Attach a VM's `seed`, a cloud-init ISO image, to its CD-ROM drive",
 		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "seed", Why: "replace the template's cloud-init drive with the seed"}, needImage, needAudit},
 	},
 	{
-		Name: "vm.hardware", Doc: "Set a VM's hardware: machine, display, controllers, serial ports, random numbers",
+		Name: "vm.hardware", Doc: "Set a VM's hardware: machine, display, controllers, serial ports, random number generator",
 		Needs: []Need{needHardware, needAudit},
 	},
 	{
@@ -166,7 +166,7 @@ var capabilities = []Capability{
 		},
 	},
 	{
-		Name: "vm.hwrng", Doc: "Feed a VM's random numbers from the node's hardware: `rng.source = \"/dev/hwrng\"`",
+		Name: "vm.hwrng", Doc: "Give a VM the node's hardware random number generator: `rng.source = \"/dev/hwrng\"`",
 		Needs: []Need{needHardware, {Path: rngPath, Privilege: "Mapping.Use", Why: "use the node's source of random numbers"}, needAudit},
 	},
 	{
@@ -261,7 +261,7 @@ var capabilities = []Capability{
 		Needs: append(slices.Clone(backupNeeds), Need{Path: backupPath, Privilege: "Datastore.Allocate", Why: "remove older backups"}),
 	},
 	{
-		Name: "seed_iso", Doc: "Upload NoCloud seeds, attach them and delete them",
+		Name: "seed_iso", Doc: "Upload seeds (cloud-init NoCloud ISO images), attach them and delete them",
 		Needs: []Need{
 			{Path: isoPath, Privilege: "Datastore.AllocateTemplate", Why: "upload ISO images"},
 			{Path: isoPath, Privilege: "Datastore.Audit", Why: "verify the uploaded image"},

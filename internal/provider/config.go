@@ -72,7 +72,7 @@ func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
 			}
 		}
 	}
-	check(s.trust(), insecure, "insecure would apply instead and accept any certificate. Set a value and remove insecure, or omit it")
+	check(s.trust(), insecure, "insecure would apply instead and accept any certificate. Set a value and remove insecure, or omit the empty setting")
 	check(s.credentials(), !s.hasCredential(), "set a value, or omit it")
 	if len(ignored) > 0 {
 		diags.AddWarning("Empty provider settings are deprecated",

@@ -38,7 +38,7 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			"report_inherited_values": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Whether `proxmox_vm` and `proxmox_container` also report the settings that they do not configure, such as `memory.mib` from the template. " +
-					"They never cause a diff, but make the plan of a new guest longer. Defaults to `false`, which leaves them null. Environment: `PROXMOX_REPORT_INHERITED_VALUES`.",
+					"These values never cause a diff, but make the plan of a new guest longer. Defaults to `false`, which leaves them null. Environment: `PROXMOX_REPORT_INHERITED_VALUES`.",
 			},
 			"insecure": schema.BoolAttribute{
 				Optional: true,
@@ -125,7 +125,7 @@ func proxyAttributes() map[string]schema.Attribute {
 		},
 		"client_certificate_pem": schema.StringAttribute{
 			Optional: true, Sensitive: true,
-			MarkdownDescription: "The client certificate as text. Environment: `PROXMOX_CLIENT_CERTIFICATE_PEM`.",
+			MarkdownDescription: "The client certificate in PEM, instead of `client_certificate_file`. Environment: `PROXMOX_CLIENT_CERTIFICATE_PEM`.",
 		},
 		"client_key_file": schema.StringAttribute{
 			Optional:            true,
@@ -133,7 +133,7 @@ func proxyAttributes() map[string]schema.Attribute {
 		},
 		"client_key_pem": schema.StringAttribute{
 			Optional: true, Sensitive: true,
-			MarkdownDescription: "The client certificate's private key as text. Environment: `PROXMOX_CLIENT_KEY_PEM`.",
+			MarkdownDescription: "The client certificate's private key in PEM, instead of `client_key_file`. Environment: `PROXMOX_CLIENT_KEY_PEM`.",
 		},
 	}
 }
@@ -230,7 +230,7 @@ func timeoutsAttribute() schema.Attribute {
 func fenceScopeAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Optional: true,
-		MarkdownDescription: "The unmanaged guests and the nodes that fencing may stop, start or disconnect from the network. " +
+		MarkdownDescription: "What fencing may act on besides managed guests: unmanaged guests that it may stop, start or disconnect from the network, and whole nodes. " +
 			"Defaults to none.",
 		Attributes: map[string]schema.Attribute{
 			"vmids": schema.ListAttribute{
@@ -241,7 +241,7 @@ func fenceScopeAttribute() schema.Attribute {
 			"nodes": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
 				Validators:          []validator.List{listvalidator.ValueStringsAre(validators.NodeName())},
-				MarkdownDescription: "Names of nodes whose guests may be stopped.",
+				MarkdownDescription: "Names of nodes that may be fenced: fencing may stop all their guests, and shut the nodes down.",
 			},
 		},
 	}

@@ -124,7 +124,7 @@ func (d *ProviderData) RequireNode(configured string, at path.Path, diags *diag.
 		return configured
 	}
 	if d.Defaults.Node == "" {
-		diags.AddAttributeError(at, "No node is configured", "Set it here, or for the whole provider as defaults.node or PROXMOX_NODE.")
+		diags.AddAttributeError(at, "No node is configured", "Set this attribute, or set a default with defaults.node in the provider block or PROXMOX_NODE in the environment.")
 	}
 	return d.Defaults.Node
 }
@@ -135,7 +135,7 @@ func (d *ProviderData) client(diags *diag.Diagnostics) *proxmox.Client {
 		return d.Client
 	}
 	if d == nil || len(d.Unknown) == 0 {
-		diags.AddError("The provider is not configured", "Its Configure did not run. This is a bug in the provider or the CLI.")
+		diags.AddError("The provider is not configured", "Terraform used the provider before configuring it. This is a bug in the provider or the CLI.")
 		return nil
 	}
 	diags.AddError("The provider's configuration is not known yet",

@@ -58,7 +58,7 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 		detail = "It is " + WhyNotEnabled(ctx, client, name) + ". Enable it in Proxmox VE, or choose another."
 	case !bool(storages[i].Active):
 		summary = fmt.Sprintf("Storage %q is not active on node %s", name, node)
-		detail = "Its node cannot reach it right now."
+		detail = "The storage is enabled, but the node cannot reach it right now. Check it with `pvesm status`, or choose another storage."
 	case !storages[i].Allows(content):
 		summary = fmt.Sprintf("Storage %q does not allow %s", name, contentNames[content])
 		detail = fmt.Sprintf("It allows %s; %s need the content type %s.", strings.Join(storages[i].Content, ", "), contentNames[content], content)

@@ -27,8 +27,8 @@ const Reapply = "reapply"
 
 // ReapplyAttribute returns the schema of [Reapply].
 func ReapplyAttribute() schema.Attribute {
-	return computed.Bool("Always null in the state. A plan shows it as `(known after apply)` when a guest that this resource refers to may be replaced: " +
-		"Proxmox VE deletes what refers to a guest with the guest, and the update restores it.")
+	return computed.Bool("Triggers an update of this resource when a guest that it refers to may be replaced: the plan then shows `(known after apply)`. " +
+		"The update restores what Proxmox VE deletes together with the old guest. Always null in the state.")
 }
 
 // replacedGuest is the kind under which replaced VMIDs are recorded in the client's view, which

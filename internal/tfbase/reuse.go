@@ -43,8 +43,8 @@ func (d *ProviderData) warnCannotReserve(ctx context.Context, diags *diag.Diagno
 	for _, lack := range lacks {
 		if lack.Proof == privileges.Missing {
 			diags.AddWarning("VMIDs of destroyed guests may be reused",
-				"VMIDs are reserved in the pool set in defaults.pool, but the API token lacks "+lack.String()+". Without it, the next guest may get the VMID of a "+
-					"destroyed one. Grant it with propagation to nested pools.")
+				"VMIDs are reserved in the pool set in defaults.pool, but the API token lacks "+lack.String()+". Without that privilege, the next guest may get "+
+					"the VMID of a destroyed one. Grant the privilege with propagation to nested pools.")
 			return
 		}
 	}

@@ -62,15 +62,15 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"causes a warning, or an error if `storage` names it.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this VMID. Set " +
-				"it for a large Proxmox Backup Server, so that the server lists only those."},
+				"it for a large Proxmox Backup Server, so that the server does not list the backups of all guests."},
 			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only backups on this storage."},
 			"backups": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The backups, newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"volume_id":  computed.String("The volume's id, such as `local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst`."),
 					"vmid":       computed.Int64("The VMID of the guest that was backed up."),
-					"kind":       computed.String("`vm` or `container`."),
-					"node":       computed.String("A node that can read it."),
+					"kind":       computed.String("The kind of guest that was backed up: `vm` or `container`."),
+					"node":       computed.String("A node that can read the backup."),
 					"created":    computed.String("The creation time (RFC 3339)."),
 					"size_bytes": computed.Int64("The backup's size on the storage."),
 					"notes":      computed.String("The first line of its notes."),
@@ -81,7 +81,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				"backup, and a new `restore_from` forces replacement: give the restored guest `lifecycle { ignore_changes = [restore_from] }`."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
-				MarkdownDescription: "The VMIDs of guests that no backup job covers, enabled or not. Null without `Sys.Audit` on `/`.",
+				MarkdownDescription: "The VMIDs of guests that no backup job covers. Disabled jobs count as covering their guests. Null without `Sys.Audit` on `/`.",
 			},
 		},
 	}
@@ -105,7 +105,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	for _, node := range nodes {
 		err := m.readNode(ctx, client, node.Node, found)
 		if apierrors.IsUnavailable(err) {
-			diags.AddWarning("Node "+node.Node+" does not respond", "Backups that only this node can read are omitted, so latest may name an older backup, or none.")
+			diags.AddWarning("Node "+node.Node+" does not respond", "Backups that only this node can read are omitted, so a guest's entry in the attribute latest may name an older backup, or be missing.")
 			continue
 		}
 		if err != nil {
@@ -176,8 +176,8 @@ func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 			diags.AddAttributeError(path.Root("storage"), summary, down+"Check it with `pvesm status`, and plan again when it is back.")
 			continue
 		}
-		diags.AddWarning(summary, down+"Its backups are not listed, so latest may be an older backup on another storage, or null. "+
-			"Check the storage with `pvesm status`. To get an error instead of this warning, set storage to the storage that you restore from.")
+		diags.AddWarning(summary, down+"Its backups are not listed, so a guest's entry in the attribute latest may name an older backup on another storage, or be missing. "+
+			"Check the storage with `pvesm status`. To get an error instead of this warning, set the attribute storage to the storage that you restore from.")
 	}
 }
 

@@ -81,7 +81,7 @@ func (m *model) scope(ctx context.Context, client *proxmox.Client) (proxmox.Fire
 		return proxmox.FirewallScope{}, err
 	}
 	if !listed {
-		return proxmox.FirewallScope{}, fmt.Errorf("there is no guest %d that the token may see", vmid)
+		return proxmox.FirewallScope{}, fmt.Errorf("guest %d does not exist, or the token lacks VM.Audit to see it", vmid)
 	}
 	m.Node = &guest.Node
 	kind := proxmox.FirewallVM

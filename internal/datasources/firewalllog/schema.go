@@ -29,7 +29,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
-				MarkdownDescription: "The node whose log to read, including the lines of its guests. With `vmid`, the node that the guest is on.",
+				MarkdownDescription: "The node whose log to read, including the lines of its guests. If `vmid` is set instead, this reports the node that the guest is on.",
 			},
 			"since": schema.StringAttribute{
 				Optional: true, MarkdownDescription: "Omits lines before this time (RFC 3339).",

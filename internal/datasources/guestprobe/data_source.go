@@ -45,20 +45,20 @@ const defaultTimeout = 30 * time.Second
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Checks whether a VM's guest agent responds, and reads the state of a systemd service.\n\n" +
-			"It queries only the provider's own VMs in `vmid_range`, and those in the provider's `fence_scope`. The agent check requires VM.GuestAgent.Audit on " +
+			"It queries only managed VMs in `vmid_range`, and VMs listed in the provider's `fence_scope.vmids`. The agent check requires VM.GuestAgent.Audit on " +
 			"the VM. The service check runs `systemctl is-active` in the guest, and requires VM.GuestAgent.Unrestricted. Proxmox VE 8 requires VM.Monitor for both.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VMID of the VM to probe."},
 			"service": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "A systemd unit, such as `postgresql` or `nginx.service`. It is not passed through a shell.",
+				Optional: true, MarkdownDescription: "The systemd unit to check, such as `postgresql` or `nginx.service`. It is not passed through a shell.",
 			},
 			"timeout": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.Duration()}, MarkdownDescription: "The timeout for the VM's response. Defaults to `30s`.",
 			},
 			"node":           computed.String("The node that the VM is on."),
 			"agent_answers":  computed.Bool("Whether the guest agent responds. It is `false` for a VM that is off or has no agent."),
-			"service_state":  computed.String("`active`, `inactive`, `failed`, `activating` … Null if no service is set or the agent does not respond."),
-			"service_active": computed.Bool("Whether the service is `active`. Null when `service_state` is."),
+			"service_state":  computed.String("The state of `service`, such as `active`, `inactive`, `failed` or `activating`. Null if no service is set or the agent does not respond."),
+			"service_active": computed.Bool("Whether the service is `active`. Null when `service_state` is null."),
 		},
 	}
 }

@@ -17,7 +17,7 @@ import (
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Lists the VMs and containers, or the templates, that the token may read (VM.Audit), managed or not.\n\n" +
+		MarkdownDescription: "Lists the managed and unmanaged VMs and containers that the token may read (VM.Audit). With `templates = true`, it lists templates instead.\n\n" +
 			"Names, power states and template flags come from the cluster's cache, which is up to ten seconds old.",
 		Attributes: map[string]schema.Attribute{
 			"kind": schema.StringAttribute{
@@ -41,7 +41,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					"it (`false`). Setting it reads every guest's configuration.",
 			},
 			"details": schema.BoolAttribute{
-				Optional: true, MarkdownDescription: "Whether to read each guest's configuration, with one call per guest. Otherwise `marked`, `uid`, `holds_volumes_of`, `onboot` and `nics` are null.",
+				Optional: true, MarkdownDescription: "Whether to read each guest's configuration, with one call per guest. Unless this is `true` or the filter `marked` is set, each guest's `marked`, `uid`, `holds_volumes_of`, `onboot` and `nics` are null.",
 			},
 			"guests": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The guests, sorted by VMID.",
@@ -57,18 +57,18 @@ func guestAttributes() map[string]schema.Attribute {
 		"kind": computed.String("`vm` or `container`."),
 		"node": computed.String("The node that it is on."),
 		"name": computed.String("The guest's name. Empty for a moment after its creation."),
-		"status": computed.String("`running`, `stopped`, or `unknown` if its node has not reported yet. While a backup, migration or " +
+		"status": computed.String("The power state: `running`, `stopped`, or `unknown` if the guest's node has not reported yet. While a backup, migration or " +
 			"rollback locks the guest, this is the state that the guest will have afterward, or `unknown`."),
 		"pool":             computed.String("Its pool, or empty if it has none."),
 		"tags":             computed.StringList("Its tags."),
 		"ha_state":         computed.String("The guest's HA state, such as `started` or `ignored`. Empty if it is not an HA resource."),
 		"ha_requested":     computed.String("The requested HA state: `started`, `stopped`, `disabled` or `ignored`. Empty if the guest is not an HA resource. Null without Sys.Audit on `/`."),
 		"marked":           computed.Bool("Whether it has this provider's ownership marker."),
-		"uid":              computed.String("The marker's uid."),
-		"holds_volumes_of": computed.Int64("The VMID of the container whose volumes this temporary container holds during a reinstall. It does not count as marked, and is removed automatically."),
+		"uid":              computed.String("The unique id in the guest's ownership marker. Null if `marked` is not `true`."),
+		"holds_volumes_of": computed.Int64("Set only for a temporary container that holds another container's volumes during a reinstall: the VMID of that other container. The temporary container has `marked = false`, and is removed automatically."),
 		"onboot":           computed.Bool("Whether it starts with its node."),
 		"nics": schema.MapNestedAttribute{
-			Computed: true, MarkdownDescription: "Its network devices by slot.",
+			Computed: true, MarkdownDescription: "The guest's network devices by slot, such as `net0`.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"mac":     computed.String("The MAC address."),
 				"bridge":  computed.String("The bridge or VNet that it is attached to."),

@@ -46,7 +46,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads the status of the cluster's HA manager and of the guests that it manages.",
 		Attributes: map[string]schema.Attribute{
-			"quorate": computed.Bool("Whether the node that responds has quorum. Without it, all other values may be outdated."),
+			"quorate": computed.Bool("Whether the node that serves the API has quorum. Without quorum, all other values may be outdated."),
 			"master":  computed.String("The node that runs the active HA manager. Null if HA was never used."),
 			"nodes": computed.StringMap("The status of each node's local resource manager: `active`, `idle`, `maintenance mode`, `wait_for_agent_lock`, or `old timestamp - dead?` if it has " +
 				"stopped reporting."),
@@ -57,7 +57,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					"type":            computed.String("`vm`, or `ct` for a container."),
 					"node":            computed.String("The node that it is on."),
 					"requested_state": computed.String("The requested state: `started`, `stopped`, `disabled` or `ignored`."),
-					"state":           computed.String("The current state: `started`, `stopped`, `migrate`, `fence`, `recovery`, `error` …, or `queued` before the manager has processed it."),
+					"state":           computed.String("The current state: `started`, `stopped`, `migrate`, `fence`, `recovery`, `error` …, or `queued` before the HA manager has processed the guest."),
 				}},
 			},
 		},

@@ -79,7 +79,7 @@ func bridgeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"type":       computed.String("`bridge`, `OVSBridge` or `vnet`."),
 		"active":     computed.Bool("Whether it is up."),
-		"cidr":       computed.String("The node's own IPv4 address on it. Null when it has none."),
+		"cidr":       computed.String("The node's own IPv4 address on the bridge, in CIDR notation. Null when it has none."),
 		"vlan_aware": computed.Bool("Whether the bridge is VLAN-aware."),
 	}
 }
@@ -91,6 +91,6 @@ func storageAttributes() map[string]schema.Attribute {
 		"enabled":         computed.Bool("Whether it is enabled."),
 		"active":          computed.Bool("Whether the node can use it now."),
 		"shared":          computed.Bool("Whether all nodes see the same content."),
-		"available_bytes": computed.Int64("The free space. Null when it is not active."),
+		"available_bytes": computed.Int64("The free space. Null when the storage is not active."),
 	}
 }

@@ -15,7 +15,7 @@ import (
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists storage replication jobs, and whether their replicas are up to date.\n\n" +
-			"The lag is the age of the last sync, not of the data. Jobs of guests that the token may not read (VM.Audit) are omitted.",
+			"A job's lag is the time since its last successful run started, whether or not the guest's data has changed since. Jobs of guests that the token may not read (VM.Audit) are omitted.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only jobs of the guest with this VMID."},
 			"job":  schema.StringAttribute{Optional: true, MarkdownDescription: "Only this job, such as `101-0`."},
@@ -23,7 +23,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Optional: true, Validators: []validator.String{validators.Duration()},
 				MarkdownDescription: "The maximum age of a replica that counts as ready, such as `5m`. Defaults to no limit.",
 			},
-			"ready": computed.Bool("Whether there are jobs and all of them are ready."),
+			"ready": computed.Bool("Whether at least one job is listed, and every listed job is `ready`."),
 			"jobs": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The jobs.",
 				NestedObject: schema.NestedAttributeObject{Attributes: jobAttributes()},
@@ -38,18 +38,18 @@ func jobAttributes() map[string]schema.Attribute {
 		"vmid":             computed.Int64("The guest's VMID."),
 		"source":           computed.String("The node that the guest is on."),
 		"target":           computed.String("The node that the volumes are copied to."),
-		"schedule":         computed.String("When it runs, as a calendar event."),
+		"schedule":         computed.String("When the job runs, as a Proxmox VE calendar event such as `*/15`."),
 		"comment":          computed.String("The job's comment."),
 		"enabled":          computed.Bool("Whether the job is enabled."),
 		"last_sync":        computed.String("When the last successful run started (RFC 3339, UTC)."),
-		"last_try":         computed.String("When the last run started."),
-		"next_sync":        computed.String("When the next run is due."),
+		"last_try":         computed.String("When the last run started, successful or not (RFC 3339, UTC)."),
+		"next_sync":        computed.String("When the next run is due (RFC 3339, UTC)."),
 		"duration_seconds": computed.Float64("How long the last run took, in seconds."),
 		"fail_count":       computed.Int64("The number of failures since the last success."),
 		"error":            computed.String("The error of the last run."),
 		"lag_seconds": computed.Int64("The seconds since the last successful run started, by the node's clock. Without Sys.Audit on the " +
-			"node, this machine's clock is used."),
-		"ready":    computed.Bool("Whether it is enabled, has not failed since its last success, and lags no more than `max_lag`."),
-		"problems": computed.StringList("Why it is not ready."),
+			"node, the clock of the machine that runs Terraform is used."),
+		"ready":    computed.Bool("Whether the job is enabled and not being removed, its last run succeeded, and its lag is at most `max_lag`."),
+		"problems": computed.StringList("The reasons why the job is not `ready`. Empty if it is ready."),
 	}
 }

@@ -33,16 +33,16 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				MarkdownDescription: "The content type of the volumes to list: `images` (VM disks), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets` or `import`. Defaults to all.",
 			},
 			"type":            computed.String("The kind of storage, such as `dir`, `lvmthin` or `nfs`."),
-			"content_types":   computed.StringSet("The allowed content types, as in `content`."),
+			"content_types":   computed.StringSet("The content types that the storage allows, such as `images` or `iso`."),
 			"enabled":         computed.Bool("Whether it is enabled."),
 			"active":          computed.Bool("Whether the node can use it now."),
 			"shared":          computed.Bool("Whether all nodes see the same content."),
-			"total_bytes":     computed.Int64("Its size. Null when it is not active."),
-			"used_bytes":      computed.Int64("The space in use. Null when it is not active."),
-			"available_bytes": computed.Int64("The free space. Null when it is not active."),
+			"total_bytes":     computed.Int64("The storage's capacity. Null when the storage is not active."),
+			"used_bytes":      computed.Int64("The space in use. Null when the storage is not active."),
+			"available_bytes": computed.Int64("The free space. Null when the storage is not active."),
 			"volumes": schema.ListNestedAttribute{
 				Computed: true,
-				MarkdownDescription: "The volumes on it, sorted by id. Volumes of guests that the token may not read are left out. " +
+				MarkdownDescription: "The volumes on the storage, sorted by id. Volumes of guests that the token may not read are left out. " +
 					"Null when the storage is not active.",
 				NestedObject: schema.NestedAttributeObject{Attributes: volumeAttributes()},
 			},
@@ -53,10 +53,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 func volumeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"id":         computed.String("The volume's id, such as `local:iso/debian-13.iso`."),
-		"content":    computed.String("The volume's content type, as in `content`."),
+		"content":    computed.String("The volume's content type, such as `images` or `iso`."),
 		"format":     computed.String("Its format, such as `raw`, `qcow2`, `iso` or `tzst`."),
 		"size_bytes": computed.Int64("The volume's size; for a disk, its virtual size."),
-		"vmid":       computed.Int64("The guest that it belongs to. Null when it belongs to none."),
+		"vmid":       computed.Int64("The VMID of the guest that the volume belongs to. Null when it belongs to none."),
 		"created":    computed.String("The creation time in UTC (RFC 3339). Null if the storage does not report it."),
 		"notes":      computed.String("The notes on a backup. Null when there are none."),
 		"protected":  computed.Bool("Whether a backup is protected from being deleted."),

@@ -95,7 +95,7 @@ func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig
 	case len(templates) == 1, len(templates) > 1 && w.mostRecent:
 		return slices.MaxFunc(templates, byAge), nil
 	case len(templates) > 1:
-		return nil, &notFoundError{fmt.Sprintf("%d templates match: %s. Set vmid, or node if they are on different nodes, or use the newest with most_recent = true.",
+		return nil, &notFoundError{fmt.Sprintf("%d templates match: %s. Select one by vmid, or by node if they are on different nodes. To use the newest, set most_recent = true.",
 			len(templates), listed(templates))}
 	case len(candidates) > 0:
 		return nil, &notFoundError{listed(candidates) + " is not a template. `qm template` converts a VM to one; that cannot be undone."}
@@ -134,8 +134,8 @@ func (w criteria) explainNotFound(ctx context.Context, client *proxmox.Client) e
 	if free {
 		return &notFoundError{fmt.Sprintf("No guest in the cluster has the id %d.", w.vmid)}
 	}
-	return &notFoundError{fmt.Sprintf("A guest with the id %d exists, but the API token may not see it. "+
-		"It needs VM.Audit (and for clones VM.Clone) on /vms/%d or on the guest's pool.", w.vmid, w.vmid)}
+	return &notFoundError{fmt.Sprintf("A guest with the id %d exists, but the API token cannot see it. "+
+		"The token needs VM.Audit (and for clones VM.Clone) on /vms/%d or on the guest's pool.", w.vmid, w.vmid)}
 }
 
 func listed(configs []*guestconfig.Config) string {

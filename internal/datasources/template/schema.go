@@ -27,15 +27,15 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					int64validator.AtLeastOneOf(path.MatchRoot("vmid"), path.MatchRoot("name"), path.MatchRoot("with_tags")),
 					int64validator.ConflictsWith(path.MatchRoot("name"), path.MatchRoot("with_tags"), path.MatchRoot("most_recent")),
 				},
-				MarkdownDescription: "The template's VMID. Set this, or `name`, `with_tags` or both.",
+				MarkdownDescription: "The template's VMID. Required unless `name` or `with_tags` is set, and conflicts with both.",
 			},
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.DNSName()},
-				MarkdownDescription: "The template's name. Set this, `with_tags` or both, or `vmid`.",
+				MarkdownDescription: "The template's name. It can be combined with `with_tags`, but not with `vmid`.",
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
-				MarkdownDescription: "The node that the template is on. If set, only that node's templates are searched: a name may occur once on each node.",
+				MarkdownDescription: "The node that the template is on. If set, only that node's templates are searched: use it when templates on different nodes have the same name.",
 			},
 			"with_tags": schema.SetAttribute{
 				Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1)},
@@ -45,8 +45,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Optional: true, MarkdownDescription: "Whether to use the newest template if several match, instead of failing.",
 			},
 			"tags": computed.StringSet("The template's tags."),
-			"boot_disk": computed.String("The slot of the disk that it boots from, such as `scsi0`: the one to grow in a clone. " +
-				"Null when it boots from none."),
+			"boot_disk": computed.String("The slot of the template's boot disk, such as `scsi0`. Use it to grow that disk in a " +
+				"clone. Null when the template has no boot disk."),
 			"disks": schema.MapNestedAttribute{
 				Computed:            true,
 				MarkdownDescription: "The template's disks by slot, without CD-ROM and cloud-init drives.",
@@ -64,7 +64,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					"bridge": computed.String("The bridge that it is attached to. Null when it is attached to none."),
 				}},
 			},
-			"cloud_init": computed.Bool("Whether it has a cloud-init drive, without which a clone's `cloud_init` has no effect."),
+			"cloud_init": computed.Bool("Whether the template has a cloud-init drive. If it has none, `proxmox_vm` adds one to a clone that sets `cloud_init`."),
 			"shared": computed.Bool("Whether all its disks are on shared storages, so that it can be cloned to another node directly. " +
 				"Null when the token may not see one of the storages."),
 		},

@@ -42,7 +42,7 @@ func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names
 	}
 	if len(going) > 0 {
 		// All objects share one summary, so that the CLI collapses these warnings.
-		c.Diags.AddWarning("ACL entries are deleted with the object that they refer to", "Proxmox VE deletes these with the "+what+", and a new one of that name does not get them back: "+
+		c.Diags.AddWarning("ACL entries are deleted with the object that they refer to", "Proxmox VE deletes these ACL entries with the "+what+", and does not restore them if it is created again: "+
 			objects.JoinNames(going)+". You can ignore entries whose proxmox_acl this run also destroys.")
 	}
 }

@@ -242,7 +242,7 @@ func (a *assessment) recordClock(node string, skew time.Duration) {
 	if skew < 0 {
 		direction = "behind"
 	}
-	a.add("clock", node, unmet, "it is %s %s this machine's, which affects the validity of certificates and tickets", skew.Abs(), direction)
+	a.add("clock", node, unmet, "it is %s %s the clock of the machine that runs Terraform, which affects the validity of certificates and tickets", skew.Abs(), direction)
 }
 
 // examineCapabilities checks the token's privileges against the declared capabilities.

@@ -127,5 +127,5 @@ func (a *assessment) reasons() string {
 	for _, c := range a.unmet() {
 		lines = append(lines, strings.TrimSpace(fmt.Sprintf("- %s %s", c.Type, c.Subject))+": "+c.Reason)
 	}
-	return strings.Join(lines, "\n") + "\n\nAll other conditions are met or unknown. With require_ready = false, this is only reported in conditions."
+	return strings.Join(lines, "\n") + "\n\nAll other conditions are met or unknown. With require_ready = false, unmet conditions cause no error, and are only reported in the attribute conditions."
 }

@@ -38,21 +38,21 @@ func requirementAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"cluster": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
-			MarkdownDescription: "The expected name of the cluster, or `standalone:<node>` for a node without a cluster. Another cluster behind the endpoint is an error, regardless of " +
+			MarkdownDescription: "The expected name of the cluster, or `standalone:<node>` for a node without a cluster. If the endpoint belongs to another cluster, that is an error, regardless of " +
 				"`require_ready`. The check requires `Sys.Audit` on `/`.",
 		},
 		"pool": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.PoolName()},
-			MarkdownDescription: "The pool that the provider's `defaults.pool` names. It is created if it does not exist, and never deleted.",
+			MarkdownDescription: "The pool for the provider's guests and VMID reservations. Use the same name as in the provider's `defaults.pool`. It is created if it does not exist, and never deleted.",
 		},
 		"capabilities": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
 			Validators:          []validator.Set{setvalidator.ValueStringsAre(stringvalidator.OneOf(privileges.CapabilityNames()...))},
-			MarkdownDescription: "The capabilities that the token must have, such as `vm.create` or `seed_iso`. The guide on tokens and privileges lists them with their privileges.",
+			MarkdownDescription: "The capabilities (named sets of privileges) that the token must have, such as `vm.create` or `seed_iso`. The guide on tokens and privileges lists them with their privileges.",
 		},
 		"storage_classes": schema.MapNestedAttribute{
 			Optional:            true,
-			MarkdownDescription: "Required storages, keyed by a label of your choice. Each must be enabled and active, and allow its content type, on every online node.",
+			MarkdownDescription: "Required storages, keyed by a label of your choice. Each must be enabled and active, and allow its content types, on every online node.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"storage": schema.StringAttribute{
 					Required: true, Validators: []validator.String{validators.StorageName()},
@@ -61,7 +61,7 @@ func requirementAttributes() map[string]schema.Attribute {
 				"content": schema.SetAttribute{
 					Required: true, ElementType: types.StringType,
 					Validators:          []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(stringvalidator.OneOf(contents...))},
-					MarkdownDescription: "The content type that it must allow: `images`, `rootdir`, `iso`, `vztmpl`, `import`, `snippets` or `backup`.",
+					MarkdownDescription: "The content types that the storage must allow: `images`, `rootdir`, `iso`, `vztmpl`, `import`, `snippets` or `backup`.",
 				},
 			}},
 		},
@@ -81,7 +81,7 @@ func requirementAttributes() map[string]schema.Attribute {
 		},
 		"require_ready": schema.BoolAttribute{
 			Optional: true, Computed: true, // ModifyPlan sets the default.
-			MarkdownDescription: "Whether the apply fails if a condition is unmet. With `false`, it is only reported. Defaults to `true`.",
+			MarkdownDescription: "Whether the apply fails if a condition is unmet. With `false`, unmet conditions are only reported in `conditions`. Defaults to `true`.",
 		},
 	}
 }
@@ -97,25 +97,25 @@ func resultAttributes() map[string]schema.Attribute {
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"online":             computed.Bool("Whether the node is online."),
 				"version":            computed.String("The node's Proxmox VE version. Null when it does not respond."),
-				"clock_skew_seconds": computed.Int64("How far the node's clock is ahead of this machine's, in steps of ten seconds. Null when it does not respond, or without `Sys.Audit` on the node."),
+				"clock_skew_seconds": computed.Int64("How far the node's clock is ahead of the machine that runs Terraform, in steps of ten seconds. Null when the node does not respond, or without `Sys.Audit` on the node."),
 			}},
 		},
-		"failure_domains": computed.StringList("The failure domains: the sorted names of the online nodes."),
+		"failure_domains": computed.StringList("The sorted names of the online nodes, each of which counts as one failure domain."),
 		"privileges": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "For each of the `capabilities`, whether the token has the privileges that it requires.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"state":    computed.String("`proven`: granted on all declared objects, or on all objects of their kind. `inferred`: granted on some objects only. `missing`: not granted."),
+				"state":    computed.String("`proven`: the privileges are granted on all objects that this resource names or, if it names none, on all objects of that kind. `inferred`: granted on some objects only. `missing`: not granted."),
 				"missing":  computed.StringList("The missing privileges, such as `VM.Clone on /vms/9000`."),
 				"inferred": computed.StringList("The privileges that are granted on some objects only."),
 			}},
 		},
-		"ready": computed.Bool("Whether no condition is `unmet`."),
+		"ready": computed.Bool("`true` unless one of the `conditions` is `unmet`."),
 		"conditions": schema.ListNestedAttribute{
 			Computed: true, MarkdownDescription: "All conditions that were checked, the unmet ones first.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"type":    computed.String("`cluster`, `quorum`, `version`, `node`, `clock`, `pool`, `capability`, `storage`, `network` or `template`."),
+				"type":    computed.String("The kind of check: `cluster`, `quorum`, `version`, `node`, `clock`, `pool`, `capability`, `storage`, `network` or `template`."),
 				"subject": computed.String("The node, capability, label or VMID that was checked."),
-				"status":  computed.String("`met`, `unmet`, or `unknown` if the token may not read it or the node does not respond."),
+				"status":  computed.String("`met`, `unmet`, or `unknown` if the token lacks a privilege for the check or the node does not respond."),
 				"reason":  computed.String("Why the condition is unmet or, if it is unknown, which privilege the check requires."),
 			}},
 		},

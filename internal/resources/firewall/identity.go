@@ -16,7 +16,7 @@ import (
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"id":  identityschema.StringAttribute{RequiredForImport: true, Description: "The firewall's scope, as in the id attribute: vm/20001, node/pve1, cluster:tag."},
-		"uid": identityschema.StringAttribute{OptionalForImport: true, Description: "The uid of the guest that the firewall belongs to. Unlike a VMID, it is never reused."},
+		"uid": identityschema.StringAttribute{OptionalForImport: true, Description: "The unique id in the ownership marker of the guest that the firewall belongs to. Unlike a VMID, it is never reused."},
 	}}
 }
 

@@ -22,8 +22,8 @@ func (c *check) inUse(ctx context.Context) {
 		name := proxmox.GroupName(old.Group)
 		if users := c.usersOf(ctx, old, name)[name]; len(users) > 0 {
 			c.diags.AddAttributeWarning(path.Root("scope"), "Replacing a security group that is in use",
-				fmt.Sprintf("The security group %s is used by %s. Terraform deletes it before it updates their rules, so it would stay in Proxmox VE, unmanaged.\n\n"+
-					"Unless it is set already, add this to the resource, so that the rules move to the new group first:\n  lifecycle { create_before_destroy = true }",
+				fmt.Sprintf("The security group %s is used by %s. Terraform would destroy this resource before it updates their rules. A group in use is not deleted, so it would stay in Proxmox VE, unmanaged.\n\n"+
+					"To move the rules to the new group first, make sure that this resource has:\n  lifecycle { create_before_destroy = true }",
 					old.Group, strings.Join(users, ", ")))
 		}
 	case old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.fullyKnown():

@@ -35,8 +35,8 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.List
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists the firewalls of the provider's own VMs and containers in `vmid_range`.\n\n" +
-			"A firewall without rules and options is not listed. The query reads the configuration of each guest in the range that matches the filters, and the " +
-			"rules and, if needed, the options of those with the provider's marker.",
+			"A firewall without rules and options is not listed. The query reads the configuration of each guest in the range that matches the filters, and then, " +
+			"for each guest with the provider's ownership marker, its rules and, if needed, its options.",
 		Attributes: attributes,
 	}
 }

@@ -77,7 +77,7 @@ type missingError []proxmox.FirewallName
 
 func (e missingError) Error() string {
 	return "Its rules or IP sets refer to " + join(e) + ", which does not exist or is being removed. Nothing was changed.\n\n" +
-		"Add it to the configuration. If another resource creates it, add that resource to depends_on. If that is a cycle, because the cluster's rules use a " +
+		"Add it to the configuration. If another resource creates it, add that resource to depends_on. If that creates a dependency cycle, because the cluster's rules use a " +
 		"security group that uses the cluster's IP sets or aliases, split the cluster's firewall in two resources with scope = { cluster = true }: one with " +
 		"ip_sets and aliases, on which the group depends, and one with rules and options, which depends on the group."
 }
@@ -114,16 +114,16 @@ func (c *check) names(ctx context.Context) {
 	names = slices.DeleteFunc(names, func(name proxmox.FirewallName) bool { return !gone.Has(name) })
 	if len(names) > 0 {
 		c.diags.AddAttributeError(path.Root("rules"), "Cannot remove an IP set or alias: rules still refer to it",
-			fmt.Sprintf("The rules or IP sets of %s still refer to %s. Remove these references too, or keep it in the configuration.", c.scope, join(names)))
+			fmt.Sprintf("The rules or IP sets of %s still refer to %s. Remove these references too, or keep the IP set or alias in the configuration.", c.scope, join(names)))
 	}
 }
 
 // keep warns that a name is kept because others use it, and records it for the next plan.
 func (j *job) keep(name proxmox.FirewallName, users []string) {
 	j.kept = append(j.kept, name)
-	then := "The next apply deletes it, once they no longer use it."
+	then := "The next apply deletes it, once no rule refers to it."
 	if j.destroying {
-		then = "Terraform no longer manages it: delete it in Proxmox VE once they no longer use it."
+		then = "Terraform no longer manages it: delete it in Proxmox VE once no rule refers to it."
 	}
 	j.diags.AddWarning(fmt.Sprintf("%s of %s was not deleted: it is in use", capitalize(name.String()), j.scope),
 		fmt.Sprintf("It is still used by %s, whose rules would have no effect without it. %s", strings.Join(users, ", "), then))

@@ -23,20 +23,20 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"sets and aliases.\n\nThe resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change " +
 			"with the fewest calls, in an order that never allows traffic which neither the old nor the new list allows: " +
 			"restrictions first and relaxations last; in between, it adds rules from first to last and removes them from last to " +
-			"first. The firewall is enabled last and disabled first. If it is changed concurrently, the provider detects that " +
-			"from Proxmox VE's digest, reads it again and continues.\n\nA guest's firewall is changed only if the guest has this " +
-			"provider's marker. Anything that is not configured is left unchanged: options, other IP sets and aliases, and the " +
+			"first. The firewall is enabled last and disabled first. If someone else changes the firewall meanwhile, the provider " +
+			"detects that from Proxmox VE's digest, reads the firewall again and continues.\n\nA guest's firewall is changed only if the guest has this " +
+			"provider's ownership marker. Anything that is not configured is left unchanged: options, other IP sets and aliases, and the " +
 			"rules if `rules` is omitted. When the guest is replaced, the same apply writes the firewall of the new one.\n\nProxmox " +
 			"VE stores each firewall in a file of at most 1 MiB. The cluster's file also contains all security groups. The plan " +
-			"rejects a resource that cannot fit.",
+			"fails if the resource's configuration cannot fit in that size.",
 		Attributes: map[string]schema.Attribute{
 			"id":      computed.String("The firewall's scope and import id, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, followed by `:tag` if only tagged rules are managed."),
 			"scope":   scopeAttribute(),
 			"reapply": tfbase.ReapplyAttribute(),
 			"foreign": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Must be `true` for the firewall of a node or the cluster, and for a security group. It confirms that the resource changes something that belongs to " +
-					"none of the provider's guests.",
+				MarkdownDescription: "Must be `true` for the firewall of a node or the cluster, and for a security group. It confirms that you intend to change a firewall that does not " +
+					"belong to a managed guest.",
 			},
 			"ownership": schema.StringAttribute{
 				Optional: true, Computed: true,
@@ -46,8 +46,8 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			},
 			"tag": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{nameLike("a tag")},
-				MarkdownDescription: "The tag that marks this resource's rules with `ownership = \"tagged\"`, appended to their comments as `[terraform:tag]`. Each resource that shares a " +
-					"list needs its own. Changing this forces replacement.",
+				MarkdownDescription: "With `ownership = \"tagged\"`, the tag that identifies this resource's rules. It is appended to their comments as `[terraform:tag]`. Resources that " +
+					"share a list of rules need different tags. Changing this forces replacement.",
 			},
 			"comment": schema.StringAttribute{
 				Optional: true, Computed: true, MarkdownDescription: "The comment of a security group.",
@@ -93,10 +93,10 @@ func scopeAttribute() schema.Attribute {
 		MarkdownDescription: "What the firewall belongs to. Set exactly one attribute. Changing this forces replacement.",
 		Attributes: map[string]schema.Attribute{
 			"vm": schema.Int64Attribute{
-				Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The id of a virtual machine.",
+				Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VMID of a virtual machine.",
 			},
 			"container": schema.Int64Attribute{
-				Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The id of a container.",
+				Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VMID of a container.",
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "The name of a node.",
@@ -171,7 +171,7 @@ func ruleAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"direction": schema.StringAttribute{
 			Required: true, Validators: []validator.String{stringvalidator.OneOf(directionIn, "out", directionForward, directionGroup)},
-			MarkdownDescription: "`in`, `out`, `forward`, or `group` to insert the rules of a security group.",
+			MarkdownDescription: "The direction of the traffic: `in`, `out` or `forward`. Use `group` to insert the rules of a security group.",
 		},
 		"action": schema.StringAttribute{
 			Required: true, MarkdownDescription: "`ACCEPT`, `DROP` or `REJECT`, or the security group's name if `direction` is `group`.",
@@ -188,7 +188,7 @@ func ruleAttributes() map[string]schema.Attribute {
 		"source":           text("The source: addresses or networks separated by commas, an address range, an alias, or an IP set as `+name`."),
 		"destination":      text("The destination, in the same form as `source`."),
 		"interface":        text("The interface that the rule applies to. For a guest, the slot of its network device, such as `net0`."),
-		"log_level":        text("The log level for matching traffic.", stringvalidator.OneOf(logLevels...)),
+		"log_level":        text("The log level for matching traffic: `emerg`, `alert`, `crit`, `err`, `warning`, `notice`, `info`, `debug`, or `nolog` for no logging.", stringvalidator.OneOf(logLevels...)),
 		"comment":          text(fmt.Sprintf("A one-line comment. With `%s` ownership, the tag is appended to it.", ownsTagged)),
 	}
 }

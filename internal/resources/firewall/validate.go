@@ -188,6 +188,6 @@ func (v *validation) address(at path.Path, text string) {
 	case network.Bits() == 0:
 		v.reject(at, "contains a network of all addresses, which PVE rejects: omit the restriction instead")
 	case network.Masked() != network:
-		v.reject(at, fmt.Sprintf("contains %q, which PVE stores as %s", text, network.Masked()))
+		v.reject(at, fmt.Sprintf("contains %q, which PVE stores as %s: write that instead", text, network.Masked()))
 	}
 }
