@@ -74,7 +74,7 @@ func inspectUserData(content string) *inspection {
 	case hasVersion && typeOf(content) == "" && mimeStart.MatchString(content):
 		in.message(content)
 	case isMIME(content) && hasVersion:
-		in.warn(1, "there is whitespace before the MIME headers, so all of it is ignored", "Remove it; an indented heredoc begins with <<-")
+		in.warn(1, "there is whitespace before the MIME headers, so all of it is ignored", "Remove the whitespace; an indented heredoc must begin with <<-")
 	case isMIME(content):
 		in.warn(1, "the MIME message has no MIME-Version header, so all of it is ignored", "Add the line MIME-Version: 1.0")
 	default:
@@ -139,7 +139,7 @@ func (in *inspection) content(contentType, content, mergeType string) {
 	default:
 		if strings.HasPrefix(contentType, typeScript) && !strings.HasPrefix(content, "#!") {
 			in.warn(1, "the script does not begin with #!, so it cannot be executed",
-				"Put #!/bin/sh first, without a blank line, indentation or byte order mark before it; an indented heredoc begins with <<-")
+				"Put #!/bin/sh first, without a blank line, indentation or byte order mark before it; an indented heredoc must begin with <<-")
 		}
 	}
 }
@@ -227,7 +227,8 @@ func whyIgnored(content string) *InputError {
 	case typeOf(textfile.Value(text)) != "":
 		return cause(1, "there is a quote or an invisible character before the header", "Remove it")
 	case isEncoded(trimmed):
-		return cause(0, "it is still in base64", "Use user_data_base64 for data that is encoded once, such as the default output of cloudinit_config")
+		return cause(0, "it is still in base64", "Use user_data_base64 for base64 data, such as the default output of cloudinit_config, "+
+			"and encode the data only once")
 	case strings.HasPrefix(trimmed, "http://") || strings.HasPrefix(trimmed, "https://"):
 		return cause(1, "it is a URL", "Put the line #include before it")
 	case fileName.MatchString(trimmed):
@@ -236,7 +237,7 @@ func whyIgnored(content string) *InputError {
 		return cause(1, "it looks like a cloud-config, but may lack its first line", "Begin with "+cloudConfig)
 	}
 	return cause(1, "it begins with no header that cloud-init knows",
-		"Begin with "+cloudConfig+", or with #!/bin/sh for a script. If another system reads the data, it receives it unchanged")
+		"Begin with "+cloudConfig+", or with #!/bin/sh for a script. If the data is for another system, that system receives it unchanged")
 }
 
 func hasAnyPrefix(content string, prefixes []string) bool {

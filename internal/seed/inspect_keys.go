@@ -59,7 +59,7 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 		case "runcmd", "bootcmd", "write_files":
 			in.list(key, value)
 		case "network":
-			in.warn(key.Line, "cloud-init does not read the network configuration from here", "Use network_config or interfaces instead")
+			in.warn(key.Line, "cloud-init does not read the network configuration from a cloud-config", "Use network_config or interfaces instead")
 		}
 	}
 }
@@ -110,13 +110,13 @@ func InspectNetworkConfig(content string) Report {
 	case version.Value == "1" && valueOf(root, "config") == nil:
 		in.warn(version.Line, "version 1 requires its interfaces in a config list, which is missing, so nothing is applied", "If you use ethernets, set version: 2")
 	case version.Value == "2" && valueOf(root, "config") != nil:
-		in.warn(version.Line, "version 2 has no key config, so its entries are ignored", "If you use a config list, set version: 1")
+		in.warn(version.Line, "version 2 does not use the config key, so the entries under config are ignored", "If you use a config list, set version: 1")
 	default:
 		in.misspelled(root, []string{"ethernets", "bonds", "bridges", "vlans", "wifis"})
 	}
 	walk(root, nil, func(node, _ *yaml.Node) {
 		if isPlain(node) && baseSixty.MatchString(node.Value) {
-			in.warn(node.Line, "an unquoted address of digits and colons is read as a number, so it matches no interface", "Put it in quotes")
+			in.warn(node.Line, "an unquoted MAC address of only digits and colons is read as a number, so it matches no interface", "Put it in quotes")
 		}
 	})
 	return in.Report

@@ -84,8 +84,8 @@ func CheckLogin(userData string, l Login, named bool) error {
 	}
 	if !isForCloudInit(userData) {
 		return &InputError{
-			Problem: "the user data is not cloud-init's, and the system that reads it would ignore this attribute",
-			Remedy:  "Set it in the user data, in that system's own format",
+			Problem: "the user data is not in a cloud-init format, and the system that reads it would ignore this attribute",
+			Remedy:  "Set the value in the user data instead, in that system's own format",
 		}
 	}
 	if !isCloudConfig(userData) {

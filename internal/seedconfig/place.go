@@ -88,7 +88,7 @@ func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser)
 		names = append(names, user.String())
 	}
 	diags.AddError("The seed "+volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+
-		". Eject it from their CD-ROM drives, or stop them if that change is pending, and apply again.")
+		". Eject the seed from their CD-ROM drives, or stop the VMs if the ejection is still pending, and apply again.")
 }
 
 // Lookup returns an image as its storage lists it. If the image or the storage does not exist, the

@@ -36,13 +36,14 @@ func (f Form) Attributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
 		"storage": schema.StringAttribute{
 			Required: true, Validators: []validator.String{validators.StorageName()},
-			MarkdownDescription: "The storage for the image, which must allow the content `iso`. Deleting an image requires Datastore.Allocate, which allows deleting everything on the " +
-				"storage, so use a storage for seeds only.",
+			MarkdownDescription: "The storage for the image, which must allow the content type `iso`. Deleting an image requires " +
+				"Datastore.Allocate, which allows deleting everything on the storage, so use a separate storage for seeds.",
 		},
 		"instance_id": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthBetween(1, 64)},
-			MarkdownDescription: "The cloud-init instance id. When it changes, cloud-init runs the user data again at the next boot as on a new machine, and generates new SSH host " +
-				"keys. Defaults to a value derived from the user data and vendor data, so that only a change of these runs them again.",
+			MarkdownDescription: "The cloud-init instance id. When it changes, cloud-init runs the user data again at the next boot as " +
+				"on a new machine, and generates new SSH host keys. Defaults to a value derived from the user data and vendor " +
+				"data, so that cloud-init runs again only when either of them changes.",
 		},
 		"host_name": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.DNSName()},
@@ -62,12 +63,13 @@ func (f Form) Attributes() map[string]schema.Attribute {
 			},
 		},
 		"volume_id": computed.String("The image's volume id, for a VM's CD-ROM drive."),
-		"sha256": computed.String("The hex SHA-256 digest in the image's name. It is the digest of the image, except that it covers `password_wo_version` instead of `password_wo`, so " +
-			"that it cannot be used to guess the password."),
+		"sha256": computed.String("The hex SHA-256 digest in the image's name. It is computed from the image, but with " +
+			"`password_wo_version` in place of `password_wo`, so that the digest cannot be used to guess the password."),
 		"size": computed.Int64("The image's size in bytes, as the storage lists it."),
 	}
-	addText(attributes, "user_data", userData, "The user data. The plan warns about parts that cloud-init would ignore or drop. The "+
-		"data is passed unchanged, including data for other systems (Talos, Ignition, cloudbase-init).", "user_data_base64")
+	addText(attributes, "user_data", userData, "The cloud-init user data, such as a `#cloud-config` document or a script. The plan "+
+		"warns about parts that cloud-init would ignore or drop. The data is passed unchanged, including data for other systems "+
+		"(Talos, Ignition, cloudbase-init).", "user_data_base64")
 	attributes["user_data_base64"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{encoded{userData}},
 		MarkdownDescription: "Like `user_data`, in base64, for binary or compressed data: `filebase64(…)` or `base64gzip(…)`.",
@@ -85,7 +87,7 @@ func addLogin(attributes map[string]schema.Attribute) {
 	attributes["user"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), login{seed.Login{User: given}}},
 		MarkdownDescription: "The user to create instead of the image's default user. Like `ssh_keys` and `password_wo`, it is passed " +
-			"separately from `user_data`, which stays unchanged and must be for cloud-init if set.",
+			"separately from `user_data`, which stays unchanged. If `user_data` is set too, it must be in a cloud-init format.",
 	}
 	attributes["ssh_keys"] = schema.ListAttribute{
 		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), login{seed.Login{Keys: []string{given}}}},
@@ -94,7 +96,7 @@ func addLogin(attributes map[string]schema.Attribute) {
 	attributes[secret] = schema.StringAttribute{
 		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), alsoRequires(version(secret)), login{seed.Login{Password: given}}},
 		MarkdownDescription: "The user's password. It is write-only: it is not stored in the state or plan, and the image contains its " +
-			"hash. A value that begins with `$6$` is used as a hash. The guest gets a new password when `" + version(secret) + "` changes.",
+			"hash. A value that begins with `$6$` is treated as already hashed. The guest gets a new password when `" + version(secret) + "` changes.",
 	}
 	addVersion(attributes, secret)
 }
@@ -135,8 +137,9 @@ func addNetworkConfig(attributes map[string]schema.Attribute) {
 
 func secretDoc(name string) string {
 	secret := name + "_wo"
-	return "Like `" + name + "`, but write-only. The state contains only hashes of it, against which guesses can be tested: a short password is not safe, but its hash (`$6$…`) or " +
-		"a long random one is. It is written again when `" + version(secret) +
+	return "Like `" + name + "`, but write-only. The state contains only hashes of the value, against which guesses can be tested: a " +
+		"short plain-text password in the value is not safe, but a password hash (`$6$…`) or a long random password is. The " +
+		"value is written again when `" + version(secret) +
 		"` changes, or with any other change of the seed."
 }
 
@@ -146,7 +149,7 @@ func version(secret string) string { return secret + "_version" }
 func addVersion(attributes map[string]schema.Attribute, secret string) {
 	attributes[version(secret)] = schema.Int64Attribute{
 		Optional: true, Validators: []validator.Int64{int64validator.AlsoRequires(sibling(secret))},
-		MarkdownDescription: "Change it to write `" + secret + "` again.",
+		MarkdownDescription: "A version number. Change it to write `" + secret + "` again.",
 	}
 }
 
@@ -180,9 +183,9 @@ const (
 )
 
 func address(family string, cidr, ip validator.String, example string, methods ...string) schema.Attribute {
-	doc := "How the address is assigned: `static`, which `address` implies, or `dhcp`."
+	doc := "How the address is assigned: `static` (implied if `address` is set) or `dhcp`."
 	if len(methods) > 2 {
-		doc = "How the address is assigned: `static`, which `address` implies, `dhcp`, or `auto` (SLAAC)."
+		doc = "How the address is assigned: `static` (implied if `address` is set), `dhcp`, or `auto` (SLAAC)."
 	}
 	return schema.SingleNestedAttribute{
 		Optional: true, MarkdownDescription: "The " + family + " configuration. Defaults to none.",

@@ -63,7 +63,7 @@ func (v fileValidator) warn(at path.Path, report seed.Report, diags *diag.Diagno
 	for _, each := range report.Warnings {
 		fmt.Fprintf(&detail, "%s: %v.\n", at, each)
 	}
-	diags.AddAttributeWarning(at, "cloud-init would ignore all or part of the "+v.what, detail.String()+"\nThe seed contains it unchanged.")
+	diags.AddAttributeWarning(at, "cloud-init would ignore all or part of the "+v.what, detail.String()+"\nThe data is written to the seed unchanged.")
 }
 
 func (v fileValidator) reject(at path.Path, err error, diags *diag.Diagnostics) {
@@ -172,6 +172,6 @@ func (method) ValidateString(ctx context.Context, req validator.StringRequest, r
 	case static && address.IsNull():
 		resp.Diagnostics.AddAttributeError(req.Path, "No address is configured", "The method is static: set address, with its prefix length.")
 	case !static && !address.IsNull():
-		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires the method static. Remove one of the two.")
+		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires method = \"static\". Remove address or method.")
 	}
 }

@@ -95,7 +95,7 @@ func (k imageStore) remove(ctx context.Context, held image) {
 	}
 	if snapshots != "" {
 		k.diags.AddError("Cannot "+action+": a snapshot refers to it",
-			"It is in "+snapshots+". A VM that is rolled back cannot start without it. Delete the snapshot, and apply again.")
+			"The seed is in "+snapshots+". After a rollback, the VM could not start without the seed. Delete the snapshot, and apply again.")
 		return
 	}
 	for _, user := range users {

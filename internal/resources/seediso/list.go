@@ -38,7 +38,8 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.List
 		MarkdownDescription: "Lists the seed images that `proxmox_seed_iso` uploaded, recognized by their names.\n\nAn image on a shared " +
 			"storage is listed once. Outdated images that have not been deleted yet are listed too. Other ISO images are not " +
 			"listed, nor are the seeds of VMs in the provider's `vmid_range`, which belong to the `seed` of their `proxmox_vm`. " +
-			"Anything that cannot be read, such as an offline node, is reported in a warning, along with the seeds that may belong to a VM there.",
+			"Anything that cannot be read, such as an offline node, is reported in a warning. Seeds that may belong to an " +
+			"unreadable VM are named in a warning instead of being listed.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only images that are available on this node.",

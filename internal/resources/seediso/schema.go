@@ -24,11 +24,12 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	attributes["uid"] = computed.String("The random id that the image's name begins with.")
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages a cloud-init seed image (NoCloud), uploaded through the API without SSH or snippets.\n\n" +
-			"Attach it to a VM as the `volume_id` of a CD-ROM drive. For a seed that only one VM uses, `seed` of `proxmox_vm` is shorter. A change uploads a new " +
-			"image next to the old one, and VMs that refer to `volume_id` switch to it in the same apply. The old image is deleted at the next update or destroy, " +
-			"once no VM that the token can read, and none of its snapshots, refers to it. On a shared storage it cannot be destroyed while a node with VMs is " +
-			"down, since one of them may use it. The [guide on seeds](../guides/seeds.md) has more.",
+		MarkdownDescription: "Manages a cloud-init seed: a NoCloud ISO image, uploaded through the API without SSH or snippets.\n\nAttach " +
+			"it to a VM as the `volume_id` of a CD-ROM drive. If only one VM uses the seed, the `seed` attribute of `proxmox_vm` " +
+			"is simpler. A change uploads a new image next to the old one, and VMs that refer to `volume_id` switch to the new " +
+			"image in the same apply. The old image is deleted at the next update or destroy, once no VM or VM snapshot that the " +
+			"token can read refers to it. A seed on a shared storage cannot be destroyed while a node with VMs is down, because " +
+			"those VMs may use it. See the [guide on seeds](../guides/seeds.md).",
 		Attributes: attributes,
 	}
 }

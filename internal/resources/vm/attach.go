@@ -20,7 +20,7 @@ import (
 func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Value) {
 	for _, name := range []string{"size_gib", "storage", "format"} {
 		if !settings.IsNull(disk[name]) {
-			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("Cannot change %s of %s while attaching its volume", name, slot), "Attach the volume first, and change it afterwards.")
+			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("Cannot change %s of %s while attaching its volume", name, slot), "Attach the volume first, and set this attribute in a later apply.")
 		}
 	}
 	volume := settings.TextOf(disk["attach"])

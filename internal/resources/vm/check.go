@@ -57,7 +57,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	case !settings.IsNull(disk["host_device"]) || vmsettings.IsHostDevice(real.Volume):
 		d.checkHostDevice(at, slot, real, disk)
 	case !d.attached(slot, real, disk):
-		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" already has a volume", "It is "+real.Volume+". Choose a free slot.")
+		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" already has a volume", "The slot contains "+real.Volume+". Choose a free slot.")
 	case settings.IsKnown(disk["import_from"]) && settings.Entries(d.State.Values["disks"])[slot] == nil && !d.Imported:
 		d.Diags.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: "+slot+" already exists", "The slot already contains "+real.Volume+", and import_from only creates new disks. "+
 			"If an interrupted apply imported this disk, no action is needed. Otherwise remove the disk in Proxmox VE, or choose another slot.")
@@ -149,7 +149,8 @@ func (d *vmDraft) checkRemovals() {
 	}
 	for _, slot := range guests.Removed("network", d.Applied, d.Config) {
 		if all := guests.SortedSlots(settings.Entries(d.State.Values["addresses"])); len(all) > 0 && slot == all[0] {
-			d.Diags.AddAttributeError(settings.At("network"), slot+" cannot be removed: it is the VM's first network device", "The VM's address and cloud-init data belong to it. Keep it unchanged with network = { "+slot+" = {} }, or set link_down to disconnect it.")
+			d.Diags.AddAttributeError(settings.At("network"), slot+" cannot be removed: it is the VM's first network device", "The VM's address and cloud-init data belong to this device. "+
+				"Keep it unchanged with network = { "+slot+" = {} }, or set link_down to disconnect it.")
 		}
 	}
 }

@@ -55,7 +55,8 @@ func (d *vmDraft) keepCloudInitDrive(slot string) {
 		return
 	}
 	d.Diags.AddAttributeError(d.driveAt(slot), slot+" is the cloud-init drive and cannot be removed",
-		"PVE uses it to pass cloud_init to the VM. Give the image another slot, or use seed instead of cloud_init.")
+		"PVE uses this drive to pass cloud_init to the VM, and the configured CD-ROM drive would replace it. Give the CD-ROM drive "+
+			"another slot, or use seed instead of cloud_init.")
 }
 
 // drives returns the sorted slots of the configured drives, including the seed's.

@@ -30,7 +30,7 @@ func (d *vmDraft) queryMigration(ctx context.Context, c *guests.Checker) (how, r
 		return "", "", err
 	}
 	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
-	how = "It is stopped."
+	how = "It is migrated offline."
 	if migration.Running {
 		how = "It keeps running during the migration."
 	}
@@ -72,7 +72,8 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 	}
 	replicated := slices.Contains(targets, d.Plan.Text("node"))
 	if bool(migration.Running) && len(targets) > 0 && !replicated {
-		return fmt.Sprintf("a running VM that is replicated migrates only to a replication target (%s), so add that node to replication first, or stop the VM", strings.Join(targets, ", ")), nil
+		return fmt.Sprintf("a running VM that is replicated migrates only to a replication target (%s), so add the new node to "+
+			"replication first, or stop the VM", strings.Join(targets, ", ")), nil
 	}
 	storages, err := c.Client.View.Storages(ctx, d.State.Text("node"))
 	if err != nil {
@@ -90,7 +91,7 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 		case !copiesSnapshots(storageType, volume.VolumeFormat()):
 			return fmt.Sprintf("Proxmox VE cannot copy the snapshots of %s (%s storage), so delete %s first", disk.VolID, storageType, snapshots), nil
 		case bool(migration.Running) && (!replicated || !bool(disk.Replicate)):
-			return fmt.Sprintf("the local volume %s has snapshots and is not replicated to that node, so stop the VM, or delete %s first", disk.VolID, snapshots), nil
+			return fmt.Sprintf("the local volume %s has snapshots and is not replicated to the target node, so stop the VM, or delete %s first", disk.VolID, snapshots), nil
 		}
 	}
 	return "", nil

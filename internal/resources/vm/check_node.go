@@ -89,7 +89,8 @@ func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.P
 		return
 	}
 	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),
-		"The VM would not start. Put the snippet on the node first. If the same apply does that, take its name from a computed attribute of that resource.")
+		"The VM would not start. Put the snippet on the node first. If a resource in the same apply creates the snippet, take its name "+
+			"from a computed attribute of that resource.")
 }
 
 // checkPrerequisites rejects settings whose prerequisites the VM lacks. has is what the VM already has,

@@ -116,7 +116,7 @@ func (d *vmDraft) checkProcessors(cpu map[string]attr.Value) {
 	configured := settings.Fields(d.Config.Values["cpu"])
 	if settings.IsKnown(configured["vcpus"]) && cores > 0 && sockets > 0 && plugged > cores*sockets {
 		d.Diags.AddAttributeError(settings.At("cpu").AtName("vcpus"), "vcpus exceeds cores times sockets",
-			fmt.Sprintf("vcpus is %d, cores times sockets is %d.", plugged, cores*sockets))
+			fmt.Sprintf("vcpus is %d, but cores times sockets is %d. Lower vcpus, or raise cores or sockets.", plugged, cores*sockets))
 	}
 }
 
@@ -132,7 +132,7 @@ func (d *vmDraft) checkMachine(machine map[string]attr.Value) {
 	case viommu == "intel" && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35"):
 		d.Diags.AddAttributeError(here.AtName("viommu"), "Intel's virtual IOMMU requires the q35 machine type", "Set machine.type to q35, or viommu to virtio.")
 	case viommu == "intel" && bits != 0 && bits != 39 && bits != 48:
-		d.Diags.AddAttributeError(here.AtName("aw_bits"), "Intel's virtual IOMMU supports only 39 and 48 bits", fmt.Sprintf("aw_bits is %d.", bits))
+		d.Diags.AddAttributeError(here.AtName("aw_bits"), "Intel's virtual IOMMU supports only 39 and 48 bits", fmt.Sprintf("aw_bits is %d. Set it to 39 or 48.", bits))
 	case viommu == "" && bits != 0 && !isUnknown(machine["viommu"]):
 		d.Diags.AddAttributeError(here.AtName("aw_bits"), "aw_bits needs a virtual IOMMU", "aw_bits is the address width of the virtual IOMMU. Set viommu, or remove aw_bits.")
 	}
@@ -143,7 +143,7 @@ func (d *vmDraft) checkBalloon(memory map[string]attr.Value) {
 	configured := settings.Fields(d.Config.Values["memory"])
 	if mib := integerOf(memory["mib"]); settings.IsKnown(configured["balloon_mib"]) && mib > 0 && integerOf(memory["balloon_mib"]) > mib {
 		d.Diags.AddAttributeError(settings.At("memory").AtName("balloon_mib"), "balloon_mib exceeds the VM's memory",
-			fmt.Sprintf("balloon_mib is %d, mib is %d.", integerOf(memory["balloon_mib"]), mib))
+			fmt.Sprintf("balloon_mib is %d, but memory.mib is %d. Lower balloon_mib, or raise mib.", integerOf(memory["balloon_mib"]), mib))
 	}
 }
 
@@ -160,7 +160,7 @@ func (d *vmDraft) checkBootOrder() {
 		for _, slot := range guests.Removed(name, d.Applied, d.Config) {
 			_, isDisk := settings.Entries(d.Config.Values["disks"])[slot]
 			if len(d.Replaces) == 0 && !isDisk && slices.Contains(d.Config.List("boot_order"), slot) {
-				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which is removed", "Remove "+slot+" from boot_order too, or keep it in "+name+".")
+				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in "+name+".")
 			}
 		}
 	}

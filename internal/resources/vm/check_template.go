@@ -48,7 +48,7 @@ func (d *vmDraft) checkPassthrough(c *guests.Checker, template *guestconfig.Conf
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		if isPassthrough(slot, template.Get(slot)) && !c.Client.IsRoot() {
 			d.Diags.AddAttributeError(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a host device", template.VMID),
-				fmt.Sprintf("It has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot)))
+				fmt.Sprintf("The template has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot)))
 		}
 	}
 }
@@ -73,8 +73,8 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 			d.Diags.AddAttributeError(at, "Cannot restore "+slot+" to a host device", "PVE restores it from the backup as a volume. "+
 				"Remove host_device, and set storage for the VM.")
 		case device:
-			d.Diags.AddAttributeWarning(at, slot+" is not restored: it is a host device", "The device is attached with its current content. "+
-				"Two running VMs that share a device destroy its data: keep the original stopped.")
+			d.Diags.AddAttributeWarning(at, slot+" is not restored: it is a host device", "The device is attached with its current content. Two "+
+				"running VMs that share a device destroy its data: keep the original VM stopped.")
 		case !held && settings.IsNull(disk["import_from"]) && !isHeld(disk):
 			lacking = append(lacking, slot)
 		}

@@ -159,8 +159,8 @@ func (d *vmDraft) checkBackupDrives(backup *guestconfig.Config) {
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		if guestconfig.VolumeSlots.Has(slot) && strings.Contains(backup.Get(slot), " ") {
 			d.Diags.AddAttributeError(settings.At("restore_from"), fmt.Sprintf("Cannot restore %s: its options contain a space", slot),
-				fmt.Sprintf("The backup has %s: %s. Proxmox VE would attach the original's volume to the restored VM, and leave the restored data as an unused disk. "+
-					"Restore it in Proxmox VE, swap the two disks before its first start, and import the VM with adopt:.", slot, backup.Get(slot)))
+				fmt.Sprintf("The backup has %s: %s. Proxmox VE would attach the original VM's volume to the restored VM, and leave the restored data as an unused disk. "+
+					"Restore the backup in Proxmox VE, swap the two disks before the VM's first start, and import the VM with the id prefix \"adopt:\".", slot, backup.Get(slot)))
 		}
 	}
 }

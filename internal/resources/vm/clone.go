@@ -113,8 +113,8 @@ func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 			continue
 		}
 		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of template %d", template.VMID),
-			fmt.Sprintf("Its %s is %s, and the storage %q does not support linked clones: LVM and iSCSI allow full clones only. "+
-				"Remove linked_clone, or move the template to another storage.",
+			fmt.Sprintf("The template's disk %s is %s, and the storage %q does not support linked clones: LVM and iSCSI allow full "+
+				"clones only. Remove linked_clone, or move the template to another storage.",
 				slot, disks[slot].Volume, disks[slot].Storage()))
 		return
 	}
@@ -131,7 +131,7 @@ func (d *vmDraft) checkCrossNodeClone(ctx context.Context, c *guests.Checker, te
 	case way.local == "":
 	case isLinked(d.Plan):
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d can only be created on %s", template.VMID, template.Node),
-			"Its disks are not on shared storage. Create the VM on that node, or remove linked_clone.")
+			"The template's disks are not on shared storage. Create the VM on that node, or remove linked_clone.")
 	default:
 		d.relocates = true
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The VM is cloned on %s, and migrated to %s before its first start", template.Node, c.Node),

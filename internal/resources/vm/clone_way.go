@@ -48,7 +48,7 @@ func findCloneRoute(ctx context.Context, client *proxmox.Client, template *guest
 		return cloneRoute{node: node, storage: storage}, nil
 	}
 	if device := hostDeviceSlot(template); device != "" {
-		return cloneRoute{}, fmt.Errorf("its %s is a host device of %s, which prevents migration", device, template.Node)
+		return cloneRoute{}, fmt.Errorf("the template's %s is a host device of %s, which prevents the clone's migration to the target node", device, template.Node)
 	}
 	there, err := client.View.Storages(ctx, node)
 	if err != nil {
@@ -63,7 +63,7 @@ func findCloneRoute(ctx context.Context, client *proxmox.Client, template *guest
 	}
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
 		if err := checkCopy(template, slot, found, storage, here, there); err != nil {
-			return cloneRoute{}, fmt.Errorf("its %s is on the storage %s of %s: %w", slot, drives[slot], template.Node, err)
+			return cloneRoute{}, fmt.Errorf("the template's %s is on the storage %s of %s: %w", slot, drives[slot], template.Node, err)
 		}
 	}
 	return found, nil
@@ -104,13 +104,13 @@ func checkCopy(template *guestconfig.Config, slot string, found cloneRoute, stor
 	case isImage, found.storage != "", bool(from.Shared) && storage == "":
 		return nil // The drive stays where it is, or is cloned directly to its storage.
 	case bool(from.Shared):
-		return fmt.Errorf("PVE does not copy disks from a shared storage, and that node has no storage %s", storage)
+		return fmt.Errorf("PVE does not copy disks from a shared storage during a migration, and the template's node has no storage %s to clone them to", storage)
 	case to.Storage == "" && storage != "":
 		return nil // The general storage check reports a storage that is misspelled or missing on that node.
 	case !to.Allows(kind.Content):
-		return fmt.Errorf("the target node has no storage %s for disks, so set storage to one that it has", disk.Storage())
+		return fmt.Errorf("the target node has no storage %s for disks, so set storage to one of that node's storages", disk.Storage())
 	case (from.Type == "zfspool") != (to.Type == "zfspool"):
-		return fmt.Errorf("PVE copies from ZFS only to ZFS, and %s is %s", to.Storage, to.Type)
+		return fmt.Errorf("PVE copies disks from ZFS only to ZFS, and to ZFS only from ZFS, but the target storage %s is of type %s", to.Storage, to.Type)
 	}
 	return nil
 }

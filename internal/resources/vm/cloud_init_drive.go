@@ -79,7 +79,7 @@ func (d *vmDraft) checkCloudInitDrive() {
 	d.checkDriveSlot(d.Device(slot))
 	if movesCloudInitDrive(d.Config, d.State) && d.keepsRunning() {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.Integer("vmid")),
-			fmt.Sprintf(`It is %s on storage %s. Set power = "stopped" for this apply, or configure that slot and storage.`, driveInState(d.State).slot, driveInState(d.State).storage))
+			fmt.Sprintf("The drive is now %s on storage %s. Set power = \"stopped\" for this apply, or configure that slot and storage.", driveInState(d.State).slot, driveInState(d.State).storage))
 	}
 }
 

@@ -134,7 +134,7 @@ func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guests.Checker, at 
 	if interrupts {
 		d.Diags.AddAttributeWarning(at, "Copying a disk interrupts the running VM that owns it",
 			fmt.Sprintf("VM %d cannot be stopped, changed or backed up while %s is copied. At the end Proxmox VE freezes its file systems, "+
-				"or suspends and resumes it, even if it was paused. Stop it first to avoid that.", codec.VolumeOwner(volid), volid))
+				"or suspends and resumes it, even if it was paused. Stop that VM first to avoid this.", codec.VolumeOwner(volid), volid))
 	}
 	return err == nil
 }
@@ -150,7 +150,8 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path,
 		d.rejectMissingImage(at, archive, c.Node, bool(storage.Shared))
 	case storage.Type != "" && !storage.Allows(kind.Content):
 		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
-			fmt.Sprintf("Proxmox VE extracts it on the same storage, and %s does not allow the content images. Allow it there, or put the OVA on a storage that does.", storage.Storage))
+			fmt.Sprintf("Proxmox VE extracts the disk on the OVA's storage, and %s does not allow the content type images. "+
+				"Allow that content type, or put the OVA on a storage that allows it.", storage.Storage))
 	}
 }
 

@@ -74,7 +74,8 @@ func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
 	for slot := range settings.Entries(d.State.Values["devices"]) {
 		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.Integer("vmid")) && data.Volumes.Keep(volid) {
 			d.Diags.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
-				fmt.Sprintf("%s has it in %s, and Terraform deletes a volume before it updates a VM. Detach it in a separate apply, or destroy the VM too.", kind.Describe(d.State), slot))
+				fmt.Sprintf("%s has the volume in %s, and Terraform would delete the volume before it updates the VM. Detach the volume "+
+					"in a separate apply, or destroy the VM too.", kind.Describe(d.State), slot))
 		}
 	}
 	for slot, volid := range heldVolumes(d.Config) {
@@ -119,14 +120,15 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 		// A generated configuration repeats the volume's attributes.
 		if !settings.IsNull(disk[name]) && (had != settings.TextOf(disk[vmsettings.HeldName]) || !disk[name].Equal(imported[name])) {
 			d.Diags.AddAttributeError(heldAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is a proxmox_volume", name, slot),
-				"Remove it here. Size, storage and format are set on the proxmox_volume.")
+				"Remove this attribute from the disk. Size, storage and format are set on the proxmox_volume.")
 			ok = false
 		}
 	}
 	switch inherited := d.template != nil && d.template.Get(slot) != ""; {
 	case inherited && guests.IsRestored(d.Plan):
-		d.Diags.AddAttributeWarning(heldAt(slot), "A proxmox_volume is not restored",
-			slot+" gets the volume as it is now. The copy from the backup stays as an unused disk of the VM; to use that instead, remove volume.")
+		d.Diags.AddAttributeWarning(heldAt(slot), "A proxmox_volume is not restored from the backup",
+			slot+" gets the volume with its current data. The copy from the backup stays as an unused disk of the VM; to use that copy "+
+				"instead, remove the disk's volume attribute.")
 	case inherited, d.Device(slot) != "" && !codec.IsForeign(had, d.State.Integer("vmid")) && !d.Unfinished():
 		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the slot contains one of the VM's own drives", slot), "Choose a free slot.")
 		return false
@@ -155,7 +157,7 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	switch first := inUse.Users[0]; {
 	case len(inUse.Users) > 1 || first.Guest.UID == "":
-		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". Attaching a volume twice corrupts its data: detach it there first.")
+		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". Attaching a volume twice corrupts its data: detach it from the other VM first.")
 	case !d.Creates() || first.Name != d.Plan.Text("name"):
 		d.Diags.AddAttributeWarning(heldAt(slot), "A volume to be attached is still in use",
 			inUse.Error()+". The apply fails unless that VM is destroyed or detaches the volume first; use depends_on, or two applies.")
@@ -200,7 +202,8 @@ func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData
 	case len(volumes) == 0:
 	case len(disks) > len(volumes):
 		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice",
-			fmt.Sprintf("There are fewer new volumes than disks that use one: %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", strings.Join(disks, ", ")))
+			fmt.Sprintf("More disks refer to a new proxmox_volume than this plan creates volumes: %s. Attaching a volume twice corrupts "+
+				"its data. Use a separate volume for each disk.", strings.Join(disks, ", ")))
 	case !slices.ContainsFunc(volumes, fits):
 		d.rejectLocal(c, slot, volumes[0].Node)
 	}
@@ -225,7 +228,8 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 		}
 		var inUse *lifecycle.VolumeInUseError
 		if errors.As(err, &inUse) {
-			return fmt.Errorf("%w. Attaching a volume twice corrupts its data, so nothing was changed. Detach it there first; a VM with a volume cannot have create_before_destroy", err)
+			return fmt.Errorf("%w. Attaching a volume twice corrupts its data, so nothing was changed. Detach it from the other VM "+
+				"first; a VM with a proxmox_volume cannot have create_before_destroy", err)
 		}
 		if err != nil {
 			return err
@@ -238,7 +242,7 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 func (a *vmApply) recordVolumeUser(ctx context.Context) error {
 	for _, volid := range a.newHeld() {
 		if err := lifecycle.NoteVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
-			return fmt.Errorf("record it as the user of %s: %w", volid, err)
+			return fmt.Errorf("record that the VM uses %s: %w", volid, err)
 		}
 	}
 	return nil

@@ -59,7 +59,7 @@ func keepsImportedPassword(ctx context.Context, config settings.Document, applie
 func (d *vmDraft) warnOfImportedPassword(ctx context.Context, private tfbase.PrivateReader) {
 	if !d.Creates() && len(d.Replaces) == 0 && keepsImportedPassword(ctx, d.Config, d.Applied, private, d.Diags) {
 		d.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name).AtName("password_wo"), "The cloud-init password of an imported VM is not written",
-			"The VM has a password, and the configured one is treated as the same: writing it would change cloud-init's instance id. "+
-				"To write it, change password_wo_version after this apply.")
+			"The VM already has a password, which is assumed to be the configured one, because writing a password would change "+
+				"cloud-init's instance id. To write it anyway, change password_wo_version after this apply.")
 	}
 }

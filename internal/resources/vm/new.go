@@ -160,10 +160,11 @@ func (d *vmDraft) checkSystem() {
 			return
 		}
 	}
-	const blank = "It has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
+	const blank = "The new VM has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
 	if d.replacesSystem {
 		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no operating system to boot",
-			blank+"The VM that it replaces has an operating system. To replace it with a blank VM, list a network device in boot_order, or destroy it first.")
+			blank+"The existing VM has an operating system. To replace it with a blank VM, list a network device in boot_order, or "+
+				"destroy the existing VM first.")
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")

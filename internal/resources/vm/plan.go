@@ -159,9 +159,9 @@ func (d *vmDraft) planTemplate() {
 // warnUnknownSource warns that a VM's source is unknown and may turn out to differ. The CLI aborts an
 // apply whose plan changes midway.
 func (d *vmDraft) warnUnknownSource(at path.Path, ignored string) {
-	d.Diags.AddAttributeWarning(at, "The VM's source is unknown until apply, and may force its replacement",
+	d.Diags.AddAttributeWarning(at, "The VM's template or disk image is unknown until apply, and may force the VM's replacement",
 		"This plan keeps the VM. If the value turns out to differ from what the VM was created from, the next plan replaces the VM, "+
-			"and other changes to it fail in this apply. To plan the replacement now, use -replace. To keep the VM, set lifecycle { ignore_changes = ["+ignored+"] }.")
+			"and other changes to the VM fail in this apply. To plan the replacement now, use -replace. To keep the VM, set lifecycle { ignore_changes = ["+ignored+"] }.")
 }
 
 // knowsTemplate reports whether a state records what the VM was created from, and that it was not a

@@ -46,7 +46,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	}
 	if err := a.wait(ctx); err != nil {
 		a.Diags.AddWarning(fmt.Sprintf("The old disks of VM %d are kept as unused disks", a.Guest.VMID),
-			"They are deleted when an apply has finished the reinstall.")
+			"They are deleted once a later apply finishes the reinstall.")
 		return err
 	}
 	if err := a.FinishSwap(ctx); err != nil {

@@ -130,8 +130,8 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		return
 	case !r.wanted && !r.possible, r.hasSwapped(d.Plan) && !r.possible:
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("An unfinished reinstall of VM %d will be cleaned up", vmid),
-			"The disks in use stay as they are. The apply deletes those that the reinstall has left over, and starts the VM if it was running before. "+
-				`With reboot = "auto" it restarts a running VM for pending changes.`)
+			"The disks in use stay as they are. The apply deletes the disks left over from the reinstall, and starts the VM if it was "+
+				"running before. With reboot = \"auto\", the apply restarts a running VM that has pending changes.")
 		if !r.wanted {
 			return
 		}
@@ -220,9 +220,9 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	boot, _ := d.vm.BootDisk()
 	switch template := d.reinstallFrom; {
 	case slices.Contains(keptDisks(d.Plan), boot):
-		reject("its system disk "+boot+" is in keep", "A reinstall replaces the disk that the VM boots from. Remove it from keep.")
+		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. Remove it from keep.")
 	case d.sourcesKnown && !d.replacesDisk(boot):
-		reject("its system disk has no source", "Set template, or import_from of the disk that the VM boots from.")
+		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
 	case template != nil && template.Node != c.Node:
 		reject(fmt.Sprintf("template %d is on node %s, not on %s", template.VMID, template.Node, c.Node),
 			"Proxmox VE copies a template's disk only on the template's node, even from a shared storage. Use a template on the VM's node, "+
@@ -236,7 +236,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	}
 	for _, slot := range keptDisks(d.Plan) {
 		if _, configured := settings.Entries(d.Config.Values["disks"])[slot]; slot != "" && !configured && d.Device(slot) == "" {
-			reject("there is no disk "+slot+" to keep", "Correct the slot in keep.")
+			reject("there is no disk "+slot+" to keep", "Correct the slot in reinstall.keep.")
 		}
 	}
 	d.checkNewDisks(ctx, c, reject)

@@ -22,7 +22,7 @@ import (
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := vmsettings.Table.Attributes()
 	maps.Copy(attributes, guests.Attributes(guests.SchemaTexts{
-		Kind: "VM", ProvisioningSteps: "created, configured, started and waited for", DefaultNode: "the provider's `defaults.node`, else the template's node",
+		Kind: "VM", ProvisioningSteps: "created, configured, started and ready according to `wait_for`", DefaultNode: "the provider's `defaults.node`, else the template's node",
 		Migration: "live if possible, together with its local volumes",
 	}))
 	maps.Copy(attributes, placeAttributes())
@@ -47,9 +47,9 @@ func placeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"template": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
-			MarkdownDescription: "The VMID of the template to clone, outside the provider's `vmid_range`. " +
-				"Without it, the system comes from a disk's `import_from`, an image in `cdrom`, or network boot. " + guests.Recreates("VM") + " With `reinstall` it replaces the VM's " +
-				"disks instead. Not needed once the VM exists; 0 after an import, because PVE does not record the source of a clone.",
+			MarkdownDescription: "The VMID of the template to clone, outside the provider's `vmid_range`. Without it, the operating " +
+				"system comes from a disk's `import_from`, an image in `cdrom`, or network boot. " + guests.Recreates("VM") + " If `reinstall` is set, a change replaces the VM's disks " +
+				"instead. It can be omitted once the VM exists, and is 0 after an import, because PVE does not record the source of a clone.",
 		},
 		"restore_from": guests.RestoreFrom(kind.Kind, "`template`"),
 		"linked_clone": schema.BoolAttribute{

@@ -84,7 +84,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 			continue // Do not warn if the check fails.
 		}
 		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), fmt.Sprintf("%s is not on node %s", volid, f.Inspection.Node),
-			kind.Describe(state)+" refers to it and cannot start there. It was deleted, or the VM was migrated: "+
+			kind.Describe(state)+" refers to this image and cannot start on that node. The image was deleted, or the VM was migrated: "+
 				"an image on a storage that is not shared has to be on the VM's own node.")
 	}
 }

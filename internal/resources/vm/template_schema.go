@@ -59,21 +59,25 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.StorageName()},
-			MarkdownDescription: "The storage for volumes that set none. Defaults to the provider's `defaults.storage`. " + guests.Recreates("template"),
+			MarkdownDescription: "The storage for disks and other volumes that do not set their own `storage`. Defaults to the " +
+				"provider's `defaults.storage`. " + guests.Recreates("template"),
 		},
 		"pool": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.PoolName()},
 			MarkdownDescription: "The pool to create the template in. Defaults to the provider's `defaults.pool`. " + guests.Recreates("template"),
 		},
-		"uid":                computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
-		"provisioned":        computed.Bool("Whether the template is complete. While this is `false`, the next apply resumes the work."),
-		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration, which are reset to PVE's default when removed from it."),
-		"timeouts":           timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
+		"uid":         computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
+		"provisioned": computed.Bool("Whether the template is complete. While this is `false`, the next apply resumes the work."),
+		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration. A setting that " +
+			"is later removed from the configuration is reset to PVE's default."),
+		"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 	})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages a VM template, built from disk images, for `proxmox_vm` to clone.\n\nIt has the settings of a VM, which its clones inherit. " +
-			"Settings are updated in place and apply to later clones. Changing an image or a disk destroys the template and recreates it under another VMID. " +
-			"Like a VM it has a marker in its notes, and is never changed or deleted without it. Proxmox VE does not destroy a template whose disks are used by linked clones.",
+		MarkdownDescription: "Manages a VM template, built from disk images, for `proxmox_vm` to clone.\n\nIt has the settings of a VM, " +
+			"which its clones inherit. Settings are updated in place and apply to later clones. Changing an image or a disk " +
+			"destroys the template and recreates it, under another VMID unless `vmid` is set. As with a VM, a marker line in its " +
+			"notes proves ownership: a template without the marker is never changed or deleted. Proxmox VE does not destroy a " +
+			"template whose disks are used by linked clones.",
 		Attributes: attributes,
 	}
 }

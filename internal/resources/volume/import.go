@@ -79,17 +79,19 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 	case lifecycle.HoldsVolumes(config):
 		return v, nil
 	case v.Holder.UID != "":
-		return v, fmt.Errorf("it is a disk of %s, a proxmox_vm, and is destroyed with it. Reassign it to a new, stopped VM in Proxmox VE, and adopt it there", who)
+		return v, fmt.Errorf("it is a disk of %s, a proxmox_vm, and is destroyed with that VM. Reassign the disk to a new, stopped VM "+
+			"in Proxmox VE, and import its new volume id with the prefix adopt:", who)
 	case !adopts:
-		return v, fmt.Errorf("%s is an unmanaged VM. To make it the volume's holder, import %q: the next apply marks and protects it", who, adopt+volid)
+		return v, fmt.Errorf("%s is an unmanaged VM. To make it the volume's holder (a VM that owns the volume and never starts), "+
+			"import %q: the next apply adds a marker to the VM's notes and protects the VM", who, adopt+volid)
 	case config.Template():
 		return v, fmt.Errorf("%s is a template", who)
 	case !v.Holder.HasFallbackIdentity():
-		return v, fmt.Errorf("%s has no SMBIOS UUID, which identifies it until it is marked: give it one first", who)
+		return v, fmt.Errorf("%s has no SMBIOS UUID, which identifies the VM until it has a marker: set a UUID in its SMBIOS settings first", who)
 	}
 	status, err := client.VMs.Status(ctx, config.Node, config.VMID)
 	if err == nil && (status.Running() || bool(status.HA.Managed)) {
-		err = fmt.Errorf("%s is running or under HA, and a holder never starts: stop it, and remove it from HA", who)
+		err = fmt.Errorf("%s is running or under HA, but a volume's holder VM must never run: stop the VM, and remove it from HA", who)
 	}
 	return v, err
 }

@@ -58,7 +58,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 func (r *Resource) claimName(m *model, claim tfbase.VolumeClaim, diags *diag.Diagnostics) {
 	if settings.IsKnown(m.Name) && r.Data.Volumes.Claim(m.String(), claim) != "" {
 		diags.AddAttributeError(path.Root("name"), fmt.Sprintf("Two volumes have the name %q", m.Name.ValueString()),
-			"The name identifies a volume after an interrupted apply. Give each its own, for example with count.index or each.key.")
+			"The name identifies a volume after an interrupted apply. Give each volume its own name, for example with count.index or each.key.")
 	}
 }
 
@@ -87,7 +87,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		where.Node = plan.Node.ValueString()
 	}
 	r.Data.Volumes.Create(plan.Name.ValueString(), where)
-	explain.AddError(diags, "find an id for the holder of "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
+	explain.AddError(diags, "find a VMID for the holder VM of "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
 	return plan
 }
 
@@ -178,8 +178,8 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	holder := state.holder(ctx, req.Private, diags)
 	if len(resp.RequiresReplace) > 0 {
 		diags.AddWarning("Replacing a volume destroys its data",
-			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data, detach it, move the disk "+
-				"of VM %d in Proxmox VE, and plan again.",
+			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data, detach the volume, move "+
+				"the disk of VM %d (its holder) in Proxmox VE, and plan again.",
 				state, state.VolumeID.ValueString(), holder.VMID))
 		r.checkDelete(ctx, state, holder, diags)
 		return plan
@@ -201,7 +201,8 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 	}
 	if backup, _ := v.Disk.Get("backup"); v.Holder.UID == "" || backup != "0" {
 		diags.AddWarning("The volume's holder will be marked and protected",
-			fmt.Sprintf("%s becomes the protected holder of %s. Its backups leave the volume out from then on: back up the VM that uses it.", v.Holder, v.ID()))
+			fmt.Sprintf("%s becomes the protected holder VM of %s. From then on, the holder's backups exclude the volume: back up the "+
+				"VM that uses the volume instead.", v.Holder, v.ID()))
 	}
 	storage, ok := r.checkStorage(ctx, plan, diags)
 	if ok && !plan.Node.Equal(state.Node) {
@@ -232,7 +233,8 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVo
 	explain.AddAttributeError(diags, here, "grow "+state.String(), err)
 }
 
-var errUnmarked = errors.New("its holder has no marker. Apply the configuration with the volume once, which writes the marker, or remove the volume from the state")
+var errUnmarked = errors.New("its holder VM has no marker in its notes. Apply once with the volume in the configuration, which writes " +
+	"the marker, or remove the volume from the state")
 
 // checkDelete rejects deleting a volume that a guest uses and will keep using.
 func (r *Resource) checkDelete(ctx context.Context, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
@@ -271,7 +273,7 @@ func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags
 	case kept || slices.ContainsFunc(users, func(user lifecycle.VolumeUser) bool { return user.Guest.UID == "" }):
 		return inUse
 	default:
-		diags.AddWarning("A volume to be deleted is still in use", inUse.Error()+". The apply deletes it only if it destroys that guest first.")
+		diags.AddWarning("A volume to be deleted is still in use", inUse.Error()+". The apply deletes the volume only if that guest is destroyed first.")
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 	case found:
 		return v, nil
 	case len(lifecycle.UnusedSlotsOf(m.VolumeID.ValueString())(config)) > 0:
-		return v, fmt.Errorf("%s is an unused disk of its holder, %s: reattach it there in Proxmox VE", m.VolumeID.ValueString(), holder)
+		return v, fmt.Errorf("%s is an unused disk of its holder, %s: reattach it to that VM in Proxmox VE", m.VolumeID.ValueString(), holder)
 	}
 	return v, fmt.Errorf("%w: %s does not have it", errGone, holder)
 }

@@ -22,11 +22,12 @@ const longestName = 56
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages a data disk that survives the replacement or destruction of the VM that uses it.\n\nAttach it with `disks = { scsi1 = { volume " +
-			"= proxmox_volume.data.volume_id } }` on `proxmox_vm`, to one VM at a time.\n\nProxmox VE deletes a disk with the VM that owns it, so a " +
-			"holder owns the volume: a protected VM named `volume-<name>` that never starts and takes one id of `vmid_range`. " +
-			"The volume is in the backups of the VM that uses it, not of the holder; while it is detached, it is in no backup. " +
-			"On a local storage it keeps its VM on that node, without `ha` and `replication`.",
+		MarkdownDescription: "Manages a data disk that survives the replacement or destruction of the VM that uses it.\n\nAttach it with " +
+			"`disks = { scsi1 = { volume = proxmox_volume.data.volume_id } }` on `proxmox_vm`, to one VM at a time.\n\nProxmox VE " +
+			"deletes a disk with the VM that owns it, so a separate holder VM owns the volume: a protected VM named " +
+			"`volume-<name>` that never starts and takes one VMID of `vmid_range`. The volume is in the backups of the VM that " +
+			"uses it, not of the holder; while it is detached, it is in no backup. If the volume is on a local storage, the VM " +
+			"that uses it must stay on that node, and cannot have `ha` or `replication`.",
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.DNSName(), stringvalidator.LengthAtMost(longestName)},
@@ -45,19 +46,20 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
-				MarkdownDescription: "The node of the holder, and of the data on a local storage. Defaults to the provider's `defaults.node`, or else to the first node that has the shared storage. " +
-					"It can change only on a shared storage, where it migrates the holder.",
+				MarkdownDescription: "The node of the holder VM and, on a local storage, of the data. Defaults to the provider's " +
+					"`defaults.node`, or else to the first node that has the shared storage. It can be changed only if the " +
+					"storage is shared; the holder VM is then migrated.",
 			},
 			"format": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf("raw", "qcow2", "vmdk")},
-				MarkdownDescription: "`raw`, `qcow2` or `vmdk`, if the storage supports it. Defaults to the storage's format. Changing " +
-					"this **destroys the volume and its data**, and creates an empty one.",
+				MarkdownDescription: "The disk format: `raw`, `qcow2` or `vmdk`, if the storage supports it. Defaults to the storage's " +
+					"format. Changing this **destroys the volume and its data**, and creates an empty one.",
 			},
 			"volume_id":   computed.String("The volume's id, such as `ceph:vm-20001-disk-0`, for `disks.*.volume` of a VM."),
-			"holder_vmid": computed.Int64("The id of the VM that owns the volume."),
-			"uid":         computed.String("The random id in the holder's marker."),
-			"protected": computed.Bool("Whether the holder is marked and protected, does not start with its node, and leaves the volume out of its backups. " +
-				"While it is `false`, the next apply restores that."),
+			"holder_vmid": computed.Int64("The VMID of the holder VM, which owns the volume."),
+			"uid":         computed.String("The random id in the holder VM's marker, the line in its notes that proves that this resource owns it."),
+			"protected": computed.Bool("Whether the holder VM has its marker, is protected, does not start at boot, and excludes the " +
+				"volume from its backups. While this is `false`, the next apply restores these settings."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}
