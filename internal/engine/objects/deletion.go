@@ -77,16 +77,17 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 	}
 	remedy := createFirst
 	if k.id(c.Plan) == k.id(c.State) {
-		remedy = "The new one has the same name, so create_before_destroy cannot help: give it another name and set create_before_destroy, " +
-			"or replace what uses it in the same run (replace_triggered_by)."
+		remedy = "The replacement has the same name, so create_before_destroy cannot help. Either give the replacement another name and " +
+			"set create_before_destroy, or replace the dependent resources in the same run (replace_triggered_by)."
 	}
 	outcome := cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")
 	c.Diags.AddWarning("Replacing "+k.withArticle()+" that is in use",
-		fmt.Sprintf("The %s is used by %s. Terraform deletes it before it updates what uses it. %s\n\n%s",
+		fmt.Sprintf("The %s is used by %s. Terraform deletes it before updating the resources that depend on it. %s\n\n%s",
 			k.describe(c.State), JoinNames(users), outcome, cmp.Or(k.Deletion.Remedy, remedy)))
 }
 
-const createFirst = "Unless it is set already, add this to the resource, so that its users move to the new one first:\n  lifecycle { create_before_destroy = true }"
+const createFirst = "Add this to the resource if it is missing, so that dependent resources switch to the replacement first:\n  " +
+	"lifecycle { create_before_destroy = true }"
 
 // mayDelete checks right before the request that the object may be deleted, and adds an error if
 // not.

@@ -135,7 +135,7 @@ func (r *Resource) isSupported(ctx context.Context, change *Change) bool {
 	if r.Kind.Versions.Until > 0 {
 		have = fmt.Sprintf("Proxmox VE %d or earlier", r.Kind.Versions.Until)
 	}
-	change.Diags.AddError("This version of Proxmox VE has no "+r.Kind.plural(), fmt.Sprintf("They need %s, and this is %s. %s", have, version, r.Kind.Versions.Instead))
+	change.Diags.AddError("This version of Proxmox VE has no "+r.Kind.plural(), fmt.Sprintf("This resource needs %s, and the cluster runs %s. %s", have, version, r.Kind.Versions.Instead))
 	return false
 }
 
@@ -169,8 +169,9 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 	}
 	if there {
 		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), "An existing "+r.Kind.Noun+" is planned to be created again",
-			"A resource manages the "+r.Kind.describe(change.Plan)+" already. If it is this one and is tainted, the object is destroyed first; `terraform untaint` keeps it. "+
-				"If the resource has only changed its address, add a moved block, and nothing is recreated.")
+			"The "+r.Kind.describe(change.Plan)+" is already in the Terraform state. If this resource is tainted, "+
+				"the object is destroyed and recreated; `terraform untaint` prevents that. If you renamed or moved the "+
+				"resource, add a moved block, and nothing is recreated.")
 		r.checkForcedReplacement(ctx, change)
 	}
 	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)

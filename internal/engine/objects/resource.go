@@ -128,7 +128,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		explain.AddError(&resp.Diagnostics, "read "+r.Kind.describe(state), err)
 	case !there && r.Kind.mayBeHidden(ctx, client, state):
 		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.describe(state)+" still exists: the token lacks privileges",
-			"Proxmox VE hides it from a token without the privileges to manage it. Grant them again. The last known state is kept.")
+			"Proxmox VE does not list this object for a token that lacks the privileges to manage it. Grant the token these privileges "+
+				"again. The last known state is kept.")
 	case !there:
 		resp.State.RemoveResource(ctx)
 	default:

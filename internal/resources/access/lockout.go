@@ -119,7 +119,8 @@ func rejectLockout(ctx context.Context, c *objects.Change, at, privilege string,
 }
 
 func addLockout(c *objects.Change, why string) {
-	c.Diags.AddError("This change of access control would lock the provider out", why+" Grant it other permissions in a separate apply first, or apply this change with other credentials.")
+	c.Diags.AddError("This change of access control would lock the provider out", why+" First grant the provider's user or token other permissions "+
+		"in a separate apply, or apply this change with other credentials.")
 }
 
 // cannotLogIn reports whether a user or token is planned to be disabled or expired.

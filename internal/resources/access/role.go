@@ -73,7 +73,7 @@ func checkRole(ctx context.Context, c *objects.Change) {
 	unknown := slices.DeleteFunc(wanted, func(each string) bool { return each == "" || slices.Contains(known["Administrator"], each) })
 	if err == nil && len(unknown) > 0 {
 		c.Diags.AddAttributeError(path.Root("privileges"), "Invalid role: this version of Proxmox VE does not know all of its privileges",
-			fmt.Sprintf("It has no %s. These privileges exist: %s.", strings.Join(unknown, ", "), strings.Join(known["Administrator"], ", ")))
+			fmt.Sprintf("Unknown privileges: %s. Valid privileges: %s.", strings.Join(unknown, ", "), strings.Join(known["Administrator"], ", ")))
 	}
 }
 

@@ -32,7 +32,7 @@ var user = objects.Kind{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: userID,
-			Doc:  "The user's name with its realm, such as `ann@pve`: at most 64 characters, any but whitespace, `:` and `/`.",
+			Doc:  "The user's name with its realm, such as `ann@pve`. At most 64 characters, without whitespace, `:` or `/`.",
 		},
 		{
 			Name: "password_wo", Key: "password", Place: settings.Whole{}, Source: settings.Secret,
@@ -80,8 +80,8 @@ var (
 func rejectRootDeletion(_ context.Context, c *objects.Change) {
 	if c.State.Text("user_id") == "root@pam" {
 		c.Diags.AddError("Cannot delete user root@pam: it would lose its second factors and API tokens",
-			"Proxmox VE would add root again, enabled and protected by its password alone. Nothing was deleted.\n\n"+
-				"To stop managing it, use a removed block with lifecycle { destroy = false }, or: terraform state rm <address>")
+			"Proxmox VE would recreate root@pam, enabled and protected only by its password. Nothing was deleted.\n\nTo stop "+
+				"managing it, use a removed block with lifecycle { destroy = false }, or: terraform state rm <address>")
 	}
 }
 
@@ -108,7 +108,8 @@ func checkUser(ctx context.Context, c *objects.Change) {
 	id := c.Plan.Text("user_id")
 	if strings.ContainsAny(id, ",;") && !rows.IsEmptySet(c.Plan.Values["groups"]) {
 		c.Diags.AddAttributeError(path.Root("groups"), "A user with a comma or a semicolon in its id cannot be in a group",
-			"Proxmox VE separates the members of a group by these characters, and would add other users. Remove groups, or choose another user_id.")
+			"Proxmox VE separates the members of a group by these characters, so it would add the wrong users. Remove the groups "+
+				"attribute, or choose another user_id.")
 	}
 	isLocal := id == "" || strings.HasSuffix(id, "@pve") || strings.HasSuffix(id, "@pam")
 	if !c.State.Exists() && !isLocal && !settings.IsNull(c.Config.Values["password_wo"]) {
@@ -138,8 +139,8 @@ func checkPassword(c *objects.Change) {
 		c.Diags.AddAttributeWarning(path.Root("password_wo"), "password_wo is not sent: the password of the existing user stays as it is", why+"The provider assumes that "+was+" already has the configured password.")
 		return
 	}
-	c.Diags.AddAttributeError(path.Root("password_wo_version"), "The password of "+was+" cannot be changed by this provider", why+
-		fmt.Sprintf("Set it on a node (pveum passwd %s) and revert password_wo_version, or let the provider log in as root@pam with a password.", was))
+	c.Diags.AddAttributeError(path.Root("password_wo_version"), "The password of "+was+" cannot be changed with the provider's credentials", why+
+		fmt.Sprintf("Set the password on a node (pveum passwd %s) and revert password_wo_version, or let the provider log in as root@pam with a password.", was))
 }
 
 // changePassword sets the password of an existing user, which has its own request.

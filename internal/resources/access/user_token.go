@@ -37,7 +37,8 @@ var userToken = objects.Kind{
 		},
 		{
 			Name: "privilege_separation", Key: "privsep", Place: settings.Whole{}, Absent: types.BoolValue(true), Form: settings.Boolean{},
-			Doc: "Whether the token has only the permissions that `proxmox_acl` grants to it and that its user has too. If `false`, it has all of its user's.",
+			Doc: "Whether the token is limited to the permissions that `proxmox_acl` grants to the token itself. It never has more than " +
+				"its user. If `false`, the token has all permissions of its user.",
 		},
 		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: timestamp, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the token is for."},
@@ -85,14 +86,16 @@ func checkToken(ctx context.Context, c *objects.Change) {
 	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil {
 		c.Diags.AddAttributeError(path.Root("secret_file"), "The directory of secret_file does not exist", err.Error()+". Create it first.")
 	} else if file != "" && file != c.State.Text("secret_file") && !mayOverwrite(file) {
-		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file is an unrelated file", file+" does not contain a token secret, and is not overwritten. Choose another name, or remove it.")
+		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file would overwrite an unrelated file", file+" does not contain a token secret, and is not overwritten. "+
+			"Set secret_file to another path, or delete the file.")
 	}
 	if !c.State.Exists() || c.Deletes {
 		return
 	}
 	if comment := c.Plan.Values["comment"]; userText.Print(c.State.Values["comment"]) != "" && !comment.IsUnknown() && userText.Print(comment) == "" {
 		if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 1) {
-			c.Diags.AddAttributeError(path.Root("comment"), "The comment of a token cannot be emptied", fmt.Sprintf("Proxmox VE supports that from 9.1 on, and this is %s. Set another comment instead.", version))
+			c.Diags.AddAttributeError(path.Root("comment"), "The comment of a token cannot be emptied", fmt.Sprintf("Removing a token's comment needs Proxmox VE 9.1 or later, "+
+				"and the cluster runs %s. Set another comment instead.", version))
 		}
 	}
 	_, me := c.Client.Caller()

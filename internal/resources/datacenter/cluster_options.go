@@ -32,14 +32,15 @@ var clusterOptions = objects.Kind{
 		Arrange: func(_, planned, _ map[string]attr.Value) { planned["id"] = clusterID },
 		Settings: []settings.Setting{
 			{Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Reported, Absent: clusterID, Form: settings.Text{}, Doc: "Always `cluster`."},
-			option("console", settings.Choice("vv", "html5", "xtermjs"), "The console that opens by default."),
+			option("console", settings.Choice("vv", "html5", "xtermjs"), "The default console viewer: `vv` (SPICE), `html5` (noVNC) or `xtermjs`."),
 			option("description", rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), "The notes of the cluster."),
 			option("email_from", rows.Formatted(settings.OneLine|settings.ASCII, rows.MailAddress), "The sender address of emails from Proxmox VE."),
 			option("http_proxy", rows.Formatted(settings.OneLine|settings.Bytes, settings.Matching(`http://.*`, "a URL that begins with http://")), "The HTTP proxy for downloads of updates and images, such as `http://proxy.example.com:3128`."),
 			option("keyboard", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard layout of VM consoles, such as `de` or `en-us`."),
 			option("language", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2,3}(_[A-Z]{2})?`, `a language such as "de" or "pt_BR"`)), "The language of the web interface."),
 			option("mac_prefix", settings.Text{Stored: settings.NotEmpty, Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "The prefix of generated MAC addresses. Defaults to `BC:24:11`."),
-			option("max_workers", settings.Integer{Least: 1}, "How many guests a bulk action on a node, such as migrating or stopping all, handles at once."),
+			option("max_workers", settings.Integer{Least: 1}, "The maximum number of guests that a bulk action on a node, such as Bulk "+
+				"Migrate or Bulk Shutdown, handles in parallel."),
 			{
 				Name: "registered_tags", Key: "registered-tags", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
 				Doc: "Tags that only users with `Sys.Modify` on `/` can set on guests.",
@@ -53,20 +54,22 @@ var clusterOptions = objects.Kind{
 				property("next-id", "upper", settings.Integer{Least: validators.MinVMID}, "The upper limit, exclusive. Defaults to `1000000`."),
 			}},
 			{Name: "ha", Doc: "Settings of the HA manager.", Settings: []settings.Setting{
-				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What happens to HA-managed guests when their node shuts down. Defaults to `conditional`."),
+				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What happens to HA-managed guests when their node shuts "+
+					"down: `freeze`, `failover`, `migrate` or `conditional`. Defaults to `conditional`."),
 			}},
-			{Name: "crs", Doc: "How the HA manager chooses nodes.", Settings: []settings.Setting{
+			{Name: "crs", Doc: "Cluster resource scheduling (CRS): how the HA manager chooses nodes for guests.", Settings: []settings.Setting{
 				property("crs", "ha", settings.Choice("basic", "static", "dynamic"), "The scheduler: `basic` balances the number of guests, `static` their configured CPU and memory, and `dynamic` (Proxmox VE 9 or later) their actual usage. Defaults to `basic`."),
-				property("crs", "ha-rebalance-on-start", settings.Boolean{}, "Whether to choose the best node again whenever a guest starts."),
+				property("crs", "ha-rebalance-on-start", settings.Boolean{}, "Whether the HA manager chooses the best node again whenever "+
+					"an HA-managed guest starts."),
 			}},
 			{Name: "bandwidth_kib", Doc: "Bandwidth limits in KiB/s.", Settings: []settings.Setting{
-				property("bwlimit", "default", settings.Number{}, "The limit for operations without one of their own."), property("bwlimit", "clone", settings.Number{}, "The limit for cloning disks."),
+				property("bwlimit", "default", settings.Number{}, "The limit for operations that have no specific limit."), property("bwlimit", "clone", settings.Number{}, "The limit for cloning disks."),
 				property("bwlimit", "migration", settings.Number{}, "The limit for migrations."), property("bwlimit", "move", settings.Number{}, "The limit for moving disks to another storage."),
 				property("bwlimit", "restore", settings.Number{}, "The limit for restoring backups."),
 			}},
 			{Name: "tag_style", Doc: "How tags are shown.", Settings: []settings.Setting{
-				property("tag-style", "shape", settings.Choice("full", "circle", "dense", "none"), "The shape of tags in the resource tree."),
-				property("tag-style", "ordering", settings.Choice("config", "alphabetical"), "The order of tags: as in the guest's `config`, or `alphabetical`."),
+				property("tag-style", "shape", settings.Choice("full", "circle", "dense", "none"), "The shape of tags in the resource tree: `full`, `circle`, `dense` or `none`."),
+				property("tag-style", "ordering", settings.Choice("config", "alphabetical"), "The order of tags: `config` (as in the guest's configuration) or `alphabetical`."),
 				property("tag-style", "case-sensitive", settings.Boolean{}, "Whether tags are case-sensitive."),
 				property("tag-style", "color-map", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, tagColors)}, "Tag colours, each as tag, background colour and optional text colour: `prod:ff0000:ffffff`."),
 			}},
@@ -77,7 +80,8 @@ var clusterOptions = objects.Kind{
 			{Name: "webauthn", Doc: "Settings of WebAuthn two-factor authentication.", Settings: []settings.Setting{
 				property("webauthn", "rp", rows.Formatted(settings.OneLine|settings.Latin1), "The display name of the relying party."),
 				property("webauthn", "origin", rows.Formatted(settings.OneLine|settings.Latin1), "The origin: the URL of the web interface that users open."),
-				property("webauthn", "id", rows.Formatted(settings.OneLine|settings.Latin1), "The relying party id: the domain of that URL. Changing it invalidates all registered keys."),
+				property("webauthn", "id", rows.Formatted(settings.OneLine|settings.Latin1), "The relying party id: the domain name in `origin`. Changing "+
+					"it invalidates all registered WebAuthn keys."),
 				property("webauthn", "allow-subdomains", settings.Boolean{}, "Whether the origin can be a subdomain. Defaults to `true`."),
 			}},
 		},

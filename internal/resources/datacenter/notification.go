@@ -23,8 +23,9 @@ import (
 
 var notificationTarget = objects.Kind{
 	Name: "notification_target", Noun: "notification target", ID: "{name}",
-	Doc: "Manages a notification target, to which Proxmox VE sends notifications.\n\nConfigure exactly one of `gotify`, `sendmail`, `smtp` and `webhook`. A `proxmox_notification_matcher` selects what is sent to it. " +
-		"Targets and matchers share one namespace.",
+	Doc: "Manages a notification target, to which Proxmox VE sends notifications.\n\nConfigure exactly one of `gotify`, `sendmail`, " +
+		"`smtp` and `webhook`. A `proxmox_notification_matcher` selects which notifications the target receives. A target " +
+		"cannot have the same name as a matcher.",
 	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
 	Lookup: objects.ItemAlways, Updates: objects.WithDigest,
 	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
@@ -65,8 +66,8 @@ var webhookSettings = []settings.Setting{
 			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$"), `must be the name of an HTTP header, such as "Content-Type"`)),
 			mapvalidator.ValueStringsAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
 		}},
-		Doc: "HTTP headers, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into `secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. " +
-			"Headers that were set outside Terraform are left alone until this is configured.",
+		Doc: "HTTP headers, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into " +
+			"`secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. If omitted, headers that were set outside Terraform are left alone.",
 	},
 	{
 		Name: "secrets_wo", Key: "secret", Source: settings.Secret, Repeated: true,
@@ -90,7 +91,7 @@ func notificationSettings() []settings.Setting {
 			Form: settings.Text{Formats: []settings.Format{settings.AtMost(maxNotificationName)}, Validators: []validator.String{validators.ConfigName()}},
 		},
 		notificationText("comment", "comment", "A comment: one line of at most 128 characters.", settings.AtMost(maxNotificationComment)),
-		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Set to `false` to disable it without deleting it."},
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the target or matcher is enabled."},
 	}
 }
 
@@ -176,7 +177,7 @@ func repeatDelete(params url.Values) {
 func checkTarget(_ context.Context, c *objects.Change) {
 	for _, kind := range []string{"sendmail", "smtp"} {
 		if mail := settings.Fields(c.Plan.Values[kind]); mail != nil && rows.IsEmptySet(mail["to"]) && rows.IsEmptySet(mail["to_users"]) {
-			c.Diags.AddAttributeError(path.Root(kind), "Missing recipient of the notification target", "Set to, to_users or both: Proxmox VE needs at least one recipient.")
+			c.Diags.AddAttributeError(path.Root(kind), "Missing recipient of the notification target", "Set `to`, `to_users` or both: Proxmox VE needs at least one recipient.")
 		}
 	}
 	gotify := settings.Fields(c.Config.Values["gotify"])

@@ -35,7 +35,8 @@ var notificationMatcher = objects.Kind{
 		stringSet("match_calendars", "match-calendar", "Time windows, such as `mon..fri 8-17`. Each is a separate condition.",
 			settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
 		settings.Setting{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
-		settings.Setting{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the notifications that do not match are sent instead. Defaults to `false`."},
+		settings.Setting{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to invert the match, so that only notifications " +
+			"that do not match are sent. Defaults to `false`."},
 	)},
 }
 
@@ -88,15 +89,15 @@ func checkMatcher(_ context.Context, c *objects.Change) {
 	const summary = "All conditions of a notification matcher have to match"
 	if len(c.Plan.List("match_calendars")) > 1 {
 		c.Diags.AddAttributeWarning(path.Root("match_calendars"), summary,
-			"A notification matches only at a time that is in every element of match_calendars. For alternatives set mode = \"any\", or "+
-				"use one matcher for each.")
+			"A notification matches only if its time is within every window of match_calendars. To match any of the windows, set mode = "+
+				"\"any\", or use one matcher for each window.")
 	}
 	exact := map[string]bool{}
 	for _, condition := range c.Plan.List("match_fields") {
 		field, _, _ := strings.Cut(condition, "=")
 		if exact[field] {
 			c.Diags.AddAttributeWarning(path.Root("match_fields"), summary,
-				"Two elements test "+field+", but a field has only one value. For alternatives list them in one element: \""+field+"=a,b\".")
+				"Two elements of match_fields test "+field+", but a field has only one value. To match any of several values, list them in one element: \""+field+"=a,b\".")
 		}
 		exact[field] = strings.HasPrefix(field, "exact:")
 	}

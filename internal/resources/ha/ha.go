@@ -25,8 +25,9 @@ import (
 
 var haRule = objects.Kind{
 	Name: "ha_rule", Noun: "HA rule", ID: "{name}",
-	Doc: "Manages an HA rule, which sets the `nodes` that guests run on, or by `affinity` whether they run together.\n\nIt needs Proxmox VE 9 or later. " +
-		"The guests must be HA-managed: see `ha` of `proxmox_vm` and `proxmox_container`. Proxmox VE rejects rules that contradict each other.",
+	Doc: "Manages an HA rule, which sets either the nodes that guests run on (`nodes`) or whether guests run together or apart " +
+		"(`affinity`).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
+		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.",
 	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
 	Decode:   decodeRule, Encode: encodeRule, Check: checkRule, Guests: objects.GuestsIn("guests"),
@@ -36,11 +37,12 @@ var haRule = objects.Kind{
 			Name: "guests", Key: "resources", Place: settings.Whole{}, Shrinks: true, Source: settings.Required,
 			Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "The VMIDs of the guests that the rule applies to.",
 		},
-		haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` they run on `pve1`, and on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. " +
-			"A guest can be in only one node rule. If it is also in an affinity rule, all nodes must have the same priority."),
+		haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` the guests run on `pve1`, and " +
+			"on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. A guest can be in only one rule " +
+			"with `nodes`. If the guest is also in a rule with `affinity`, all nodes must have the same priority."),
 		{
 			Name: "strict", Key: "strict", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the guests are stopped if none of these nodes is available, instead of running on another.",
+			Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",
 		},
 		{
 			Name: "affinity", Key: "affinity", Place: settings.Whole{},
@@ -64,7 +66,7 @@ var haGroup = objects.Kind{
 		haNodes("The nodes with their priorities. Guests run on the available nodes with the highest priority."),
 		{
 			Name: "restricted", Key: "restricted", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the guests are stopped if none of these nodes is available, instead of running on another.",
+			Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",
 		},
 		{
 			Name: "failback", Key: "nofailback", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),

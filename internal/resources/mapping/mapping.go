@@ -22,9 +22,11 @@ const pciMappingsPath = "/cluster/mapping/pci"
 var (
 	pciMapping = objects.Kind{
 		Name: "pci_mapping", Noun: "PCI mapping", ID: "{name}",
-		Doc: "Manages a PCI resource mapping, which gives PCI devices on several nodes one name for passthrough.\n\nA VM refers to it with `pci = { hostpci0 = { mapping = … } }`, and gets a free device on its node. " +
-			"Proxmox VE starts a VM only if `id`, `subsystem_id`, `iommu_group` and `mediated` are exactly as the device has them: `pvesh get /nodes/<node>/hardware/pci` shows them. " +
-			"With `Sys.Audit` on `/` the plan compares them and names the right values. Each apply and refresh reports the mismatches that the nodes find.",
+		Doc: "Manages a PCI resource mapping, which gives PCI devices on several nodes one name for passthrough.\n\nA VM refers to it " +
+			"with `pci = { hostpci0 = { mapping = … } }`, and gets a free device on its node. Proxmox VE starts a VM only " +
+			"if `id`, `subsystem_id`, `iommu_group` and `mediated` match the device exactly; `pvesh get " +
+			"/nodes/<node>/hardware/pci` shows the values. If the token has `Sys.Audit` on `/`, the plan checks these " +
+			"attributes and reports the correct values. Each apply and refresh reports the mismatches that the nodes find.",
 		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", Updates: objects.WithDigest,
 		Decode: decodeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
 		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
@@ -33,8 +35,8 @@ var (
 			deviceID("id", "id", true, "The vendor and device id, as `lspci -n` shows them: `10de:2204`."),
 			deviceID("subsystem_id", "subsystem-id", false, "The subsystem's vendor and device id, as `lspci -nv` shows them. Required "+
 				"if the device has them, as nearly all do."),
-			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "The device's IOMMU group. Required if it is in one, which " +
-				"every device that can be passed through is."},
+			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "The device's IOMMU group. Required if the device is in a " +
+				"group, as every device that can be passed through is."},
 		), settings.Setting{
 			Name: "mediated", Key: "mdev", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether the devices are split into mediated devices (mdev). Must be `true` if they support that, and `false` " +

@@ -72,7 +72,8 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	after := m.nodes(c.Plan)
 	for i, node := range after {
 		if m.onePerNode && i > 0 && node != "" && node == after[i-1] {
-			c.Diags.AddAttributeError(path.Root(m.attribute), "A mapping has two entries for one node", fmt.Sprintf("A %s can have only one entry for node %s. Create a separate mapping for each.", m.noun, node))
+			c.Diags.AddAttributeError(path.Root(m.attribute), "A mapping has two entries for one node", fmt.Sprintf("A %s can have only one entry for node %s. Move the other "+
+				"entry to a separate mapping.", m.noun, node))
 		}
 	}
 	dropped := slices.DeleteFunc(m.nodes(c.State), func(node string) bool { return slices.Contains(after, node) })
@@ -105,7 +106,7 @@ func checkPCIMapping(ctx context.Context, c *objects.Change) {
 		at := slices.IndexFunc(devices, func(device proxmox.Object) bool { return device["id"] == address || device["id"] == address+".0" })
 		if at < 0 {
 			c.Diags.AddAttributeWarning(path.Root("devices"), "A PCI mapping names a device that does not exist",
-				fmt.Sprintf("Node %s has no device %s, so no VM starts with it there. `lspci -Dn` on the node lists the addresses.", node, address))
+				fmt.Sprintf("Node %s has no device %s, so VMs that use this entry cannot start on that node. `lspci -Dn` on the node lists the addresses.", node, address))
 			continue
 		}
 		if fixes := pciFixes(entry, mediated, devices[at]); len(fixes) > 0 {
@@ -157,7 +158,7 @@ func verifyPCIMapping(ctx context.Context, c *objects.Change) {
 			continue
 		}
 		for _, check := range proxmox.NestedObjects(all[at]["checks"]) {
-			c.Diags.AddWarning("No VM can start with a PCI mapping", fmt.Sprintf("Node %[1]s reports this for mapping %[2]s: %[3]s\n\nSet id, "+
+			c.Diags.AddWarning("A PCI mapping has a problem that keeps VMs from starting", fmt.Sprintf("Node %[1]s reports this for mapping %[2]s: %[3]s\n\nSet id, "+
 				"subsystem_id, iommu_group and mediated to what `pvesh get /nodes/%[1]s/hardware/pci` shows for the device.", node, name, strings.TrimSpace(check["message"])))
 		}
 	}

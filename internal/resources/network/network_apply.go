@@ -131,8 +131,9 @@ func (w *interfaceChange) checkPendingChanges() error {
 	}
 	for _, change := range changes {
 		if slices.ContainsFunc(change.owners, func(owner string) bool { return !ours[owner] }) {
-			return fmt.Errorf("node %s has pending network changes by others, or that cannot be attributed to %s, and they would be applied too. Nothing was changed. "+
-				"Apply or revert them in the web interface, under System > Network of the node, or set apply_waiting = true. They are:\n%s", w.names["node"], name, w.before.PendingDiff)
+			return fmt.Errorf("node %s has pending network changes that someone else made or that cannot be attributed to %s, and they "+
+				"would be applied too. Nothing was changed. Apply or revert them in the web interface, under System > "+
+				"Network of the node, or set apply_waiting = true. The pending changes are:\n%s", w.names["node"], name, w.before.PendingDiff)
 		}
 	}
 	return nil
@@ -199,7 +200,8 @@ func (w *interfaceChange) apply(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revertTimeout)
 	defer cancel()
 	if backErr := w.revert(ctx); backErr != nil {
-		return fmt.Errorf("%w\n\nReverting the change failed too: %w. It is still in the configuration of node %s: check System > Network there before anything else is applied",
+		return fmt.Errorf("%w\n\nReverting the change failed too: %w. The change is still in the configuration of node %s: check System > "+
+			"Network of that node before you apply anything else",
 			err, backErr, w.names["node"])
 	}
 	return fmt.Errorf("%w\n\nThe change of %s was reverted", err, w.names["iface"])

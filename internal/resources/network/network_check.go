@@ -78,7 +78,7 @@ func checkInterfaceName(c *objects.Change) {
 	for key, value := range implied {
 		if text := strings.Trim(vlan[key].String(), `"`); text != value {
 			c.Diags.AddAttributeError(path.Root("vlan").AtName(key), "The VLAN's settings contradict its name",
-				fmt.Sprintf("The name %s implies %s, and not %s.", name, strings.Join(slices.Sorted(maps.Values(implied)), " and "), text))
+				fmt.Sprintf("The name %s implies %s, but this attribute is %s. Change the name or the attribute.", name, strings.Join(slices.Sorted(maps.Values(implied)), " and "), text))
 		}
 	}
 }
@@ -109,14 +109,14 @@ func checkBond(c *objects.Change) {
 	}
 	mode, primary, slaves := settings.TextOf(bond["mode"]), settings.TextOf(bond["primary"]), settings.ItemsOf(bond["slaves"])
 	if settings.IsKnown(bond["hash_policy"]) && mode != "balance-xor" && mode != "802.3ad" {
-		c.Diags.AddAttributeError(at.AtName("hash_policy"), "The bond's mode has no hash policy", "Remove hash_policy, or use the mode balance-xor or 802.3ad.")
+		c.Diags.AddAttributeError(at.AtName("hash_policy"), "The bond's mode does not support hash_policy", "Remove hash_policy, or use the mode balance-xor or 802.3ad.")
 	}
 	switch {
 	case primary == "":
 	case mode != "active-backup":
-		c.Diags.AddAttributeError(at.AtName("primary"), "The bond's mode has no primary interface", "Remove primary, or use the mode active-backup.")
+		c.Diags.AddAttributeError(at.AtName("primary"), "The bond's mode does not support a primary interface", "Remove primary, or use the mode active-backup.")
 	case len(slaves) > 0 && !slices.Contains(slaves, "") && !slices.Contains(settings.BlankList.Items(bond["slaves"]), primary):
-		c.Diags.AddAttributeError(at.AtName("primary"), "The primary interface is not in the bond", "Add "+primary+" to slaves, or choose one of them.")
+		c.Diags.AddAttributeError(at.AtName("primary"), "The primary interface is not in the bond", "Add "+primary+" to slaves, or set primary to one of the slaves.")
 	}
 }
 
@@ -132,7 +132,7 @@ func checkOVSPort(c *objects.Change) {
 	for kind, own := range ovsOwnOptions {
 		port := settings.Fields(c.Plan.Values[kind])
 		if port != nil && settings.IsFalse(c.Plan.Values["autostart"]) {
-			c.Diags.AddAttributeError(path.Root("autostart"), "Invalid autostart: an Open vSwitch port starts with its bridge", "Proxmox VE ignores autostart = false for an "+kind+". Remove it.")
+			c.Diags.AddAttributeError(path.Root("autostart"), "Invalid autostart: an Open vSwitch port starts with its bridge", "Proxmox VE ignores autostart = false for an "+kind+". Remove autostart.")
 		}
 		seen := map[string]bool{}
 		for word := range strings.FieldsSeq(settings.TextOf(port["options"])) {
@@ -158,7 +158,7 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 	for _, port := range settings.ItemsOf(settings.Fields(c.Plan.Values["ovs_bridge"])["ports"]) {
 		if isOVSBondOrPort(network.Interface(port)) {
 			c.Diags.AddAttributeError(path.Root("ovs_bridge").AtName("ports"), "Invalid bridge port: not a physical port",
-				port+" is an ovs_bond or an ovs_port, which names its bridge itself. Remove it from ports.")
+				port+" is an ovs_bond or an ovs_port, which joins a bridge through its own bridge attribute. Remove it from ports.")
 		}
 	}
 	for group, key := range map[string]string{"ipv4": "gateway", "ipv6": "gateway6"} {
@@ -168,8 +168,8 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 		for _, other := range network.Interfaces {
 			if name := other["iface"]; other[key] != "" && name != c.Plan.Text("name") && name != c.State.Text("name") {
 				c.Diags.AddAttributeWarning(path.Root(group).AtName("gateway"), "The node has a default gateway already",
-					name+" has one, and Proxmox VE rejects a second. Omit this gateway, or remove the other first (depends_on orders "+
-						"the two within one run).")
+					name+" has a default gateway, and Proxmox VE rejects a second. Omit this gateway, or remove the other first (to do "+
+						"both in one run, add depends_on for the other interface).")
 			}
 		}
 	}
@@ -213,11 +213,12 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	})
 	explain.AddWarning(c.Diags, "check which SDN zones use "+bridge, err)
 	if len(zones) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. Their VNets stop working on this node. Move them to another bridge first.", bridge, objects.JoinNames(zones)))
+		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. The VNets of these zones stop working on this node. Move the "+
+			"zones to another bridge first.", bridge, objects.JoinNames(zones)))
 	}
 	network, _ := c.Client.View.NetworkConfig(ctx, node) // Cached by the refresh.
 	if joined := joinedPorts(network, name); len(joined) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("The %s has the bonds and ports %s. Proxmox VE erases their settings and addresses with it. "+
-			"Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.JoinNames(joined)))
+		c.Diags.AddWarning(summary, fmt.Sprintf("The %s has these bonds and ports: %s. Proxmox VE erases their settings and addresses "+
+			"when it deletes the bridge. Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.JoinNames(joined)))
 	}
 }

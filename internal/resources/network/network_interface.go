@@ -59,7 +59,8 @@ var networkInterface = objects.Kind{
 			},
 			{
 				Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
-				Doc: "Whether pending changes by others on the node are applied together with this interface's. Otherwise they block any change of it.",
+				Doc: "Whether to also apply pending network changes that someone else made on the node. Otherwise such changes block " +
+					"every change to this interface.",
 			},
 			{
 				Name: "applied", Key: "applied", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Boolean{},
@@ -90,11 +91,12 @@ var networkInterface = objects.Kind{
 					{
 						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("balance-rr"),
 						Form: settings.Choice("balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"),
-						Doc:  "The bonding mode.",
+						Doc: "The bonding mode: `balance-rr`, `active-backup`, `balance-xor`, `broadcast`, `802.3ad` (LACP), " +
+							"`balance-tlb` or `balance-alb`.",
 					},
 					{
 						Name: "hash_policy", Key: "bond_xmit_hash_policy", Place: settings.Whole{}, Form: settings.Choice("layer2", "layer2+3", "layer3+4"),
-						Doc: "The transmit hash policy, for the modes `balance-xor` and `802.3ad`.",
+						Doc: "The transmit hash policy: `layer2`, `layer2+3` or `layer3+4`. Only for the modes `balance-xor` and `802.3ad`.",
 					},
 					{
 						Name: "primary", Key: "bond-primary", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine, Formats: otherInterface.Formats},
@@ -111,7 +113,7 @@ var networkInterface = objects.Kind{
 					},
 					{
 						Name: "id", Key: "vlan-id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Integer{Least: 1, Most: 4094},
-						Doc: "The VLAN id. It must match the one in a name such as `eno1.20` or `vlan20`.",
+						Doc: "The VLAN id. If the interface's name contains an id, as in `eno1.20` or `vlan20`, the two must match.",
 					},
 				},
 			},
@@ -134,7 +136,7 @@ var networkInterface = objects.Kind{
 					{
 						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("active-backup"),
 						Form: settings.Choice("active-backup", "balance-slb", "lacp-balance-slb", "lacp-balance-tcp"),
-						Doc:  "The bonding mode.",
+						Doc:  "The bonding mode: `active-backup`, `balance-slb`, `lacp-balance-slb` or `lacp-balance-tcp`.",
 					},
 					ovsTag, ovsOptions,
 				},
@@ -152,7 +154,7 @@ var interfaceName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{1,14}(\.\d{1,4})?$
 var (
 	ovsBridge = settings.Setting{
 		Name: "bridge", Key: "ovs_bridge", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
-		Doc: "The Open vSwitch bridge that it belongs to.",
+		Doc: "The Open vSwitch bridge that this interface belongs to.",
 	}
 	ovsTag = settings.Setting{Name: "vlan", Key: "ovs_tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The VLAN tag."}
 	// ovsOptions are the options of a port or bond, which PVE returns in any order.

@@ -74,7 +74,8 @@ type vitalLink struct {
 }
 
 func (l vitalLink) refuse(c *objects.Change, node, lead string) {
-	summary, remedy := "This network change may cut the provider off from node "+node, "Make the change where you have other access to the node, such as at its console. If something else keeps it reachable"
+	summary, remedy := "This network change may cut the provider off from node "+node, "Make the change outside Terraform, for example at the "+
+		"node's console. If the node stays reachable in another way"
 	if l.corosync {
 		summary = "This network change may cut node " + node + " off from its cluster"
 		remedy = "A node without a corosync link loses quorum, and with HA active it resets itself with all its guests. " +

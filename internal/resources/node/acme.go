@@ -39,14 +39,15 @@ var acmeAccount = objects.Kind{
 		},
 		{
 			Name: "directory", Key: "directory", Place: settings.Whole{}, Fixed: true, Form: acmeURL, Absent: types.StringValue("https://acme-v02.api.letsencrypt.org/directory"),
-			Doc: "The URL of the authority's directory. Defaults to that of Let's Encrypt.",
+			Doc: "The ACME directory URL of the certificate authority. Defaults to that of Let's Encrypt.",
 		},
 		{
 			Name: "terms_of_service", Key: "tos_url", Place: settings.Whole{}, Kept: true, Form: acmeURL,
 			Doc: "The URL of the authority's terms of service, if it has any. Setting it accepts them. It is sent only at creation; a " +
 				"later change has no effect on the account.",
 		},
-		{Name: "eab_kid_wo", Key: "eab-kid", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The key id for external account binding (EAB), which links the account to an existing one at the authority. Write-only."},
+		{Name: "eab_kid_wo", Key: "eab-kid", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The key id for external account binding (EAB), which links " +
+			"the ACME account to an account that you already have at the certificate authority. Write-only."},
 		{Name: "eab_hmac_key_wo", Key: "eab-hmac-key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The HMAC key for external account binding. Write-only."},
 	}},
 }

@@ -30,10 +30,11 @@ import (
 
 var certificate = objects.Kind{
 	Name: "certificate", Noun: "certificate of node", ID: "{node}",
-	Doc: "Manages the TLS certificate of a node's web interface and API, either uploaded or ordered by ACME.\n\n" +
-		"Destroying it returns the node to the certificate that the cluster's CA has signed. Each change restarts the node's API. " +
-		"If this node is the provider's endpoint, the provider has to trust the new certificate, and after a destroy the cluster's again: " +
-		"`ca_file` and `ca_pem` replace the system's authorities, and `tls_fingerprint` pins certificates. The plan warns if these settings would reject the next certificate.",
+	Doc: "Manages the TLS certificate of a node's web interface and API, either uploaded or ordered by ACME.\n\nDestroying it " +
+		"returns the node to the certificate that the cluster's CA has signed. Each change restarts the node's API. If this " +
+		"node is the provider's endpoint, the provider has to trust the new certificate, and after a destroy the one signed by " +
+		"the cluster's CA. The provider's `ca_file` and `ca_pem` replace the system's CAs, and its `tls_fingerprint` pins " +
+		"certificates. The plan warns if these settings would reject the next certificate.",
 	List: certificatesPath, Item: certificatesPath, Scopes: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
 	Calls: &objects.Calls{Read: readCertificates, Write: writeCertificate, Delete: deleteCertificate}, Check: checkCertificate, Tasks: []string{"acmenewcert"},
 	Reconcile: reconcileCertificate, Deletion: objects.Deletion{Warn: warnOfFallback},
@@ -78,8 +79,8 @@ var certificate = objects.Kind{
 	},
 }
 
-var certificateWithoutKey = validators.NoPrivateKey("Set only the certificates here, because this attribute is shown in plans and stored in " +
-	"the state. A file that contains both can be used for private_key_wo.")
+var certificateWithoutKey = validators.NoPrivateKey("Set only the certificates here, because this attribute is shown in plans and " +
+	"stored in the state. A file that contains both certificate and key can be used for private_key_wo.")
 
 var certificateDomain = settings.Group{Settings: []settings.Setting{
 	rows.Checked(settings.Setting{
@@ -87,7 +88,8 @@ var certificateDomain = settings.Group{Settings: []settings.Setting{
 		Doc: "The domain. Proxmox VE cannot order wildcard certificates.",
 	}, settings.Matching(`[a-zA-Z0-9][\w-]*(\.[a-zA-Z0-9][\w-]*)+`, "a domain with a dot, in ASCII and without a wildcard")),
 	rows.Checked(rows.Optional("plugin", "plugin", "The `proxmox_acme_plugin` that validates the domain. Defaults to a web server on port 80 of the node."), rows.ConfigName),
-	rows.Checked(rows.Optional("alias", "alias", "An alias domain whose DNS zone receives the challenge record instead."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
+	rows.Checked(rows.Optional("alias", "alias", "An alias domain for the DNS challenge: the challenge record is written to the alias's "+
+		"DNS zone instead of the zone of `domain`."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
 }}
 
 const (

@@ -23,7 +23,8 @@ func servesProvider(ctx context.Context, client *proxmox.Client, node string) bo
 
 func addCertificateLockout(c *objects.Change, node, why, remedy string) {
 	c.Diags.AddWarning("The certificate change may lock the provider out of the node", fmt.Sprintf(
-		"The provider connects to node %s as %s. %s From then on every connection fails, in the rest of this apply too.\n\n%s Or use another node as endpoint while this one's certificate changes.",
+		"The provider connects to node %s as %s. %s Once the certificate changes, every connection fails, including those in the rest "+
+			"of this apply.\n\n%s Or use another node as endpoint while this node's certificate changes.",
 		node, c.Client.EndpointName(), why, remedy))
 }
 
@@ -39,9 +40,9 @@ func warnOfUntrusted(ctx context.Context, c *objects.Change, node, which, chain 
 		return
 	}
 	if err := c.Client.VerifyCertificate(parsed); err != nil && servesProvider(ctx, c.Client, node) {
-		addCertificateLockout(c, node, fmt.Sprintf("Its TLS settings reject %s: %v.", which, err), fmt.Sprintf(
-			"Before the apply, add its CA to ca_file or ca_pem and use one of its names as endpoint, or add %s to tls_fingerprint, "+
-				"which accepts a comma-separated list.", fingerprintOf(chain)))
+		addCertificateLockout(c, node, fmt.Sprintf("The provider's TLS settings reject %s: %v.", which, err), fmt.Sprintf(
+			"Before the apply, add the certificate's CA to ca_file or ca_pem and use a name from the certificate as endpoint, or add %s "+
+				"to tls_fingerprint, which accepts a comma-separated list.", fingerprintOf(chain)))
 	}
 }
 
@@ -66,12 +67,14 @@ func warnOfOrder(ctx context.Context, c *objects.Change) {
 	case trust == proxmox.TrustAny:
 		return
 	case trust == proxmox.TrustFingerprint:
-		why, remedy = "It pins certificates with tls_fingerprint, and each order and renewal changes the fingerprint.", "Remove tls_fingerprint once the node has the certificate, and use one of the domains as endpoint."
+		why, remedy = "The provider pins certificates with tls_fingerprint, and each ACME order and renewal changes the fingerprint.", "Remove tls_fingerprint once the node has the certificate, and use one of the domains as endpoint."
 	case known && ordered.VerifyHostname(c.Client.EndpointName()) != nil:
-		why, remedy = "The certificate will not have that name.", "Use one of the domains as endpoint once the node has the certificate; with ca_file or ca_pem, add the root of the ACME authority there."
+		why, remedy = "The certificate will not have that name.", "Use one of the domains as endpoint once the node has the "+
+			"certificate. If you set ca_file or ca_pem, add the root certificate of the ACME authority to it."
 	case trust == proxmox.TrustCA && !sameAuthority:
-		why, remedy = "It trusts only the authorities of ca_file or ca_pem, which replace those of the system, and the certificate will be signed by the ACME authority.",
-			"Unless its root is among them, add it before the apply."
+		why, remedy = "The provider trusts only the CAs in ca_file or ca_pem, not those of the system, and the certificate will be "+
+			"signed by the ACME authority.",
+			"Before the apply, make sure that ca_file or ca_pem contains the root certificate of the ACME authority."
 	default:
 		return
 	}
@@ -87,7 +90,7 @@ func warnOfFallback(ctx context.Context, c *objects.Change) {
 	files, _ := c.Client.View.List(ctx, certificatesPath, map[string]string{"node": node}, nil) // Cached by the refresh.
 	for _, file := range files {
 		if file["filename"] == "pve-ssl.pem" {
-			warnOfUntrusted(ctx, c, node, "the certificate signed by the cluster's CA, which the node serves once this one is deleted", file["pem"])
+			warnOfUntrusted(ctx, c, node, "the certificate signed by the cluster's CA, which the node serves once the custom certificate is deleted", file["pem"])
 		}
 	}
 }

@@ -90,7 +90,7 @@ var (
 	}
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
-		Doc:  "Manages an SDN VNet, a network in a zone to which guests attach as to a bridge of that name." + pendingNote,
+		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingNote,
 		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest,
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{
@@ -98,7 +98,7 @@ var (
 			rows.Checked(rows.Required("zone", "zone", "The name of the VNet's zone. It cannot change while the VNet has subnets."), sdnReference),
 			{
 				Name: "alias", Key: "alias", Place: settings.Whole{}, Doc: "A descriptive name of at most 256 ASCII characters. Proxmox " +
-					"VE drops an alias with other characters.",
+					"VE drops an alias with non-ASCII characters. Quotes, backticks and `! # $ % & { | } ~` are not allowed.",
 				Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Formats: []settings.Format{
 					settings.Matching(`[(-_a-z \t]{1,256}`, "at most 256 characters, and free of ! \" # $ % & ' ` { | } ~"),
 				}},
@@ -106,7 +106,7 @@ var (
 			{Name: "tag", Key: "tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VLAN tag or VXLAN id. Required in `vlan`, `vxlan` and " +
 				"`evpn` zones, and not allowed in a `simple` zone."},
 			{Name: "vlan_aware", Key: "vlanaware", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests may use their own VLAN tags inside the VNet."},
-			{Name: "isolate_ports", Key: "isolate-ports", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to block traffic between guests on the same node."},
+			{Name: "isolate_ports", Key: "isolate-ports", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to block traffic between this VNet's guests that run on the same node."},
 		}},
 	}
 )

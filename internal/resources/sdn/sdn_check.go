@@ -133,8 +133,9 @@ func changesIPAM(ctx context.Context, c *objects.Change) bool {
 // the same run may destroy them first.
 func warnOfSubnets(c *objects.Change, subnets []string, update, trigger string) {
 	if len(subnets) > 0 {
-		c.Diags.AddWarning("This SDN change fails while subnets exist", fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. Destroy them first, or have this run replace them, "+
-			"with this in each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [%s] }", update, objects.JoinNames(subnets), trigger))
+		c.Diags.AddWarning("This SDN change fails while subnets exist", fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. Destroy "+
+			"the subnets first, or replace them in the same run by adding this to each proxmox_sdn_subnet:\n  lifecycle { "+
+			"replace_triggered_by = [%s] }", update, objects.JoinNames(subnets), trigger))
 	}
 }
 
@@ -166,7 +167,8 @@ var zoneDeletion = objects.Deletion{
 			return
 		}
 		if vnets, _ := vnetsOf(ctx, c.Client, "", c.State.Text("name")); len(vnets) > 0 {
-			c.Diags.AddWarning("Renaming an EVPN zone needs another vrf_vxlan", "Two zones cannot have the same one, so create_before_destroy fails for zone "+c.State.Text("name")+" unless vrf_vxlan changes too.")
+			c.Diags.AddWarning("Renaming an EVPN zone needs another vrf_vxlan", "Two zones cannot have the same vrf_vxlan, so "+
+				"create_before_destroy fails for zone "+c.State.Text("name")+" unless vrf_vxlan changes too.")
 		}
 	},
 }
@@ -182,11 +184,13 @@ var vnetDeletion = objects.Deletion{
 	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
 		return subnetsOf(ctx, c.Client, c.State.Text("name"))
 	},
-	Remedy: "Its subnets must be destroyed first. Terraform does that if they refer to the VNet's resource and its name changes; " +
-		"otherwise give them replace_triggered_by. With create_before_destroy the new subnets would collide with the old ones in the same zone.",
+	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
+		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
+		"collide with the old ones in the same zone.",
 	Warn: func(ctx context.Context, c *objects.Change) {
 		name := c.State.Text("name")
-		inuse.AttachedTo(name).Warn(ctx, c, "Deleting a VNet that guests use", "VNet "+name, "Once the SDN is applied without it, they lose their network and do not start."+inuse.MoveGuestsFirst(c))
+		inuse.AttachedTo(name).Warn(ctx, c, "Deleting a VNet that guests use", "VNet "+name, "Once the deletion is applied to the SDN, these guests lose "+
+			"their network and do not start."+inuse.MoveGuestsFirst(c))
 	},
 }
 
@@ -231,11 +235,11 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	}
 	switch {
 	case kind == "simple" && settings.IsKnown(tag):
-		refuse("tag", "a VNet has no tag. Remove it")
+		refuse("tag", "a VNet cannot have a tag. Remove tag")
 	case (kind == "vlan" || kind == "vxlan" || kind == "evpn") && settings.IsNull(tag):
 		refuse("tag", "a VNet needs a tag. Set one")
 	case (kind == "vlan" || kind == "qinq") && c.Plan.Integer("tag") > maxVLAN:
-		refuse("tag", fmt.Sprintf("the tag is a VLAN of at most %d", maxVLAN))
+		refuse("tag", fmt.Sprintf("the tag is a VLAN id and must be at most %d", maxVLAN))
 	case kind == "evpn" && settings.IsTrue(c.Plan.Values["vlan_aware"]):
 		refuse("vlan_aware", "a VNet cannot be VLAN-aware. Remove vlan_aware")
 	}
@@ -258,7 +262,7 @@ func checkSubnet(ctx context.Context, c *objects.Change) {
 	}
 	aware, _ := inuse.NamesWhere(ctx, c.Client, vnetsPath, "", "vnet", func(vnet proxmox.Object) bool { return vnet["vlanaware"] == "1" }) // PVE checks again.
 	if slices.Contains(aware, name) {
-		c.Diags.AddAttributeError(path.Root("vnet"), "A VLAN-aware VNet cannot have subnets", "Remove vlan_aware from VNet "+name+", or choose another one.")
+		c.Diags.AddAttributeError(path.Root("vnet"), "A VLAN-aware VNet cannot have subnets", "Remove vlan_aware from VNet "+name+", or choose another VNet.")
 	}
 }
 

@@ -30,7 +30,7 @@ var sdnSubnet = objects.Kind{
 		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The subnet in CIDR notation, such as `10.10.0.0/24`."},
 		{
 			Name: "gateway", Key: "gateway", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}},
-			Doc: "The gateway address for guests. In `simple` and `evpn` zones it is assigned to the nodes.",
+			Doc: "The gateway address for guests. In `simple` and `evpn` zones the nodes get this address and act as the gateway.",
 		},
 		{
 			Name: "snat", Key: "snat", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -38,7 +38,7 @@ var sdnSubnet = objects.Kind{
 		},
 		{
 			Name: "dns_zone_prefix", Key: "dnszoneprefix", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{settings.Matching(rows.HostName, "a DNS name")}},
-			Doc: "A prefix for the zone's domain in the DNS names of guests.",
+			Doc: "A subdomain for the DNS names of guests, which become `<hostname>.<prefix>.<dns_zone>`.",
 		},
 		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The DNS server that DHCP announces to guests."},
 		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Repeated: true, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},

@@ -42,16 +42,17 @@ type model struct {
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Applies the cluster's pending SDN changes once, after the resources in `triggers`.\n\nProxmox VE keeps " +
-			"changes of zones, VNets, subnets and controllers pending until then. It applies all pending SDN changes, whoever " +
-			"made them, and reloads the network of every node, including pending interface changes. Any pending SDN change shows " +
-			"as a diff.\n\nIn a destroy, this resource is destroyed before those in `triggers`, so their deletion would stay " +
-			"pending. Make them depend on a second `proxmox_sdn_apply`, which is destroyed last.",
+		MarkdownDescription: "Applies the cluster's pending SDN changes in one step, after the resources in `triggers` are created or " +
+			"updated.\n\nProxmox VE keeps changes of zones, VNets, subnets and controllers pending until they are applied. It " +
+			"applies all pending SDN changes, whoever made them, and reloads the network of every node, including pending " +
+			"interface changes. Any pending SDN change shows as a diff.\n\nIn a destroy, this resource is destroyed before " +
+			"those in `triggers`, so their deletion would stay pending. Make them depend on a second `proxmox_sdn_apply`, " +
+			"which is destroyed last.",
 		Attributes: map[string]schema.Attribute{
 			"triggers": schema.DynamicAttribute{
 				Optional: true, MarkdownDescription: "The resources to wait for; a change of any of them applies the SDN again. For example `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
 			},
-			"applied":  computed.Bool("Whether the SDN has no pending changes."),
+			"applied":  computed.Bool("Whether all SDN changes are applied. `false` if any are pending."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}
@@ -88,7 +89,7 @@ func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.D
 		}
 		if network, err := client.View.NetworkConfig(ctx, node.Node); err == nil && network.PendingDiff != "" {
 			diags.AddWarning("Pending interface changes on node "+node.Node+" are applied with the SDN",
-				"To avoid that, revert them in the web interface under System > Network of the node. They are:\n"+network.PendingDiff)
+				"To avoid that, revert them in the web interface under System > Network of the node. The pending changes are:\n"+network.PendingDiff)
 		}
 	}
 }
@@ -178,7 +179,8 @@ func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagno
 	}
 	if len(lacking) > 0 {
 		diags.AddWarning("The SDN was applied, but is not available on all nodes", "Proxmox VE reports these zones as not available: "+strings.Join(lacking, ", ")+
-			". Guests cannot use them there. The node's log of the task \"SRV networking - Reload\" shows why; once that is fixed, apply its configuration under System > Network.")
+			". Guests on these nodes cannot use the zones. The log of the node's task \"SRV networking - Reload\" shows why. Fix the "+
+			"cause, then click Apply Configuration under System > Network of the node.")
 	}
 }
 

@@ -64,7 +64,7 @@ var backupJob = objects.Kind{
 			{
 				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine|settings.Latin1, settings.AtMost(1024), notesTemplate),
 				Doc: "The notes of each backup. `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are expanded. It must be one " +
-					"line: write a backslash and `n` for a line break, and two backslashes for one.",
+					"line: write a backslash and `n` for a line break, and two backslashes for a literal backslash.",
 			},
 			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the backups are protected from deletion, including by `retention`."},
 			{
@@ -73,7 +73,9 @@ var backupJob = objects.Kind{
 			},
 			{
 				Name: "notification_mode", Key: "notification-mode", Place: settings.Whole{}, Form: settings.Choice("auto", "legacy-sendmail", "notification-system"), Absent: types.StringValue("auto"),
-				Doc: "How results are reported: `notification-system`, `legacy-sendmail`, or `auto`, which sends email if the job has an address.",
+				Doc: "How results are reported: `notification-system` uses the notification matchers, and `legacy-sendmail` emails the " +
+					"job's recipients, which this resource does not set. `auto` sends email if the job has recipients, and " +
+					"uses the matchers otherwise.",
 			},
 		},
 		Groups: []*settings.Group{
@@ -177,9 +179,11 @@ func checkJobRetention(c *objects.Change) {
 	}
 	switch keepsAll := settings.IsTrue(counts["keep_all"]); {
 	case keepsAll && limits:
-		c.Diags.AddAttributeError(path.Root("retention"), "Conflicting retention of the backup job", "keep_all = true keeps every backup. Remove it, or the other keep_* attributes.")
+		c.Diags.AddAttributeError(path.Root("retention"), "Conflicting retention of the backup job", "keep_all = true keeps every backup. Remove either keep_all "+
+			"or the other keep_* attributes.")
 	case given && !keepsAll && !limits:
-		c.Diags.AddAttributeError(path.Root("retention"), "The retention of the backup job has no number above 0",
-			"Proxmox VE would keep all backups. Set keep_all = true for that, set a number, or remove retention to use that of the storage.")
+		c.Diags.AddAttributeError(path.Root("retention"), "Invalid retention of the backup job: no keep_* attribute is above 0",
+			"Proxmox VE would keep all backups. Set keep_all = true if you want that, set a keep_* attribute above 0, or remove "+
+				"retention to use the storage's retention.")
 	}
 }

@@ -37,8 +37,8 @@ var replicationJob = objects.Kind{
 		},
 		{
 			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
-			Doc: "The node to replicate to. Proxmox VE swaps the targets of a guest's jobs when it migrates, so there is no diff while " +
-				"the guest is on this node or any of its jobs has this target.",
+			Doc: "The node to replicate to. Proxmox VE swaps the targets of a guest's jobs when the guest migrates. The plan therefore " +
+				"shows no diff while the guest is on this node or any of the guest's jobs has this target.",
 		},
 		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: rows.CalendarEvent, Absent: types.StringValue("*/15"), Doc: "The replication schedule, as a calendar event such as `*/5` or `mon..fri 22:00`."},
 		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "The bandwidth limit in MB/s. Defaults to no limit."},
@@ -91,7 +91,8 @@ func checkReplicationJob(ctx context.Context, c *objects.Change) {
 		return
 	}
 	if _, ours := config.Marker(); ours {
-		c.Diags.AddAttributeError(path.Root("id"), fmt.Sprintf("Cannot manage a replication job for guest %d: it has its own replication attribute", vmid),
+		c.Diags.AddAttributeError(path.Root("id"), fmt.Sprintf("Cannot manage a replication job for guest %d: use the replication "+
+			"attribute of the guest's resource", vmid),
 			"This provider manages the guest, and the two resources would undo each other's changes. Remove this resource, and add this "+
 				"to the guest's resource:\n"+
 				fmt.Sprintf("  replication = { %s = {} }", c.Plan.Text("target")))

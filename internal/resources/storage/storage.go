@@ -34,8 +34,9 @@ var storage = objects.Kind{
 			},
 			{
 				Name: "content", Key: "content", Place: settings.Whole{}, Kept: true,
-				Doc: "The content types that the storage may hold. The supported ones and the default depend on the storage type. " +
-					"`none` keeps guests off an `iscsi` storage that is the `base` of an `lvm` storage.",
+				Doc: "The content types that the storage may hold: `images`, `rootdir`, `vztmpl`, `iso`, `backup`, `snippets`, `import` " +
+					"or `none`. The supported types and the default depend on the storage type. Use `none` for an `iscsi` " +
+					"storage that is the `base` of an `lvm` storage, so that guests do not use its LUNs directly.",
 				Form: settings.TextSet{Spelling: settings.NameList, Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none"}, Validators: rows.AtLeastOne},
 			},
 			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which the storage is available. Defaults to all nodes."},
@@ -67,7 +68,9 @@ var storage = objects.Kind{
 				"retention. Only for types that can hold backups."},
 			{Name: "dir", Doc: "A directory on the nodes.", Settings: []settings.Setting{
 				directorySetting,
-				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Doc: "Keeps the storage offline unless a file system is mounted: `yes` checks the storage's own path, and a path checks that mount point. If omitted, a missing mount lets the storage fill the node's root disk."},
+				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Doc: "Keeps the storage offline unless a file system is mounted. " +
+					"Set `yes` if the storage's own path is the mount point, or else the path of the mount point. If omitted, a " +
+					"missing mount lets the storage fill the node's root disk."},
 				{Name: "create_path", Key: "create-base-path", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the directory is created if it does not exist."},
 			}},
 			{Name: "nfs", Doc: "An NFS export.", Settings: []settings.Setting{
@@ -76,7 +79,7 @@ var storage = objects.Kind{
 			{Name: "cifs", Doc: "An SMB/CIFS share.", Settings: append([]settings.Setting{
 				storageServer, rows.Fixed("share", "share", "The name of the share."),
 				rows.Text("username", "username", "The user to log in as. Defaults to guest access."), rows.Checked(rows.Text("domain", "domain", "The user's domain."), settings.Matching(`.{1,256}`, "at most 256 bytes long")),
-				{Name: "smb_version", Key: "smbversion", Place: settings.Whole{}, Form: settings.Choice("default", "2.0", "2.1", "3", "3.0", "3.11"), Absent: types.StringValue("default"), Doc: "The SMB protocol version."},
+				{Name: "smb_version", Key: "smbversion", Place: settings.Whole{}, Form: settings.Choice("default", "2.0", "2.1", "3", "3.0", "3.11"), Absent: types.StringValue("default"), Doc: "The SMB protocol version: `default`, `2.0`, `2.1`, `3`, `3.0` or `3.11`."},
 				absolute(rows.Text("folder", "subdir", "A subdirectory of the share to use instead of its root, such as `/pve`.")), mountOptions,
 			}, rows.Secret("password", "password", "The user's password")...)},
 			{Name: "lvm", Doc: "An LVM volume group.", Settings: []settings.Setting{

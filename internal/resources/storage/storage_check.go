@@ -80,7 +80,7 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 	for key, value := range keeps {
 		given["retention"] = given["retention"] || settings.IsKnown(value)
 		if key != "keep_all" && settings.IsTrue(keeps["keep_all"]) && settings.IsKnown(value) && value.String() != "0" {
-			diags.AddAttributeError(path.Root("retention").AtName(key), "Conflicting retention", "keep_all = true keeps every backup. Remove it, or "+key+".")
+			diags.AddAttributeError(path.Root("retention").AtName(key), "Conflicting retention", "keep_all = true keeps every backup. Remove either keep_all or "+key+".")
 		}
 	}
 	for _, option := range slices.Sorted(maps.Keys(given)) {
@@ -113,9 +113,9 @@ func validateContent(config settings.Document, name string, diags *diag.Diagnost
 	switch {
 	case !slices.Contains(content, "none"):
 	case len(content) > 1:
-		refuse("none cannot be combined with other content types.")
+		refuse("The content type \"none\" cannot be combined with other content types.")
 	case (name == "dir" || name == "btrfs") && !settings.IsFalse(enabled) && !rows.IsUnknown(enabled):
-		refuse("Proxmox VE cannot activate a directory with the content none. Name a content type, or set enabled = false.")
+		refuse("Proxmox VE cannot activate a directory storage whose content is \"none\". Set another content type, or set enabled = false.")
 	}
 }
 
@@ -200,7 +200,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 		return
 	}
 	warnOfVolumes(ctx, c, "Changing a storage that guests use", "Changing the storage's location, nodes or content types, or disabling "+
-		"it, hides these volumes. Move them to another storage first.",
+		"it, makes the volumes unavailable. Move the volumes to another storage first.",
 		func(volume proxmox.Volume) bool {
 			guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
 			return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
@@ -209,7 +209,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 
 var storageDeletion = objects.Deletion{
 	Refuse: refuseErasingKey, AllowedBy: "allow_encryption_key_deletion", Warn: warnOfStorageDeletion, UsedBy: storagesOn,
-	Remedy: "An LVM storage cannot change its base, so create_before_destroy cannot help: replace it in the same run (replace_triggered_by).",
+	Remedy: "An LVM storage cannot change its base, so create_before_destroy cannot help: replace the LVM storage in the same run (replace_triggered_by).",
 }
 
 // refuseErasingKey rejects deleting a PBS storage with an encryption key, because PVE erases the
@@ -243,7 +243,7 @@ func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 // with it.
 func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	warnOfVolumes(ctx, c, "Deleting a storage that guests use", "Nothing on it is deleted."+inuse.MoveGuestsFirst(c), func(proxmox.Volume) bool { return true })
+	warnOfVolumes(ctx, c, "Deleting a storage that guests use", "No data on the storage is deleted."+inuse.MoveGuestsFirst(c), func(proxmox.Volume) bool { return true })
 	inuse.WarnOfACLEntries(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
 
 	pools, err := poolsWith(ctx, c.Client, name)
@@ -276,7 +276,7 @@ func warnOfErasedSecret(c *objects.Change) {
 	}
 	if secret != "" && settings.IsNull(config[secret]) {
 		c.Diags.AddAttributeWarning(path.Root(name).AtName(secret), "Replacing a storage erases its credentials",
-			fmt.Sprintf("Proxmox VE erases them with storage %s, and the new storage cannot log in without them. Set %s.", c.State.Text("name"), secret))
+			fmt.Sprintf("Proxmox VE erases the credentials when it deletes storage %s, and the new storage cannot log in without them. Set %s.", c.State.Text("name"), secret))
 	}
 }
 
@@ -309,7 +309,7 @@ func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome stri
 		}
 	}
 	if len(guests) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("Guests have volumes on storage %s, and do not start without them: %s. %s", name, objects.JoinNames(slices.Compact(guests)), outcome))
+		c.Diags.AddWarning(summary, fmt.Sprintf("These guests have volumes on storage %s and do not start without them: %s. %s", name, objects.JoinNames(slices.Compact(guests)), outcome))
 	}
 }
 
