@@ -145,7 +145,7 @@ func (e *WaitError) outcome() string {
 	if errors.Is(e.Err, context.DeadlineExceeded) {
 		return "timed out waiting for " + e.What
 	}
-	return "failed to wait for " + e.What
+	return "hit an error while waiting for " + e.What
 }
 
 // lastWriteError reports that the final write of a create failed: the guest is complete, but its
@@ -233,9 +233,9 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	}
 	warn(a.Diags, summary, created.Warnings)
 	if len(created.SameName) > 0 {
-		a.Diags.AddWarning(fmt.Sprintf("Another %s has the name of %s %d", a.Kind, a.Kind, a.Guest.VMID),
-			fmt.Sprintf("This provider created that one too: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
-				"If it is in no state, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.SameName, "; ")))
+		a.Diags.AddWarning(fmt.Sprintf("Another %s has the same name as %s %d", a.Kind, a.Kind, a.Guest.VMID),
+			fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
+				"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.SameName, "; ")))
 	}
 	return err
 }

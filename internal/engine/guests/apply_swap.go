@@ -23,11 +23,11 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 	// started.
 	wasUp, err := lifecycle.StopIfUp(ctx, a.Client, a.Guest, a.TakePermission(), a.PowerOptions(ctx))
 	if err != nil {
-		return swap, fmt.Errorf("stop it for its new disks: %w", err)
+		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	swap.Stopped, a.reached = !wasUp && (swap.Stopped || !resumed), PowerStopped
 	if err := lifecycle.SwapDisks(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
-		return swap, fmt.Errorf("swap its disks: %w", err)
+		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
 	return swap, nil
 }

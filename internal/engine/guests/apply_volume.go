@@ -65,7 +65,7 @@ func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot 
 	if stale := config.Get(slot) == before.Get(slot); stale || real == nil || real.Satisfies(size) {
 		return nil
 	}
-	return fmt.Errorf("the resize succeeded, but the volume has %s instead of %s: set size_gib = %v", *real, size, settings.InGiB(*real))
+	return fmt.Errorf("the resize succeeded, but the volume's size is %s instead of %s: set size_gib = %v", *real, size, settings.InGiB(*real))
 }
 
 // Move moves a volume to another storage or converts it to another format, and checks the

@@ -31,7 +31,7 @@ var haGroup = &settings.Group{
 			Absent: types.StringValue(proxmox.HAStarted), Kept: true, Default: settings.NoDefault,
 			Doc: "The requested HA state: `started`; `stopped`; `disabled` (stopped, and not relocated when its node fails); " +
 				"or `ignored` (HA leaves the guest alone). If omitted, HA keeps the guest's current power state, and follows `power` and manual starts and stops. " +
-				"If set, every apply restores it, which also starts a fenced guest.",
+				"If set, every apply restores this state, so `started` also starts a guest that was fenced.",
 		},
 		{
 			Name: "max_restart", Key: "max_restart", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
@@ -39,7 +39,7 @@ var haGroup = &settings.Group{
 		},
 		{
 			Name: "max_relocate", Key: "max_relocate", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
-			Doc: "On how many other nodes HA tries to start the guest after that.",
+			Doc: "How many other nodes HA tries to start the guest on, once the `max_restart` retries have failed.",
 		},
 		{
 			Name: "failback", Key: "failback", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Since: "9.0",

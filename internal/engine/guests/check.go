@@ -152,8 +152,8 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	}
 	id := d.Config.Integer("vmid")
 	if !c.Bounds.Contains(id) {
-		d.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the range", id),
-			fmt.Sprintf("The provider only creates guests inside its vmid_range, and templates inside its template_range: here %s. "+
+		d.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the provider's VMID range", id),
+			fmt.Sprintf("The provider only creates guests inside its vmid_range, and templates inside its template_range. The range for this resource is %s. "+
 				"Choose a VMID within it, or omit vmid to get the next free one.", c.Bounds))
 		return
 	}
@@ -169,7 +169,7 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	if skipped, left, err := c.Client.IDs.Skipped(ctx, id); err == nil && skipped > left {
 		d.Diags.AddAttributeWarning(settings.At("vmid"), fmt.Sprintf("vmid %d leaves few ids for other guests", id),
 			fmt.Sprintf("A guest without vmid gets the VMID above the highest in use, so that none is reused. "+
-				"This guest skips %d free ids below it, and %d are left above it. Choose a lower one, or set vmid for every guest.", skipped, left))
+				"This vmid skips %d free VMIDs, and only %d are left above it. Choose a lower vmid, or set vmid for every guest.", skipped, left))
 	}
 }
 
@@ -187,7 +187,7 @@ func (c *Checker) rejectTakenVMID(ctx context.Context, vmid int) {
 		}
 	}
 	c.draft.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is taken", vmid),
-		"It belongs to another guest, which is not adopted. "+who+" Choose another vmid.")
+		"Another guest has this VMID, and the provider does not take that guest over. "+who+" Choose another vmid.")
 }
 
 // warnTaken warns if the guest that has the VMID has a different name, and so is unlikely to be the
@@ -199,7 +199,7 @@ func (c *Checker) warnTaken(guest proxmox.Resource, who string) {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("vmid"), fmt.Sprintf("vmid %d is still in use", guest.VMID),
-		who+" Terraform created it. Unless this apply destroys it first, creating the new guest fails: choose another vmid.")
+		who+" Terraform created that guest. Unless this apply destroys it first, creating the new guest fails: choose another vmid.")
 }
 
 func (c *Checker) isMarked(ctx context.Context, guest proxmox.Resource) bool {

@@ -96,15 +96,15 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 			if !looksLike(configured[other], held[slot]) {
 				continue
 			}
-			d.Diags.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new volume, and %s destroyed", other, slot),
-				`They have the same settings, but changing the slot does not move a volume. To keep the data, apply on_removal = "detach" in the old slot first. `+
+			d.Diags.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new, empty volume, and %s would be destroyed", other, slot),
+				`They have the same settings, but changing the slot does not move a volume. To keep the data, set on_removal = "detach" on the old slot and apply that first. `+
 					"To discard it, remove the old slot in a separate apply.")
 			return
 		}
 	}
 	slices.Sort(fresh)
 	d.Diags.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), strings.Join(fresh, ", ")+" will be new and empty",
-		fmt.Sprintf("Changing the slot does not move a volume: %s. To reuse a detached volume, first apply without the new slot, then name the volume in it: %s.",
+		fmt.Sprintf("Changing the slot does not move a volume: %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
 			strings.Join(goes, ", "), again))
 }
 

@@ -121,7 +121,7 @@ func (a *Apply) checkRestored(config *guestconfig.Config) error {
 		}
 		if !slices.ContainsFunc(a.Kind.Table.Groups, configured) {
 			return fmt.Errorf("the restored %s was not started, because %s still refers to %s of guest %d. "+
-				"In Proxmox VE, detach it and attach the restored data, which is an unused disk", a.Kind, slot, volid, codec.VolumeOwner(volid))
+				"In Proxmox VE, detach that volume and attach the restored copy, which is listed as an unused disk", a.Kind, slot, volid, codec.VolumeOwner(volid))
 		}
 	}
 	return nil

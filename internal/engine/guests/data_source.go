@@ -59,16 +59,16 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		},
 		"uid": schema.StringAttribute{
 			Optional: true, Computed: true,
-			MarkdownDescription: "The random id in the marker of a guest that this provider created; null for other guests. " +
-				"A lookup by `uid` requires the provider's `vmid_range`, and costs one API call per guest in it.",
+			MarkdownDescription: "The random id in the guest's marker, the line that this provider writes into the notes of its guests; null for other guests. " +
+				"A lookup by `uid` requires the provider's `vmid_range`, and costs one API call per guest in that range.",
 		},
 		d.kind.NameAttribute: schema.StringAttribute{
-			Optional: true, Computed: true, MarkdownDescription: "The guest's name. If several guests have it, set `vmid` or `uid`.",
+			Optional: true, Computed: true, MarkdownDescription: "The guest's name. If several guests have the same name, set `vmid` or `uid` instead.",
 		},
 		"node":            computed.String("The node that the guest is on."),
 		"pool":            computed.String("The guest's pool; null if it is in none."),
-		"status":          computed.String("`running` or `stopped`. During a backup it is the state that the guest has afterwards."),
-		"addresses_stale": computed.Bool("Whether the guest did not report its addresses, so that `addresses` contains only the configured ones, if any."),
+		"status":          computed.String("The power state: `running` or `stopped`. During a backup, this is the state that the guest will have after the backup."),
+		"addresses_stale": computed.Bool("`true` if the guest did not report its addresses. `addresses` then contains only the configured ones, if any."),
 		"devices":         computed.StringMap("All volumes, drives and network devices by slot, in PVE's configuration syntax."),
 	})
 	resp.Schema = schema.Schema{
@@ -145,7 +145,7 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 			return proxmox.Resource{}, err
 		}
 		if len(found) != 1 {
-			return proxmox.Resource{}, fmt.Errorf("%d %ss in the provider's vmid_range have the uid %s", len(found), d.kind, uid)
+			return proxmox.Resource{}, fmt.Errorf("%d %ss in the provider's vmid_range have the uid %s, but exactly one must: check the uid, or set vmid instead", len(found), d.kind, uid)
 		}
 		vmid = found[0].VMID
 	}
@@ -166,7 +166,7 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 		}
 		return proxmox.Resource{}, fmt.Errorf("%d %ss have the name %q: %s. Set vmid", len(found), d.kind, name, strings.Join(ids, ", "))
 	case vmid != 0:
-		return proxmox.Resource{}, fmt.Errorf("the token sees no %s %d in the cluster: there is none, or it lacks VM.Audit on it", d.kind, vmid)
+		return proxmox.Resource{}, fmt.Errorf("the token sees no %s %d in the cluster: the guest does not exist, or the token lacks VM.Audit on it", d.kind, vmid)
 	}
-	return proxmox.Resource{}, fmt.Errorf("the token sees no %s named %q in the cluster: there is none, or it lacks VM.Audit on it", d.kind, name)
+	return proxmox.Resource{}, fmt.Errorf("the token sees no %s named %q in the cluster: the guest does not exist, or the token lacks VM.Audit on it", d.kind, name)
 }

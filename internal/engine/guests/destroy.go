@@ -111,8 +111,8 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		return
 	}
 	if reason := unmanagedServices(ctx, client, state); reason != "" {
-		diags.AddError(summary+"it is under HA or replicated", reason+" That is not configured here. Nothing was stopped or destroyed. "+
-			"Remove it in Proxmox VE first, or set on_destroy = { purge = true } and apply that first.")
+		diags.AddError(summary+"it is under HA or replicated", reason+" This resource does not configure that. Nothing was stopped or destroyed. "+
+			"Remove the HA resource or replication job in Proxmox VE first, or set on_destroy = { purge = true } and apply that first.")
 	}
 }
 

@@ -209,7 +209,7 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 	heldFor, holds := lifecycle.HoldsFor(config)
 	switch {
 	case lifecycle.HoldsVolumes(config):
-		return guest, fmt.Errorf("%s is the holder of a volume: import its disk as a proxmox_volume, by the volume's id", who)
+		return guest, fmt.Errorf("%s is a holder VM, which exists only to own a volume: import its disk as a proxmox_volume, by the volume's id", who)
 	case holds:
 		return guest, fmt.Errorf("%s holds volumes of container %d, whose reinstall was not finished: apply that container's resource, "+
 			"which finishes the reinstall and destroys this holder", who, heldFor)

@@ -27,7 +27,7 @@ func NewList(r *Resource, importer listing.Importer) tflist.ListResource {
 // ListResourceConfigSchema returns the schema of the filters.
 func (l *ListResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: fmt.Sprintf("Lists the %[1]ss in the provider's `vmid_range` that have its marker, fully provisioned or "+
+		MarkdownDescription: fmt.Sprintf("Lists the %[1]ss in the provider's `vmid_range` that have the provider's marker in their notes, fully provisioned or "+
 			"not. Templates are not listed. `unmanaged = true` lists those without a marker instead. Each can be imported by its "+
 			"identity. Listing reads the configuration of each %[1]s in the range that matches the filters and, with "+
 			"`include_resource`, everything that an import reads.", l.Kind),

@@ -43,7 +43,7 @@ func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnosti
 	l.data, l.config = r.Data, config
 	who, condition := fmt.Sprintf("%s %d %q", r.Kind, guest.VMID, guest.Name), ""
 	if l.guessed {
-		condition = "\n\nThis applies if the plan shows that guest as tainted: the new one has the same name."
+		condition = "\n\nThis warning applies only if the plan shows this guest as tainted. The provider assumes so because a planned new guest has the same name."
 	}
 	if disks := dataDisks(config); len(disks) > 0 {
 		diags.AddWarning(who+" has data disks, which are destroyed with it", bullets(disks)+"\n\n"+l.diskRemedy()+condition)
@@ -61,7 +61,7 @@ func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnosti
 		}
 	}
 	if len(lost) > 0 {
-		diags.AddWarning(who+" has a firewall, ACL lines, HA rules or backup jobs, which are deleted with it", bullets(lost)+l.settingsRemedy()+condition)
+		diags.AddWarning(who+" has a firewall, ACL entries, HA rules or backup jobs, which are deleted with it", bullets(lost)+l.settingsRemedy()+condition)
 	}
 	explain.AddWarning(diags, "list everything that is deleted with "+who, unread)
 }
@@ -83,8 +83,8 @@ func (l loss) settingsRemedy() string {
 	if !l.replaced {
 		return ""
 	}
-	return "\n\nThis apply restores those whose resources the plan shows as updated or replaced. The others are lost: " +
-		"import them as proxmox_firewall, proxmox_acl, proxmox_ha_rule or proxmox_backup_job that refer to the guest's vmid, or set them up again afterwards."
+	return "\n\nThis apply restores an item only if the plan shows its resource as updated or replaced. The other items are lost: " +
+		"import them as proxmox_firewall, proxmox_acl, proxmox_ha_rule or proxmox_backup_job resources that refer to the guest's vmid, or set them up again afterwards."
 }
 
 // dataDisks returns the guest's own volumes other than its boot disk or root volume, as "slot:
@@ -172,7 +172,7 @@ func (l loss) aclLines(ctx context.Context) ([]string, error) {
 			id = "@" + id
 		}
 		if !l.data.IsDestroyed("acl", id) {
-			found = append(found, "ACL line "+id)
+			found = append(found, "ACL entry "+id)
 		}
 	}
 	return found, err
@@ -217,9 +217,9 @@ func (l loss) backupJobs(ctx context.Context) ([]string, error) {
 		case slices.Contains(members, id) && l.guest.Purge:
 			found = append(found, "backup job "+job["id"]+removalEffect(members))
 		case slices.Contains(members, id):
-			found = append(found, "backup job "+job["id"]+" (stays, and misses the new guest if that gets another id)")
+			found = append(found, "backup job "+job["id"]+" (stays, but does not back up the new guest if its VMID differs)")
 		case slices.Contains(strings.Split(job["exclude"], ","), id) && l.replaced:
-			found = append(found, "backup job "+job["id"]+" (stays, and may not exclude the new guest)")
+			found = append(found, "backup job "+job["id"]+" (stays, but its exclusion might not apply to the new guest)")
 		}
 	}
 	return found, err

@@ -31,8 +31,8 @@ func placementAttribute(kind string) schema.Attribute {
 		Validators: []validator.String{
 			stringvalidator.OneOf("spread"), stringvalidator.AlsoRequires(path.MatchRoot("allowed_nodes")), stringvalidator.ConflictsWith(path.MatchRoot("node")),
 		},
-		MarkdownDescription: fmt.Sprintf("`spread` chooses the node during the apply: of the `allowed_nodes` that are online and have "+
-			"the %[1]s's storages and bridges, the one with the least configured guest memory relative to its total memory. "+
+		MarkdownDescription: fmt.Sprintf("How the node of a new %[1]s is chosen. The only value, `spread`, chooses during the apply: of the `allowed_nodes` that are online and have "+
+			"the %[1]s's storages and bridges, it takes the node with the least configured guest memory relative to its total memory. "+
 			"Guests that the same apply creates are counted. It never moves an existing %[1]s.", kind),
 	}
 }
@@ -191,7 +191,7 @@ func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of
 	}
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n proxmox.Node) bool { return !n.Online() || !slices.Contains(of.nodes, n.Node) })
 	if len(nodes) == 0 {
-		return "", errors.New("none of allowed_nodes is online and has the storages and bridges; plan again")
+		return "", errors.New("no online node in allowed_nodes has the storages and bridges that the guest needs; plan again")
 	}
 	configured, err := p.configuredMemory(ctx, client)
 	if err != nil {

@@ -21,8 +21,7 @@ func (d *Draft) planNode() {
 	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
 	allowed := d.Config.List("allowed_nodes")
 	if settings.IsKnown(config) && len(allowed) > 0 && !slices.Contains(allowed, settings.TextOf(config)) {
-		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("The %s is created on the node that the attribute node "+
-			"names, so add that node to allowed_nodes.", d.Kind))
+		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", d.Kind))
 	}
 	switch {
 	case d.Creates() && !settings.IsNull(config):
@@ -70,8 +69,8 @@ func (d *Draft) planMigration() {
 	if i := slices.IndexFunc(targets, func(node string) bool { return !slices.Contains(d.offline, node) }); i >= 0 {
 		d.Plan.Values["node"] = types.StringValue(targets[i])
 	} else if len(targets) > 0 {
-		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because its node is offline",
-			fmt.Sprintf("%s stays on %s until %s is online again. To keep it there permanently, add %[2]s to allowed_nodes.",
+		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline",
+			fmt.Sprintf("%s stays on %s until %s is online again. To keep it on its current node permanently, add %[2]s to allowed_nodes.",
 				d.Kind.Describe(d.State), d.State.Text("node"), strings.Join(targets, " or ")))
 	}
 }

@@ -31,7 +31,7 @@ func NewResource(name string, k *Kind) Resource {
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's VMID."},
-		"uid":  identityschema.StringAttribute{OptionalForImport: true, Description: "The random id in the guest's marker, or `adopt` to adopt an unmanaged guest."},
+		"uid":  identityschema.StringAttribute{OptionalForImport: true, Description: "The random id in the guest's marker (a line in its notes), or `adopt` to adopt an unmanaged guest."},
 	}}
 }
 

@@ -122,7 +122,7 @@ func (c *Checker) checkOriginalStorages(ctx context.Context, backup *guestconfig
 func (c *Checker) WarnMissingFromBackup(slots []string) {
 	if len(slots) > 0 {
 		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for "+strings.Join(slots, ", "),
-			"It was excluded from the backup, or added later. It is created empty.")
+			"Each of these volumes was excluded from the backup or added later, and is created empty.")
 	}
 }
 

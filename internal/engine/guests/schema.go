@@ -64,7 +64,7 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
-			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next unused one. " + Recreates(w.Kind),
+			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next VMID above the highest one in use in that range. " + Recreates(w.Kind),
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
@@ -83,19 +83,19 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +
 				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool.",
 		},
-		"uid": computed.String("The random id in the guest's marker, the line in its notes that proves that this resource owns it."),
+		"uid": computed.String("The random id in the guest's marker, the line in the guest's notes that proves that this resource owns the guest."),
 		"provisioned": schema.BoolAttribute{
 			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
 		},
 		"marked": computed.Bool("Whether the guest's notes contain its marker. A guest without it stays in the state but is not changed; see `restore_marker`."),
-		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration, " +
-			"which are reset to PVE's default when removed from it, and the slots of the volumes that are destroyed with the guest."),
+		settings.AppliedName: computed.String("Internal bookkeeping. Records the settings last applied from the configuration, " +
+			"so that a removed setting is reset to PVE's default. Also records the slots of the volumes that are destroyed with the guest."),
 		"addresses": schema.MapNestedAttribute{
-			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot, configured here or not.",
+			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"mac":  computed.String("The device's MAC address."),
-				"ipv4": computed.StringList("Its IPv4 addresses, without prefix length, the configured one first."),
-				"ipv6": computed.StringList("Its IPv6 addresses, without prefix length, the configured one first."),
+				"ipv4": computed.StringList("The device's IPv4 addresses, without prefix length, the configured one first."),
+				"ipv6": computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
 			}},
 		},
 		macAddresses:      computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
@@ -219,7 +219,7 @@ func StopGroup(kind, whose string) *settings.Group {
 func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	return &settings.Group{
 		Name: "on_destroy",
-		Doc:  fmt.Sprintf("What is deleted with the %s when it is %s. A destroy reads these options from the state, so apply a change to them first.", kind, when),
+		Doc:  fmt.Sprintf("What is deleted with the %s when it is %s. A destroy reads these options from the state, so after changing them, apply before you destroy.", kind, when),
 		Settings: []settings.Setting{
 			{
 				Name: "unknown_disks", Source: settings.Local, Absent: types.StringValue(unknownRefuse), Form: settings.Choice(unknownRefuse, unknownDestroy),

@@ -98,6 +98,6 @@ func Fixed(name, key, doc string) settings.Setting {
 func Secret(name, key, doc string) []settings.Setting {
 	return []settings.Setting{
 		{Name: name + "_wo", Key: key, Source: settings.Secret, Form: settings.Text{}, Doc: doc + ". Write-only: it is not stored in the state or the plan."},
-		{Name: name + "_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `" + name + "_wo` again."},
+		{Name: name + "_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "A version number for `" + name + "_wo`. Change it to send that secret again."},
 	}
 }

@@ -87,11 +87,11 @@ func (s Stored) comparable(text string) string { return s.Decode(s.Encode(text))
 func (s Stored) problem(text string) string {
 	switch {
 	case s&OneLine != 0 && strings.ContainsAny(text, "\r\n"):
-		return "contains a line break, and Proxmox VE stores it in one line. Remove the line break; a heredoc and most files end with one, which trimspace() removes"
+		return "contains a line break, but Proxmox VE stores this value on a single line. Remove the line break; a heredoc and most files end with one, which trimspace() removes"
 	case s&NotZero != 0 && strings.TrimSpace(text) == "0":
 		return `is "0", which Proxmox VE treats as empty. Use another text, or remove the attribute`
 	case s&ASCII != 0 && strings.ContainsFunc(text, func(r rune) bool { return r > '~' }):
-		return "contains a character outside ASCII, which Proxmox VE rejects or loses there. Use ASCII only"
+		return "contains a character outside ASCII, which Proxmox VE rejects or loses in this setting. Use ASCII only"
 	}
 	return ""
 }

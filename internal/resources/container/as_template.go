@@ -58,7 +58,7 @@ func (d *containerDraft) planAsTemplate() {
 	d.Plan.Values[asTemplate] = config
 	switch {
 	case config.IsUnknown():
-		d.Diags.AddAttributeError(settings.At(asTemplate), "as_template must be known in the plan", "It decides which range of ids the container is in. Set it to true or false.")
+		d.Diags.AddAttributeError(settings.At(asTemplate), "as_template must be known in the plan", "It decides whether the container's VMID comes from vmid_range or template_range. Set it to true or false.")
 	case d.State.Exists() && isTemplate(d.Config) != isTemplate(d.State):
 		d.Replaces.Append(settings.At(asTemplate))
 	}
@@ -117,11 +117,11 @@ func (d *containerDraft) checkAsTemplate() {
 		return
 	}
 	refuse := func(name, reason string) {
-		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove it, or set it on the clones.")
+		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove the attribute, or set it on the clones.")
 	}
 	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone"} {
 		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guests.WaitNone)) {
-			refuse(name, "A template never runs, and has its own volumes, which never change.")
+			refuse(name, "A template never runs, and its volumes are full copies that never change.")
 		}
 	}
 	if d.Config.Text("power") == guests.PowerRunning {
@@ -200,7 +200,7 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", d.source.VMID), reason+", or remove linked_clone for a full copy.")
 	}
 	if !d.source.Template() {
-		refuse("It is not a template. Convert it to one")
+		refuse("The source is not a template. Convert it to a template")
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, d.source.Node)
@@ -214,11 +214,11 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 		switch {
 		case i < 0: // checkClone reports it.
 		case !slices.Contains(linkable, storages[i].Type):
-			refuse(fmt.Sprintf("Its %s is on %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
+			refuse(fmt.Sprintf("The source's %s is on storage %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
 		case isElsewhere(mount, configured[slot]):
-			refuse(fmt.Sprintf("The clone's %s stays on the template's storage, %s. Remove its storage", slot, mount.Storage()))
+			refuse(fmt.Sprintf("A linked clone's %s must stay on the template's storage, %s. Remove that volume's storage attribute", slot, mount.Storage()))
 		case !bool(storages[i].Shared) && c.Node != d.source.Node:
-			refuse(fmt.Sprintf("Its storage %s is local. Set node = %q", mount.Storage(), d.source.Node))
+			refuse(fmt.Sprintf("The template's storage %s is local. Set node = %q", mount.Storage(), d.source.Node))
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (d *containerDraft) checkSettings() {
 	d.checkCloned()
 	d.checkAsTemplate()
 	if template := d.Plan.Values["template"]; d.Rebuilds && !template.IsUnknown() && settings.TextOf(template) == "" {
-		d.Diags.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "The container's template is unknown, or it is a clone. Set template.")
+		d.Diags.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "The container is a clone, or the state does not record its OS template. Set template.")
 	}
 	if d.Creates() && !inherits(d.Config) && settings.IsNull(d.Config.Values["root_volume"]) && d.Defaults.Storage == "" {
 		d.Diags.AddAttributeError(settings.At("root_volume"), "No storage is configured for the root volume",
@@ -54,8 +54,8 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 	switch {
 	case isNew && d.Applied.Has(at) && !d.Creates() && !d.Unfinished() && !d.Rebuilds:
 		d.Diags.AddAttributeError(at, slot+" was removed from the container outside Terraform",
-			"The provider does not replace it with an empty volume. Attach its volume again in Proxmox VE, or remove it from the configuration for "+
-				"one apply to create a new one.")
+			"The provider does not replace it with an empty volume. Attach its volume again in Proxmox VE. To get a new, empty volume instead, "+
+				"remove the mount point from the configuration, apply, and add it again.")
 	case isNew && settings.IsNull(mount["size_gib"]):
 		d.Diags.AddAttributeError(at.AtName("size_gib"), slot+" would be a new volume and needs a size", "Set size_gib, or set volume to an existing volume.")
 	case isNew && settings.IsNull(mount["storage"]) && d.Defaults.Storage == "":

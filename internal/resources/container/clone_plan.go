@@ -51,11 +51,11 @@ func (d *containerDraft) checkCloned() {
 		d.Diags.AddAttributeError(settings.At("clone_from"), "template and clone_from are mutually exclusive", "A container is either created from a template or cloned from another container. Set only one of them.")
 	}
 	if isClone(d.Config) && !settings.IsNull(d.Config.Values["reinstall"]) {
-		d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot use reinstall with clone_from", "A reinstall unpacks a template. Set template instead of clone_from, or remove reinstall.")
+		d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot use reinstall with clone_from", "A reinstall unpacks an OS template. Set template instead of clone_from, or remove reinstall.")
 	}
 	for _, name := range []string{"ssh_keys", "password_wo"} {
 		if d.Creates() && !settings.IsNull(d.Config.Values[name]) {
-			d.Diags.AddAttributeError(settings.At(name), "A cloned or restored container cannot set "+name, "Proxmox VE sets it only when it unpacks a template. A clone or a restored container keeps the credentials of its source.")
+			d.Diags.AddAttributeError(settings.At(name), "A cloned or restored container cannot set "+name, "Proxmox VE sets credentials only when it unpacks an OS template. A clone or a restored container keeps the credentials of its source. Remove the attribute.")
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	}
 	d.source, d.Actual = backup, kind.AllSettings(guests.EffectiveValues(backup))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (backup.Get("unprivileged") == "1") {
-		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container is as privileged as the one in its backup. Remove unprivileged, or restore another backup.")
+		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove unprivileged, or restore another backup.")
 	}
 	if refusal := firstBindMount(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
 		d.Diags.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "Only root@pam, logged in with a password, can restore a container with bind mounts or devices: "+refusal+".")
@@ -147,7 +147,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	}
 	c.PlaceClone(d.source.Node)
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (d.source.Get("unprivileged") == "1") {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", d.source.VMID), "A clone is as privileged as its source. Remove unprivileged, or clone another container.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", d.source.VMID), "A clone keeps the unprivileged setting of its source. Remove unprivileged, or clone another container.")
 	}
 	if c.Node == "" {
 		return
@@ -177,7 +177,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("node"), fmt.Sprintf("The container is cloned on %s, and migrated to %s before its first start", d.source.Node, c.Node),
-		fmt.Sprintf("Container %d is on %s. One apply does both.", d.source.VMID, d.source.Node))
+		fmt.Sprintf("The source, container %d, is on %s. One apply both clones and migrates.", d.source.VMID, d.source.Node))
 	beside, err := c.Client.View.Storages(ctx, d.source.Node)
 	switch {
 	case err != nil:

@@ -33,7 +33,7 @@ func (d *containerDraft) describeMigration(ctx context.Context, c *guests.Checke
 	mounts := maps.Collect(d.volumes())
 	maps.DeleteFunc(mounts, func(_ string, mount codec.Mount) bool { return isSharedBind(mount) })
 	if refusal := firstBindMount(mounts); refusal != "" {
-		return "", refusal + ", and not marked as shared", nil
+		return "", refusal + ", and is not marked as shared", nil
 	}
 	copied, refusal := volumesToCopy(mounts, storages)
 	if refusal == "" {
@@ -42,9 +42,9 @@ func (d *containerDraft) describeMigration(ctx context.Context, c *guests.Checke
 	if refusal != "" || err != nil {
 		return "", refusal, err
 	}
-	how = "It is stopped."
+	how = "The container is not running, so it is migrated offline."
 	if d.State.Text("status") == guests.PowerRunning {
-		how = "Proxmox VE cannot migrate a running container: it is shut down, migrated, and started there."
+		how = "Proxmox VE cannot migrate a running container: it is shut down, migrated, and started on the target node."
 	}
 	if len(copied) > 0 {
 		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))
@@ -83,7 +83,7 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Check
 		name := codec.Mount{Volume: volid}.Storage()
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
 		if i < 0 {
-			return fmt.Sprintf("that node has no storage %s, which a snapshot uses", name), nil
+			return fmt.Sprintf("the target node has no storage %s, which a snapshot uses", name), nil
 		}
 		withSnapshots, migrates := migratable[storages[i].Type]
 		held := slices.DeleteFunc(slices.Clone(snapshots[volid]), func(name string) bool { return name == backupSnapshot })
@@ -109,7 +109,7 @@ var linkedVolume = regexp.MustCompile(`[:/]base(vol)?-\d+-[^/]+/`)
 func firstBindMount(mounts map[string]codec.Mount) string {
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		if mount := mounts[slot]; !mount.IsVolume() {
-			return fmt.Sprintf("%s is the path %s on its node", slot, mount.Volume)
+			return fmt.Sprintf("%s mounts the node's path %s", slot, mount.Volume)
 		}
 	}
 	return ""
@@ -122,7 +122,7 @@ func volumesToCopy(mounts map[string]codec.Mount, storages []proxmox.NodeStorage
 		mount := mounts[slot]
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
 		if i < 0 || !bool(storages[i].Enabled) || !bool(storages[i].Active) || !storages[i].Allows(kind.Content) {
-			return nil, fmt.Sprintf("that node has no storage %s for container volumes", mount.Storage())
+			return nil, fmt.Sprintf("the target node has no storage %s for container volumes", mount.Storage())
 		}
 		if !bool(storages[i].Shared) {
 			copied = append(copied, mount.Volume)

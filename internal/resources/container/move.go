@@ -85,11 +85,11 @@ func (d *containerDraft) checkMoves() {
 		case isElsewhere(real, storage) && d.keepsVolume(slot) && d.RejectForeign(here.AtName("storage"), slot, "move"), d.Rebuilds:
 		case settings.IsKnown(given) && real.Volume != "" && settings.TextOf(given) != rawLine.Decode(real.Volume):
 			d.Diags.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
-				fmt.Sprintf("It is %s. Configure that one or remove volume. To mount the other one, use a new slot.", real.Volume))
+				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", real.Volume))
 		case !isElsewhere(real, storage):
 		case settings.IsKnown(given):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while volume is set",
-				fmt.Sprintf("It is on %s. Remove volume to move it.", real.Storage()))
+				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", real.Storage()))
 		case d.State.Text("status") == guests.PowerRunning && d.Plan.Text("power") != guests.PowerStopped && !stopsToMove(d.Config, d.Plan, d.State):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
 				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+

@@ -192,7 +192,7 @@ func (d *containerDraft) planUnknownTemplate() {
 		d.Plan.SetUnknown("template")
 	case !guests.IsRestored(d.State):
 		d.Diags.AddAttributeWarning(settings.At("template"), "The container's template is not known until apply",
-			"The plan keeps the container. If the template turns out to differ, the next plan replaces it, and this apply may fail. "+
+			"The plan keeps the container. If the template turns out to differ, the next plan replaces the container, and this apply may fail. "+
 				"Apply what the template depends on first, or configure reinstall.")
 	}
 }
@@ -216,7 +216,7 @@ func (d *containerDraft) warnNewTrigger() {
 	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
 	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) {
 		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), fmt.Sprintf("Container %d is not reinstalled by this apply", d.State.Integer("vmid")),
-			"reinstall is new in its configuration, so this apply only records it. A later change of trigger reinstalls the container.")
+			"reinstall was just added to the configuration, so this apply only records its trigger. A later change of trigger reinstalls the container.")
 	}
 }
 

@@ -58,13 +58,13 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 	holders, err := lifecycle.Holders(ctx, f.Client, f.Guest)
 	switch {
 	case err != nil:
-		explain.AddError(f.Diags, "find out whether volumes of "+kind.Describe(f.State)+" are kept elsewhere", err)
+		explain.AddError(f.Diags, "check whether an unfinished reinstall left volumes of "+kind.Describe(f.State)+" in a temporary container", err)
 	case len(holders) == 0:
 		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.GoneReason())
 		resp.State.RemoveResource(ctx)
 	default:
 		f.Diags.AddWarning(kind.Describe(f.State)+" is being reinstalled", f.GoneReason()+"\n\nAn earlier run did not finish the reinstall. "+
-			holders[0].Guest.String()+" holds its volumes. The next apply resumes it.")
+			holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the reinstall.")
 		f.State.Values["provisioned"] = types.BoolValue(false)
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 	}

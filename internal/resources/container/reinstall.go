@@ -95,7 +95,7 @@ func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.
 	}
 	keys, err := a.Client.Containers.RawKeys(ctx, config.Node, config.VMID)
 	if lost := slices.DeleteFunc(keys, isFromImage); err == nil && len(lost) > 0 {
-		return fmt.Errorf("it was not reinstalled, since its raw lines would be lost: %s. %s", strings.Join(lost, ", "), rawRemedy(config.VMID))
+		return fmt.Errorf("it was not reinstalled, since its raw lxc.* lines would be lost: %s. %s", strings.Join(lost, ", "), rawRemedy(config.VMID))
 	}
 	return err
 }
@@ -106,7 +106,7 @@ func isFromImage(key string) bool {
 }
 
 func rawRemedy(vmid int) string {
-	return fmt.Sprintf("No API call can write them, not even for root@pam. Remove them from /etc/pve/lxc/%d.conf, reinstall with power = \"stopped\", "+
+	return fmt.Sprintf("No API call can write these lines, not even for root@pam. Remove them from /etc/pve/lxc/%d.conf, reinstall with power = \"stopped\", "+
 		"and add them again before the container starts", vmid)
 }
 

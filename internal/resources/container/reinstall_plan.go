@@ -138,7 +138,7 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 	}
 	if err := kind.CheckUnknown(d.Plan, guests.AllValues(config), d.knownSlots()); err != nil {
 		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
-			". Or add them to mount_points and to reinstall.keep.")
+			". To keep them in this container, add them to mount_points and to reinstall.keep.")
 	}
 	d.checkSnapshots(ctx, c, config)
 	d.checkRawLines(ctx, c)
@@ -158,7 +158,7 @@ func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, 
 	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return name == backupSnapshot && config.Lock() != "" })
 	if len(names) > 0 {
 		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has snapshots",
-			"Its volumes cannot be moved, and the snapshots would be lost: "+strings.Join(names, ", ")+". Delete them first.")
+			"A reinstall cannot move volumes that have snapshots, and would lose these snapshots: "+strings.Join(names, ", ")+". Delete them first.")
 	}
 }
 
@@ -236,7 +236,7 @@ func (d *containerDraft) checkByID() {
 		volid := settings.TextOf(mount["volume"])
 		if codec.VolumeOwner(volid) == d.State.Integer("vmid") && !slices.Contains(keptSlots(d.Plan), slot) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
-				fmt.Sprintf("%s is destroyed with the container, and could not be mounted again. Remove volume, and add %s to "+
+				fmt.Sprintf("%s is destroyed with the container, and could not be mounted again. Remove the volume attribute, and add %s to "+
 					"reinstall.keep to keep its data.", volid, slot))
 		}
 	}
@@ -257,10 +257,10 @@ func (d *containerDraft) checkKept() {
 		case !listed:
 			d.Diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
 		case d.Device(slot) == "":
-			d.Diags.AddAttributeError(here, slot+" does not exist", "The container has no volume there to keep.")
+			d.Diags.AddAttributeError(here, slot+" in reinstall.keep does not exist", "The container has no volume in that slot. Remove the slot from reinstall.keep.")
 		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.Integer("vmid")):
 		case !settings.IsNull(settings.Fields(mount)["volume"]):
-			d.Diags.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set", "A kept volume is renamed during the reinstall. Remove volume, or remove the slot from reinstall.keep. Bind mounts and devices keep their data anyway.")
+			d.Diags.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set", "A kept volume is renamed during the reinstall. Remove the volume attribute, or remove the slot from reinstall.keep. Bind mounts and devices keep their data anyway.")
 		}
 	}
 }

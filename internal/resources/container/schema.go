@@ -20,8 +20,8 @@ import (
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := table.Attributes()
 	maps.Copy(attributes, guests.Attributes(guests.SchemaTexts{
-		Kind: "container", ProvisioningSteps: "created, cloned or restored, then configured and started, also after a reinstall", DefaultNode: "the provider's default, else the first of `allowed_nodes`, or the node of `clone_from`",
-		Migration: "together with its volumes on local storages; a running container is restarted for that",
+		Kind: "container", ProvisioningSteps: "created (or cloned, restored or reinstalled), configured and started", DefaultNode: "the provider's `defaults.node`, else the node of `clone_from`, else the alphabetically first of `allowed_nodes`",
+		Migration: "together with its volumes on local storages; a running container is shut down and started again on the target node",
 	}))
 	maps.Copy(attributes, sourceAttributes())
 	maps.Copy(attributes, reportedAttributes())
@@ -30,7 +30,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages an LXC container.\n\nIt is created from a template, cloned or restored from a backup, and is unprivileged by default. " +
 			"A setting that you remove from the configuration is reset to the Proxmox VE default. " +
-			"A marker line in the notes identifies the container; one without it is never changed or deleted. " +
+			"A marker line in the notes identifies the container; a container without that line is never changed or deleted. " +
 			"With `reinstall`, a changed template rebuilds the container under the same VMID and keeps the data of the listed mount " +
 			"points.\n\nUnlike a VM's disks, mount points are backed up only with `backup = true`. " +
 			"The root volume is always backed up, bind mounts and devices never. `in_backup` reports this for each volume.",
@@ -45,24 +45,24 @@ func sourceAttributes() map[string]schema.Attribute {
 		"template": schema.StringAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "The OS template, a volume with the content type `vztmpl` such as `local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst`. " +
-				"Empty after an import, because Proxmox VE does not record it. With `reinstall`, a change rebuilds the container under the same VMID. Otherwise: " + guests.Recreates("container"),
+				"Empty after an import, because Proxmox VE does not record it. Changing this destroys and recreates the container or, with `reinstall`, rebuilds it under the same VMID.",
 		},
 		"clone_from": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
 			MarkdownDescription: "The VMID of a container to clone, instead of `template`: a template (see `as_template`) or a stopped container, outside the provider's " +
 				"`vmid_range`. The clone inherits what is not configured: settings, interfaces, mount points with their data, and the users and keys inside. " +
-				"Volumes are copied to `root_volume.storage`, else the provider's default, else the source's storages; mount points then move to their " +
-				"own `storage`. A clone for another node is migrated before its first start. Can be removed once the container exists, and is null after an import. " + guests.Recreates("container"),
+				"Volumes are copied to `root_volume.storage`, else the provider's `defaults.storage`, else the source's storages; mount points then move to their " +
+				"own `storage`. If `node` is not the source's node, the clone is migrated before its first start. The attribute can be removed once the container exists, and is null after an import. " + guests.Recreates("container"),
 		},
 		"linked_clone": schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Whether the clone shares the volumes of `clone_from` instead of copying them. " +
-				"The source must be a template on LVM-thin, ZFS or Ceph; the clone stays on its storage, and on its node unless the storage is shared. " +
+				"The source must be a template on LVM-thin, ZFS or Ceph; the clone stays on the template's storage, and on the template's node unless the storage is shared. " +
 				"Defaults to `false`. " + guests.Recreates("container"),
 		},
 		asTemplate: schema.BoolAttribute{
 			Optional: true,
-			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. It takes an id in the provider's `template_range`. " +
+			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. Its VMID is in the provider's `template_range`. " +
 				"Defaults to `false`. Changing this, or a template's node or volumes, **destroys and recreates** it.",
 		},
 		"restore_from": guests.RestoreFrom(kind.Kind, "`template` and `clone_from`"),
@@ -87,8 +87,8 @@ func reportedAttributes() map[string]schema.Attribute {
 			"Loopback, link-local and multicast addresses are omitted."),
 		"status":  computed.String("The actual power state: `running` or `stopped`."),
 		"devices": computed.StringMap("All volumes and network interfaces by slot, in Proxmox VE's own format, including unmanaged ones. Detached volumes are `unused0` and so on."),
-		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for what the container does not own. " +
-			"A plan that reinstalls shows it in advance."),
+		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for a volume, bind mount or device that the container does not own. " +
+			"The plan for a reinstall shows these values in advance."),
 	}
 }
 
@@ -109,7 +109,7 @@ var unsupportedReasons = map[string]string{
 	"bios":       "a container has no firmware: it shares the node's kernel.",
 	"machine":    "a container has no emulated machine: it shares the node's kernel.",
 	"boot_order": "a container boots from its root volume, never from a network or another disk.",
-	"cloud_init": "a container is set up by PVE itself: hostname, dns, network and ssh_keys are settings of their own.",
+	"cloud_init": "a container is set up by PVE itself: use the attributes hostname, dns, network and ssh_keys instead.",
 }
 
 // unsupportedValidator is a validator that rejects every value. The string is the reason.

@@ -40,15 +40,15 @@ var table = &settings.Group{
 			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Kept: true,
 			Form: settings.Choice("alpine", "archlinux", "centos", "debian", "devuan", "fedora", "gentoo", "nixos", "opensuse", "ubuntu", unmanagedOS),
 			Doc: "The distribution whose files Proxmox VE sets up inside (host name, network, DNS): `alpine`, `archlinux`, `centos`, `debian`, `devuan`, `fedora`, `gentoo`, `nixos`, " +
-				"`opensuse` or `ubuntu`; `unmanaged` leaves them alone. Defaults to what is detected in the template, and stays when it is removed.",
+				"`opensuse` or `ubuntu`; `unmanaged` leaves them alone. Defaults to what is detected in the template. Removing the attribute keeps the current value.",
 		},
 		{
 			Name: "architecture", Key: "arch", Place: settings.Whole{}, Kept: true,
 			Form: settings.Choice("amd64", "arm64", "armhf", "i386", "riscv32", "riscv64"),
 			Doc: "The architecture of the system inside: `amd64`, `arm64`, `armhf`, `i386`, `riscv32` or `riscv64`. " +
-				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`, and stays when it is removed.",
+				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`. Removing the attribute keeps the current value.",
 		},
-		guests.HookScript("A hook script, with the content type `snippets`, that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
+		guests.HookScript("The volume id of a hook script (content type `snippets`) that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
 		{
 			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: rawLine}, Since: "9.1",
 			Doc: "The command that runs as the container's init process. Requires PVE 9.1. Defaults to `/sbin/init`.",
@@ -193,7 +193,7 @@ var reinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
 	Doc: "Rebuilds the container under the same VMID when `template` changes: a new root volume is unpacked from the template, the mount points " +
 		"in `keep` keep their data, and its other volumes are destroyed and created again. " +
-		"Firewall, ACL entries, HA, replication and backup jobs stay. Without it, a changed template **destroys and recreates** the container.",
+		"Firewall, ACL entries, HA, replication and backup jobs stay. Without `reinstall`, a changed template **destroys and recreates** the container.",
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType), Form: settings.TextSet{Spelling: settings.BlankList},

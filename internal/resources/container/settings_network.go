@@ -49,7 +49,7 @@ var networkGroup = &settings.Group{
 			Name: "trunks", Live: settings.Immediate, Place: settings.Prop{Name: "trunks"},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
 				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+$`), "must be a VLAN ID such as 20"))}},
-			Doc: "The VLAN trunks that are passed to the container tagged, such as `[\"10\", \"20\"]`. Ranges are not supported.",
+			Doc: "The VLAN IDs whose traffic reaches the container with its tags (VLAN trunks), such as `[\"10\", \"20\"]`. Ranges are not supported.",
 		},
 		{
 			Name: "firewall", Live: settings.Immediate, Place: settings.Prop{Name: "firewall"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),

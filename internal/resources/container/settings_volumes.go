@@ -48,13 +48,13 @@ var mountGroup = &settings.Group{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "mp"},
 			Form: settings.Text{Stored: rawLine, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/\S`), "must be an absolute path")}},
-			Doc:  "Where it is mounted inside the container.",
+			Doc:  "The absolute path at which the mount point appears inside the container.",
 		},
 		{
 			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.Immediate, Filled: true,
 			Form: settings.Text{Stored: rawLine}, Root: isHostPath,
 			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. In a resource, a path requires root@pam logged in " +
-				"with a password, and omitting it creates a new volume. A volume of another guest is never resized, moved or deleted.",
+				"with a password, and omitting `volume` creates a new volume. A volume of another guest is never resized, moved or deleted.",
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -66,7 +66,7 @@ var mountGroup = &settings.Group{
 		},
 		{
 			Name: "read_only", Place: settings.Prop{Name: "ro"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether it is mounted read-only.",
+			Doc: "Whether the mount point is read-only.",
 		},
 		{
 			Name: "keep_attributes", Place: settings.Prop{Name: "keepattrs"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.1",
@@ -113,7 +113,7 @@ var volumeSettings = []settings.Setting{
 	},
 	{
 		Name: "id_map", Place: settings.Prop{Name: "idmap"}, Form: settings.Text{Formats: []settings.Format{idMap}}, Since: "9.1",
-		Doc: "The user and group id mapping of the mount point: `passthrough`, or entries such as `u:0:100000:65536`. Requires PVE 9.1.",
+		Doc: "The user and group id mapping of the mount point: `passthrough`, or ranges such as `u:0:100000:65536`, separated by `;`. Requires PVE 9.1.",
 	},
 }
 

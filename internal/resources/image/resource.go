@@ -76,7 +76,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		err = fmt.Errorf("storage %q of node %s does not list it", file.Storage, file.Node)
 	}
 	if err != nil {
-		explain.AddWarning(&resp.Diagnostics, "read the size of "+file.VolID()+", which the next refresh reports", err)
+		explain.AddWarning(&resp.Diagnostics, "read the size of "+file.VolID()+" (the next refresh reads it again)", err)
 		plan.SizeBytes, plan.CreatedAt = types.Int64Null(), types.StringNull()
 		tfbase.SetPrivate(ctx, resp.Private, privateTask, by, &resp.Diagnostics)
 	} else {
@@ -132,7 +132,7 @@ func wasCreatedBy(ctx context.Context, client *proxmox.Client, by codec.UPID, fi
 		explain.AddWarning(diags, "find out whether "+file.VolID()+" is the file that this resource created", err)
 	} else if !is {
 		diags.AddWarning("Cannot verify that "+file.VolID()+" is the file that this resource created",
-			fmt.Sprintf("It could not be listed after its creation. The current file has %d bytes and was written at %s, not by the task that downloaded or uploaded it. ", int64(found.Size), found.Written())+replacedFileRemedy)
+			fmt.Sprintf("The storage did not list the file right after its creation. The current file has %d bytes and was written at %s, which could not be matched to this resource's download or upload task. ", int64(found.Size), found.Written())+replacedFileRemedy)
 	}
 	return is
 }
@@ -189,7 +189,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		if there {
 			resp.Diagnostics.AddError("Cannot "+action+": cannot verify that this resource created the file",
-				"It could not be listed after its creation. `terraform apply -refresh-only` tries to verify it. "+replacedFileRemedy)
+				"The storage did not list the file right after its creation. `terraform apply -refresh-only` tries to verify it. "+replacedFileRemedy)
 		}
 		return
 	}
@@ -215,7 +215,7 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 	}
 	if len(users) == 0 {
 		if snapshots, _ := seedconfig.InSnapshots(ctx, client, node, volid); snapshots != "" {
-			diags.AddWarning("Snapshots refer to the deleted ISO image", volid+" is in "+snapshots+". After a rollback, empty the VM's drive before it is started.")
+			diags.AddWarning("Snapshots refer to the deleted ISO image", volid+" is in "+snapshots+". After a rollback, eject the image from the VM's CD-ROM drive before you start the VM.")
 		}
 		return false
 	}

@@ -32,7 +32,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a disk image, ISO image or container template on a storage.\n\n" +
 			"The file is downloaded from a URL (`url`) or from Proxmox VE's appliance list (`appliance`), or uploaded (`source_file`). An existing file of the " +
-			"same name is never overwritten or adopted: import it. The file is deleted only if its size and time are unchanged, and no VM that the token can read " +
+			"same name is never overwritten or adopted: import it. A destroy deletes the file only if its size and modification time are unchanged, and no VM that the token can read " +
 			"has it in a drive. The [guide on images](../guides/images-and-templates.md) has more, including how to replace an image.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
@@ -41,7 +41,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"storage": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.StorageName()},
-				MarkdownDescription: "The storage, which must allow the content type.",
+				MarkdownDescription: "The storage to put the file on. It must allow the content type in `content`.",
 			},
 			"content": schema.StringAttribute{
 				Required: true, Validators: []validator.String{stringvalidator.OneOf("import", "iso", "vztmpl")},
@@ -51,8 +51,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"file_name": schema.StringAttribute{
 				Optional: true, Computed: true,
 				Validators: []validator.String{stringvalidator.LengthAtMost(255), stringvalidator.RegexMatches(nameForm, "must be letters, digits, underscores, dots and hyphens")},
-				MarkdownDescription: "The file's name on the storage. Defaults to that of its source, without the extension of its `compression`. " +
-					"A disk image called `.img` gets the extension of its format if the provider uploads it; if the node downloads it, name it `.qcow2` or `.raw`.",
+				MarkdownDescription: "The file's name on the storage. Defaults to the source's file name, without the extension of its `compression`. " +
+					"If the provider uploads a disk image that ends in `.img`, the name gets the extension of the image's format. If the node downloads such an image, set a name that ends in `.qcow2` or `.raw`.",
 			},
 			"url": schema.StringAttribute{
 				Optional:   true,
@@ -74,12 +74,12 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"download_by": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{ofURL, stringvalidator.OneOf("node", "provider")},
-				MarkdownDescription: "Who downloads `url`: the `node`, or the `provider`, which then uploads the file, for nodes without internet access. " +
-					"Defaults to the node, unless it cannot unpack the file.",
+				MarkdownDescription: "Who downloads `url`: `node` or `provider`. The provider then uploads the file, which suits nodes without internet access. " +
+					"Defaults to `node`, or to `provider` if the node cannot unpack the file.",
 			},
 			"max_size_gib": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, 1<<20)},
-				MarkdownDescription: "The maximum unpacked size of a file that the provider downloads or unpacks. Defaults to `64`.",
+				MarkdownDescription: "The maximum unpacked size, in GiB, of a file that the provider downloads or unpacks. Defaults to `64`.",
 			},
 			"verify_certificates": schema.BoolAttribute{
 				Optional:            true,
@@ -87,7 +87,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"source_file": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.ConflictsWith(sources[2])},
-				MarkdownDescription: "The path of a local file to upload. Changing its contents forces replacement. Another resource of the same apply may write it (`depends_on`).",
+				MarkdownDescription: "The path of a local file to upload. Changing its contents forces replacement. Another resource may write the file during the same apply; add that resource to `depends_on`.",
 			},
 			"appliance": schema.StringAttribute{
 				Optional:   true,
@@ -96,7 +96,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 					"and `pveam update` refreshes it.",
 			},
 			"volume_id": computed.String("The file's volume id, such as `local:iso/debian.iso`, for a VM's `cdrom` and `import_from` and a container's `template`. It is known in the plan when " +
-				"`storage`, `content` and the file name are."),
+				"`storage`, `content` and the file name are known."),
 			"size_bytes": computed.Int64("The file's size in bytes."),
 			"sha256":     computed.String("The file's SHA-256. Known only if the file was uploaded, or `checksum` is a SHA-256."),
 			"created_at": computed.String("When the file was written, such as `2026-12-21T10:30:00Z`."),

@@ -185,7 +185,7 @@ func (s *staged) checkFormat(name string) error {
 	switch format, compression := formatOf(head[:n]), compressionOf(head[:n]); {
 	case filepath.Ext(name) != ".raw":
 	case compression != "":
-		return fmt.Errorf("it is still compressed with %s: set compression, and compress it only once", compression)
+		return fmt.Errorf("it is still compressed with %s: set compression, and use a file that is compressed only once", compression)
 	case format == ".ova":
 		return errors.New("it is a tar archive, not a raw disk: extract the disk or, for an OVA, set a file_name that ends in .ova")
 	case format != ".raw":

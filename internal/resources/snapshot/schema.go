@@ -62,7 +62,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"name": schema.StringAttribute{
 				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
 				Validators: []validator.String{
-					stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must be at least two letters, digits, hyphens and underscores, beginning with a letter"),
+					stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must begin with a letter, have at least two characters, and contain only letters, digits, hyphens and underscores"),
 					stringvalidator.LengthAtMost(maxNameLength), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
 				MarkdownDescription: "The snapshot's name, unique within the guest. Changing this forces replacement.",
@@ -87,7 +87,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 // IdentitySchema defines the snapshot's identity.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
-		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's id."},
+		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's VMID."},
 		"name": identityschema.StringAttribute{RequiredForImport: true, Description: "The snapshot's name."},
 	}}
 }

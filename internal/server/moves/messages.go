@@ -72,12 +72,12 @@ func warnOfInlineACLs(m move, old oldState) []*tfprotov6.Diagnostic {
 
 func foreignStateError(typeName string) *tfprotov6.Diagnostic {
 	shared := sharedTypes[typeName]
-	detail := "bpg/proxmox or Telmate/proxmox has a type of the same name. The CLI drops the attributes that identify the object before this provider sees them. Nothing was changed.\n\n"
+	detail := "bpg/proxmox or Telmate/proxmox has a resource type of the same name. Terraform drops that provider's identifying attributes from the state before this provider sees it. Nothing was changed.\n\n"
 	if shared.id == "" {
-		detail += "Run `terraform state rm` with the resource's address. The next apply takes over what is configured."
+		detail += "Run `terraform state rm` with the resource's address. The next apply takes over the configured settings without an import."
 	} else {
-		detail += fmt.Sprintf("Give the resource another name and move it, which passes the whole state:\n\n  moved {\n    from = %[1]s.<name>\n    to   = %[1]s.<new name>\n  }\n\n"+
-			"That does not work with OpenTofu 1.11 or after `state replace-provider`. There, run `terraform state rm` with the old address, and import it:\n\n%s",
+		detail += fmt.Sprintf("Rename the resource and add a moved block, so that this provider receives the whole state:\n\n  moved {\n    from = %[1]s.<name>\n    to   = %[1]s.<new name>\n  }\n\n"+
+			"That does not work with OpenTofu 1.11 or after `state replace-provider`. In those cases, run `terraform state rm` with the old address, and import the object:\n\n%s",
 			typeName, importBlock(typeName, shared.id))
 	}
 	return &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityError, Summary: "Cannot read the state of " + typeName + ": another provider wrote it", Detail: detail}

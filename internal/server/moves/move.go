@@ -96,7 +96,7 @@ func (m move) check(state tftypes.Value) *tfprotov6.Diagnostic {
 	}
 	values := members(state)
 	if values["provisioned"].IsNull() {
-		return m.failure("the guest cannot be read", "Its name and MAC addresses are compared with the old state first. Plan again once its node responds and has quorum.")
+		return m.failure("the guest cannot be read", "The move must first compare the guest's name and MAC addresses with the old state. Plan again once its node responds and has quorum.")
 	}
 	name := text(values["name"]) + text(values["hostname"])
 	var macs []string

@@ -94,8 +94,8 @@ var sources = map[string]source{
 		to: "proxmox_firewall", instead: "A security group is a proxmox_firewall with scope.security_group and foreign = true.",
 		id: func(old oldState) string { return join("/", "security_group", old.text("name")) },
 	},
-	"certificate":      {to: "proxmox_certificate", id: joined("node_name"), instead: "A proxmox_certificate takes its key as a write-only attribute."},
-	"acme_certificate": {to: "proxmox_certificate", id: joined("node_name"), instead: "A proxmox_certificate orders the certificate, for the domains in proxmox_node_settings."},
+	"certificate":      {to: "proxmox_certificate", id: joined("node_name"), instead: "Write a proxmox_certificate, which takes the private key as a write-only attribute."},
+	"acme_certificate": {to: "proxmox_certificate", id: joined("node_name"), instead: "Write a proxmox_certificate, which orders the ACME certificate for the domains in proxmox_node_settings."},
 	"replication": {to: "proxmox_replication_job", id: joined("id"), instead: "For a guest managed by this provider, set its replication " +
 		"attribute and omit the import."},
 	"haresource":      {instead: "Set the ha attribute of the guest."},
@@ -114,8 +114,8 @@ var sources = map[string]source{
 	"lxc":             {to: "proxmox_container", id: vmid, except: rejectTemplate, guest: identifiedBy("hostname", "network.hwaddr")},
 	"lxc_guest":       {to: "proxmox_container", id: vmid, guest: identifiedBy("name", "network.mac", "networks.*.mac")},
 	"storage_iso":     {to: "proxmox_image", id: fileOn("pve_node")},
-	"lxc_disk":        {instead: "The volume is one of the mount_points of its container."},
-	"cloud_init_disk": {instead: "The file stays in the VM's drive. To manage its content, give the VM a seed."},
+	"lxc_disk":        {instead: "Configure the volume in the mount_points of its proxmox_container."},
+	"cloud_init_disk": {instead: "The file stays in the VM's drive. To manage its content, give the VM a seed (this provider's cloud-init ISO image)."},
 }
 
 // named returns a source whose import ID is the first of the attributes that is set.
