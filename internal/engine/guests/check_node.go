@@ -17,11 +17,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// PlaceClone plans the node of a clone that configures none: its source's node or, if that is not
-// allowed, another allowed node.
+// PlaceClone plans the node of a clone that has none from its configuration or the provider's
+// defaults: its source's node or, if that is not allowed, another allowed node.
 func (c *Checker) PlaceClone(source string) {
 	d := c.draft
-	if !settings.IsNull(d.Config.Values["node"]) || d.Defaults.Node != "" {
+	if !d.needsNode() {
 		return
 	}
 	c.Node = source
@@ -35,8 +35,10 @@ func (c *Checker) PlaceClone(source string) {
 // whether the node can be queried.
 func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 	d := c.draft
+	d.PlanAllowedNode()
+	c.Node = d.Plan.Text("node")
 	switch {
-	case c.Node == "" && settings.IsNull(d.Config.Values["node"]):
+	case d.needsNode():
 		d.Diags.AddAttributeError(settings.At("node"), "No node is configured", fmt.Sprintf("A %s needs a node to be created on: set node, or the provider's defaults.node.", d.Kind))
 	case c.Node != "" && !tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
 		c.Node = "" // Skip further checks on this node.

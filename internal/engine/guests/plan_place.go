@@ -26,7 +26,7 @@ func (d *Draft) planNode() {
 	switch {
 	case d.Creates() && !settings.IsNull(config):
 		d.Plan.Values["node"] = config
-	case d.Creates() && !spreads(d.Config) && d.Defaults.Node != "" && (len(allowed) == 0 || slices.Contains(allowed, d.Defaults.Node)):
+	case d.Creates() && !spreads(d.Config) && !d.hasUnknownAllowedNodes() && d.Defaults.Node != "" && (len(allowed) == 0 || slices.Contains(allowed, d.Defaults.Node)):
 		d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
 	case d.Creates():
 		d.Plan.Values["node"] = types.StringUnknown()
@@ -34,6 +34,17 @@ func (d *Draft) planNode() {
 	default:
 		d.planMigration()
 	}
+}
+
+// hasUnknownAllowedNodes reports whether allowed_nodes, or one of them, is known only at apply.
+func (d *Draft) hasUnknownAllowedNodes() bool {
+	allowed := d.Config.Values["allowed_nodes"] // A template has no such attribute.
+	return allowed != nil && allowed.IsUnknown() || slices.Contains(settings.ItemsOf(allowed), "")
+}
+
+// needsNode reports whether a new guest has no node yet, and one can be chosen in this plan.
+func (d *Draft) needsNode() bool {
+	return d.Plan.Values["node"].IsUnknown() && settings.IsNull(d.Config.Values["node"]) && !spreads(d.Config) && !d.hasUnknownAllowedNodes()
 }
 
 // migrationTargets returns the nodes that an existing guest would migrate to, best first.
@@ -78,7 +89,7 @@ func (d *Draft) planMigration() {
 // PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node and has no
 // source to take one from.
 func (d *Draft) PlanAllowedNode() {
-	if allowed := d.Config.List("allowed_nodes"); d.Plan.Values["node"].IsUnknown() && settings.IsNull(d.Config.Values["node"]) && len(allowed) > 0 && !spreads(d.Config) {
+	if allowed := d.Config.List("allowed_nodes"); len(allowed) > 0 && d.needsNode() {
 		d.Plan.Values["node"] = types.StringValue(slices.Min(allowed))
 	}
 }

@@ -68,7 +68,7 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
-			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s. "+
+			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s; a node outside `allowed_nodes` is never chosen. "+
 				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates it to this one, %s. Migration requires `VM.Migrate`.", w.DefaultNode, w.Migration),
 		},
 		"allowed_nodes": schema.SetAttribute{

@@ -21,3 +21,15 @@ func TestSpread(t *testing.T) {
 		t.Errorf("the containers are on %v", nodes)
 	}
 }
+
+func TestCloneAvoidsDefaultNodeThatIsNotAllowed(t *testing.T) {
+	t.Parallel()
+	lab := protocolLab(t, object{"node": "pve1"})
+	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", oldTemplate, "rootfs", "shared-nfs:1")
+	lab.NextRun(t)
+	clone := lab.Manage(t, "proxmox_container")
+	config := object{"hostname": "copy", "clone_from": 100, "power": "stopped", "allowed_nodes": []any{"pve3", "pve2"}}
+	apply(t, clone, config)
+	clone.State.Want(t, object{"node": "pve2"})
+	clone.WantEmpty(t, config)
+}

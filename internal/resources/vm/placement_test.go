@@ -121,3 +121,27 @@ func TestRangeWithExceptions(t *testing.T) {
 	inside := threeNodes(t, block{"vmid_range": block{"first": 100, "last": 9199}})
 	(&device{inside.Manage(t, "proxmox_vm"), inside}).wantPlanError(t, config(block{"vmid": 103}), "Add 9000 to vmid_range.except")
 }
+
+func TestDefaultNodeMustBeAllowed(t *testing.T) {
+	t.Parallel()
+	lab := threeNodes(t, block{"defaults": block{"node": "pve1"}})
+	for name, source := range map[string]block{
+		"clone": {"template": 9000},
+		"empty": {"network": block{"net0": block{"bridge": "vmbr0"}}, "boot_order": []any{"net0"}},
+	} {
+		config := merged(block{"name": name, "power": "stopped", "allowed_nodes": []any{"pve3", "pve2"}}, source)
+		vm := lab.Manage(t, "proxmox_vm")
+		if failed := vm.Apply(t, config).Errors(); len(failed) > 0 {
+			t.Fatalf("%s: %s", name, failed)
+		}
+		vm.State.Want(t, block{"node": "pve2"})
+		vm.WantEmpty(t, config)
+
+		for _, unknown := range []any{protocol.Unknown, []any{"pve3", protocol.Unknown}} {
+			plan, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, merged(config, block{"name": "later", "allowed_nodes": unknown}))
+			if plan == nil || plan.After["node"] != protocol.Unknown {
+				t.Errorf("%s: a node is planned before allowed_nodes is known: %s", name, diagnostics)
+			}
+		}
+	}
+}
