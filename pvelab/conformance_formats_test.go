@@ -18,7 +18,7 @@ func init() {
 	floors["8.4"] += 473
 	merge("v5", map[int][]step{150: {rawLinesOf601}, 164: {waitForAllTasks}, 190: {onlyIn("8.4", hashOrder("mp0"))}})
 	merge("v6", map[int][]step{1: {serveImages}})
-	const tools = "what rsync, qemu-img and the firmware's tools print is the recorder's"
+	const tools = "the output of rsync, qemu-img and firmware tools depends on the host"
 	deviations = append(deviations,
 		deviation{topic: "v5", numbers: []int{176, 187, 192}, why: tools},
 		deviation{topic: "v6", numbers: []int{251}, why: tools},

@@ -13,12 +13,12 @@ type deviation struct {
 	why            string
 }
 
-const noMakers = "it names the makers of processors"
+const noMakers = "the response lists CPU vendors"
 
 // Every deviation must still apply: the test fails if the lab's response matches the recording.
 var deviations = []deviation{
 	{"", "03", []int{11}, noMakers},
-	{"", "05", []int{33}, "the recorder's stand-in for ACME had no plugins"},
+	{"", "05", []int{33}, "the ACME stub of the recorded node had no plugins"},
 }
 
 func whyDifferent(version, topicID string, n int) string {
@@ -42,12 +42,12 @@ func omit(endpoint, why string) omission {
 
 // The first matching omission applies.
 var omissions = []omission{
-	omit(`/(cluster/backup|nodes/{node}/vzdump/defaults|.*/prunebackups$)`, "what a node backs up, and removes, unless it is told"),
-	omit(`/access/domains/{realm}/sync$`, "the lab reaches no directories"),
-	omit(`.*/query-url-metadata$`, "it would reach out of the lab"),
-	omit(`.*/import-metadata$`, "the lab reads no foreign disk formats"),
+	omit(`/(cluster/backup|nodes/{node}/vzdump/defaults|.*/prunebackups$)`, "backup defaults and previews, which the provider does not use"),
+	omit(`/access/domains/{realm}/sync$`, "the lab does not connect to LDAP servers"),
+	omit(`.*/query-url-metadata$`, "it would need internet access"),
+	omit(`.*/import-metadata$`, "the lab does not parse appliances"),
 	omit(`.*/(vncproxy|monitor|sendkey|vncwebsocket|spiceproxy|termproxy)$`, "the lab's guests have no console"),
-	omit(`.*/rrddata$`, "the lab keeps no history of loads"),
+	omit(`.*/rrddata$`, "the lab keeps no performance history"),
 	omit(`.*/agent/set-user-password$`, "the lab's guests have no accounts"),
 	omit(`/cluster/`, "administration of the cluster beyond guests, storages and access"),
 	omit(`/nodes/{node}/`, "administration of the node itself"),

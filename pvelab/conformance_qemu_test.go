@@ -145,10 +145,10 @@ func propertySteps() map[int][]step {
 }
 
 var qemuDeviations = []deviation{
-	{version: "8.4", topic: "06", numbers: []int{87}, why: "the recorder's host lacked a Perl package"},
-	{version: "8.4", topic: "10", numbers: []int{20}, why: "the recorder's host lacked a Perl package"},
+	{version: "8.4", topic: "06", numbers: []int{87}, why: "the recorded node lacked a Perl package"},
+	{version: "8.4", topic: "10", numbers: []int{20}, why: "the recorded node lacked a Perl package"},
 	{version: "8.4", topic: "10", numbers: []int{23}, why: "the recorder's guest booted faster this time"},
 	{version: "8.4", topic: "10", numbers: []int{37}, why: "the id of the guest's process is chance"},
 	{version: "9.2", topic: "10", numbers: []int{62, 63}, why: "something else of the recorder's held the lock file"},
-	{topic: "15", numbers: []int{183, 184}, why: "the recorder's host lacked virt-fw-vars"},
+	{topic: "15", numbers: []int{183, 184}, why: "the recorded node lacked virt-fw-vars"},
 }

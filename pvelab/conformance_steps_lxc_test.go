@@ -31,12 +31,12 @@ func init() {
 	})
 	merge("14", map[int][]step{77: {createTestCT("vmid=131" + small)}})
 	merge("15", ctPropertySteps(createTestCT("vmid=141"+small)))
-	const counts = "what fsck, rsync and the kernel count is the recorder's"
+	const counts = "the counts of fsck, rsync and the kernel depend on the host"
 	deviations = append(deviations,
 		deviation{version: "8.4", topic: "11", numbers: []int{99, 100}, why: "the order in which volumes were cloned is a hash's"},
 		deviation{topic: "11", numbers: []int{53, 56, 77, 96}, why: counts},
-		deviation{topic: "11", numbers: []int{108}, why: "it names the backup by its time, and options in the order of a hash"},
-		deviation{topic: "11", numbers: []int{63}, why: "a running container's disk is what its file system says"},
+		deviation{topic: "11", numbers: []int{108}, why: "the log has the time of the backup, and options in random order"},
+		deviation{topic: "11", numbers: []int{63}, why: "a running container reports the size of its file system"},
 	)
 	tolerances = append([]tolerance{tolerate(sameType, `/lxc(/\d+/status/current)?$`, `data(\[.*\])?\.(disk|netin|netout|pressure\w+|uptime)`)}, tolerances...)
 }

@@ -20,11 +20,11 @@ func init() {
 	})
 	merge("v2", map[int][]step{1: {earlierACL, onlyIn("9.2", hashOrder("mp0"))}})
 	merge("v4", map[int][]step{1: {earlierACL}, 71: {onlyIn("8.4", broadcastNow)}})
-	const tools = "what fsck, rsync and LXC print is the recorder's"
+	const tools = "the output of fsck, rsync and LXC depends on the host"
 	const processors = "a container without a limit has the recorder's two processors"
 	deviations = append(deviations,
 		deviation{topic: "v1", numbers: []int{129, 130, 132, 133}, why: "the lab reads no images, so it has no damaged ones"},
-		deviation{"8.4", "v1", []int{241, 260}, "the recorder's host lacked a Perl package"},
+		deviation{"8.4", "v1", []int{241, 260}, "the recorded node lacked a Perl package"},
 		deviation{"9.2", "v2", []int{431}, "it names unused volumes in the order of a hash"},
 		deviation{"9.2", "v4", []int{170}, processors},
 		deviation{"8.4", "v4", []int{157}, processors},

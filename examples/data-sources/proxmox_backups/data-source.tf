@@ -14,6 +14,6 @@ resource "proxmox_vm" "restored" {
   }
 }
 
-output "nobody_backs_up" {
+output "guests_without_backup_job" {
   value = data.proxmox_backups.all.without_job
 }

@@ -19,6 +19,6 @@ data "proxmox_guests" "node" {
 }
 
 # The guests that HA is asked to keep running, whatever their current state.
-output "wanted_by_ha" {
+output "kept_running_by_ha" {
   value = [for g in data.proxmox_guests.node.guests : g.vmid if g.ha_requested == "started"]
 }

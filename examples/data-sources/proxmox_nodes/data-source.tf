@@ -12,6 +12,6 @@ resource "proxmox_vm" "worker" {
 }
 
 # The node that serves the provider's requests.
-output "answers" {
+output "api_node" {
   value = one([for name, node in data.proxmox_nodes.all.nodes : name if node.answers_api == true])
 }

@@ -70,8 +70,8 @@ resource "proxmox_vm" "image" {
 
 # Example: Windows 11 with UEFI and a TPM
 
-# A desktop with UEFI, Secure Boot and a TPM. Omitted settings are inherited from
-# the template.
+# A desktop with UEFI, Secure Boot and a TPM. Use your Windows template in place of
+# the one from above. Omitted settings are inherited from the template.
 resource "proxmox_vm" "desktop" {
   name     = "desktop-1"
   template = data.proxmox_template.debian.vmid

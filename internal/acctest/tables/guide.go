@@ -59,7 +59,7 @@ func (k Table) deviceNote(g *settings.Group) string {
 	case g.NeverRemoved:
 		return "\nIt always exists. Removing it from the configuration leaves it on the guest.\n"
 	case g.Slots != nil:
-		return fmt.Sprintf("\nAdding or removing a device takes effect: %s. %s%s.\n", running(g.Live), taken, k.Removals[g.Name])
+		return fmt.Sprintf("\nWhen adding or removing a device takes effect: %s. %s%s.\n", running(g.Live), taken, k.Removals[g.Name])
 	case g.Device != "":
 		return fmt.Sprintf("\nAdding or removing the device takes effect at the next start. %s%s.\n", taken, k.Removals[g.Name])
 	}
@@ -86,7 +86,7 @@ func (k Table) writeGroup(page *strings.Builder, g *settings.Group, at, key stri
 }
 
 func (k Table) writeSettings(page *strings.Builder, g *settings.Group, at, key string) {
-	page.WriteString("\n| attribute | in PVE | no longer configured | running |\n|---|---|---|---|\n")
+	page.WriteString("\n| Attribute | Proxmox VE key | After removal from the configuration | A change takes effect |\n|---|---|---|---|\n")
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		isGiven := s.Source == settings.Secret && s.Live == settings.AtRestart // Only set when the guest is created.
@@ -117,11 +117,11 @@ func (k Table) where(s *settings.Setting, at, key string) string {
 func removed(s *settings.Setting) string {
 	switch {
 	case s.Source == settings.Required:
-		return "is required"
+		return "(required)"
 	case s.Source == settings.Structural, s.Kept:
-		return "stays as it is"
+		return "unchanged"
 	case s.Absent == nil:
-		return "not set"
+		return "unset"
 	}
 	return "`" + word(s.Absent) + "`"
 }
@@ -144,22 +144,22 @@ func running(l settings.Live) string {
 	case settings.Immediate:
 		return "at once"
 	case settings.AtRestartUnlisted:
-		return "next start; not shown as pending"
+		return "at the next start, but is not shown as pending"
 	case settings.MostlyImmediate:
-		return "mostly at once, see its description"
+		return "at once, with exceptions in the attribute's description"
 	case settings.HotplugDisk:
-		return "at once with `disk`, for `scsi` and `virtio`; else next start"
+		return "at once with hotplug `disk`, for `scsi` and `virtio`; otherwise at the next start"
 	case settings.HotplugNetwork:
-		return "at once with `network`; else next start"
+		return "at once with hotplug `network`; otherwise at the next start"
 	case settings.HotplugUSB:
-		return "at once with `usb`, for `l26` and Windows 8 and later; else next start"
+		return "at once with hotplug `usb`, for `l26` and Windows 8 and later; otherwise at the next start"
 	case settings.HotplugCPU:
-		return "at once with `cpu`; else next start"
+		return "at once with hotplug `cpu`; otherwise at the next start"
 	case settings.HotplugMemory:
-		return "at once with `memory`; else next start"
+		return "at once with hotplug `memory`; otherwise at the next start"
 	case settings.AtRestart:
 	}
-	return "next start"
+	return "at the next start"
 }
 
 // notes returns the restrictions on a setting.
@@ -171,9 +171,9 @@ func notes(s *settings.Setting) []string {
 		notes = append(notes, "root@pam only")
 	case s.Root == nil, isFlag && !s.Root("1"):
 	case isFlag:
-		notes = append(notes, "`true`: root@pam only")
+		notes = append(notes, "`true` needs root@pam")
 	default:
-		notes = append(notes, "a device of the node: root@pam only")
+		notes = append(notes, "a host device needs root@pam")
 	}
 	if s.Since != "" {
 		notes = append(notes, "PVE "+s.Since+" and later")
@@ -197,7 +197,7 @@ func (k Table) guideKeys(t *testing.T) string {
 		}
 	}
 	page := new(strings.Builder)
-	fmt.Fprintf(page, "\n## PVE's keys\n\nThe attribute for each parameter that PVE accepts when it creates or updates a %s.\n\n| in PVE | here |\n|---|---|\n", k.Kind)
+	fmt.Fprintf(page, "\n## PVE's keys\n\nThe attribute for each parameter that PVE accepts when it creates or updates a %s.\n\n| Proxmox VE parameter | Attribute |\n|---|---|\n", k.Kind)
 	for _, key := range k.parameters(t, 9) {
 		fmt.Fprintf(page, "| `%s` | %s |\n", key.name, k.attributeCell(key.name, attributes[key.name]))
 	}
@@ -209,7 +209,7 @@ func (k Table) attributeCell(key string, paths []string) string {
 	case k.Otherwise[key] != "":
 		return "`" + k.Otherwise[key] + "`"
 	case len(paths) == 0:
-		return "no attribute: " + k.NotOurs[key]
+		return "none: " + k.NotOurs[key]
 	}
 	groups := map[string]bool{}
 	for _, each := range paths {

@@ -14,14 +14,14 @@ var checked = tables.Table{
 		"ha-managed": "ha",
 	},
 	NotOurs: map[string]string{
-		"restore": "restores a backup: containers are unpacked from templates", "unique": "restores a backup", "force": "restores a backup over a container",
-		"bwlimit": "bounds a restore", "ignore-unpack-errors": "makes a container of half a template",
-		"delete": "is how a key is deleted", "revert": "is how a pending change is taken back", "digest": "goes with each write",
-		"start": "`power` says it", "storage": "`root_volume.storage` says it", "lock": "is PVE's own, root@pam only",
-		"debug":    "makes LXC write more into its log",
-		"template": "`as_template` converts the container", "unused[n]": "is what PVE keeps of a detached volume: shown in `devices`",
+		"restore": "the provider sets it for `restore_from`", "unique": "an option of a restore", "force": "overwrites an existing container in a restore",
+		"bwlimit": "the bandwidth limit of a restore", "ignore-unpack-errors": "would create a container from a partly unpacked template",
+		"delete": "the provider sends it to unset a key", "revert": "the provider sends it to revert a pending change", "digest": "the provider sends it with each update",
+		"start": "use `power`", "storage": "use `root_volume.storage`", "lock": "Proxmox VE sets it during its own tasks",
+		"debug":    "turns on LXC's debug log",
+		"template": "use `as_template`", "unused[n]": "a detached volume, shown in `devices`",
 
-		"net[n].type": "there is one only", "rootfs.ro": "a system writes to its root volume",
+		"net[n].type": "`veth` is the only type", "rootfs.ro": "the root volume must be writable",
 	},
 	// check_ct_modify_config_perm in PVE::LXC accepts these only from root. Of the features, a
 	// token may change only nesting.
@@ -48,7 +48,7 @@ description: |-
 
 This page is generated from the settings table of ` + "`proxmox_container`" + `.
 
-**Omitted and removed settings.** The plan and the state contain only what you configure. A setting that you remove from the configuration is reset to the value in the third column. A setting that was changed by hand and is not configured stays as it is, and causes no diff. The data source ` + "`proxmox_container`" + ` returns all settings.
+**Omitted and removed settings.** The plan and the state contain only what you configure. A setting that you remove from the configuration is reset to the value in the third column. A setting that was changed manually and is not configured stays as it is, and causes no diff. The data source ` + "`proxmox_container`" + ` returns all settings.
 
 In ` + "`mount_points`" + `, ` + "`network`" + ` and ` + "`passthrough`" + `, only the slots that you list are managed.
 

@@ -209,7 +209,6 @@ func (c *check) lockoutReason(ctx context.Context, planned definitions) (why str
 	if c.scope.Kind != proxmox.FirewallCluster || c.want.options[keyEnable] != "1" || c.planned.AcceptRisk.ValueBool() {
 		return "", nil
 	}
-	why = "the provider's own address is not known"
 	from, err := c.client.LocalAddress(ctx)
 	if err == nil {
 		why, err = c.blockReason(ctx, from, planned)

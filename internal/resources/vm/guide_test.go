@@ -12,21 +12,21 @@ var checked = tables.Table{
 	Group: vmsettings.Table, Kind: "VM", API: "qemu", Guide: "vm-settings.md", Head: guideHead,
 	Otherwise: map[string]string{"vmid": "vmid", "node": "node", "pool": "pool", "storage": "storage", "cipassword": "cloud_init.password_wo", "ha-managed": "ha"},
 	NotOurs: map[string]string{
-		"archive": "restores a backup", "live-restore": "restores a backup", "unique": "restores a backup", "force": "restores a backup, or removes volumes, which `on_removal` says",
-		"bwlimit": "bounds a restore or an import", "import-working-storage": "is for appliances (OVA), which are not imported",
-		"delete": "is how a key is deleted", "revert": "is how a pending change is taken back", "digest": "goes with each write",
-		"start": "`power` says it", "skiplock": "goes past PVE's locks: root@pam only, and never right", "lock": "is PVE's own, root@pam only",
-		"autostart": "PVE ignores it", "bootdisk": "the older form of `boot`", "smp": "the older form of `sockets`", "cdrom": "another name of `ide2`",
-		"template": "a template is no machine", "unused[n]": "is what PVE keeps of a detached volume: shown in `devices`",
-		"vmgenid": "PVE makes one for each VM, and a new one for each clone; root@pam only",
+		"archive": "use `restore_from`", "live-restore": "an option of a restore", "unique": "an option of a restore", "force": "overwrites a VM in a restore, or deletes volumes; for the latter use `on_removal`",
+		"bwlimit": "the bandwidth limit of a restore or an import", "import-working-storage": "only for appliances (OVA), which the provider does not import",
+		"delete": "the provider sends it to unset a key", "revert": "the provider sends it to revert a pending change", "digest": "the provider sends it with each update",
+		"start": "use `power`", "skiplock": "bypasses locks, which the provider never does", "lock": "Proxmox VE sets it during its own tasks",
+		"autostart": "PVE ignores it", "bootdisk": "the older form of `boot`", "smp": "the older form of `sockets`", "cdrom": "an alias of `ide2`",
+		"template": "use `proxmox_template`", "unused[n]": "a detached volume, shown in `devices`",
+		"vmgenid": "Proxmox VE generates it for each VM and clone",
 
-		"boot.legacy": "the older form of `order`", "cpu.reported-model": "PVE takes it for custom models only", "smbios1.base64": "how the texts are written",
-		"efidisk0.ms-cert": "PVE notes there which certificates it has enrolled",
-		"efidisk0.size":    "PVE's own choice", "tpmstate0.size": "PVE's own choice", "tpmstate0.format": "PVE's own choice",
+		"boot.legacy": "the older form of `order`", "cpu.reported-model": "only for custom CPU models", "smbios1.base64": "the encoding of the other values",
+		"efidisk0.ms-cert": "records which certificates PVE has enrolled",
+		"efidisk0.size":    "chosen by PVE", "tpmstate0.size": "chosen by PVE", "tpmstate0.format": "chosen by PVE",
 
-		".import-from": "`import_from` of a disk says it", ".media": "`cdrom` says it",
+		".import-from": "use a disk's `import_from`", ".media": "use `cdrom`",
 		".cyls": "the geometry of old disks, which PVE 9 has dropped", ".heads": "the geometry of old disks", ".secs": "the geometry of old disks", ".trans": "the geometry of old disks",
-		".bps": "the same bound as `mbps`, in bytes", ".bps_rd": "the same bound as `mbps_rd`, in bytes", ".bps_wr": "the same bound as `mbps_wr`, in bytes",
+		".bps": "the same limit as `mbps`, in bytes", ".bps_rd": "the same limit as `mbps_rd`, in bytes", ".bps_wr": "the same limit as `mbps_wr`, in bytes",
 	},
 	// The function check_vm_modify_config_perm in PVE::API2::Qemu assigns these keys to no
 	// privilege.
@@ -63,7 +63,7 @@ This page is generated from the settings table of ` + "`proxmox_vm`" + `.
 
 In ` + "`disks`" + `, ` + "`network`" + ` and the other maps, only the slots that you list are managed. The next apply corrects drift in any configured setting.
 
-**Changing a running VM.** "At once" takes effect without a reboot. Hotplug needs the feature, such as ` + "`disk`" + `, in the VM's ` + "`hotplug`" + `, and support in the guest. Otherwise the change is pending, like those marked "next start": ` + "`reboot_required`" + ` lists the pending PVE keys, and ` + "`reboot = \"auto\"`" + ` reboots the VM, which the plan announces. A change that PVE rejects is reverted and reported as an error.
+**Changing a running VM.** "At once" takes effect without a reboot. Hotplug needs the feature, such as ` + "`disk`" + `, in the VM's ` + "`hotplug`" + `, and support in the guest. Otherwise the change is pending, like those marked "at the next start": ` + "`reboot_required`" + ` lists the pending PVE keys, and ` + "`reboot = \"auto\"`" + ` reboots the VM, which the plan announces. A change that PVE rejects is reverted and reported as an error.
 
 **Moving and growing disks.** Disks, the EFI disk and the TPM state move to another storage in place, and the source volume is deleted. Disks grow in place. Disks can be moved and grown while the VM runs; moving the TPM state needs a stopped VM.
 
