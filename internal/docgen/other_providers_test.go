@@ -25,7 +25,7 @@ func TestGuideTablesListEveryType(t *testing.T) {
 			there[folder+"/"+name] = folder != "list-resources" // List resources share the names of resources.
 		}
 	}
-	for _, page := range []string{"templates/guides/resources-by-task.md", "templates/guides/what-rivals-have.md"} {
+	for _, page := range []string{"templates/guides/resources-by-task.md", "templates/guides/other-providers.md"} {
 		told := map[string]bool{}
 		for line := range strings.SplitSeq(readPage(t, page), "\n") {
 			if !strings.HasPrefix(line, "| ") {
@@ -78,7 +78,7 @@ func TestGuideCoversAllTypesOfOtherProviders(t *testing.T) {
 	t.Parallel()
 
 	for heading, names := range otherProviderTypes {
-		_, section, _ := strings.Cut(readPage(t, "templates/guides/what-rivals-have.md"), "\n## "+heading+"\n")
+		_, section, _ := strings.Cut(readPage(t, "templates/guides/other-providers.md"), "\n## "+heading+"\n")
 		section, _, _ = strings.Cut(section, "\n## ")
 		told := map[string]bool{}
 		for line := range strings.SplitSeq(section, "\n") {
