@@ -16,11 +16,11 @@ func TestAllocatorDetectsExhaustedRange(t *testing.T) {
 	full := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10009, "pve1", "last")}))
 	var exhausted *ExhaustedError
 	if err := full.IDs.CheckAvailable(t.Context()); !errors.As(err, &exhausted) {
-		t.Errorf("full: %v", err)
+		t.Errorf("full range: got %v, want an ExhaustedError", err)
 	}
 	roomy := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10008, "pve1", "x"), pvetest.VMResource(20000, "pve1", "y")}))
 	if err := roomy.IDs.CheckAvailable(t.Context()); err != nil {
-		t.Errorf("one left: %v", err)
+		t.Errorf("one VMID left: got %v, want no error", err)
 	}
 }
 
@@ -49,17 +49,17 @@ func TestAllocatorNeverReusesVMIDs(t *testing.T) {
 	got = append(got, vmid)
 	for i, want := range []int{10000, 10001, 10002, 10008} {
 		if got[i] != want {
-			t.Errorf("got %v", got)
+			t.Errorf("got VMIDs %v, want %d at index %d", got, want, i)
 			break
 		}
 	}
 	var taken *TakenError
 	if err := a.reserve(10007); !errors.As(err, &taken) {
-		t.Errorf("an id that is being made: %v", err)
+		t.Errorf("reserving the VMID of a guest being created: got %v, want a TakenError", err)
 	}
 	a.Release(10007)
 	if err := a.reserve(10007); err != nil {
-		t.Errorf("an id whose guest may have been destroyed meanwhile: %v", err)
+		t.Errorf("reserving a released VMID: got %v, want no error", err)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestTemplateVMIDsUseOwnRange(t *testing.T) {
 	}
 	var exhausted *ExhaustedError
 	if got, err := c.IDs.Take(t.Context(), 0, &found, false); !errors.As(err, &exhausted) {
-		t.Errorf("all are in use: %d (%v)", got, err)
+		t.Errorf("all VMIDs in use: got %d (%v), want an ExhaustedError", got, err)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestHiddenTemplateVMIDIsCheckedOnce(t *testing.T) {
 	}
 	var exhausted *ExhaustedError
 	if got, err := c.IDs.Take(t.Context(), 0, &found, true); !errors.As(err, &exhausted) || exhausted.Used != 3 {
-		t.Errorf("all are in use: %d (%v)", got, err)
+		t.Errorf("all VMIDs in use: got %d (%v), want an ExhaustedError", got, err)
 	}
 }
 
@@ -128,7 +128,7 @@ func TestFlightNeverReturnsEarlierRead(t *testing.T) {
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := f.do(impatient, fetch); !errors.Is(err, context.Canceled) {
-		t.Errorf("an asker who leaves: %v", err)
+		t.Errorf("canceled caller: got %v, want context.Canceled", err)
 	}
 	go func() {
 		for range entered {
@@ -137,11 +137,11 @@ func TestFlightNeverReturnsEarlierRead(t *testing.T) {
 	close(proceed)
 	all.Wait()
 	if results[0] != 1 {
-		t.Errorf("the first asker got call %d", results[0])
+		t.Errorf("the first caller got the result of read %d, want 1", results[0])
 	}
 	for i, got := range results[1:] {
 		if got < 2 {
-			t.Fatalf("asker %d got call %d, which began before he asked", i+1, got)
+			t.Fatalf("caller %d got the result of read %d, want a read that started after its call", i+1, got)
 		}
 	}
 }

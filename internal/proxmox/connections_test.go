@@ -107,7 +107,7 @@ func TestRequestsInFlightAreBounded(t *testing.T) {
 			for range 12 - bound {
 				time.Sleep(2 * time.Millisecond)
 				if n := len(entered); n != 0 {
-					t.Errorf("%d requests beside %d others", n, bound)
+					t.Errorf("got %d requests over the limit of %d", n, bound)
 				}
 				leave <- struct{}{}
 				<-entered

@@ -11,34 +11,34 @@ import (
 func TestContainersAndVMsAreNotConfused(t *testing.T) {
 	t.Parallel()
 
-	t.Run("the id is a VM's now", func(t *testing.T) {
+	t.Run("VMID reused by a VM", func(t *testing.T) {
 		t.Parallel()
 		c := script(t, pvetest.On(ctConfigCall).Fail(500, "Configuration file 'nodes/pve1/lxc/10000.conf' does not exist"),
 			pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "x")}))
 		_, err := c.Gate.Own(t.Context(), ctGuest())
 		var refused *OwnershipError
-		if !errors.As(err, &refused) || refused.Ownership != Unmanaged || refused.Detail != "the id is a VM's now" {
+		if !errors.As(err, &refused) || refused.Ownership != Unmanaged || refused.Detail != "the VMID now belongs to a VM" {
 			t.Errorf("got %v", err)
 		}
 	})
-	t.Run("the id is a container's now", func(t *testing.T) {
+	t.Run("VMID reused by a container", func(t *testing.T) {
 		t.Parallel()
 		c := script(t, pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
 			pvetest.On(pvetest.ListGuests).Data([]map[string]any{{"type": "lxc", "vmid": 10000, "node": "pve1", "name": "x"}}))
 		_, err := c.Gate.Own(t.Context(), ourGuest())
 		var refused *OwnershipError
-		if !errors.As(err, &refused) || refused.Ownership != Unmanaged || refused.Detail != "the id is a container's now" {
+		if !errors.As(err, &refused) || refused.Ownership != Unmanaged || refused.Detail != "the VMID now belongs to a container" {
 			t.Errorf("got %v", err)
 		}
 	})
-	t.Run("a permission is for one kind", func(t *testing.T) {
+	t.Run("permission for the wrong guest kind", func(t *testing.T) {
 		t.Parallel()
 		c := script(t)
 		if _, err := c.Containers.Start(t.Context(), permitted(guestconfig.New(guestconfig.KindVM, "pve1", 10000))); !errors.Is(err, ErrWrongKind) {
-			t.Errorf("a VM's on a container: %v", err)
+			t.Errorf("VM permission used on a container: got %v, want ErrWrongKind", err)
 		}
 		if _, err := c.VMs.Stop(t.Context(), permitted(guestconfig.New(guestconfig.KindContainer, "pve1", 10000))); !errors.Is(err, ErrWrongKind) {
-			t.Errorf("a container's on a VM: %v", err)
+			t.Errorf("container permission used on a VM: got %v, want ErrWrongKind", err)
 		}
 	})
 }
@@ -51,11 +51,11 @@ func TestDamagedContainer(t *testing.T) {
 	guest := ctGuest()
 	guest.MACs = config.MACs()
 	if s := classify(guest, config); s.ownership != Damaged {
-		t.Errorf("with its addresses and no marker it is %v", s.ownership)
+		t.Errorf("same MAC addresses, no marker: got %v, want Damaged", s.ownership)
 	}
 	config.Current["net0"] = "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:02,type=veth"
 	if s := classify(guest, config); s.ownership != Unmanaged {
-		t.Errorf("with other addresses it is %v", s.ownership)
+		t.Errorf("different MAC addresses: got %v, want Unmanaged", s.ownership)
 	}
 }
 

@@ -82,7 +82,7 @@ func TestUnreadableFirewallCountsAsReference(t *testing.T) {
 	} {
 		c.forbid(t, path)
 		found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names)
-		if err != nil || len(found[spare]) != 1 || !strings.HasPrefix(found[spare][0], who+" perhaps") {
+		if err != nil || len(found[spare]) != 1 || !strings.HasPrefix(found[spare][0], "possibly "+who+",") {
 			t.Errorf("without %s: found %v, %v", path, found, err)
 		}
 	}

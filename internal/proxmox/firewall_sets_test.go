@@ -72,10 +72,10 @@ func TestFirewallListsFail(t *testing.T) {
 	for path, read := range reads {
 		call := pvetest.On("GET " + path)
 		if err := read(t.Context(), script(t, call.Fail(403, "Permission check failed (/, Sys.Audit)"))); !apierrors.IsPermission(err) {
-			t.Errorf("%s, refused: %v", path, err)
+			t.Errorf("%s, status 403: got %v, want a permission error", path, err)
 		}
-		if err := read(t.Context(), script(t, call.Data("no list"))); err == nil || !strings.Contains(err.Error(), "not one of PVE's API") {
-			t.Errorf("%s, something else: %v", path, err)
+		if err := read(t.Context(), script(t, call.Data("no list"))); err == nil || !strings.Contains(err.Error(), "not a valid PVE API response") {
+			t.Errorf("%s, malformed data: got %v, want an invalid response error", path, err)
 		}
 	}
 	for _, rule := range []map[string]any{{"comment": []int{1}}, {"enable": "perhaps"}} {
@@ -100,7 +100,7 @@ func TestFirewallLockIsPerScope(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := firewall.Lock(ended, elsewhere); !errors.Is(err, context.Canceled) {
-		t.Errorf("it is held twice: %v", err)
+		t.Errorf("locking a locked firewall: got %v, want context.Canceled", err)
 	}
 	for _, other := range []FirewallScope{
 		{Kind: FirewallContainer, VMID: scope.VMID},
@@ -111,12 +111,12 @@ func TestFirewallLockIsPerScope(t *testing.T) {
 		{Kind: FirewallGroup, Group: "db"},
 	} {
 		if _, err := firewall.Lock(t.Context(), other); err != nil {
-			t.Errorf("%s waits: %v", other, err)
+			t.Errorf("locking %s: got %v, want no error", other, err)
 		}
 	}
 	release()
 	if _, err := firewall.Lock(t.Context(), elsewhere); err != nil {
-		t.Errorf("it was not released: %v", err)
+		t.Errorf("locking after the release: got %v, want no error", err)
 	}
 }
 
@@ -175,7 +175,7 @@ func TestFirewallSetsChange(t *testing.T) {
 			t.Errorf("change %d: %v", i, err)
 		}
 		if err := change.call(shared); !errors.Is(err, ErrPermissionSpent) {
-			t.Errorf("change %d is made twice: %v", i, err)
+			t.Errorf("change %d with a used permission: got %v, want ErrPermissionSpent", i, err)
 		}
 	}
 }
@@ -193,11 +193,11 @@ func TestFirewallLogSince(t *testing.T) {
 	if lines, _, err := c.Firewall.Log(t.Context(), scope, query); err != nil || len(lines) > 0 {
 		t.Errorf("without a log: %+v, %v", lines, err)
 	}
-	if _, _, err := c.Firewall.Log(t.Context(), scope, query); err == nil || !strings.Contains(err.Error(), "not one of PVE's API") {
-		t.Errorf("something else: %v", err)
+	if _, _, err := c.Firewall.Log(t.Context(), scope, query); err == nil || !strings.Contains(err.Error(), "not a valid PVE API response") {
+		t.Errorf("malformed data: got %v, want an invalid response error", err)
 	}
 	if _, _, err := c.Firewall.Log(t.Context(), scope, query); !apierrors.IsPermission(err) {
-		t.Errorf("refused: %v", err)
+		t.Errorf("status 403: got %v, want a permission error", err)
 	}
 }
 
@@ -210,6 +210,6 @@ func TestLocalAddress(t *testing.T) {
 	}
 	c = newRecordedPVE(t).client(t, func(o *Options) { o.Endpoint = "https://pve.invalid" })
 	if got, err := c.LocalAddress(t.Context()); err == nil || !strings.Contains(err.Error(), "pve.invalid") {
-		t.Errorf("a name that nobody has: %v, %v", got, err)
+		t.Errorf("unresolvable host: got %v, %v; want an error that names the host", got, err)
 	}
 }

@@ -77,7 +77,7 @@ func TestFirewallChangesAGuestWithItsPermission(t *testing.T) {
 			t.Errorf("call %d: %v", name, err)
 		}
 		if err := call(own); !errors.Is(err, ErrPermissionSpent) {
-			t.Errorf("call %d is made twice: %v", name, err)
+			t.Errorf("call %d with a used permission: got %v, want ErrPermissionSpent", name, err)
 		}
 	}
 }
@@ -109,23 +109,23 @@ func TestFirewallPermissions(t *testing.T) {
 	other := guestScope()
 	other.VMID++
 	for name, got := range map[string]error{
-		"none":                       remove(nil, cluster),
-		"none of a guest":            remove((*Owned)(nil), guestScope()),
-		"none that is shared":        remove((*SharedFirewall)(nil), cluster),
-		"one that nobody granted":    remove(&SharedFirewall{scope: cluster}, cluster),
-		"a guest's, for another":     remove(own, other),
-		"a guest's, for the cluster": remove(own, cluster),
-		"a group's, for the cluster": remove(shared, cluster),
+		"nil":                                remove(nil, cluster),
+		"nil guest permission":               remove((*Owned)(nil), guestScope()),
+		"nil shared permission":              remove((*SharedFirewall)(nil), cluster),
+		"not granted by the gate":            remove(&SharedFirewall{scope: cluster}, cluster),
+		"guest permission for another guest": remove(own, other),
+		"guest permission for the cluster":   remove(own, cluster),
+		"group permission for the cluster":   remove(shared, cluster),
 	} {
 		if !errors.Is(got, ErrNoPermission) {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want ErrNoPermission", name, got)
 		}
 	}
 	if err := c.Firewall.DeleteGroup(ctx, shared, group); err != nil {
 		t.Error(err)
 	}
 	if err := c.Firewall.DeleteGroup(ctx, shared, group); !errors.Is(err, ErrPermissionSpent) {
-		t.Errorf("it is used twice: %v", err)
+		t.Errorf("second use of the permission: got %v, want ErrPermissionSpent", err)
 	}
 }
 
@@ -161,7 +161,7 @@ func TestFirewallLog(t *testing.T) {
 	}
 	for _, until := range []time.Time{time.Unix(7, 0), {}} {
 		if lines, total, err := c.Firewall.Log(t.Context(), scope, FirewallLogQuery{Start: 1, Limit: 3, Until: until}); err != nil || len(lines)+total > 0 {
-			t.Errorf("nothing is %+v of %d, %v", lines, total, err)
+			t.Errorf("empty log: got %+v, total %d, %v; want no lines", lines, total, err)
 		}
 	}
 }

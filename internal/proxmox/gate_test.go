@@ -45,13 +45,13 @@ func TestGateOwn(t *testing.T) {
 			Guest{VMID: 10000, UID: pvetest.UIDA},
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(moved), pvetest.On(elsewhere).Data(pvetest.ConfigOf(ours))), Ours, "pve2",
 		},
-		"migrated twice while it is looked for": {
+		"migrated twice during the lookup": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(moved),
 				pvetest.On(elsewhere).Fail(500, "Configuration file 'nodes/pve2/qemu-server/10000.conf' does not exist"),
 				pvetest.On(pvetest.ListGuests).Data(here), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours))), Ours, "pve1",
 		},
-		"list behind the migration": {
+		"guest list stale after a migration": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(here), pvetest.TakenStep(),
 				pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(moved), pvetest.On(elsewhere).Data(pvetest.ConfigOf(ours))), Ours, "pve2",
@@ -61,27 +61,27 @@ func TestGateOwn(t *testing.T) {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", ours.String()+"\n"+ours.String()))), Damaged, "pve1",
 		},
-		"marker deleted, another machine": {
+		"marker deleted, different SMBIOS UUID": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Unmanaged, "pve1",
 		},
-		"marker deleted, another creation": {
+		"marker deleted, different creation time": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "", "meta", "ctime=1"))), Unmanaged, "pve1",
 		},
-		"marker deleted, never seen complete": {
+		"marker deleted, no fallback identity": {
 			Guest{VMID: 10000, Node: "pve1", UID: pvetest.UIDA},
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", ""))), Unmanaged, "pve1",
 		},
-		"another uid on the same machine": {
+		"different uid, same SMBIOS UUID": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), Unmanaged, "pve1",
 		},
-		"a clone made by hand": {
+		"cloned outside Terraform": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 105}, "smbios1", "uuid="+pvetest.UIDB))), Unmanaged, "pve1",
 		},
-		"no uid is nobody's uid": {
+		"empty uid matches no marker": {
 			Guest{VMID: 10000, Node: "pve1"},
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours))), Unmanaged, "pve1",
 		},
@@ -89,7 +89,7 @@ func TestGateOwn(t *testing.T) {
 			Guest{VMID: 10000, Node: "pve1", UID: pvetest.UIDA},
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Stub, "pve1",
 		},
-		"stub of another's clone": {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Unmanaged, "pve1"},
+		"stub of an unmanaged clone": {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Unmanaged, "pve1"},
 		"being destroyed": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.PendingOf(map[string]string{"lock": "destroyed"}))), Stub, "pve1",
@@ -98,7 +98,7 @@ func TestGateOwn(t *testing.T) {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), Gone, "",
 		},
-		"deleted, rights through a pool": {
+		"deleted, privileges through a pool": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), Gone, "",
 		},
@@ -106,7 +106,7 @@ func TestGateOwn(t *testing.T) {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.TakenStep()), Unreadable, "",
 		},
-		"listed but not to be read": {
+		"listed but unreadable": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(here), pvetest.TakenStep()), Unreadable, "",
 		},
@@ -122,7 +122,7 @@ func TestGateOwn(t *testing.T) {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), Gone, "",
 		},
-		"a container now": {
+		"VMID reused by a container": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
 				pvetest.On(pvetest.ListGuests).Data([]map[string]any{{"type": "lxc", "vmid": 10000, "node": "pve1"}})), Unmanaged, "pve1",
@@ -145,7 +145,7 @@ func TestGateOwn(t *testing.T) {
 			}
 			var refused *OwnershipError
 			if own != nil || !errors.As(err, &refused) {
-				t.Fatalf("got %v, %v; want a refusal", own, err)
+				t.Fatalf("got %v, %v; want an OwnershipError", own, err)
 			}
 			if refused.Ownership != test.want || refused.Node != test.node || refused.VMID != test.guest.VMID {
 				t.Errorf("got %s of %d on %q (%v), want %s on %q", refused.Ownership, refused.VMID, refused.Node, err, test.want, test.node)
@@ -158,9 +158,9 @@ func TestGateOwnReportsNoOwnershipAfterError(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string][]pvetest.Step{
-		"unexpected answer": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, "something else")),
-		"list fails":        pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Fail(500, "got timeout")),
-		"proof fails":       pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Fail(596, "Broken pipe")),
+		"unexpected response": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, "something else")),
+		"list fails":          pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Fail(500, "got timeout")),
+		"absence check fails": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Fail(596, "Broken pipe")),
 	}
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -168,7 +168,7 @@ func TestGateOwnReportsNoOwnershipAfterError(t *testing.T) {
 			own, err := script(t, list...).Gate.Own(t.Context(), ourGuest())
 			var refused *OwnershipError
 			if own != nil || err == nil || errors.As(err, &refused) {
-				t.Errorf("got %v, %v; want an error that says nothing of the guest", own, err)
+				t.Errorf("got %v, %v; want an error other than an OwnershipError", own, err)
 			}
 		})
 	}
@@ -272,14 +272,14 @@ func TestObservationPermitsOneChange(t *testing.T) {
 	other := guest
 	other.VMID = 10001
 	if _, err := c.Gate.Grant(other, s); !errors.Is(err, ErrNoPermission) {
-		t.Errorf("a guest that was not looked at: %v", err)
+		t.Errorf("guest that was not observed: got %v, want ErrNoPermission", err)
 	}
 	own, err := c.Gate.Grant(guest, s)
 	if err != nil || own.VMID() != 10000 {
-		t.Errorf("the guest: %v", err)
+		t.Errorf("observed guest: got %v, want a permission for VMID 10000", err)
 	}
 	if _, err := c.Gate.Grant(guest, s); !errors.Is(err, ErrPermissionSpent) {
-		t.Errorf("a second permission: %v", err)
+		t.Errorf("second permission: got %v, want ErrPermissionSpent", err)
 	}
 }
 

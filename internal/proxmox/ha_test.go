@@ -40,7 +40,7 @@ func TestHAAndReplicationCalls(t *testing.T) {
 		own := owned(10000)
 		pvetest.NoError(t, call(own))
 		if call(own) == nil || call(nil) == nil {
-			t.Errorf("call %d is made without a permission", i)
+			t.Errorf("call %d succeeded with a used or nil permission, want an error", i)
 		}
 	}
 }
@@ -92,18 +92,18 @@ func TestReplicationsTo(t *testing.T) {
 		jobs    []ReplicationJob
 		want    map[string]string
 	}{
-		"at home":          {"pve1", []string{"pve2", "pve3"}, []ReplicationJob{job(0, "pve2"), job(1, "pve3")}, map[string]string{"pve2": "100-0", "pve3": "100-1"}},
-		"moved":            {"pve2", []string{"pve2", "pve3"}, []ReplicationJob{job(0, "pve1"), job(1, "pve3")}, map[string]string{"pve2": "100-0", "pve3": "100-1"}},
-		"moved, not yet":   {"pve2", []string{"pve2"}, []ReplicationJob{job(0, "pve2")}, map[string]string{"pve2": "100-0"}},
-		"another's":        {"pve1", []string{"pve2"}, []ReplicationJob{job(0, "pve3"), {ID: "101-0", Guest: 101, Target: "pve2"}}, map[string]string{}},
-		"moved, and which": {"pve2", []string{"pve2"}, []ReplicationJob{job(0, "pve1"), job(1, "pve3")}, map[string]string{}},
+		"not migrated":                   {"pve1", []string{"pve2", "pve3"}, []ReplicationJob{job(0, "pve2"), job(1, "pve3")}, map[string]string{"pve2": "100-0", "pve3": "100-1"}},
+		"migrated":                       {"pve2", []string{"pve2", "pve3"}, []ReplicationJob{job(0, "pve1"), job(1, "pve3")}, map[string]string{"pve2": "100-0", "pve3": "100-1"}},
+		"migrated, job not reversed yet": {"pve2", []string{"pve2"}, []ReplicationJob{job(0, "pve2")}, map[string]string{"pve2": "100-0"}},
+		"job of another guest":           {"pve1", []string{"pve2"}, []ReplicationJob{job(0, "pve3"), {ID: "101-0", Guest: 101, Target: "pve2"}}, map[string]string{}},
+		"migrated, ambiguous jobs":       {"pve2", []string{"pve2"}, []ReplicationJob{job(0, "pve1"), job(1, "pve3")}, map[string]string{}},
 	} {
 		got := map[string]string{}
 		for target, found := range ReplicationsTo(test.jobs, Guest{VMID: 100, Node: test.node}, test.targets) {
 			got[target] = found.ID
 		}
 		if !maps.Equal(got, test.want) {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 	if numbers := []int{job(3, "").Number(), ReplicationJob{ID: "x"}.Number()}; !slices.Equal(numbers, []int{3, 0}) {

@@ -34,7 +34,7 @@ func TestInspect(t *testing.T) {
 		"the node in the state is stale": {
 			Guest{VMID: 10000, Node: "pve3", UID: pvetest.UIDA}, pvetest.Steps(here, pvetest.OursHere, running), Ours, "running",
 		},
-		"outside the range it is read all the same": {
+		"readable outside the VMID range": {
 			Guest{VMID: 500, Node: "pve1", UID: pvetest.UIDA},
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(500, "pve1", "web")}),
 				pvetest.On("GET /nodes/pve1/qemu/500/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 500})),
@@ -46,15 +46,15 @@ func TestInspect(t *testing.T) {
 		},
 		"unfinished": {ourGuest(), pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), running), Unfinished, "running"},
 		"damaged":    {ourGuest(), pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "")), running), Damaged, "running"},
-		"stranger":   {ourGuest(), pvetest.Steps(here, pvetest.OtherUIDHere), Unmanaged, ""},
-		"half-made":  {Guest{VMID: 10000, Node: "pve1", UID: pvetest.UIDA}, pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Stub, ""},
+		"unmanaged":  {ourGuest(), pvetest.Steps(here, pvetest.OtherUIDHere), Unmanaged, ""},
+		"clone stub": {Guest{VMID: 10000, Node: "pve1", UID: pvetest.UIDA}, pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())), Stub, ""},
 		"migrated since the view was fetched": {
 			ourGuest(),
 			pvetest.Steps(here, pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve2", "web")}),
 				pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(ours)),
 				pvetest.On("GET /nodes/pve2/qemu").Data([]any{live(10000, "stopped")})), Ours, "stopped",
 		},
-		"deleted by hand, rights through a pool": {
+		"deleted outside Terraform, privileges through a pool": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil),
 				pvetest.On(pvetest.ProveAbsence).Data("10000")), Gone, "",
@@ -63,7 +63,7 @@ func TestInspect(t *testing.T) {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.TakenStep()), Unreadable, "",
 		},
-		"a container has the id": {
+		"VMID reused by a container": {
 			ourGuest(),
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1"}}),
 				pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
@@ -189,6 +189,6 @@ func TestFindByUID(t *testing.T) {
 	}
 	found, err = script(t, guests, pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host")).FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA)
 	if err == nil || !strings.Contains(err.Error(), "VM 10000") || len(found) != 0 {
-		t.Errorf("a node that does not answer: %+v, %v; want an error, for it is not proven that there is none", found, err)
+		t.Errorf("unreachable node: got %+v, %v; want an error that names the unchecked VM", found, err)
 	}
 }

@@ -71,20 +71,20 @@ func TestMigrationRefusal(t *testing.T) {
 		t.Errorf("copied %q, images %q", m.Copied(), m.Images())
 	}
 	for node, want := range map[string]string{
-		"pve2": "no storage fast, slow", "pve3": "does not allow it there", "pve4": "", "pve5": "no resource mapping of hostpci0",
+		"pve2": "no storage fast, slow", "pve3": "does not allow it on that node", "pve4": "", "pve5": "not in the resource mapping of hostpci0",
 	} {
 		if got := m.Refusal(node, ""); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q", node, got)
 		}
 	}
 	if got := m.Refusal("pve2", "other"); got != "" {
-		t.Errorf("with a storage of its own: %q", got)
+		t.Errorf("with a target storage: got %q, want no refusal", got)
 	}
 	for _, test := range []struct {
 		running int
 		bound   []string
 		want    string
-	}{{0, []string{"hostpci0", "usb1"}, "its node: hostpci0"}, {0, []string{"usb1"}, ""}, {1, []string{"usb1"}, "its node: usb1"}} {
+	}{{0, []string{"hostpci0", "usb1"}, "node-local devices: hostpci0"}, {0, []string{"usb1"}, ""}, {1, []string{"usb1"}, "node-local devices: usb1"}} {
 		if got := ask(answer(test.running, test.bound...)).Refusal("pve4", ""); !strings.HasSuffix(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("running %d with %v: %q", test.running, test.bound, got)
 		}
@@ -110,13 +110,13 @@ func TestContainerReads(t *testing.T) {
 		t.Errorf("interfaces %+v, %v", found, err)
 	}
 	if _, err := c.Containers.Interfaces(ctx, "pve1", 10000); !apierrors.IsStopped(err) {
-		t.Errorf("of a stopped one: %v", err)
+		t.Errorf("interfaces of a stopped container: got %v, want a not-running error", err)
 	}
 	if found, err := c.Containers.Snapshots(ctx, "pve1", 10000); err != nil || !slices.Equal(SnapshotNames(found), []string{"before"}) {
 		t.Errorf("snapshots %v, %v", found, err)
 	}
 	if _, err := c.Containers.Snapshots(ctx, "pve1", 10000); !apierrors.IsPermission(err) {
-		t.Errorf("refused: %v", err)
+		t.Errorf("status 403: got %v, want a permission error", err)
 	}
 	var outside *OutOfRangeError
 	if _, err := c.Containers.Create(ctx, CreateRequest{Node: "pve1", VMID: 9999}); !errors.As(err, &outside) || !strings.Contains(err.Error(), "9999") {
@@ -138,11 +138,11 @@ func TestServiceState(t *testing.T) {
 		want  string
 		says  string
 	}{
-		"active":          {"sshd.service", pvetest.Steps(began, running, running, pvetest.On(status).Data(map[string]any{"exited": 1, "out-data": "active\n"})), "active", ""},
-		"no state":        {"sshd.service", pvetest.Steps(began, pvetest.On(status).Data(map[string]any{"exited": 1, "exitcode": 127, "err-data": "no systemd"})), "", "ended with 127 and told no state: no systemd"},
-		"an option":       {"--help", nil, "", "not the name of a unit"},
-		"no agent":        {"sshd", pvetest.Steps(pvetest.On(exec).Fail(500, "QEMU guest agent is not running")), "", "agent is not running"},
-		"it stops asking": {"sshd", pvetest.Steps(began, pvetest.On(status).Fail(500, "VM 10000 is not running")), "", "is not running"},
+		"active":    {"sshd.service", pvetest.Steps(began, running, running, pvetest.On(status).Data(map[string]any{"exited": 1, "out-data": "active\n"})), "active", ""},
+		"no state":  {"sshd.service", pvetest.Steps(began, pvetest.On(status).Data(map[string]any{"exited": 1, "exitcode": 127, "err-data": "no systemd"})), "", "exited with code 127 without reporting a state: no systemd"},
+		"an option": {"--help", nil, "", "not a valid systemd unit name"},
+		"no agent":  {"sshd", pvetest.Steps(pvetest.On(exec).Fail(500, "QEMU guest agent is not running")), "", "agent is not running"},
+		"VM stops":  {"sshd", pvetest.Steps(began, pvetest.On(status).Fail(500, "VM 10000 is not running")), "", "is not running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -164,7 +164,7 @@ func TestServiceState(t *testing.T) {
 		t.Errorf("when the context ends: %v", err)
 	}
 	if _, err := c.Gate.Probe(t.Context(), 10000); !HasOwnership(err, Unmanaged) {
-		t.Errorf("a stranger: %v", err)
+		t.Errorf("unmanaged guest: got %v, want an Unmanaged ownership error", err)
 	}
 }
 
@@ -179,12 +179,12 @@ func TestCloudInitDone(t *testing.T) {
 		done   bool
 		says   string
 	}{
-		"done":           {content(`{"v1":{"errors":[]}}`), true, ""},
-		"failed":         {content(`{"v1":{"errors":["no such package","no disk"]}}`), true, "cloud-init failed in VM 10000\n  no such package\n  no disk"},
-		"not yet":        {pvetest.On(read).Fail(500, "Agent error: failed to open file '/run/cloud-init/result.json' (mode: 'r'): No such file or directory"), false, ""},
-		"half written":   {content(`{"v1":{"err`), false, ""},
-		"something else": {content(`[]`), false, "result.json of VM 10000"},
-		"nobody to ask":  {pvetest.On(read).Fail(500, "QEMU guest agent is not running"), false, "agent is not running"},
+		"done":            {content(`{"v1":{"errors":[]}}`), true, ""},
+		"failed":          {content(`{"v1":{"errors":["no such package","no disk"]}}`), true, "cloud-init failed in VM 10000\n  no such package\n  no disk"},
+		"not yet":         {pvetest.On(read).Fail(500, "Agent error: failed to open file '/run/cloud-init/result.json' (mode: 'r'): No such file or directory"), false, ""},
+		"half written":    {content(`{"v1":{"err`), false, ""},
+		"unexpected JSON": {content(`[]`), false, "result.json of VM 10000"},
+		"no agent":        {pvetest.On(read).Fail(500, "QEMU guest agent is not running"), false, "agent is not running"},
 	} {
 		done, err := script(t, test.answer).VMs.CloudInitDone(t.Context(), "pve1", 10000)
 		if done != test.done || (err != nil) != (test.says != "") || err != nil && !strings.Contains(err.Error(), test.says) {

@@ -17,12 +17,12 @@ func TestMark(t *testing.T) {
 	bare := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "hello"))
 	marks := pvetest.On(pvetest.WriteGuest).With("digest", "d1").With("description", "hello\n\n"+codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String())
 	for name, list := range map[string][]pvetest.Step{
-		"it is written":       pvetest.Steps(bare, marks),
-		"it is there":         pvetest.Steps(pvetest.OursHere),
-		"locked":              pvetest.Steps(bare, marks.Fail(500, "VM is locked (backup)"), bare, marks),
-		"somebody was faster": pvetest.Steps(bare, marks.Fail(500, "checksum mismatch (file change by other user?)"), bare, marks),
-		"lost, and done":      pvetest.Steps(bare, marks.Cut(), pvetest.OursHere),
-		"lost, and not done":  pvetest.Steps(bare, marks.Cut(), bare, marks),
+		"marker missing":                    pvetest.Steps(bare, marks),
+		"marker already present":            pvetest.Steps(pvetest.OursHere),
+		"locked":                            pvetest.Steps(bare, marks.Fail(500, "VM is locked (backup)"), bare, marks),
+		"concurrent change":                 pvetest.Steps(bare, marks.Fail(500, "checksum mismatch (file change by other user?)"), bare, marks),
+		"response lost, change applied":     pvetest.Steps(bare, marks.Cut(), pvetest.OursHere),
+		"response lost, change not applied": pvetest.Steps(bare, marks.Cut(), bare, marks),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -46,12 +46,12 @@ func TestMarkRefuses(t *testing.T) {
 		steps []pvetest.Step
 		want  Ownership
 	}{
-		"another's marker":      {ourGuest(), pvetest.Steps(pvetest.OtherUIDHere), Unmanaged},
-		"another machine":       {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Unmanaged},
-		"one that we never saw": {unknown, pvetest.Steps(bare), Unmanaged},
-		"unfinished":            {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), Unfinished},
-		"gone":                  {ourGuest(), pvetest.GoneNow, Gone},
-		"out of range":          {outside, nil, OutOfRange},
+		"another guest's marker": {ourGuest(), pvetest.Steps(pvetest.OtherUIDHere), Unmanaged},
+		"different SMBIOS UUID":  {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Unmanaged},
+		"no fallback identity":   {unknown, pvetest.Steps(bare), Unmanaged},
+		"unfinished":             {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), Unfinished},
+		"gone":                   {ourGuest(), pvetest.GoneNow, Gone},
+		"out of range":           {outside, nil, OutOfRange},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -66,10 +66,10 @@ func TestMarkRefuses(t *testing.T) {
 		t.Errorf("a template: %v", err)
 	}
 	if err := script(t, bare, pvetest.On(pvetest.WriteGuest).Fail(403, "Permission check failed (/vms/10000, VM.Config.Options)")).Mark(t.Context(), ourGuest()); !apierrors.IsPermission(err) {
-		t.Errorf("a refusal: %v", err)
+		t.Errorf("status 403: got %v, want a permission error", err)
 	}
 	if err := script(t, pvetest.On(pvetest.ReadGuest).Fail(500, "no such thing")).Mark(t.Context(), ourGuest()); err == nil {
-		t.Error("what cannot be read is marked")
+		t.Error("unreadable guest: got no error, want one")
 	}
 	c := script(t, bare, pvetest.On(pvetest.WriteGuest).Fail(500, "VM is locked (backup)"))
 	if err := c.Mark(cancelOnSleep(t, c), ourGuest()); !errors.Is(err, context.Canceled) || !apierrors.IsLocked(err) {

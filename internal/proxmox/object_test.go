@@ -56,7 +56,7 @@ func TestNestedPool(t *testing.T) {
 		t.Errorf("its members are %v", members)
 	}
 	if inner := NestedObjects(pools[0]["poolid"]); inner != nil {
-		t.Errorf("a text holds %v", inner)
+		t.Errorf("plain string: got nested objects %v, want none", inner)
 	}
 }
 
@@ -75,12 +75,12 @@ func TestObjectChangeInvalidatesLists(t *testing.T) {
 			_, failed := c.View.Permissions(t.Context())
 			pvetest.NoError(t, errors.Join(err, failed))
 			if len(pools) != made || pve.count("GET /access/permissions") != made+1 {
-				t.Fatalf("after %d changes: %v by %v", made, pools, pve.calls())
+				t.Fatalf("after %d changes: got pools %v with calls %v, want one pool and one more read of privileges per change", made, pools, pve.calls())
 			}
 		}
 		_, err := c.Objects.Change(t.Context(), http.MethodPost, "/pools", nil, url.Values{"poolid": {name}})
 		if apierrors.IsLostResponse(err) != (made > 0) {
-			t.Fatalf("making %s: %v", name, err)
+			t.Fatalf("creating pool %s: got %v, want a lost response for all pools but the first", name, err)
 		}
 	}
 }
@@ -97,7 +97,7 @@ func TestObjectChangeResponses(t *testing.T) {
 	)...)
 	made, err := c.Objects.Change(t.Context(), http.MethodPost, "/access/users/{userid}/token/{tokenid}", names, url.Values{"privsep": {"0"}})
 	if err != nil || made["full-tokenid"] != "a@pve!ci" {
-		t.Errorf("made %v, %v", made, err)
+		t.Errorf("creating a token: got %v, %v; want its full-tokenid", made, err)
 	}
 	var failed *apierrors.TaskError
 	if _, err := c.Objects.Change(t.Context(), http.MethodPut, "/nodes/pve1/network", nil, nil); !errors.As(err, &failed) {
@@ -109,6 +109,6 @@ func TestDeleteMissingObjectIsNotFound(t *testing.T) {
 	t.Parallel()
 	c := script(t, pvetest.On("DELETE /storage/old").Fail(http.StatusInternalServerError, "delete storage failed: storage 'old' does not exist"))
 	if err := c.Objects.Delete(t.Context(), "/storage/old", nil, nil); !apierrors.IsNotFound(err) {
-		t.Errorf("the caller cannot tell that it is gone: %v", err)
+		t.Errorf("got %v, want a not-found error", err)
 	}
 }

@@ -22,7 +22,7 @@ func optionErrors(t *testing.T, err error) map[string]string {
 	for _, one := range joined.Unwrap() {
 		var option *OptionError
 		if !errors.As(one, &option) {
-			t.Fatalf("%v is not of an option", one)
+			t.Fatalf("got %v, want an OptionError", one)
 		}
 		found[option.Field] += option.Problem
 	}
@@ -36,32 +36,32 @@ func TestOptions(t *testing.T) {
 		change func(*Options)
 		wrong  map[string]string
 	}{
-		"valid":           {func(*Options) {}, nil},
-		"nothing":         {func(o *Options) { *o = Options{} }, map[string]string{"Endpoint": "missing", "TokenID": "empty", "TokenSecret": "missing"}},
-		"http":            {func(o *Options) { o.Endpoint = "http://pve1" }, map[string]string{"Endpoint": "https://"}},
-		"no scheme":       {func(o *Options) { o.Endpoint = "pve1:8006" }, map[string]string{"Endpoint": "https://"}},
-		"a path":          {func(o *Options) { o.Endpoint = "https://pve1/api2/json/nodes" }, map[string]string{"Endpoint": "must end after"}},
-		"credentials":     {func(o *Options) { o.Endpoint = "https://root:x@pve1" }, map[string]string{"Endpoint": "credentials"}},
-		"no host":         {func(o *Options) { o.Endpoint = "https://:8006" }, map[string]string{"Endpoint": "no host"}},
-		"fallback":        {func(o *Options) { o.FallbackEndpoints = []string{"https://pve2", "http://pve3"} }, map[string]string{"FallbackEndpoints": "https://"}},
-		"two kinds":       {func(o *Options) { o.Insecure, o.Fingerprint = true, "AA" }, map[string]string{"Insecure": "only one"}},
-		"bad fingerprint": {func(o *Options) { o.Fingerprint = "AA:BB" }, map[string]string{"Fingerprint": "32 bytes"}},
-		"no PEM":          {func(o *Options) { o.CAPEM = []byte("x") }, map[string]string{"CAPEM": "no certificate"}},
-		"no CA file":      {func(o *Options) { o.CAFile = "/nowhere/ca.pem" }, map[string]string{"CAFile": "cannot read"}},
-		"range":           {func(o *Options) { o.VMIDRange = VMIDRange{First: 200, Last: 100} }, map[string]string{"VMIDRange": "above"}},
-		"range too low":   {func(o *Options) { o.VMIDRange = VMIDRange{First: 1, Last: 100} }, map[string]string{"VMIDRange": "between 100"}},
-		"templates inside": {func(o *Options) {
+		"valid":              {func(*Options) {}, nil},
+		"nothing":            {func(o *Options) { *o = Options{} }, map[string]string{"Endpoint": "missing", "TokenID": "empty", "TokenSecret": "missing"}},
+		"http":               {func(o *Options) { o.Endpoint = "http://pve1" }, map[string]string{"Endpoint": "https://"}},
+		"no scheme":          {func(o *Options) { o.Endpoint = "pve1:8006" }, map[string]string{"Endpoint": "https://"}},
+		"a path":             {func(o *Options) { o.Endpoint = "https://pve1/api2/json/nodes" }, map[string]string{"Endpoint": "must end after"}},
+		"credentials":        {func(o *Options) { o.Endpoint = "https://root:x@pve1" }, map[string]string{"Endpoint": "credentials"}},
+		"no host":            {func(o *Options) { o.Endpoint = "https://:8006" }, map[string]string{"Endpoint": "no host"}},
+		"fallback":           {func(o *Options) { o.FallbackEndpoints = []string{"https://pve2", "http://pve3"} }, map[string]string{"FallbackEndpoints": "https://"}},
+		"two trust settings": {func(o *Options) { o.Insecure, o.Fingerprint = true, "AA" }, map[string]string{"Insecure": "only one"}},
+		"bad fingerprint":    {func(o *Options) { o.Fingerprint = "AA:BB" }, map[string]string{"Fingerprint": "32 bytes"}},
+		"no PEM":             {func(o *Options) { o.CAPEM = []byte("x") }, map[string]string{"CAPEM": "no certificate"}},
+		"no CA file":         {func(o *Options) { o.CAFile = "/nowhere/ca.pem" }, map[string]string{"CAFile": "cannot read"}},
+		"range":              {func(o *Options) { o.VMIDRange = VMIDRange{First: 200, Last: 100} }, map[string]string{"VMIDRange": "greater than the last"}},
+		"range too low":      {func(o *Options) { o.VMIDRange = VMIDRange{First: 1, Last: 100} }, map[string]string{"VMIDRange": "between 100"}},
+		"overlapping template range": {func(o *Options) {
 			o.VMIDRange, o.TemplateRange = VMIDRange{First: 200, Last: 299}, VMIDRange{First: 250, Last: 349}
-		}, map[string]string{"TemplateRange": "in common"}},
-		"templates aside": {func(o *Options) {
+		}, map[string]string{"TemplateRange": "overlaps"}},
+		"separate template range": {func(o *Options) {
 			o.VMIDRange, o.TemplateRange = VMIDRange{First: 200, Last: 299}, VMIDRange{First: 300, Last: 349}
 		}, nil},
-		"limits":           {func(o *Options) { o.Limits.Requests = -1 }, map[string]string{"Limits": "negative"}},
-		"no secret file":   {func(o *Options) { o.TokenSecret, o.TokenSecretFile = "", "/nowhere/x" }, map[string]string{"TokenSecretFile": "cannot read"}},
-		"secret and file":  {func(o *Options) { o.TokenSecretFile = "x" }, map[string]string{"TokenSecretFile": "not both"}},
-		"whole token":      {func(o *Options) { o.TokenSecret = testTokenID + "=" + testSecret }, map[string]string{"TokenSecret": "not a secret alone"}},
-		"several at once":  {func(o *Options) { o.Endpoint, o.TokenID, o.Fingerprint = "http://x", "root@pam", "z" }, map[string]string{"Endpoint": "https", "TokenID": `"!"`, "Fingerprint": "hex"}},
-		"secret for an id": {func(o *Options) { o.TokenID = testSecret }, map[string]string{"TokenID": "secret"}},
+		"limits":             {func(o *Options) { o.Limits.Requests = -1 }, map[string]string{"Limits": "negative"}},
+		"no secret file":     {func(o *Options) { o.TokenSecret, o.TokenSecretFile = "", "/nowhere/x" }, map[string]string{"TokenSecretFile": "cannot read"}},
+		"secret and file":    {func(o *Options) { o.TokenSecretFile = "x" }, map[string]string{"TokenSecretFile": "not both"}},
+		"whole token":        {func(o *Options) { o.TokenSecret = testTokenID + "=" + testSecret }, map[string]string{"TokenSecret": "must contain only the secret"}},
+		"several at once":    {func(o *Options) { o.Endpoint, o.TokenID, o.Fingerprint = "http://x", "root@pam", "z" }, map[string]string{"Endpoint": "https", "TokenID": `"!"`, "Fingerprint": "hex"}},
+		"secret as token ID": {func(o *Options) { o.TokenID = testSecret }, map[string]string{"TokenID": "secret"}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -71,15 +71,15 @@ func TestOptions(t *testing.T) {
 			_, err := New(o)
 			found := optionErrors(t, err)
 			if !slices.Equal(slices.Sorted(maps.Keys(found)), slices.Sorted(maps.Keys(test.wrong))) {
-				t.Fatalf("complaints %v, want of %v", found, test.wrong)
+				t.Fatalf("got errors %v, want %v", found, test.wrong)
 			}
 			for field, text := range test.wrong {
 				if !strings.Contains(found[field], text) {
-					t.Errorf("%s: %q does not say %q", field, found[field], text)
+					t.Errorf("%s: got %q, want it to contain %q", field, found[field], text)
 				}
 			}
 			if err != nil && strings.Contains(err.Error(), testSecret) {
-				t.Errorf("the secret is told: %v", err)
+				t.Errorf("the error contains the secret: %v", err)
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestVMIDRange(t *testing.T) {
 		t.Error("the bounds of a range are wrong")
 	}
 	if (VMIDRange{}).Contains(0) || (VMIDRange{}).Configured() || (VMIDRange{}).Size() != 0 {
-		t.Error("no range contains an id")
+		t.Error("the zero range is not empty and unconfigured")
 	}
 }
 

@@ -49,7 +49,7 @@ func TestNodeCountWaitsAfterBoot(t *testing.T) {
 	waited := pve.count("GET /nodes")
 	second := c.CheckQuorum(t.Context())
 	if !apierrors.IsNoQuorum(first) || !apierrors.IsNoQuorum(second) || waited < 15 || pve.count("GET /nodes") > waited+2 {
-		t.Errorf("without corosync: %v, then %v; asked %d times, then %d", first, second, waited, pve.count("GET /nodes")-waited)
+		t.Errorf("without corosync: %v, then %v; listed the nodes %d times, then %d", first, second, waited, pve.count("GET /nodes")-waited)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestStandaloneIsVerifiedOnce(t *testing.T) {
 		clock.advance(time.Minute)
 	}
 	if n := pve.count("GET /cluster/ha/status/current"); n != 1 {
-		t.Errorf("HA's status is read %d times", n)
+		t.Errorf("read the HA status %d times, want 1", n)
 	}
 }
 
@@ -97,6 +97,6 @@ func TestUnreachableFallbackHasNoQuorum(t *testing.T) {
 		t.Fatal(before)
 	}
 	if proof, after := c.CheckQuorum(t.Context()), c.View.CheckQuorum(t.Context()); !apierrors.IsNoQuorum(proof) || !apierrors.IsNoQuorum(after) {
-		t.Errorf("a proof says %v, and a refresh after it %v", proof, after)
+		t.Errorf("got %v from the quorum check and %v from the view after it, want no-quorum errors", proof, after)
 	}
 }

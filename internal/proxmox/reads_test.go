@@ -55,7 +55,7 @@ func TestBackupConfig(t *testing.T) {
 	config, err := c.Storage.BackupConfig(t.Context(), "pve1", backups[i].VolID)
 	pvetest.NoError(t, err)
 	if has := config.Current; config.Kind != guestconfig.KindVM || has["description"] != notes || has["scsi0"] == "" || has["scsi1"] != "" {
-		t.Errorf("it holds a %s with %q", config.Kind, has)
+		t.Errorf("got a %s with %q, want a VM with its notes and scsi0, but no scsi1", config.Kind, has)
 	}
 }
 
@@ -85,6 +85,6 @@ func TestPlannedObjectsCountAsExisting(t *testing.T) {
 		}
 	}
 	if c.View.Expects("bridge", "vmbr77", "pve1") || !c.View.Expects("bridge", "vmbr77", "pve2") {
-		t.Error("the bridge is not expected on pve2 alone")
+		t.Error("want the planned bridge to be expected on pve2 and not on pve1")
 	}
 }

@@ -28,7 +28,7 @@ func TestCluster(t *testing.T) {
 		t.Errorf("resources %+v (%v)", resources, err)
 	}
 	if got := pve.last(t, "GET /cluster/resources").params.Encode(); got != "type=vm" {
-		t.Errorf("asked %s", got)
+		t.Errorf("got parameters %s, want type=vm", got)
 	}
 	if free, err := c.Cluster.VMIDFree(t.Context(), 150); !free || err != nil {
 		t.Errorf("free: %v (%v)", free, err)
@@ -66,7 +66,7 @@ func TestVMIDFreeRejectsInvalidVMID(t *testing.T) {
 	pve := newRecordedPVE(t).on("GET /cluster/nextid",
 		reply{status: 400, text: "Parameter verification failed.", params: map[string]string{"vmid": "invalid format - value does not look like a valid VM ID\n"}})
 	if free, err := pve.client(t).Cluster.VMIDFree(t.Context(), 5); free || err == nil {
-		t.Errorf("an invalid id is free: %v (%v)", free, err)
+		t.Errorf("invalid VMID: got free %v (%v), want an error", free, err)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestVersionIsReadOnce(t *testing.T) {
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := c.Cluster.Version(gone); !errors.Is(err, context.Canceled) {
-		t.Errorf("whoever waits got %v", err)
+		t.Errorf("canceled caller: got %v, want context.Canceled", err)
 	}
 	close(release)
 	wg.Wait()
@@ -182,7 +182,7 @@ func TestAccessAndPools(t *testing.T) {
 		t.Errorf("permissions %v (%v)", permissions, err)
 	}
 	if err := c.Pools.Join(t.Context(), nil, "tfpool"); !errors.Is(err, ErrNoPermission) {
-		t.Errorf("a guest joins without a permission: %v", err)
+		t.Errorf("joining a pool without a permission: got %v, want ErrNoPermission", err)
 	}
 	pools, err := c.Pools.List(t.Context())
 	if err != nil || len(pools) != 1 || pools[0] != (Pool{ID: "tfpool/sub", Comment: "a"}) {

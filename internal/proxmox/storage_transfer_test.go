@@ -54,48 +54,48 @@ func TestDownloadOutcomes(t *testing.T) {
 		"a new file": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended("OK")).on(loadLog, logged("downloading", "download finished"))
 		}, 1, false, ""},
-		"one is there": {func(s *recordedPVE) { s.on(loadList, data(loadedFile)) }, 0, true, "exists already"},
-		"the same comes meanwhile": {func(s *recordedPVE) {
+		"file exists": {func(s *recordedPVE) { s.on(loadList, data(loadedFile)) }, 0, true, "already exists on node"},
+		"identical file appears concurrently": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`), data(loadedFile)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended("OK")).
 				on(loadLog, logged("downloading", "calculating checksum of existing file...OK, got correct file already, no need to download"))
-		}, 1, true, "exists already"},
-		"another comes, and is gone at once": {func(s *recordedPVE) {
+		}, 1, true, "already exists on node"},
+		"different file appears and disappears": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended(wrongSum+", aborting"))
-		}, 1, true, "exists already"},
-		"one comes meanwhile, and no checksum": {func(s *recordedPVE) {
+		}, 1, true, "already exists on node"},
+		"file appears concurrently, no checksum": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`), data(loadedFile)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended("refusing to override existing file '/a.iso'"))
-		}, 1, true, "exists already"},
+		}, 1, true, "already exists on node"},
 		"a wrong checksum": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended(wrongSum))
 		}, 1, false, "checksum mismatch"},
-		"the folder goes meanwhile": {func(s *recordedPVE) {
+		"directory missing once": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended(noFolder), ended("OK")).on(loadLog, logged(loadsOurs))
 		}, 2, false, ""},
-		"the folder stays away": {func(s *recordedPVE) {
+		"directory stays missing": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended(noFolder))
 		}, storeAttempts, false, "No such file or directory"},
-		"an answer lost, and the task at work": {func(s *recordedPVE) {
+		"response lost, task running": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, lost()).on(loadTasks, data(`[]`), data(`[]`), data(loadingTask)).on(loadStatus, ended("OK")).on(loadLog, logged(loadsOurs))
 		}, 1, false, ""},
-		"an answer lost, and the task at its end": {func(s *recordedPVE) {
+		"response lost, task finished": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`), data(loadedFile)).on(loadCall, lost()).on(loadTasks, data(`[]`), data(endedTask)).on(loadStatus, ended("OK")).on(loadLog, logged(loadsOurs))
 		}, 1, false, ""},
-		"an answer lost, and somebody else's file there": {func(s *recordedPVE) {
+		"response lost, another client's file exists": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`), data(loadedFile)).on(loadCall, lost(), data(`"`+loadTask+`"`)).on(loadStatus, ended("refusing to override existing file '/a.iso'"))
-		}, 2, true, "exists already"},
-		"an answer lost, and a task from before": {func(s *recordedPVE) {
+		}, 2, true, "already exists on node"},
+		"response lost, earlier task": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`), data(loadedFile)).on(loadTasks, data(endedTask)).on(loadLog, logged(loadsOurs)).
 				on(loadCall, lost(), failure(http.StatusBadRequest, "not now"))
 		}, 2, false, "not now"},
-		"an answer lost, and a task for another storage": {func(s *recordedPVE) {
+		"response lost, task for another storage": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadTasks, data(`[]`), data(loadingTask)).on(loadLog, logged(loadsOther)).
 				on(loadCall, lost(), failure(http.StatusBadRequest, "not now"))
 		}, 2, false, "not now"},
-		"an answer lost, and somebody else's task": {func(s *recordedPVE) {
+		"response lost, another user's task": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadTasks, data(`[]`), data(strings.ReplaceAll(loadingTask, testTokenID, "ops@pam"))).
 				on(loadCall, lost(), failure(http.StatusBadRequest, "not now"))
 		}, 2, false, "not now"},
-		"an answer lost, and nothing begun": {func(s *recordedPVE) {
+		"response lost, no task started": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, lost(), data(`"`+loadTask+`"`)).on(loadStatus, ended("OK")).on(loadLog, logged("x"))
 		}, 2, false, ""},
 	} {
@@ -107,11 +107,11 @@ func TestDownloadOutcomes(t *testing.T) {
 			}
 			_, err := pve.client(t).Storage.Transfer(t.Context(), loadedTo, source, nil)
 			if n := pve.count(loadCall); n != test.loads {
-				t.Errorf("it is loaded %d times: %v", n, pve.calls())
+				t.Errorf("got %d downloads, want %d: %v", n, test.loads, pve.calls())
 			}
 			var exists *FileExistsError
 			if errors.As(err, &exists) != test.exists || (err != nil) != (test.says != "") || err != nil && !strings.Contains(err.Error(), test.says) {
-				t.Errorf("it says %v", err)
+				t.Errorf("got %v, want error %q (FileExistsError: %t)", err, test.says, test.exists)
 			}
 		})
 	}
@@ -131,14 +131,14 @@ func TestIsCreatedBy(t *testing.T) {
 		ctime codec.Int
 		want  bool
 	}{
-		"as it was loaded":        {logged(loadsOurs, saved), "OK", 332775, start + 3, true},
-		"written later":           {logged(loadsOurs, saved), "OK", 332775, start + 6, false},
-		"written before":          {logged(loadsOurs, saved), "OK", 332775, start - 1, false},
-		"another size":            {logged(loadsOurs, saved), "OK", 332776, start + 3, false},
-		"unpacked":                {logged(loadsOurs, saved, "decompressing /a to /b"), "OK", 500000, start + 3, true},
-		"for another storage":     {logged(loadsOther, saved), "OK", 332775, start + 3, false},
-		"a task that has failed":  {logged(loadsOurs, saved), wrongSum, 332775, start + 3, false},
-		"a task that is unlisted": {logged(loadsOurs, saved), "", 332775, start + 3, false},
+		"unchanged since the download": {logged(loadsOurs, saved), "OK", 332775, start + 3, true},
+		"written later":                {logged(loadsOurs, saved), "OK", 332775, start + 6, false},
+		"written before":               {logged(loadsOurs, saved), "OK", 332775, start - 1, false},
+		"another size":                 {logged(loadsOurs, saved), "OK", 332776, start + 3, false},
+		"unpacked":                     {logged(loadsOurs, saved, "decompressing /a to /b"), "OK", 500000, start + 3, true},
+		"for another storage":          {logged(loadsOther, saved), "OK", 332775, start + 3, false},
+		"failed task":                  {logged(loadsOurs, saved), wrongSum, 332775, start + 3, false},
+		"unlisted task":                {logged(loadsOurs, saved), "", 332775, start + 3, false},
 	} {
 		pve := newRecordedPVE(t).on("GET /storage", data(loadPaths)).on(loadLog, test.log)
 		tasks := `[]`
@@ -173,10 +173,10 @@ func TestDownloadRequests(t *testing.T) {
 	} {
 		pve := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(loadList, data(`[]`)).on(call, failure(http.StatusInternalServerError, "no"))
 		if _, err := pve.client(t).Storage.Transfer(t.Context(), loadedTo, test.from, nil); err == nil {
-			t.Error("it is loaded")
+			t.Error("the download succeeded, want an error")
 		}
 		if got := pve.last(t, call).params.Encode(); got != test.want {
-			t.Errorf("%s with %s", call, got)
+			t.Errorf("%s: got parameters %s, want %s", call, got, test.want)
 		}
 	}
 }
@@ -195,10 +195,10 @@ func TestDownloadInterrupted(t *testing.T) {
 		_, err := pve.client(t, func(o *Options) { o.Clock = clock }).Storage.Transfer(ctx, loadedTo, source, nil)
 		var interrupted *StoppedError
 		if errors.As(err, &interrupted) != stopped || stopped != errors.Is(err, context.Canceled) || (err == nil) == stopped {
-			t.Errorf("the task ends with %q, and it says %v", exit, err)
+			t.Errorf("task exit status %q: got %v, want a StoppedError: %t", exit, err, stopped)
 		}
 		if n := pve.count("DELETE /nodes/pve1/tasks/" + loadTask); n != 1 {
-			t.Errorf("it is stopped %d times", n)
+			t.Errorf("the task was stopped %d times, want 1", n)
 		}
 	}
 }
@@ -213,10 +213,10 @@ func TestDownloadWaitsForSameFile(t *testing.T) {
 		waits  bool
 		exists bool
 	}{
-		"it makes the file":         {logged(loadsOurs), loadedFile, true, true},
-		"it fails":                  {logged(loadsOurs), `[]`, true, false},
-		"nobody knows what it does": {data(`[]`), `[]`, true, false},
-		"it is for another storage": {logged(loadsOther), `[]`, false, false},
+		"other task creates the file":     {logged(loadsOurs), loadedFile, true, true},
+		"other task fails":                {logged(loadsOurs), `[]`, true, false},
+		"other task has an empty log":     {data(`[]`), `[]`, true, false},
+		"other task uses another storage": {logged(loadsOther), `[]`, false, false},
 	} {
 		const other = "UPID:pve1:00000DD1:0003076F:6B0CBE3C:download:a.iso:" + testTokenID + ":"
 		exit := map[bool]string{true: "OK", false: "download failed: exit code 8"}[test.exists]
@@ -229,10 +229,10 @@ func TestDownloadWaitsForSameFile(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if waits := pve.count(loadTasks+"/"+other+"/status") == 2; waits != test.waits {
-			t.Errorf("%s: it is waited for: %t", name, waits)
+			t.Errorf("%s: waited: %t, want %t", name, waits, test.waits)
 		}
 		if n := pve.count("DELETE /nodes/pve1/tasks/" + other); n != 0 {
-			t.Errorf("%s: it is stopped", name)
+			t.Errorf("%s: the task was stopped, want it left alone", name)
 		}
 	}
 }
@@ -249,7 +249,7 @@ func TestUploadNeverOverwrites(t *testing.T) {
 	_, err := pve.client(t, one).Storage.Transfer(t.Context(), loadedTo, file, nil)
 	var exists *FileExistsError
 	if !errors.As(err, &exists) || exists.Found.Size != 332775 {
-		t.Errorf("it says %v", err)
+		t.Errorf("got %v, want a FileExistsError for a file of 332775 bytes", err)
 	}
 	free := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`)).on(upload, data(`"`+uploadTask+`"`)).on("GET /nodes/pve1/tasks/"+uploadTask+"/status", ended("OK"))
 	if _, err := free.client(t, one).Storage.Transfer(t.Context(), loadedTo, file, nil); err != nil {
@@ -268,7 +268,7 @@ func TestUploadInterrupted(t *testing.T) {
 	pve := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`))
 	var stopped *StoppedError
 	if _, err := pve.client(t).Storage.Transfer(ctx, loadedTo, file, nil); !errors.As(err, &stopped) || !errors.Is(err, context.Canceled) {
-		t.Errorf("it says %v", err)
+		t.Errorf("got %v, want a StoppedError that wraps context.Canceled", err)
 	}
 }
 
@@ -304,12 +304,12 @@ func TestDeleteFile(t *testing.T) {
 		deletes int
 		says    string
 	}{
-		"it is there":                     {[]reply{data(loadedFile)}, 332775, 1, ""},
-		"it is gone":                      {[]reply{data(`[]`)}, 332775, 0, ""},
-		"its storage is gone":             {[]reply{failure(http.StatusInternalServerError, "storage 'local' does not exist")}, 332775, 0, ""},
-		"another one is":                  {[]reply{data(loadedFile)}, 5, 0, "is not the file that it was"},
-		"it is gone after a lost answer":  {[]reply{data(loadedFile), data(`[]`)}, 332775, 1, ""},
-		"it is there after a lost answer": {[]reply{data(loadedFile)}, 332775, 2, ""},
+		"file exists":                 {[]reply{data(loadedFile)}, 332775, 1, ""},
+		"file missing":                {[]reply{data(`[]`)}, 332775, 0, ""},
+		"storage missing":             {[]reply{failure(http.StatusInternalServerError, "storage 'local' does not exist")}, 332775, 0, ""},
+		"file replaced":               {[]reply{data(loadedFile)}, 5, 0, "has been replaced or modified"},
+		"response lost, file deleted": {[]reply{data(loadedFile), data(`[]`)}, 332775, 1, ""},
+		"response lost, file remains": {[]reply{data(loadedFile)}, 332775, 2, ""},
 	} {
 		pve := newRecordedPVE(t).on(loadList, test.listed...).on("GET /nodes/pve1/tasks/"+task+"/status", ended("OK"))
 		if strings.Contains(name, "lost") {
@@ -323,7 +323,7 @@ func TestDeleteFile(t *testing.T) {
 	}
 	for _, volid := range []string{"local-lvm:vm-100-disk-0", "local:backup/vzdump.vma", "local:snippets/a", "local"} {
 		if err := newRecordedPVE(t).client(t).Storage.DeleteFile(t.Context(), "pve1", Volume{VolID: volid}); err == nil {
-			t.Errorf("%s is deleted", volid)
+			t.Errorf("deleting %s succeeded, want an error", volid)
 		}
 	}
 }

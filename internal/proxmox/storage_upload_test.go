@@ -93,7 +93,7 @@ func (s *uploadServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *uploadServer) take(r *http.Request) {
 	s.order, s.length = nil, r.ContentLength
 	if len(r.TransferEncoding) > 0 {
-		s.t.Errorf("the body is sent %v, which PVE refuses", r.TransferEncoding)
+		s.t.Errorf("got transfer encoding %v, want none because PVE rejects it", r.TransferEncoding)
 	}
 	reader, err := r.MultipartReader()
 	if err != nil {
@@ -152,14 +152,14 @@ func TestStore(t *testing.T) {
 		uploads int
 		says    string
 	}{
-		"at once":                               {uploads: 1},
-		"an answer lost before the file":        {troubles: troubles{loseBefore: 1}, uploads: 2},
-		"an answer lost after the file":         {troubles: troubles{loseAfter: 1}, uploads: 1},
-		"every answer lost":                     {troubles: troubles{loseBefore: 99}, uploads: storeAttempts, says: "the response was lost"},
-		"by slow ssh, to a shared storage":      {troubles: troubles{slowSSH: true, shared: true}, uploads: 2},
-		"by slow ssh, to a storage of the node": {troubles: troubles{slowSSH: true}, uploads: storeAttempts, says: "the response was lost"},
-		"a file that cannot be listed":          {troubles: troubles{noList: true}, uploads: 1, says: "the list failed"},
-		"a file that is listed with other size": {troubles: troubles{shrink: 1}, uploads: 1, says: "were uploaded"},
+		"first attempt succeeds":            {uploads: 1},
+		"response lost, file not stored":    {troubles: troubles{loseBefore: 1}, uploads: 2},
+		"response lost, file stored":        {troubles: troubles{loseAfter: 1}, uploads: 1},
+		"every response lost":               {troubles: troubles{loseBefore: 99}, uploads: storeAttempts, says: "the response was lost"},
+		"slow SSH, shared storage":          {troubles: troubles{slowSSH: true, shared: true}, uploads: 2},
+		"slow SSH, local storage":           {troubles: troubles{slowSSH: true}, uploads: storeAttempts, says: "the response was lost"},
+		"a file that cannot be listed":      {troubles: troubles{noList: true}, uploads: 1, says: "the list failed"},
+		"a file listed with the wrong size": {troubles: troubles{shrink: 1}, uploads: 1, says: "were uploaded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -177,7 +177,7 @@ func TestStore(t *testing.T) {
 					t.Errorf("the error is %v", err)
 				}
 				if IsStoreRefused(err) {
-					t.Error("it is said to be refused, but the file may be there")
+					t.Error("IsStoreRefused is true, want false because the file may exist")
 				}
 				return
 			}
@@ -188,7 +188,7 @@ func TestStore(t *testing.T) {
 				t.Errorf("the fields are %q, PVE wants %q", s.order, want)
 			}
 			if s.sum != s.wanted || s.length <= s.size {
-				t.Errorf("the sum is %s, sent was %s; the length %d of %d", s.sum, s.wanted, s.length, s.size)
+				t.Errorf("got checksum %s, want %s; got Content-Length %d, want more than %d", s.sum, s.wanted, s.length, s.size)
 			}
 		})
 	}
@@ -208,7 +208,7 @@ func TestStoreIsRefused(t *testing.T) {
 	later := newRecordedPVE(t).on("GET /nodes/pve1/storage/seeds/content", data(`[]`)).
 		on(call, lost(), failure(http.StatusForbidden, "Permission check failed (/storage/seeds, Datastore.AllocateTemplate)"))
 	if _, err := later.client(t).Storage.Store(t.Context(), seedUpload()); !apierrors.IsPermission(err) || IsStoreRefused(err) {
-		t.Errorf("refused after a lost answer: %v", err)
+		t.Errorf("status 403 after a lost response: got %v, want a permission error for which IsStoreRefused is false", err)
 	}
 }
 
@@ -232,7 +232,7 @@ func TestDeleteVolume(t *testing.T) {
 	}
 	for _, volid := range []string{"local-lvm:vm-100-disk-0", "seeds", "seeds:backup/vzdump.vma", ":iso/x.iso"} {
 		if err := denied.client(t).Storage.Delete(t.Context(), "pve1", volid); err == nil {
-			t.Errorf("%s is deleted", volid)
+			t.Errorf("deleting %s succeeded, want an error", volid)
 		}
 	}
 	if n := len(denied.calls()); n != 1 {

@@ -45,7 +45,7 @@ func TestVolumeUsers(t *testing.T) {
 		"GET /nodes/pve1/qemu/106/pending": 1,
 	} {
 		if n := pve.count(call); n != want {
-			t.Errorf("%s is asked %d times, want %d", call, n, want)
+			t.Errorf("%s was called %d times, want %d", call, n, want)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestVolumeUsersOnUnreachableNode(t *testing.T) {
 	}
 	users, err = client.Storage.VolumeUsers(t.Context(), "pve1", false, "seeds:iso/a.iso")
 	if err != nil || len(users) > 0 {
-		t.Errorf("on a storage of another node's: %v, %v", users, err)
+		t.Errorf("on another node's local storage: got %v, %v; want no users", users, err)
 	}
 }
 
@@ -130,15 +130,15 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 
 	clock.advance(drivesTTL - time.Millisecond)
 	users(0)
-	wantReads("just within the time", vms)
+	wantReads("just before the cache expires", vms)
 
 	// The client's own change to a VM is seen immediately, and invalidates no other VM.
 	pvetest.NoError(t, client.VMs.Update(t.Context(), owned(changing), ConfigUpdate{Set: map[string]string{"ide2": image(1)}}))
 	now(pending(changing), data(`[{"key":"ide2","value":"`+image(1)+`,media=cdrom"}]`))
 	if found := users(1); found != 1 {
-		t.Errorf("%d VMs use the image that was just put into one", found)
+		t.Errorf("%d VMs use the image that was just attached, want 1", found)
 	}
-	wantReads("after an own change", vms+2)
+	wantReads("after the client's own change", vms+2)
 
 	// A new VM, and one that is still being cloned.
 	const fresh, clone = 300, 301
@@ -146,11 +146,11 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	now(pending(fresh), data(`[{"key":"ide2","value":"`+image(2)+`,media=cdrom"}]`))
 	now(pending(clone), data(`[{"key":"lock","value":"clone"}]`))
 	if found := users(2); found != 1 {
-		t.Errorf("%d VMs use the image that a new VM has", found)
+		t.Errorf("%d VMs use the image of a new VM, want 1", found)
 	}
 	now(pending(clone), data(`[{"key":"ide2","value":"`+image(3)+`,media=cdrom"}]`))
 	if found := users(3); found != 1 {
-		t.Errorf("%d VMs use the image that a clone came with", found)
+		t.Errorf("%d VMs use the image of a finished clone, want 1", found)
 	}
 
 	// A VM that is deleted before it is read, and another that gets its VMID.
@@ -159,11 +159,11 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	now(pending(gone), failure(http.StatusInternalServerError, "Configuration file 'nodes/pve1/qemu-server/302.conf' does not exist"))
 	now("GET /cluster/nextid", data(`"302"`))
 	if found := users(4); found != 0 {
-		t.Errorf("%d VMs use an image that nobody has", found)
+		t.Errorf("%d VMs use an unattached image, want 0", found)
 	}
 	now(pending(gone), data(`[{"key":"ide2","value":"`+image(4)+`,media=cdrom"}]`))
 	if found := users(4); found != 1 {
-		t.Errorf("%d VMs use the image that one with a used id has", found)
+		t.Errorf("%d VMs use the image of a VM with a reused VMID, want 1", found)
 	}
 	now(resourcesCall, list(fresh, clone))
 
@@ -171,7 +171,7 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	before := reads()
 	clock.advance(time.Millisecond)
 	users(0)
-	wantReads("after the time", before+vms-1+1)
+	wantReads("after the cache expires", before+vms-1+1)
 }
 
 // TestVolumeUsersThatMove checks that a VM that left its listed node is searched for, and is
@@ -188,9 +188,9 @@ func TestVolumeUsersThatMove(t *testing.T) {
 		want    string
 		unasked bool
 	}{
-		"and holds it":           {there: data(`[{"key":"ide2","value":"` + volid + `,media=cdrom"}]`), want: `[VM 101 "a" on pve2 (at ide2)]`},
-		"and does not hold it":   {there: data(`[]`), want: "[]"},
-		"to a node that is away": {there: failure(595, "No route to host"), want: "[]", unasked: true},
+		"uses the volume":         {there: data(`[{"key":"ide2","value":"` + volid + `,media=cdrom"}]`), want: `[VM 101 "a" on pve2 (at ide2)]`},
+		"does not use the volume": {there: data(`[]`), want: "[]"},
+		"on an unreachable node":  {there: failure(595, "No route to host"), want: "[]", unasked: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

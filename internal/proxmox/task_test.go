@@ -59,12 +59,12 @@ func TestWait(t *testing.T) {
 		polls    int
 		logs     int
 	}{
-		"at once":  {[]reply{taskResponse("OK")}, nil, 0, "", nil, 1, 0},
-		"in time":  {[]reply{running, running, taskResponse("OK")}, nil, 0, "", nil, 3, 0},
-		"warnings": {[]reply{running, taskResponse("WARNINGS: 1")}, []reply{logAnswer(2, "WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1")}, 1, "", []string{"WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1"}, 2, 1},
-		"failure":  {[]reply{taskResponse("volume 'local:110/vm-110-disk-0.raw' does not exist")}, []reply{logAnswer(1, "TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist")}, 0, "volume 'local:110/vm-110-disk-0.raw' does not exist", []string{"TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist"}, 1, 1},
-		"long log": {[]reply{taskResponse("received interrupt")}, []reply{logAnswer(90, "first"), logAnswer(90, "last", "TASK ERROR: received interrupt")}, 0, "received interrupt", []string{"last", "TASK ERROR: received interrupt"}, 1, 2},
-		"no log":   {[]reply{taskResponse("received interrupt")}, []reply{failure(403, "Permission check failed (/nodes/pve1, Sys.Audit)")}, 0, "received interrupt", nil, 1, 1},
+		"at once":       {[]reply{taskResponse("OK")}, nil, 0, "", nil, 1, 0},
+		"after polling": {[]reply{running, running, taskResponse("OK")}, nil, 0, "", nil, 3, 0},
+		"warnings":      {[]reply{running, taskResponse("WARNINGS: 1")}, []reply{logAnswer(2, "WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1")}, 1, "", []string{"WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1"}, 2, 1},
+		"failure":       {[]reply{taskResponse("volume 'local:110/vm-110-disk-0.raw' does not exist")}, []reply{logAnswer(1, "TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist")}, 0, "volume 'local:110/vm-110-disk-0.raw' does not exist", []string{"TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist"}, 1, 1},
+		"long log":      {[]reply{taskResponse("received interrupt")}, []reply{logAnswer(90, "first"), logAnswer(90, "last", "TASK ERROR: received interrupt")}, 0, "received interrupt", []string{"last", "TASK ERROR: received interrupt"}, 1, 2},
+		"no log":        {[]reply{taskResponse("received interrupt")}, []reply{failure(403, "Permission check failed (/nodes/pve1, Sys.Audit)")}, 0, "received interrupt", nil, 1, 1},
 		"a restart of the node": {[]reply{
 			running, lost(), lost(), lost(), lost(), lost(), lost(), failure(595, "Connection refused"), failure(596, "Connection timed out"),
 			failure(500, "unexpected end of file"), taskResponse("OK"),
@@ -97,7 +97,7 @@ func TestLastLogLines(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(startStatus, taskResponse("x")).on(startLog, logAnswer(90, "first"), logAnswer(90, "last"))
 	if _, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{}); err == nil {
-		t.Error("a failed task is no error")
+		t.Error("failed task: got no error, want one")
 	}
 	if got := pve.last(t, startLog).params; got.Get("start") != "70" || got.Get("limit") != "20" {
 		t.Errorf("the end of a log of 90 lines was read with %v", got)
@@ -212,7 +212,7 @@ func TestProgressIsSparse(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := []string{"create full clone", "10% done", "50% done", "TASK OK"}; !slices.Equal(told, want) {
-		t.Errorf("told %q", told)
+		t.Errorf("got progress lines %q, want %q", told, want)
 	}
 	if n := pve.count(startLog); n != 3 {
 		t.Errorf("the log was read %d times in 41 polls", n)
@@ -241,6 +241,6 @@ func TestTaskLogAndList(t *testing.T) {
 		t.Errorf("tasks %+v (%v)", tasks, err)
 	}
 	if got := pve.last(t, list).params.Encode(); got != "limit=5&since=1795997906&source=all&typefilter=qmstart&vmid=110" {
-		t.Errorf("asked %s", got)
+		t.Errorf("got unexpected parameters %s", got)
 	}
 }

@@ -40,11 +40,11 @@ func TestLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := pve.count(signInCall); n != 1 {
-		t.Errorf("signed in %d times", n)
+		t.Errorf("logged in %d times, want 1", n)
 	}
 	sent := pve.last(t, signInCall)
 	if sent.params.Get("username") != testUser || sent.params.Get("password") != testPassword || sent.header.Get("Cookie") != "" {
-		t.Errorf("signed in with %v", sent)
+		t.Errorf("logged in with %v, want the username and password and no cookie", sent)
 	}
 	read, written := pve.last(t, "GET /version"), pve.last(t, "POST /pools")
 	const cookie = "PVEAuthCookie=PVE%3Aone%3A%3Aabc%2F%2B%3D"
@@ -93,7 +93,7 @@ func TestParallelCallsLogInOnce(t *testing.T) {
 		t.Error(err)
 	}
 	if n := pve.count(signInCall); n != 1 {
-		t.Errorf("signed in %d times", n)
+		t.Errorf("logged in %d times, want 1", n)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestRejectedPasswordIsNotRetried(t *testing.T) {
 			t.Fatalf("error %v", err)
 		}
 		if strings.Contains(err.Error(), testPassword) {
-			t.Error("the error holds the password")
+			t.Error("the error contains the password")
 		}
 	}
 	if n := pve.count(signInCall); n != 1 {
@@ -168,7 +168,7 @@ func TestPasswordFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := pve.last(t, signInCall).params.Get("password"); got != "new one " {
-		t.Errorf("signed in with %q", got)
+		t.Errorf("logged in with %q, want the file's new password", got)
 	}
 }
 
@@ -188,13 +188,13 @@ func TestLoginOptions(t *testing.T) {
 		change func(*Options)
 		field  string
 	}{
-		"no realm":       {func(o *Options) { o.Username = "ops" }, "Username"},
-		"a token's id":   {func(o *Options) { o.Username = "ops@pve!ci" }, "Username"},
-		"nonsense":       {func(o *Options) { o.Username = "o ps@pve" }, "Username"},
-		"no password":    {func(o *Options) { o.Password = "" }, "Password"},
-		"two passwords":  {func(o *Options) { o.PasswordFile = "/x" }, "PasswordFile"},
-		"no such file":   {func(o *Options) { o.Password, o.PasswordFile = "", "/no/such" }, "PasswordFile"},
-		"a token beside": {func(o *Options) { o.TokenID = testTokenID }, "Username"},
+		"no realm":             {func(o *Options) { o.Username = "ops" }, "Username"},
+		"token ID as username": {func(o *Options) { o.Username = "ops@pve!ci" }, "Username"},
+		"malformed username":   {func(o *Options) { o.Username = "o ps@pve" }, "Username"},
+		"no password":          {func(o *Options) { o.Password = "" }, "Password"},
+		"two passwords":        {func(o *Options) { o.PasswordFile = "/x" }, "PasswordFile"},
+		"no such file":         {func(o *Options) { o.Password, o.PasswordFile = "", "/no/such" }, "PasswordFile"},
+		"token and username":   {func(o *Options) { o.TokenID = testTokenID }, "Username"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -204,10 +204,10 @@ func TestLoginOptions(t *testing.T) {
 			_, err := New(o)
 			var problem *OptionError
 			if !errors.As(err, &problem) || problem.Field != test.field {
-				t.Errorf("error %v, want one of %s", err, test.field)
+				t.Errorf("got %v, want an OptionError for %s", err, test.field)
 			}
 			if err != nil && strings.Contains(err.Error(), testPassword) {
-				t.Error("the error holds the password")
+				t.Error("the error contains the password")
 			}
 		})
 	}

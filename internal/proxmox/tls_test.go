@@ -85,16 +85,16 @@ func TestTrust(t *testing.T) {
 		problem     string
 		remedy      string
 	}{
-		"CA":                {good, func(o *Options) { o.CAPEM = caPEM(good.Leaf) }, "", ""},
-		"CA file":           {good, func(o *Options) { o.CAFile = file }, "", ""},
-		"fingerprint":       {good, func(o *Options) { o.Fingerprint = fingerprint(sum) }, "", ""},
-		"plain, lower case": {good, func(o *Options) { o.Fingerprint = hex.EncodeToString(sum[:]) }, "", ""},
-		"insecure":          {good, func(o *Options) { o.Insecure = true }, "", ""},
-		"system roots":      {good, func(*Options) {}, "unknown authority", "ca_file"},
-		"its fingerprint":   {good, func(*Options) {}, fingerprint(sum), "tls_fingerprint"},
-		"another pinned":    {good, func(o *Options) { o.Fingerprint = other }, fingerprint(sum), "another server is responding"},
-		"wrong name":        wrongName(t),
-		"expired":           expired(t),
+		"CA":                          {good, func(o *Options) { o.CAPEM = caPEM(good.Leaf) }, "", ""},
+		"CA file":                     {good, func(o *Options) { o.CAFile = file }, "", ""},
+		"fingerprint":                 {good, func(o *Options) { o.Fingerprint = fingerprint(sum) }, "", ""},
+		"plain, lower case":           {good, func(o *Options) { o.Fingerprint = hex.EncodeToString(sum[:]) }, "", ""},
+		"insecure":                    {good, func(o *Options) { o.Insecure = true }, "", ""},
+		"system roots":                {good, func(*Options) {}, "unknown authority", "ca_file"},
+		"error shows the fingerprint": {good, func(*Options) {}, fingerprint(sum), "tls_fingerprint"},
+		"wrong fingerprint":           {good, func(o *Options) { o.Fingerprint = other }, fingerprint(sum), "another server is responding"},
+		"wrong name":                  wrongName(t),
+		"expired":                     expired(t),
 		"pinned and expired": {
 			certificate(t, "elsewhere", time.Now().Add(-time.Hour)), nil, "", "",
 		},
@@ -120,7 +120,7 @@ func TestTrust(t *testing.T) {
 				t.Errorf("error %v", err)
 			}
 			if apierrors.IsUnavailable(err) || apierrors.CanResendChange(err) {
-				t.Error("a certificate that is not trusted passes for a node that is away")
+				t.Error("an untrusted certificate is treated as an unreachable node")
 			}
 		})
 	}
@@ -165,7 +165,7 @@ type trustTest = struct {
 
 func wrongName(t *testing.T) trustTest {
 	c := certificate(t, "pve1.example.com", time.Now().Add(time.Hour))
-	return trustTest{c, func(o *Options) { o.CAPEM = caPEM(c.Leaf) }, "127.0.0.1", "name that the certificate holds"}
+	return trustTest{c, func(o *Options) { o.CAPEM = caPEM(c.Leaf) }, "127.0.0.1", "host name from the certificate"}
 }
 
 func expired(t *testing.T) trustTest {

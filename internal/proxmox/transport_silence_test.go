@@ -51,10 +51,10 @@ func TestUnresponsiveNodeCostsOneTimeout(t *testing.T) {
 		t.Errorf("%d reads waited for the node, more than %d", before, most)
 	}
 	if _, err := c.Pending(t.Context(), guestconfig.KindVM, "pve1", 100); !apierrors.IsUnavailable(err) || asked.Load() != before {
-		t.Errorf("it was asked again: %v", err)
+		t.Errorf("later read: got %v, want an unavailable error without a new request", err)
 	}
 	if _, err := c.Nodes.List(t.Context()); err != nil {
-		t.Errorf("the others: %v", err)
+		t.Errorf("listing the nodes: got %v, want no error", err)
 	}
 }
 
@@ -73,13 +73,13 @@ func TestHangingStorageDoesNotAffectNode(t *testing.T) {
 		}
 	}
 	if n := pve.count("GET /nodes/pve1/storage/nfs/content"); n != 1 {
-		t.Errorf("it was asked %d times", n)
+		t.Errorf("the hanging storage was read %d times, want 1", n)
 	}
 	if _, err := c.Storage.Content(t.Context(), "pve1", "local", ""); err != nil {
-		t.Errorf("another one: %v", err)
+		t.Errorf("another storage: got %v, want no error", err)
 	}
 	if _, err := c.VMs.List(t.Context(), "pve1"); err != nil {
-		t.Errorf("the guests: %v", err)
+		t.Errorf("listing the guests: got %v, want no error", err)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestOfflineNodeIsNotRetried(t *testing.T) {
 	_, _ = c.VMs.List(t.Context(), "pve2")
 	clock.advance(time.Minute)
 	if _, err := c.VMs.List(t.Context(), "pve2"); err != nil {
-		t.Errorf("it is back: %v", err)
+		t.Errorf("after the node recovered: got %v, want no error", err)
 	}
 }
 

@@ -60,13 +60,13 @@ func TestPVEResponsesAreDecoded(t *testing.T) {
 		t.Errorf("an absent VM: %v", err)
 	}
 	if free, err := c.Cluster.VMIDFree(ctx, 9000); free || err != nil {
-		t.Errorf("a taken id is free: %v (%v)", free, err)
+		t.Errorf("VMID in use: got free %v (%v), want false", free, err)
 	}
 	if _, err := c.Nodes.Time(ctx, "pve1"); !apierrors.IsPermission(err) {
-		t.Errorf("a refusal: %v", err)
+		t.Errorf("status 403: got %v, want a permission error", err)
 	}
 	if n := len(pve.calls()); n != 4 {
-		t.Errorf("%d calls: answers were asked for again: %q", n, pve.calls())
+		t.Errorf("got %d calls, want 4 without retries: %q", n, pve.calls())
 	}
 	if _, err := c.Cluster.Version(ctx); err != nil || pve.count("GET /version") != 1 {
 		t.Errorf("the version was read %d times (%v)", pve.count("GET /version"), err)
@@ -81,10 +81,10 @@ func TestNonAPIResponseIsAnError(t *testing.T) {
 	t.Cleanup(server.Close)
 	c := (&recordedPVE{Server: server}).client(t)
 	if err := c.Pools.Create(t.Context(), "x", ""); !apierrors.IsLostResponse(err) {
-		t.Errorf("a web page as answer to a mutation: %v", err)
+		t.Errorf("HTML response to a mutation: got %v, want a lost response", err)
 	}
-	if _, err := c.Nodes.List(t.Context()); err == nil || !strings.Contains(err.Error(), "not one of PVE's API") {
-		t.Errorf("a web page: %v", err)
+	if _, err := c.Nodes.List(t.Context()); err == nil || !strings.Contains(err.Error(), "not a valid PVE API response") {
+		t.Errorf("HTML response to a read: got %v, want an invalid response error", err)
 	}
 }
 
@@ -100,19 +100,19 @@ func TestReadsAreRetried(t *testing.T) {
 		calls int
 		fails bool
 	}{
-		"connection lost":       {"/nodes", []reply{lost(), lost(), lost(), lost(), lost(), lost(), lost()}, 8, false},
-		"node restarts":         {guests, slices.Repeat([]reply{failure(595, "Connection refused")}, 7), 8, false},
-		"proxy":                 {"/nodes", []reply{failure(502, "Bad Gateway")}, 2, false},
-		"lock":                  {guests, []reply{failure(500, "can't lock file '/var/lock/x' - got timeout")}, 2, false},
-		"interrupted":           {guests, []reply{failure(500, "failed to read from command socket: Interrupted system call")}, 2, false},
-		"a container stops":     {"/nodes/pve1/lxc", []reply{failure(500, "failed to read from command socket: Connection reset by peer")}, 2, false},
-		"another guest is gone": {guests, slices.Repeat([]reply{gone}, 6), 7, false},
-		"another's image":       {volumes, slices.Repeat([]reply{image}, 6), 7, false},
-		"a broken image":        {volumes, slices.Repeat([]reply{image}, 99), 0, true},
-		"the guest itself":      {guests + "/131/pending", []reply{gone}, 1, true},
-		"an answer is final":    {guests, []reply{failure(500, "pool 'x' does not exist")}, 1, true},
-		"a refusal too":         {guests, []reply{failure(403, "Permission check failed (/, Sys.Audit)")}, 1, true},
-		"unauthorized as well":  {guests, []reply{failure(401, "Authentication failed!")}, 1, true},
+		"connection lost":               {"/nodes", []reply{lost(), lost(), lost(), lost(), lost(), lost(), lost()}, 8, false},
+		"node restarts":                 {guests, slices.Repeat([]reply{failure(595, "Connection refused")}, 7), 8, false},
+		"proxy":                         {"/nodes", []reply{failure(502, "Bad Gateway")}, 2, false},
+		"lock":                          {guests, []reply{failure(500, "can't lock file '/var/lock/x' - got timeout")}, 2, false},
+		"interrupted":                   {guests, []reply{failure(500, "failed to read from command socket: Interrupted system call")}, 2, false},
+		"a container stops":             {"/nodes/pve1/lxc", []reply{failure(500, "failed to read from command socket: Connection reset by peer")}, 2, false},
+		"another guest is gone":         {guests, slices.Repeat([]reply{gone}, 6), 7, false},
+		"another guest's image is gone": {volumes, slices.Repeat([]reply{image}, 6), 7, false},
+		"a broken image":                {volumes, slices.Repeat([]reply{image}, 99), 0, true},
+		"the guest itself is gone":      {guests + "/131/pending", []reply{gone}, 1, true},
+		"not found is final":            {guests, []reply{failure(500, "pool 'x' does not exist")}, 1, true},
+		"forbidden is final":            {guests, []reply{failure(403, "Permission check failed (/, Sys.Audit)")}, 1, true},
+		"unauthorized is final":         {guests, []reply{failure(401, "Authentication failed!")}, 1, true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -157,12 +157,12 @@ func TestMutations(t *testing.T) {
 		calls   int
 		is      func(error) bool
 	}{
-		"no task in the answer":      {clone, cloning, []reply{data("null")}, 1, apierrors.IsLostResponse},
-		"a task that cannot be read": {clone, cloning, []reply{data(`"UPID:pve1"`)}, 1, apierrors.IsLostResponse},
-		"lost answer":                {clone, cloning, []reply{lost(), data(upid)}, 1, apierrors.IsLostResponse},
-		"proxy gave up":              {clone, cloning, []reply{failure(596, "Connection timed out"), data(upid)}, 1, apierrors.IsLostResponse},
-		"gateway in front":           {clone, cloning, []reply{failure(504, "Gateway Timeout"), data(upid)}, 1, apierrors.IsLostResponse},
-		"not begun":                  {clone, cloning, []reply{failure(595, "No route to host"), data(upid)}, 2, nil},
+		"no task ID in the response": {clone, cloning, []reply{data("null")}, 1, apierrors.IsLostResponse},
+		"malformed task ID":          {clone, cloning, []reply{data(`"UPID:pve1"`)}, 1, apierrors.IsLostResponse},
+		"lost response":              {clone, cloning, []reply{lost(), data(upid)}, 1, apierrors.IsLostResponse},
+		"proxy timeout":              {clone, cloning, []reply{failure(596, "Connection timed out"), data(upid)}, 1, apierrors.IsLostResponse},
+		"gateway timeout":            {clone, cloning, []reply{failure(504, "Gateway Timeout"), data(upid)}, 1, apierrors.IsLostResponse},
+		"node not reached":           {clone, cloning, []reply{failure(595, "No route to host"), data(upid)}, 2, nil},
 		"lock before the task":       {clone, cloning, []reply{timeout, timeout, data(upid)}, 3, nil},
 		"exists is never success":    {clone, cloning, []reply{timeout, failure(500, "unable to create VM 110: config file already exists")}, 2, apierrors.IsExists},
 		"no worker":                  {clone, cloning, []reply{failure(500, "got no worker upid - start worker failed"), data(upid)}, 1, apierrors.IsNoWorker},
@@ -244,11 +244,11 @@ func TestTruncatedResponse(t *testing.T) {
 	})
 	err := listener.client(t).Pools.Create(t.Context(), "x", "")
 	if !apierrors.IsLostResponse(err) {
-		t.Errorf("a mutation whose answer was cut off: %v", err)
+		t.Errorf("truncated response to a mutation: got %v, want a lost response", err)
 	}
 	_, err = listener.client(t).Pools.List(t.Context())
 	if !apierrors.IsUnavailable(err) || apierrors.IsLostResponse(err) {
-		t.Errorf("a read whose answer was cut off: %v", err)
+		t.Errorf("truncated response to a read: got %v, want an unavailable error", err)
 	}
 }
 
@@ -270,11 +270,11 @@ func TestCancelledBeforeAndAfterSending(t *testing.T) {
 	err := c.Pools.Create(ctx, "x", "")
 	close(returned)
 	if !apierrors.IsLostResponse(err) || !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled while PVE was at work: %v", err)
+		t.Errorf("canceled after sending: got %v, want a lost response that wraps context.Canceled", err)
 	}
 	err = c.Pools.Create(ctx, "x", "")
 	if apierrors.IsLostResponse(err) || apierrors.IsUnavailable(err) || !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled before: %v", err)
+		t.Errorf("canceled before sending: got %v, want only context.Canceled", err)
 	}
 	if n := len(pve.calls()); n != 1 {
 		t.Errorf("%d calls", n)
@@ -297,10 +297,10 @@ func TestFailover(t *testing.T) {
 	}
 	live := strings.TrimPrefix(pve.URL, "https://")
 	if want := []string{dead, deadToo, live}; !slices.Equal(asked, want) {
-		t.Errorf("asked %q, want %q", asked, want)
+		t.Errorf("tried endpoints %q, want %q", asked, want)
 	}
 	if _, err := c.Cluster.Version(t.Context()); err != nil || len(asked) != 4 || asked[3] != live {
-		t.Errorf("then asked %q (%v): the one that answers stays", asked[3:], err)
+		t.Errorf("the next call tried %q (%v), want only the endpoint that responded", asked[3:], err)
 	}
 }
 
@@ -347,13 +347,13 @@ func TestClusterIdentity(t *testing.T) {
 		want   string
 		fails  string
 	}{
-		"the same":           {data(cluster), "dc1", ""},
-		"another":            {data(cluster), "dc2", `belongs to cluster "dc1", not to "dc2"`},
-		"alone":              {data(alone), "standalone:pve1", ""},
-		"another node alone": {data(alone), "standalone:pve2", `"standalone:pve1"`},
-		"has joined since":   {data(cluster), "standalone:pve2", ""},
-		"joined another":     {data(cluster), "standalone:pve9", `"dc1"`},
-		"may not be read":    {failure(403, "Permission check failed (/, Sys.Audit)"), "dc1", "Sys.Audit on /"},
+		"same cluster":                {data(cluster), "dc1", ""},
+		"different cluster":           {data(cluster), "dc2", `belongs to cluster "dc1", not to "dc2"`},
+		"standalone node":             {data(alone), "standalone:pve1", ""},
+		"different standalone node":   {data(alone), "standalone:pve2", `"standalone:pve1"`},
+		"node has joined the cluster": {data(cluster), "standalone:pve2", ""},
+		"node is not in the cluster":  {data(cluster), "standalone:pve9", `"dc1"`},
+		"status forbidden":            {failure(403, "Permission check failed (/, Sys.Audit)"), "dc1", "Sys.Audit on /"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -383,7 +383,7 @@ func TestClusterIdentity(t *testing.T) {
 func TestEndpointIsLostWhileChecked(t *testing.T) {
 	t.Parallel()
 	const check, cluster = "GET /cluster/status", `[{"type":"cluster","name":"dc1","quorate":1}]`
-	for name, trouble := range map[string]reply{"cut off": lost(), "a gateway": failure(http.StatusServiceUnavailable, "Service Unavailable")} {
+	for name, trouble := range map[string]reply{"lost response": lost(), "gateway error": failure(http.StatusServiceUnavailable, "Service Unavailable")} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			first, second := newRecordedPVE(t), newRecordedPVE(t)
@@ -394,14 +394,14 @@ func TestEndpointIsLostWhileChecked(t *testing.T) {
 				o.CAPEM = append(o.CAPEM, caPEM(second.Certificate())...)
 			})
 			if err := elsewhere.Pools.Create(t.Context(), "x", ""); err != nil || second.count("POST /pools") != 1 || first.count("POST /pools") != 0 {
-				t.Errorf("elsewhere: %v, %q, %q", err, first.calls(), second.calls())
+				t.Errorf("with a fallback: got %v, calls %q and %q; want one POST, to the fallback", err, first.calls(), second.calls())
 			}
 			alone := first.client(t, func(o *Options) { o.Cluster, o.Retry.MaxElapsed = "dc1", 1 })
 			if err := alone.Pools.Create(t.Context(), "x", ""); !apierrors.CanResendChange(err) || !apierrors.IsUnavailable(err) || first.count("POST /pools") != 0 {
-				t.Errorf("alone: %v, %q", err, first.calls())
+				t.Errorf("without a fallback: got %v, calls %q; want a retryable error and no POST", err, first.calls())
 			}
 			if err := alone.Pools.Create(t.Context(), "x", ""); err != nil || first.count("POST /pools") != 1 {
-				t.Errorf("again: %v, %q", err, first.calls())
+				t.Errorf("second attempt: got %v, calls %q; want one POST", err, first.calls())
 			}
 		})
 	}
@@ -432,7 +432,7 @@ func TestRotatedSecret(t *testing.T) {
 	}
 	write(testSecret + "\nand a line more")
 	if err := c.Pools.Create(t.Context(), "z", ""); !apierrors.IsUnauthorized(err) || pve.count("POST /pools") != 4 {
-		t.Errorf("what is no secret: %v after %d calls", err, pve.count("POST /pools"))
+		t.Errorf("malformed secret file: got %v after %d calls, want status 401 after 4", err, pve.count("POST /pools"))
 	}
 }
 
@@ -449,10 +449,10 @@ func TestLogHidesSecrets(t *testing.T) {
 	err := c.VMs.Update(t.Context(), owned(110), ConfigUpdate{Set: map[string]string{"cipassword": password, "ciuser": "ops"}})
 	all := strings.Join(append(lines, err.Error()), "\n")
 	if strings.Contains(all, password) || strings.Contains(all, testSecret) {
-		t.Errorf("a secret is told: %s", all)
+		t.Errorf("the log or the error contains a secret: %s", all)
 	}
 	if len(lines) != 1 || !strings.Contains(lines[0], "ciuser:ops") || !strings.Contains(lines[0], "/nodes/pve1/qemu/110/config") {
-		t.Errorf("the log says %q", lines)
+		t.Errorf("got log %q, want one line with the path and ciuser", lines)
 	}
 }
 
@@ -462,7 +462,7 @@ func TestInvalidPathIsNotSent(t *testing.T) {
 	pve := newRecordedPVE(t)
 	c := pve.client(t)
 	_, err := c.Firewall.Options(t.Context(), FirewallScope{Kind: FirewallNode, Node: "pve1/qemu/101"})
-	if want := `"pve1/qemu/101" is not the name of a node, so that Proxmox VE was not asked`; err == nil || err.Error() != want {
+	if want := `"pve1/qemu/101" is not a valid node name; no request was sent to Proxmox VE`; err == nil || err.Error() != want {
 		t.Errorf("error %v, want %s", err, want)
 	}
 	err = c.Storage.Delete(t.Context(), "pve1", "seeds:iso/../x")

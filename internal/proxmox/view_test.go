@@ -178,11 +178,11 @@ func TestViewIsSwept(t *testing.T) {
 	defer c.View.mu.Unlock()
 	for key := range c.View.entries {
 		if read := key.of(); read.what != "guests" && read.what != "live" {
-			t.Errorf("%s of %s is kept", read.what, read.id)
+			t.Errorf("the expired entry %s of %s is still cached", read.what, read.id)
 		}
 	}
 	if len(c.View.entries) != 2 {
-		t.Errorf("%d are kept, want the 2 that are fresh", len(c.View.entries))
+		t.Errorf("%d entries are cached, want the 2 fresh ones", len(c.View.entries))
 	}
 }
 
@@ -191,10 +191,10 @@ func TestViewDoesNotCacheErrors(t *testing.T) {
 	pve := newRecordedPVE(t).on(listCall, failure(500, "something"), data(listData))
 	c := pve.client(t)
 	if _, err := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM); err == nil {
-		t.Error("an error is hidden")
+		t.Error("failed read: got no error, want one")
 	}
 	if live, err := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM); err != nil || len(live) != 1 {
-		t.Errorf("then %v (%v)", live, err)
+		t.Errorf("read after an error: got %v (%v), want 1 guest", live, err)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestViewOutlivesItsFirstCaller(t *testing.T) {
 	}
 	wg.Go(func() {
 		if guests, err := c.View.Guests(t.Context()); err != nil || len(guests) != 2 {
-			t.Errorf("another got %v (%v)", guests, err)
+			t.Errorf("the second caller got %v (%v), want 2 guests", guests, err)
 		}
 	})
 	close(release)
@@ -252,6 +252,6 @@ func TestDropDuringARead(t *testing.T) {
 	close(release)
 	wg.Wait()
 	if live, _ := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM); len(live) != 1 || pve.count(listCall) != 2 {
-		t.Errorf("then %v after %d calls", live, pve.count(listCall))
+		t.Errorf("last read: got %v after %d calls, want 1 guest after 2", live, pve.count(listCall))
 	}
 }

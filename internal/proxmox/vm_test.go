@@ -29,14 +29,14 @@ func TestPending(t *testing.T) {
 	}
 	for key, want := range map[string]string{"cores": "2", "memory": "128", "tags": "", "net1": "virtio=BC:24:11:64:71:2A,bridge=vmbr0"} {
 		if got := config.Wanted(key); got != want {
-			t.Errorf("%s will be %q, not %q", key, got, want)
+			t.Errorf("Wanted(%s) is %q, want %q", key, got, want)
 		}
 	}
 	if config.Get("cores") != "1" || config.Get("net1") != "" || config.Get("numa") != "0" || config.Description() != "line one\nline two ü" || config.Lock() != "clone" {
-		t.Errorf("in force %q", config.Current)
+		t.Errorf("got unexpected current values %q", config.Current)
 	}
 	if got := config.PendingKeys(); !slices.Equal(got, []string{"cores", "net1", "scsi1", "tags"}) {
-		t.Errorf("waiting %q", got)
+		t.Errorf("got pending keys %q, want cores, net1, scsi1 and tags", got)
 	}
 	slots := map[string][]string{
 		"scsi0 scsi1": slices.Sorted(maps.Keys(config.Disks())), "ide2": slices.Sorted(maps.Keys(config.CDROMs())),
@@ -72,16 +72,16 @@ func TestBootDisk(t *testing.T) {
 		current map[string]string
 		want    string
 	}{
-		"order":             {map[string]string{"boot": "order=virtio0;scsi0", "scsi0": "l:1", "virtio0": "l:2"}, "virtio0"},
-		"after a CD-ROM":    {map[string]string{"boot": "order=ide2;net0;scsi1", "ide2": "l:iso/x.iso,media=cdrom", "scsi0": "l:1", "scsi1": "l:2"}, "scsi1"},
-		"bootdisk":          {map[string]string{"boot": "cdn", "bootdisk": "sata0", "sata0": "l:1", "scsi0": "l:2"}, "sata0"},
-		"bootdisk alone":    {map[string]string{"bootdisk": "scsi0", "scsi0": "l:1", "scsi1": "l:2"}, "scsi0"},
-		"an only disk":      {map[string]string{"boot": " ", "scsi0": "l:1", "ide2": "none,media=cdrom"}, "scsi0"},
-		"nobody knows":      {map[string]string{"scsi0": "l:1", "scsi1": "l:2"}, ""},
-		"order of no disk":  {map[string]string{"boot": "order=net0", "scsi0": "l:1", "scsi1": "l:2"}, ""},
-		"no disk":           {map[string]string{"boot": "order=net0", "ide2": "none,media=cdrom"}, ""},
-		"EFI is no disk":    {map[string]string{"efidisk0": "l:1", "boot": "order=efidisk0"}, ""},
-		"cloud-init is not": {map[string]string{"ide2": "l:vm-1-cloudinit,media=cdrom", "boot": "order=ide2"}, ""},
+		"order":                       {map[string]string{"boot": "order=virtio0;scsi0", "scsi0": "l:1", "virtio0": "l:2"}, "virtio0"},
+		"after a CD-ROM":              {map[string]string{"boot": "order=ide2;net0;scsi1", "ide2": "l:iso/x.iso,media=cdrom", "scsi0": "l:1", "scsi1": "l:2"}, "scsi1"},
+		"bootdisk":                    {map[string]string{"boot": "cdn", "bootdisk": "sata0", "sata0": "l:1", "scsi0": "l:2"}, "sata0"},
+		"bootdisk alone":              {map[string]string{"bootdisk": "scsi0", "scsi0": "l:1", "scsi1": "l:2"}, "scsi0"},
+		"single disk":                 {map[string]string{"boot": " ", "scsi0": "l:1", "ide2": "none,media=cdrom"}, "scsi0"},
+		"two disks, no order":         {map[string]string{"scsi0": "l:1", "scsi1": "l:2"}, ""},
+		"order without a disk":        {map[string]string{"boot": "order=net0", "scsi0": "l:1", "scsi1": "l:2"}, ""},
+		"no disk":                     {map[string]string{"boot": "order=net0", "ide2": "none,media=cdrom"}, ""},
+		"EFI disk is ignored":         {map[string]string{"efidisk0": "l:1", "boot": "order=efidisk0"}, ""},
+		"cloud-init drive is ignored": {map[string]string{"ide2": "l:vm-1-cloudinit,media=cdrom", "boot": "order=ide2"}, ""},
 	}
 	for name, test := range tests {
 		config := &guestconfig.Config{Current: test.current}
@@ -122,7 +122,7 @@ func TestClone(t *testing.T) {
 		t.Errorf("task %v (%v)", upid, err)
 	}
 	if got := pve.last(t, clone).params.Encode(); got != "description=x%0Ay&full=1&name=c-161&newid=161&pool=tf" {
-		t.Errorf("asked %s", got)
+		t.Errorf("got unexpected parameters %s", got)
 	}
 	for _, id := range []int{99, 200, 0} {
 		_, err := c.VMs.Clone(t.Context(), CloneRequest{TemplateNode: "pve1", Template: 9000, NewID: id})
@@ -133,7 +133,7 @@ func TestClone(t *testing.T) {
 	}
 	unbounded := pve.client(t, func(o *Options) { o.VMIDRange = VMIDRange{} })
 	if _, err := unbounded.VMs.Clone(t.Context(), CloneRequest{TemplateNode: "pve1", Template: 9000, NewID: 161}); err == nil {
-		t.Error("a guest is made without a range")
+		t.Error("cloning without a VMID range succeeded, want an error")
 	}
 	if n := len(pve.calls()); n != 1 {
 		t.Errorf("%d calls", n)
@@ -192,7 +192,7 @@ func TestChangesOfAGuest(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := pve.last(t, test.call).params.Encode(); got != test.want {
-				t.Errorf("asked %s, want %s", got, test.want)
+				t.Errorf("got parameters %s, want %s", got, test.want)
 			}
 			if err := test.do(c, own); !errors.Is(err, ErrPermissionSpent) {
 				t.Errorf("with a spent permission: %v", err)
@@ -232,6 +232,6 @@ func TestEmptyUpdateIsRefused(t *testing.T) {
 		t.Errorf("error %v, calls %q", err, pve.calls())
 	}
 	if _, err := own.spend(); err != nil {
-		t.Errorf("the permission was spent on no call: %v", err)
+		t.Errorf("the permission was spent although no request was sent: %v", err)
 	}
 }

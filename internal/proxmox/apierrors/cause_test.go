@@ -112,7 +112,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		}
 	}
 	if !slices.Equal(missing, unrecorded) {
-		t.Errorf("without a recording are\n%s\nnoted as such are\n%s", strings.Join(missing, "\n"), strings.Join(unrecorded, "\n"))
+		t.Errorf("patterns without a recording:\n%s\nwant those listed in unrecorded:\n%s", strings.Join(missing, "\n"), strings.Join(unrecorded, "\n"))
 	}
 }
 

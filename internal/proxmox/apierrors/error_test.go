@@ -107,7 +107,7 @@ func TestPredicates(t *testing.T) {
 		for name, is := range predicates {
 			want := slices.Contains(strings.Fields(test.want), name)
 			if got := is(wrapped); got != want {
-				t.Errorf("%v: %s is %v", test.err, name, got)
+				t.Errorf("%v: %s is %v, want %v", test.err, name, got, want)
 			}
 		}
 	}
@@ -121,11 +121,11 @@ func TestPermissionOf(t *testing.T) {
 	}
 	path, privs, ok = PermissionOf(&Error{Status: 403, Message: "Permission check failed (/, Sys.Modify for modifying tag 'prod')"})
 	if !ok || path != "/" || !slices.Equal(privs, []string{"Sys.Modify"}) {
-		t.Errorf("got %q, %q, %v of a tag", path, privs, ok)
+		t.Errorf("tag error: got %q, %q, %v; want Sys.Modify on /", path, privs, ok)
 	}
 	for _, text := range []string{"Permission check failed", "Permission check failed (user != root@pam)", "Permission check failed (pool 'nope' does not exist)", "Permission check failed (changing feature flags (except nesting) is only allowed for root@pam)"} {
 		if path, privs, ok := PermissionOf(&Error{Status: 403, Message: text}); ok {
-			t.Errorf("%s names %q, %q", text, path, privs)
+			t.Errorf("%s: got %q, %q; want no path or privileges", text, path, privs)
 		}
 	}
 }
@@ -154,7 +154,7 @@ func TestErrorText(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	if !errors.Is(&InterruptedError{Err: context.DeadlineExceeded}, context.DeadlineExceeded) {
-		t.Error("the context's error is not found in an interruption")
+		t.Error("InterruptedError does not wrap the context's error")
 	}
 }
 

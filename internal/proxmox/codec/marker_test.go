@@ -21,32 +21,32 @@ func TestParseMarker(t *testing.T) {
 		want        Marker
 		none        bool
 	}{
-		"alone":                     {description: line, want: owned},
-		"last":                      {description: "web server\n\n" + line, want: owned},
-		"first":                     {description: line + "\nedited by hand", want: owned},
-		"between, CRLF":             {description: "a\r\n" + line + "\r\nb", want: owned},
-		"indented by hand":          {description: "  " + line + "\t", want: owned},
-		"creating":                  {description: "x\n\n" + line + " creating", want: Marker{UID: uidA, VMID: 110, Creating: true}},
-		"with its source":           {description: line + " creating 0abc", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc"}},
-		"resting":                   {description: line + " creating 0abc stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc", Stopped: true}},
-		"a source of that name":     {description: line + " creating stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "stopped"}},
-		"empty":                     {description: "", none: true},
-		"a copy":                    {description: "terraform-proxmox-uid=" + uidA + "/111", none: true},
-		"ours beside a copy":        {description: line + "\nterraform-proxmox-uid=" + uidB + "/111", none: true},
-		"doubled":                   {description: line + "\n" + line, none: true},
-		"contradicting":             {description: line + "\nterraform-proxmox-uid=" + uidB + "/110", none: true},
-		"finished and creating":     {description: line + "\n" + line + " creating", none: true},
-		"beside what only looks so": {description: line + "\nterraform-proxmox-uid= is the provider's", want: owned},
-		"not at a line's start":     {description: "see " + line, none: true},
-		"without a vmid":            {description: "terraform-proxmox-uid=" + uidA, none: true},
-		"leading zero":              {description: "terraform-proxmox-uid=" + uidA + "/0110", none: true},
-		"signed":                    {description: "terraform-proxmox-uid=" + uidA + "/+110", none: true},
-		"more after the vmid":       {description: line + "0 x", none: true},
-		"other word":                {description: line + " created", none: true},
-		"doubled blank":             {description: line + "  creating", none: true},
-		"upper case":                {description: strings.ToUpper(line), none: true},
-		"no UUID":                   {description: "terraform-proxmox-uid=web/110", none: true},
-		"stub of a clone":           {description: " qmclone temporary file", none: true},
+		"alone":                 {description: line, want: owned},
+		"last":                  {description: "web server\n\n" + line, want: owned},
+		"first":                 {description: line + "\nedited by hand", want: owned},
+		"between, CRLF":         {description: "a\r\n" + line + "\r\nb", want: owned},
+		"indented by hand":      {description: "  " + line + "\t", want: owned},
+		"creating":              {description: "x\n\n" + line + " creating", want: Marker{UID: uidA, VMID: 110, Creating: true}},
+		"with its source":       {description: line + " creating 0abc", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc"}},
+		"stopped":               {description: line + " creating 0abc stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc", Stopped: true}},
+		"source named stopped":  {description: line + " creating stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "stopped"}},
+		"empty":                 {description: "", none: true},
+		"a copy":                {description: "terraform-proxmox-uid=" + uidA + "/111", none: true},
+		"own marker and a copy": {description: line + "\nterraform-proxmox-uid=" + uidB + "/111", none: true},
+		"doubled":               {description: line + "\n" + line, none: true},
+		"contradicting":         {description: line + "\nterraform-proxmox-uid=" + uidB + "/110", none: true},
+		"finished and creating": {description: line + "\n" + line + " creating", none: true},
+		"with a lookalike line": {description: line + "\nterraform-proxmox-uid= is the provider's", want: owned},
+		"not at a line's start": {description: "see " + line, none: true},
+		"without a vmid":        {description: "terraform-proxmox-uid=" + uidA, none: true},
+		"leading zero":          {description: "terraform-proxmox-uid=" + uidA + "/0110", none: true},
+		"signed":                {description: "terraform-proxmox-uid=" + uidA + "/+110", none: true},
+		"more after the vmid":   {description: line + "0 x", none: true},
+		"other word":            {description: line + " created", none: true},
+		"double space":          {description: line + "  creating", none: true},
+		"upper case":            {description: strings.ToUpper(line), none: true},
+		"no UUID":               {description: "terraform-proxmox-uid=web/110", none: true},
+		"stub of a clone":       {description: " qmclone temporary file", none: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestSplitDescription(t *testing.T) {
 		"marker first":     {line + "\nhello", "hello"},
 		"marker between":   {"a\n\n" + line + "\nb", "a\n\nb"},
 		"a copy":           {"a\n" + line + "1\nb", "a\nb"},
-		"only looks so":    {"terraform-proxmox-uid= is not ours\n" + line, "terraform-proxmox-uid= is not ours"},
+		"lookalike line":   {"terraform-proxmox-uid= is not ours\n" + line, "terraform-proxmox-uid= is not ours"},
 		"trailing newline": {"a\n", "a"},
 		"no marker":        {" a\r\nb", " a\r\nb"},
 	}
@@ -147,7 +147,7 @@ func FuzzParseMarker(f *testing.F) {
 			t.Fatalf("%+v is written %q and read %+v", m, m.String(), again)
 		}
 		if _, ok := ParseMarker(description, vmid+1); ok {
-			t.Fatal("the marker counts for another vmid too")
+			t.Fatal("the marker is also accepted for another VMID")
 		}
 	})
 }

@@ -66,13 +66,13 @@ func TestNIC(t *testing.T) {
 		t.Errorf("read %+v (%v)", n, err)
 	}
 	for name, test := range map[string]struct{ written, model, mac, want string }{
-		"model":       {"virtio=BC:24:11:D7:08:9E,bridge=vmbr0,queues=2", "e1000", "BC:24:11:D7:08:9E", "e1000=BC:24:11:D7:08:9E,bridge=vmbr0,queues=2"},
-		"address":     {"bridge=vmbr0,virtio=BC:24:11:D7:08:9E", "virtio", "bc:24:11:00:00:01", "bridge=vmbr0,virtio=bc:24:11:00:00:01"},
-		"no address":  {"virtio=BC:24:11:D7:08:9E,bridge=vmbr0", "virtio", "", "virtio,bridge=vmbr0"},
-		"first MAC":   {"virtio,bridge=vmbr0", "virtio", "BC:24:11:00:00:01", "virtio=BC:24:11:00:00:01,bridge=vmbr0"},
-		"long form":   {"model=virtio,bridge=vmbr0,macaddr=BC:24:11:00:00:01", "e1000", "BC:24:11:00:00:01", "e1000=BC:24:11:00:00:01,bridge=vmbr0"},
-		"made":        {"", "virtio", "", "virtio"},
-		"made, known": {"", "virtio", "BC:24:11:00:00:01", "virtio=BC:24:11:00:00:01"},
+		"model":         {"virtio=BC:24:11:D7:08:9E,bridge=vmbr0,queues=2", "e1000", "BC:24:11:D7:08:9E", "e1000=BC:24:11:D7:08:9E,bridge=vmbr0,queues=2"},
+		"address":       {"bridge=vmbr0,virtio=BC:24:11:D7:08:9E", "virtio", "bc:24:11:00:00:01", "bridge=vmbr0,virtio=bc:24:11:00:00:01"},
+		"no address":    {"virtio=BC:24:11:D7:08:9E,bridge=vmbr0", "virtio", "", "virtio,bridge=vmbr0"},
+		"first MAC":     {"virtio,bridge=vmbr0", "virtio", "BC:24:11:00:00:01", "virtio=BC:24:11:00:00:01,bridge=vmbr0"},
+		"long form":     {"model=virtio,bridge=vmbr0,macaddr=BC:24:11:00:00:01", "e1000", "BC:24:11:00:00:01", "e1000=BC:24:11:00:00:01,bridge=vmbr0"},
+		"new":           {"", "virtio", "", "virtio"},
+		"new, with MAC": {"", "virtio", "BC:24:11:00:00:01", "virtio=BC:24:11:00:00:01"},
 	} {
 		if got, err := SetNIC(test.written, test.model, test.mac); err != nil || got != test.want {
 			t.Errorf("%s: got %q (%v), want %q", name, got, err, test.want)
@@ -81,7 +81,7 @@ func TestNIC(t *testing.T) {
 	for _, refused := range [][2]string{{"virtio", "BC:24:11:00:00:01,tag=1"}, {"virtio,tag", "1"}, {"virtio,tag=1", ""}} {
 		var is *PropError
 		if got, err := SetNIC("", refused[0], refused[1]); !errors.As(err, &is) {
-			t.Errorf("%v is written %q (%v)", refused, got, err)
+			t.Errorf("%v: got %q (%v), want a PropError", refused, got, err)
 		}
 	}
 }
@@ -120,14 +120,14 @@ func TestPropsSetDefaultKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := p.Text(); got != "host,flags=+aes,hidden=1" {
-		t.Errorf("made %q", got)
+		t.Errorf("got %q, want host,flags=+aes,hidden=1", got)
 	}
 	if err := p.Set("", "kvm64"); err != nil {
 		t.Fatal(err)
 	}
 	p.Delete("flags")
 	if v, ok := p.Get(""); p.Text() != "kvm64,hidden=1" || v != "kvm64" || !ok {
-		t.Errorf("made %q", p.Text())
+		t.Errorf("got %q, want kvm64,hidden=1", p.Text())
 	}
 }
 
@@ -139,10 +139,10 @@ func TestParsePropsRejectsInvalidInput(t *testing.T) {
 		}
 	}
 	if _, err := ParseNIC("virtio,link_down=x"); err == nil || !strings.Contains(err.Error(), "link_down") {
-		t.Errorf("a link that is neither up nor down: %v", err)
+		t.Errorf("invalid link_down: got %v, want an error that names the key", err)
 	}
 	if _, err := ParseDisk("local:1,size=x"); err == nil {
-		t.Error("a size that is none is read")
+		t.Error("an invalid size was accepted")
 	}
 }
 

@@ -32,7 +32,7 @@ func TestTokenID(t *testing.T) {
 			continue
 		}
 		if !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v does not say %q", given, err, want)
+			t.Errorf("%q: got %v, want an error containing %q", given, err, want)
 		}
 		if strings.Contains(err.Error(), secret) {
 			t.Errorf("the error repeats the secret: %v", err)
@@ -43,6 +43,6 @@ func TestTokenID(t *testing.T) {
 		t.Errorf("split into %q, %q (%v)", gotID, gotSecret, err)
 	}
 	if _, _, err := SplitToken(secret); err == nil || strings.Contains(err.Error(), secret) {
-		t.Errorf("a secret alone: %v", err)
+		t.Errorf("secret without a token ID: got %v, want an error that omits the secret", err)
 	}
 }

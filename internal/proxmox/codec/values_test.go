@@ -51,7 +51,7 @@ func TestUPID(t *testing.T) {
 	}
 	for _, invalid := range []string{"", "UPID:foo", "UPID:pve1:00002148:0003D6F1:6B0CC050:qmcreate:110:root@pam!lab", "UPID:pve/1:00002148:0003D6F1:6B0CC050:a:1:b:"} {
 		if _, err := ParseUPID(invalid); err == nil {
-			t.Errorf("%q is taken for a task's id", invalid)
+			t.Errorf("%q was accepted as a task ID, want an error", invalid)
 		}
 	}
 }

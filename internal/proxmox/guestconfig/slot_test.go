@@ -9,7 +9,7 @@ func TestSlots(t *testing.T) {
 		"scsi": {}, "scsihw": {}, "0": {}, "": {}, "net0": {}, "scsi0,": {},
 	} {
 		if has, takes := DiskSlots.Has(slot), DiskSlots.Accepts(slot); has != want.has || takes != want.takes {
-			t.Errorf("%q is a disk's slot: %t, and PVE takes a disk there: %t", slot, has, takes)
+			t.Errorf("%q: got Has %t, Accepts %t; want %t, %t", slot, has, takes, want.has, want.takes)
 		}
 	}
 	if got, want := DiskSlots.String(), "scsi0 to scsi30, virtio0 to virtio15, sata0 to sata5 or ide0 to ide3"; got != want {

@@ -50,7 +50,7 @@ func succeed(t *testing.T, l *Limiter, at Site, times int) {
 
 func TestLimiterHalvesAndRecovers(t *testing.T) {
 	t.Parallel()
-	for name, overload := range map[string]error{"lock time-out": errLockTimeout, "refused worker": errNoWorker} {
+	for name, overload := range map[string]error{"lock timeout": errLockTimeout, "worker failed to start": errNoWorker} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestQueuedTaskHoldsNoCapacity(t *testing.T) {
 			return nil
 		}))
 		if !errors.Is(waited, context.Canceled) {
-			t.Errorf("who gave up got %v", waited)
+			t.Errorf("canceled task: got %v, want context.Canceled", waited)
 		}
 		succeed(t, l, nfs, 1)
 	})

@@ -37,6 +37,6 @@ func TestKeyboardLayoutIsNotScrubbed(t *testing.T) {
 	answered.WriteHeader(http.StatusInternalServerError)
 	_, _ = answered.WriteString(`{"message":"VM 100 is locked (backup)\n","data":null}`)
 	if err := readError(req, answered.Result()); !apierrors.IsLocked(err) {
-		t.Errorf("the lock is not seen: %v", err)
+		t.Errorf("got %v, want a lock error", err)
 	}
 }

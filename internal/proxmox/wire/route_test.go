@@ -97,7 +97,7 @@ func FuzzPath(f *testing.F) {
 			return
 		}
 		if strings.ContainsAny(name, "%?#\\\n\r\x00") || slices.Contains(strings.Split(name, "/"), "..") {
-			t.Errorf("%q is let into %s", name, path)
+			t.Errorf("%q was accepted in %s, want an error", name, path)
 		}
 		var want []string
 		for _, segment := range segments {
@@ -107,7 +107,7 @@ func FuzzPath(f *testing.F) {
 			t.Errorf("PVE reads %s as %q, not as %q", path, got, want)
 		}
 		if strings.Contains(name, "/") && !slices.Contains([]string{"content", "hosts"}, segments[len(segments)-2]) {
-			t.Errorf("%q is let into %s with its slash", name, path)
+			t.Errorf("%q was accepted in %s despite its slash, want an error", name, path)
 		}
 	})
 }

@@ -55,7 +55,7 @@ func TestProtectedReads(t *testing.T) {
 	for protected, list := range paths {
 		for _, path := range list {
 			if protectedRead.MatchString(path) != protected {
-				t.Errorf("%s is taken for protected: %v", path, !protected)
+				t.Errorf("%s is treated as protected: %v, want %v", path, !protected, protected)
 			}
 		}
 	}
@@ -176,7 +176,7 @@ func TestPauseGrowsWithJitter(t *testing.T) {
 		}
 	}
 	if got := policy.pause(100); got > policy.Max {
-		t.Errorf("a late pause of %v", got)
+		t.Errorf("attempt 100: got pause %v, want at most %v", got, policy.Max)
 	}
 }
 
@@ -192,6 +192,6 @@ func TestOneHangingCallIsNoOutage(t *testing.T) {
 	_ = clock.Sleep(t.Context(), time.Second)
 	s.recordFailure("/nodes/pve1", asked, clock.Now())
 	if place, long := s.findDown("/nodes/pve1/qemu/100/config", clock.Now()); long {
-		t.Errorf("%q counts as silent, and answered a second ago", place)
+		t.Errorf("%q is treated as down although it responded a second ago", place)
 	}
 }
