@@ -37,7 +37,7 @@ func TestUsersGroupsAndRoles(t *testing.T) {
 	}
 	want := aclEntry{path: "/vms", kind: "user", id: "a@pve", role: "R", propagate: true}
 	if len(l.access.acl) != 1 || l.access.acl[0] != want {
-		t.Errorf("the group's entry stays or the user's goes: %v", l.access.acl)
+		t.Errorf("the ACL is %v, want only the user's entry", l.access.acl)
 	}
 	if u := l.access.users["a@pve"]; u.comment != "y" || u.enabled || u.email != "a@b.invalid" || len(l.groupsOf("a@pve")) != 0 {
 		t.Errorf("user: %+v", u)
@@ -150,6 +150,6 @@ func TestAccessAPIOfOlderVersions(t *testing.T) {
 	})
 	token, _ := c.call("GET", "/access/users/a@pve/token/t1", nil).data.(map[string]any)
 	if token["comment"] != "x" {
-		t.Errorf("a comment cannot be emptied: %v", token)
+		t.Errorf("the token is %v, want its comment unchanged: PVE cannot clear it", token)
 	}
 }

@@ -24,6 +24,6 @@ func TestSecondFactor(t *testing.T) {
 	}
 	l.Faults().SecondFactor("terraform@pve", false)
 	if whole := signIn(); whole["NeedTFA"] != nil {
-		t.Errorf("without it again: %v", whole)
+		t.Errorf("after removing the second factor: %v", whole)
 	}
 }

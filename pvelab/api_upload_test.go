@@ -50,13 +50,13 @@ func TestUploadRequiresPVEFieldOrder(t *testing.T) {
 		status int
 		reason string
 	}{
-		{"as PVE wants it", "filename", []part{content, algorithm, sum, file}, map[string]string{
+		{"parts in the order that PVE requires", "filename", []part{content, algorithm, sum, file}, map[string]string{
 			"content": "iso", "checksum-algorithm": "sha256", "checksum": "abc", "filename": "x.iso",
 		}, 0, ""},
 		// Everything after the file, up to the last boundary, becomes part of the file.
 		{"file first", "filename", []part{file, content}, map[string]string{"filename": "x.iso"}, 0, ""},
 		{"checksum before its algorithm", "filename", []part{content, sum, algorithm, file}, nil, 400, "Bad Request"},
-		{"another field's file", "file", []part{content, file}, nil, 500, "wrong field name 'file' for file upload, " +
+		{"wrong name of the file field", "file", []part{content, file}, nil, 500, "wrong field name 'file' for file upload, " +
 			"expected 'filename' at /usr/share/perl5/PVE/APIServer/AnyEvent.pm line 1325."},
 		{"no file", "filename", []part{content}, nil, 500, "upload failed at /usr/share/perl5/PVE/APIServer/AnyEvent.pm line 1370."},
 	} {

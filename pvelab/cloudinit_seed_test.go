@@ -46,21 +46,21 @@ func TestGuestReadsItsSeed(t *testing.T) {
 		errors          string
 	}{
 		{"good", "cidata", map[string]string{"user-data": good, "meta-data": meta, "network-config": network}, "from-user", "10.0.0.11/24", "[]"},
-		{"a name in the meta data", "cidata", map[string]string{"user-data": "#!/bin/sh\n", "meta-data": meta, "network-config": network}, "from-meta", "10.0.0.11/24", "[]"},
+		{"host name in the meta data", "cidata", map[string]string{"user-data": "#!/bin/sh\n", "meta-data": meta, "network-config": network}, "from-meta", "10.0.0.11/24", "[]"},
 		{"bad user data", "cidata", map[string]string{"user-data": "#cloud-config\nhostname: [x\n", "meta-data": meta, "network-config": network}, "from-meta", "10.0.0.11/24", "Failed loading yaml blob in user-data"},
 		{"bad meta data", "cidata", map[string]string{"user-data": good, "meta-data": "instance-id: [x\n"}, "vm", "dhcp", "No datasource found"},
 		{"no meta data", "cidata", map[string]string{"user-data": good}, "vm", "dhcp", "No datasource found"},
-		{"a network of version 1", "cidata", map[string]string{
+		{"network config version 1", "cidata", map[string]string{
 			"user-data": good, "meta-data": meta,
 			"network-config": "version: 1\nconfig:\n- type: physical\n  name: eth0\n  mac_address: BC:24:11:00:00:01\n  subnets: [{type: static, address: 10.0.0.12/24}]\n",
 		}, "from-user", "10.0.0.12/24", "[]"},
-		{"another device's network", "cidata", map[string]string{
+		{"network config for another device", "cidata", map[string]string{
 			"user-data": good, "meta-data": meta, "network-config": strings.ReplaceAll(network, "00:01", "00:02"),
 		}, "from-user", "", "[]"},
 		{"dhcp4 by a pattern", "cidata", withNetwork(`{version: 2, ethernets: {all: {match: {name: "e*"}, dhcp4: true}}}`), "from-user", "dhcp", "[]"},
 		{"dhcp4 by the driver", "cidata", withNetwork(`{version: 2, ethernets: {all: {match: {driver: virtio_net}, dhcp4: yes}}}`), "from-user", "dhcp", "[]"},
 		{"dhcp4 by the id", "cidata", withNetwork(`{version: 2, ethernets: {ens18: {dhcp4: true}}}`), "from-user", "dhcp", "[]"},
-		{"dhcp4 of another name", "cidata", withNetwork(`{version: 2, ethernets: {eth1: {dhcp4: true}}}`), "from-user", "", "[]"},
+		{"dhcp4 for another interface name", "cidata", withNetwork(`{version: 2, ethernets: {eth1: {dhcp4: true}}}`), "from-user", "", "[]"},
 		{"dhcp by a name in version 1", "cidata", withNetwork(`{version: 1, config: [{type: physical, name: eth0, subnets: [{type: dhcp}]}]}`), "from-user", "dhcp", "[]"},
 		{"no network", "cidata", map[string]string{"user-data": good, "meta-data": meta}, "from-user", "dhcp", "[]"},
 		{"another label", "install", map[string]string{"user-data": good, "meta-data": meta}, "vm", "dhcp", ""},

@@ -41,14 +41,14 @@ func TestResourcesReflectLastBroadcast(t *testing.T) {
 	}
 	l.locked(l.broadcastAll)
 	if g := guest(); g["status"] != "stopped" || g["name"] != "first" || g["maxmem"] != float64(64<<20) {
-		t.Errorf("after it ran: %v", g)
+		t.Errorf("after pvestatd ran: %v", g)
 	}
 	l.locked(func() {
 		l.guests[110].conf["name"], l.guests[110].conf["lock"] = "second", "backup"
 		l.guests[110].conf["tags"] = "c"
 	})
 	if g := guest(); g["name"] != "first" || g["lock"] != "backup" || g["tags"] != "c" {
-		t.Errorf("the name is late, lock and tags are not: %v", g)
+		t.Errorf("got %v, want the old name with the new lock and tags", g)
 	}
 	l.locked(l.broadcastAll)
 	if g := guest(); g["name"] != "second" {
@@ -81,12 +81,12 @@ func TestLateStatdRoundKeepsNodeStatus(t *testing.T) {
 	l.statdRound()
 	l.clock.Skew(time.Hour)
 	if l.lastBroadcast("node/pve1") == nil {
-		t.Error("no round came, and the node is unknown")
+		t.Error("the node's status expired although no pvestatd round ran")
 	}
 	l.nodes["pve1"].online = false
 	l.statdRound()
 	if l.lastBroadcast("node/pve1") != nil {
-		t.Error("the node does not tell of itself for an hour, and is known")
+		t.Error("the node's status has not expired after an hour without a broadcast")
 	}
 }
 
@@ -131,7 +131,7 @@ func TestResourcesAreFiltered(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 	if g := element(data, "qemu/110"); g["pool"] != nil {
-		t.Errorf("the pool shows without Pool.Audit: %v", g)
+		t.Errorf("the pool is visible without Pool.Audit: %v", g)
 	}
 	if n := element(data, "node/pve1"); n["maxmem"] != nil || n["status"] != "online" {
 		t.Errorf("a node without Sys.Audit: %v", n)
@@ -168,7 +168,7 @@ func TestOfflineNodeIsReported(t *testing.T) {
 	}
 	l.locked(func() { l.nodes["pve2"].online = false })
 	if cl := element(c.call("GET", "/cluster/status", nil).data, "cluster"); cl["quorate"] != float64(0) {
-		t.Errorf("one of three is quorate: %v", cl)
+		t.Errorf("got %v, want no quorum with one node of three", cl)
 	}
 }
 
@@ -182,7 +182,7 @@ func TestRespondingNodeIsLocal(t *testing.T) {
 		for _, other := range l.opts.Nodes {
 			want := float64(boolInt(other == name))
 			if got := element(data, "node/"+other)["local"]; got != want {
-				t.Errorf("asked %s: %s has local=%v", name, other, got)
+				t.Errorf("through %s: %s has local=%v", name, other, got)
 			}
 		}
 	}
@@ -225,11 +225,11 @@ func TestNodeIsUnknownAfterBoot(t *testing.T) {
 		}
 		want := map[bool]string{false: "offline", true: "unknown"}[online]
 		if got := status(c.must("GET", "/nodes"), "node/pve2"); got != want {
-			t.Errorf("online %v: the node is %v, not %s", online, got, want)
+			t.Errorf("online %v: the node is %v, want %s", online, got, want)
 		}
 	}
 	l.locked(l.broadcastAll)
 	if got := status(c.must("GET", "/nodes"), "node/pve2"); got != "online" {
-		t.Errorf("after its broadcast the node is %v", got)
+		t.Errorf("after its broadcast the node is %v, want online", got)
 	}
 }

@@ -39,10 +39,10 @@ func TestDo(t *testing.T) {
 			got = err.Error()
 		}
 		if got != want {
-			t.Errorf("%s %s: %q, not %q", tc.method, tc.path, got, want)
+			t.Errorf("%s %s: got %q, want %q", tc.method, tc.path, got, want)
 		}
 	}
 	if total := l.Counters().Snapshot().Total; total != 0 {
-		t.Errorf("%d requests are counted", total)
+		t.Errorf("%d requests are counted, want 0", total)
 	}
 }

@@ -27,7 +27,7 @@ func TestChurn(t *testing.T) {
 	} {
 		for _, want := range tc.reasons {
 			if got := c.call("GET", tc.path, form(tc.params...)); got.reason != want {
-				t.Errorf("%s %v: %d %q, not %q", tc.path, tc.params, got.status, got.reason, want)
+				t.Errorf("%s %v: got %d %q, want %q", tc.path, tc.params, got.status, got.reason, want)
 			}
 		}
 	}

@@ -12,15 +12,15 @@ func TestCrowdedStorage(t *testing.T) {
 	}
 	l.Faults().CrowdStorage("local", 0)
 	if exit := clone("101"); exit != "clone failed: cfs-lock 'storage-local' error: got lock request timeout" {
-		t.Errorf("one too many ended with %q", exit)
+		t.Errorf("the clone over the limit ended with %q, want a lock timeout", exit)
 	}
 	if refused := l.Faults().Refused("local"); refused != 1 {
-		t.Errorf("%d were refused", refused)
+		t.Errorf("%d were rejected, want 1", refused)
 	}
 	l.Faults().CrowdStorage("local", 1)
 	for _, vmid := range []string{"101", "102"} {
 		if exit := clone(vmid); exit != "OK" {
-			t.Errorf("one after the other: %s", exit)
+			t.Errorf("a sequential clone ended with %s, want OK", exit)
 		}
 	}
 }

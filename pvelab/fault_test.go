@@ -40,18 +40,18 @@ func TestCallFaults(t *testing.T) {
 		reason string
 		effect bool
 	}{
-		{"lost before", Fault{Drop: DropBefore}, 0, "", false},
-		{"lost after", Fault{Drop: DropAfter}, 0, "", true},
-		{"end in the body", Fault{Drop: DropBody}, 0, "", true},
+		{"request dropped", Fault{Drop: DropBefore}, 0, "", false},
+		{"response dropped", Fault{Drop: DropAfter}, 0, "", true},
+		{"body truncated", Fault{Drop: DropBody}, 0, "", true},
 		{"lock", LockTimeout("POST", groupsPath, 123), 500, "can't lock file '/var/lock/qemu-server/lock-123.conf' - got timeout", false},
 		{"596", Fault{Status: 596, Text: "Connection timed out"}, 596, "Connection timed out", false},
-		{"596 after", Fault{Status: 596, Text: "Connection timed out", After: true}, 596, "Connection timed out", true},
+		{"596 after the call took effect", Fault{Status: 596, Text: "Connection timed out", After: true}, 596, "Connection timed out", true},
 		{"delay", Fault{Delay: time.Second}, 200, "OK", true},
-		{"other client", Fault{Agent: "^terraform", Drop: DropBefore}, 200, "OK", true},
-		{"this client", Fault{Agent: "^Go-http", Drop: DropBefore}, 0, "", false},
+		{"other user agent", Fault{Agent: "^terraform", Drop: DropBefore}, 200, "OK", true},
+		{"matching user agent", Fault{Agent: "^Go-http", Drop: DropBefore}, 0, "", false},
 		{"other method", Fault{Method: "GET", Drop: DropBefore}, 200, "OK", true},
 		{"whole path only", Fault{Path: "/access", Drop: DropBefore}, 200, "OK", true},
-		{"not yet", Fault{Skip: 1, Drop: DropBefore}, 200, "OK", true},
+		{"first call skipped", Fault{Skip: 1, Drop: DropBefore}, 200, "OK", true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -62,13 +62,13 @@ func TestCallFaults(t *testing.T) {
 			id := mustAdd(t, l, tc.fault)
 			a, err := rootClient(t, l).try("POST", groupsPath, groupForm("ops"))
 			if tc.status == 0 && err == nil || tc.status != 0 && err != nil {
-				t.Fatalf("answer %+v, error %v", a, err)
+				t.Fatalf("response %+v, error %v", a, err)
 			}
 			if a.status != tc.status || a.reason != tc.reason {
 				t.Errorf("got %d %q", a.status, a.reason)
 			}
 			if l.hasGroup("ops") != tc.effect {
-				t.Errorf("effect: %v", !tc.effect)
+				t.Errorf("the call took effect: %v, want the opposite", !tc.effect)
 			}
 			last := l.Requests()[len(l.Requests())-1]
 			if last.Method != http.MethodPost || last.Path != groupsPath || last.Status != tc.status && tc.fault.Drop != DropBody || !strings.HasPrefix(last.Agent, "Go-http") {
@@ -78,7 +78,7 @@ func TestCallFaults(t *testing.T) {
 				t.Errorf("a 596 has a body: %q", a.raw)
 			}
 			if hit := l.Faults().Hits(id) == 1; hit != (tc.status != 200 || tc.fault.Delay != 0) {
-				t.Errorf("hit: %v", hit)
+				t.Errorf("the fault fired: %v, want the opposite", hit)
 			}
 		})
 	}
@@ -107,10 +107,10 @@ func TestFaultsCountDown(t *testing.T) {
 	}
 	l.Faults().Remove(always)
 	if a := c.call("GET", "/cluster/tasks", nil); a.status != 200 {
-		t.Errorf("after the fault: %d", a.status)
+		t.Errorf("after removing the fault: status %d, want 200", a.status)
 	}
 	if _, err := l.Faults().Add(Fault{Path: "("}); err == nil {
-		t.Error("a path that is no regular expression is taken")
+		t.Error("a path that is not a valid regular expression is accepted")
 	}
 }
 
@@ -177,10 +177,10 @@ func TestAdminEndpoint(t *testing.T) {
 		t.Errorf("a misspelt field: %d", status)
 	}
 	if status, _ := adminCall(t, l, "PUT", "/nodes/pve2", l.AdminToken(), map[string]any{"online": false}); status != http.StatusOK {
-		t.Errorf("a node offline: %d", status)
+		t.Errorf("taking a node offline: status %d, want 200", status)
 	}
 	if a := c.call("GET", "/nodes/pve2/tasks", nil); a.status != 595 {
-		t.Errorf("a node offline answers %d", a.status)
+		t.Errorf("an offline node returns %d, want 595", a.status)
 	}
 	for path, body := range map[string]map[string]any{
 		"/nodes/pve3": {"frozen": true}, "/nodes/pve2": {"online": true, "restart": true}, "/churn": {"every": 3},
@@ -198,7 +198,7 @@ func TestAdminEndpoint(t *testing.T) {
 		t.Errorf("counters: %v", counts)
 	}
 	if status, _ := adminCall(t, l, "PUT", "/guests/100", l.AdminToken(), map[string]any{"mute_agent": true}); status != http.StatusOK {
-		t.Errorf("a mute agent: %d", status)
+		t.Errorf("muting an agent: status %d, want 200", status)
 	}
 	if status, _ := adminCall(t, l, "PUT", "/guests/101", l.AdminToken(), map[string]any{"services": map[string]string{"a": "failed"}, "typo": true}); status != http.StatusBadRequest {
 		t.Errorf("an unknown field: %d", status)
@@ -211,11 +211,11 @@ func TestAdminEndpoint(t *testing.T) {
 			t.Errorf("a rejected request set the services %v", l.services)
 		}
 		if !l.agentMuted[100] || l.ignoresShutdown[100] {
-			t.Errorf("mute %v, deaf %v", l.agentMuted[100], l.ignoresShutdown[100])
+			t.Errorf("agent muted: %v, ignores shutdown: %v, want true and false", l.agentMuted[100], l.ignoresShutdown[100])
 		}
 	})
 	if a := c.call("GET", "/pvelab/counters", nil); a.status != 501 {
-		t.Errorf("the API knows the lab's own paths: %d", a.status)
+		t.Errorf("the API returns %d for an admin path, want 501", a.status)
 	}
 }
 
@@ -261,7 +261,7 @@ func TestHeldResponse(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !l.hasGroup("ops") || len(answered) > 0 {
-		t.Errorf("effect: %v, answers: %d", l.hasGroup("ops"), len(answered))
+		t.Errorf("the call took effect: %v, responses: %d, want true and 0", l.hasGroup("ops"), len(answered))
 	}
 	l.Faults().Release(id)
 	if status := <-answered; status != 200 {

@@ -39,7 +39,7 @@ func TestFirewallRulesMove(t *testing.T) {
 	} {
 		c.must("PUT", fw110+"/rules/"+tc.from, "moveto="+tc.to, "digest="+firewallRulesDigest(t, c, fw110))
 		if got := strings.Join(firewallComments(t, c, fw110), " "); got != tc.want {
-			t.Errorf("%s before %s: %s, not %s", tc.from, tc.to, got, tc.want)
+			t.Errorf("%s before %s: got %s, want %s", tc.from, tc.to, got, tc.want)
 		}
 	}
 }
@@ -56,12 +56,12 @@ func TestFirewallDigestDependsOnContent(t *testing.T) {
 	}
 	stale := "detected modified configuration - file changed by other user? Try again."
 	if _, reason := c.fails("DELETE", fw110+"/rules/0", "digest="+first); reason != stale {
-		t.Errorf("a stale digest says %q", reason)
+		t.Errorf("a stale digest fails with %q", reason)
 	}
 	c.must("PUT", fw110+"/options", "enable=1")
 	c.must("DELETE", fw110+"/rules/0")
 	if got := firewallRulesDigest(t, c, fw110); got != first {
-		t.Error("the same rules have another digest")
+		t.Error("the same rules have a different digest")
 	}
 }
 
@@ -114,7 +114,7 @@ func TestFirewallRejectsInvalidRules(t *testing.T) {
 	c.must("DELETE", fw110+"/ipset/admins", "force=1")
 	rules, _ := c.must("GET", fw110+"/rules").([]any)
 	if rule, _ := rules[0].(map[string]any); rule["errors"] == nil {
-		t.Errorf("a rule whose set is gone shows no error: %v", rule)
+		t.Errorf("a rule whose IP set was deleted has no error: %v", rule)
 	}
 }
 
@@ -128,11 +128,11 @@ func TestFirewallTrial(t *testing.T) {
 	}
 	c.must("PUT", "/cluster/firewall/options", "enable=2")
 	if got, _ := enabled().(float64); got < 1e9 {
-		t.Errorf("a trial is written as %v", got)
+		t.Errorf("a temporary enable is stored as %v, want a timestamp", got)
 	}
 	l.clock.Skew(2 * trialPeriod)
 	if got := enabled(); got != 0.0 {
-		t.Errorf("after a trial the firewall is %v", got)
+		t.Errorf("after a temporary enable has expired, enable is %v, want 0", got)
 	}
 }
 
@@ -149,13 +149,13 @@ func TestFirewallLog(t *testing.T) {
 		return namesIn(c.must("GET", path+"/log", pairs...), "t")
 	}
 	if got := lines(fw110); len(got) != 3 || !strings.HasSuffix(got[2], " DROP e") {
-		t.Errorf("the guest's lines are %q", got)
+		t.Errorf("the guest's log is %q, want three lines", got)
 	}
 	if got := lines("/nodes/pve1/firewall", "start=1", "limit=2"); len(got) != 2 || !strings.HasSuffix(got[0], " DROP b") {
-		t.Errorf("two lines from the second are %q", got)
+		t.Errorf("start=1 and limit=2 return %q", got)
 	}
 	later := l.clock.Now().Add(time.Hour).Unix()
 	if got := lines(fw110, "since="+strconv.FormatInt(later, 10)); !slices.Equal(got, []string{"no content"}) {
-		t.Errorf("lines of the future are %q", got)
+		t.Errorf("a start time in the future returns %q, want no content", got)
 	}
 }

@@ -16,7 +16,7 @@ func eventually(t *testing.T, what string, is func() bool) {
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
-	t.Fatalf("%s does not happen", what)
+	t.Fatalf("timed out waiting for %s", what)
 }
 
 // haLab returns a lab with VM 100 managed by HA, with the requested state started.
@@ -48,23 +48,23 @@ func TestHAStopOnlyRequestsState(t *testing.T) {
 			a := c.call("POST", "/nodes/pve1/qemu/100/status/stop", nil)
 			upid, _ := a.data.(string)
 			if m := upidRE.FindStringSubmatch(upid); m == nil || m[6] != "hastop" {
-				t.Fatalf("the task is %q", upid)
+				t.Fatalf("the task is %q, want hastop", upid)
 			}
 			if exit := c.exit(upid); exit != "OK" {
 				t.Fatalf("the task ends with %q", exit)
 			}
 			eventually(t, "the stop by HA", func() bool { return c.service("vm:100")["state"] == "stopped" })
 			if got := c.service("vm:100")["request_state"]; got != "stopped" {
-				t.Errorf("the manager requests %v", got)
+				t.Errorf("request_state is %v, want stopped", got)
 			}
 			status := c.status("100")
 			if ha, _ := status["ha"].(map[string]any); status["status"] != "stopped" || ha["managed"] != 1.0 || ha["state"] != "stopped" {
-				t.Errorf("the VM is %v, its HA %v", status["status"], status["ha"])
+				t.Errorf("the VM is %v with the HA status %v, want stopped and managed", status["status"], status["ha"])
 			}
 			c.must("POST", "/nodes/pve1/qemu/100/status/start")
 			eventually(t, "the start by HA", func() bool { return c.status("100")["status"] == "running" })
 			if got := c.service("vm:100")["request_state"]; got != "started" {
-				t.Errorf("a start requests %v", got)
+				t.Errorf("after a start, request_state is %v, want started", got)
 			}
 		})
 	}
@@ -75,9 +75,9 @@ func TestHARestartsStoppedVM(t *testing.T) {
 	t.Parallel()
 	l, c := haLab(t, "9.2")
 	l.locked(func() { l.guests[100].run = nil })
-	eventually(t, "another start", func() bool { return c.status("100")["status"] == "running" })
+	eventually(t, "the restart by HA", func() bool { return c.status("100")["status"] == "running" })
 	c.must("PUT", "/cluster/ha/resources/vm:100", "state=ignored")
-	eventually(t, "being ignored", func() bool { return c.service("vm:100")["state"] == "ignored" })
+	eventually(t, "the ignored state", func() bool { return c.service("vm:100")["state"] == "ignored" })
 	c.must("POST", "/nodes/pve1/qemu/100/status/stop")
 	if ha, _ := c.status("100")["ha"].(map[string]any); ha["managed"] != 0.0 || c.status("100")["status"] != "stopped" {
 		t.Errorf("an ignored VM: %v", c.status("100"))
@@ -98,7 +98,7 @@ func TestHAGivesUp(t *testing.T) {
 		t.Errorf("a stop ends with %q", exit)
 	}
 	c.must("PUT", "/cluster/ha/resources/vm:100", "state=disabled")
-	eventually(t, "the end of the error", func() bool { return c.service("vm:100")["state"] == "disabled" })
+	eventually(t, "the disabled state", func() bool { return c.service("vm:100")["state"] == "disabled" })
 	l.locked(func() { l.guests[100].conf["net0"] = "virtio,bridge=vmbr0" })
 	c.must("PUT", "/cluster/ha/resources/vm:100", "state=started")
 	eventually(t, "the start", func() bool { return c.service("vm:100")["state"] == "started" })
@@ -133,13 +133,13 @@ func TestHAGroups(t *testing.T) {
 	c.must("POST", "/cluster/ha/groups", "group=home", "nodes=pve3:1,pve2:2", "restricted=1")
 	c.must("PUT", "/cluster/ha/resources/vm:100", "group=home")
 	if ha, _ := c.status("100")["ha"].(map[string]any); ha["group"] != "home" {
-		t.Errorf("its HA is %v", ha)
+		t.Errorf("the VM's HA status is %v, want the group home", ha)
 	}
 	if _, reason := c.fails("DELETE", "/cluster/ha/groups/home"); reason != "delete ha group failed: ha group is used by service 'vm:100'" {
 		t.Errorf("deleting a group in use: %s", reason)
 	}
 	if status, _ := c.fails("POST", "/cluster/ha/rules", "rule=home", "type=node-affinity", "resources=vm:100", "nodes=pve1"); status != 501 {
-		t.Errorf("a rule in 8 answers %d", status)
+		t.Errorf("creating a rule on PVE 8 returns %d, want 501", status)
 	}
 	if err := l.Faults().NodeOffline("pve1"); err != nil {
 		t.Fatal(err)
@@ -205,7 +205,7 @@ func TestDestroyOfGuestsWithHAOrReplication(t *testing.T) {
 	}
 	l.locked(func() {
 		if len(l.ha.resources)+len(l.replications) > 0 {
-			t.Errorf("left: %v, %v", l.ha.resources, l.replications)
+			t.Errorf("HA resources and replication jobs remain: %v, %v", l.ha.resources, l.replications)
 		}
 	})
 }
@@ -225,19 +225,19 @@ func TestHAMigrates(t *testing.T) {
 			a := c.call("POST", "/nodes/pve1/qemu/100/migrate", form("target=pve2", "online=1"))
 			upid, _ := a.data.(string)
 			if m := upidRE.FindStringSubmatch(upid); m == nil || m[6] != "hamigrate" {
-				t.Fatalf("the task is %q (%s)", upid, a.reason)
+				t.Fatalf("the task is %q (%s), want hamigrate", upid, a.reason)
 			}
 			if exit := c.exit(upid); exit != "OK" {
 				t.Fatalf("the task ends with %q", exit)
 			}
 			if a := c.call("GET", "/nodes/pve1/qemu/100/config", nil); a.status != 200 {
-				t.Error("the guest is gone before HA has looked")
+				t.Error("the guest has moved although HA is paused")
 			}
 			l.Faults().HangHA(false)
 			eventually(t, "the move by HA", func() bool { return c.call("GET", "/nodes/pve2/qemu/100/config", nil).status == 200 })
 			eventually(t, "the end of the move", func() bool { s := c.service("vm:100"); return s["state"] == "started" && s["node"] == "pve2" })
 			if s, _ := c.must("GET", "/nodes/pve2/qemu/100/status/current").(map[string]any); s["status"] != "running" {
-				t.Errorf("after the move it is %v", s["status"])
+				t.Errorf("after the move the VM is %v, want running", s["status"])
 			}
 		})
 	}

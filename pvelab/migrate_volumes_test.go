@@ -21,15 +21,15 @@ func TestMigrationOfLocalVolumes(t *testing.T) {
 		// refusal is "" if the migration succeeds.
 		refusal string
 	}{
-		"snapshot on thin LVM":          {vm("local-lvm:1", snapshot), "non-migratable snapshot exists"},
-		"snapshot in qcow2":             {vm("local-dir:1,format=qcow2", snapshot), ""},
-		"snapshot on ZFS":               {vm("local-zfs:1", snapshot), ""},
-		"running with a snapshot":       {vm("local-zfs:1", snapshot, start), "non-replicated snapshot exists"},
-		"replicated with a snapshot":    {vm("local-zfs:1", snapshot, start, job+"pve2"), ""},
-		"running to no target":          {vm("local-zfs:1", start, job+"pve3"), "not a replication target"},
-		"stopped to no target":          {vm("local-zfs:1", job+"pve3"), ""},
-		"running on RBD with snapshots": {vm("ceph:1", snapshot, start), ""},
-		"local ISO in a snapshot":       {vm("ceph:1&ide2="+iso, snapshot, "PUT qemu/100/config delete=ide2"), "local cdrom image"},
+		"snapshot on thin LVM":                   {vm("local-lvm:1", snapshot), "non-migratable snapshot exists"},
+		"snapshot in qcow2":                      {vm("local-dir:1,format=qcow2", snapshot), ""},
+		"snapshot on ZFS":                        {vm("local-zfs:1", snapshot), ""},
+		"running with a snapshot":                {vm("local-zfs:1", snapshot, start), "non-replicated snapshot exists"},
+		"replicated with a snapshot":             {vm("local-zfs:1", snapshot, start, job+"pve2"), ""},
+		"running, not to the replication target": {vm("local-zfs:1", start, job+"pve3"), "not a replication target"},
+		"stopped, not to the replication target": {vm("local-zfs:1", job+"pve3"), ""},
+		"running on RBD with snapshots":          {vm("ceph:1", snapshot, start), ""},
+		"local ISO in a snapshot":                {vm("ceph:1&ide2="+iso, snapshot, "PUT qemu/100/config delete=ide2"), "local cdrom image"},
 		"another VM's local volume": {
 			append([]string{"POST qemu vmid=101&scsi0=local-lvm:1"}, vm("local-lvm:vm-101-disk-0")...), "owned by other VM (owner = VM 101)",
 		},

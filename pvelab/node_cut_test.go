@@ -46,15 +46,15 @@ func TestPartitionedNodeServesStaleData(t *testing.T) {
 		}
 		for i, other := range l.Nodes() {
 			if got := status(asked.must("GET", "/nodes"), "node/"+other); got != want[i+1] {
-				t.Errorf("%s sees %s %v, not %v", node, other, got, want[i+1])
+				t.Errorf("%s sees %s as %v, want %v", node, other, got, want[i+1])
 			}
 		}
 	}
 	if got := cut.must("GET", "/cluster/nextid", "vmid=101"); got != "101" {
-		t.Errorf("nextid of a guest made since: %v", got)
+		t.Errorf("nextid of a guest created after the partition: got %v, want 101", got)
 	}
 	if got := cut.must("GET", "/nodes/pve3/qemu/100/status/current").(map[string]any); got["status"] != "running" {
-		t.Errorf("the guest on the cut node: %v", got)
+		t.Errorf("the guest on the partitioned node is %v, want running", got)
 	}
 	if got := c.must("GET", "/nodes/pve1/qemu/100/status/current").(map[string]any); got["status"] != "stopped" || got["name"] != "moved" {
 		t.Errorf("the moved guest: %v", got)
@@ -85,10 +85,10 @@ func TestUndetectedPartitionShowsNodesOnline(t *testing.T) {
 	}
 	cut := c.through(l, "pve3")
 	if got := element(cut.must("GET", "/cluster/status"), "cluster")["quorate"]; got != 1.0 {
-		t.Errorf("quorate is %v", got)
+		t.Errorf("quorate is %v, want 1", got)
 	}
 	if got := status(c.must("GET", "/nodes"), "node/pve3"); got != "online" {
-		t.Errorf("pve3 is %v", got)
+		t.Errorf("pve3 is %v, want online", got)
 	}
 	if a := cut.call("GET", "/nodes/pve1/qemu", nil); a.status != statusNoRoute {
 		t.Errorf("pve1 from pve3: %d %s", a.status, a.reason)
@@ -97,7 +97,7 @@ func TestUndetectedPartitionShowsNodesOnline(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := element(cut.must("GET", "/cluster/status"), "cluster")["quorate"]; got != 0.0 {
-		t.Errorf("noticed: quorate is %v", got)
+		t.Errorf("after the partition is detected, quorate is %v, want 0", got)
 	}
 }
 
@@ -110,7 +110,7 @@ func TestStopOnPartitionedNodePersists(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := c.must("GET", "/nodes/pve3/qemu/100/status/current").(map[string]any)["status"]; got != "stopped" {
-		t.Errorf("the guest is %v", got)
+		t.Errorf("the guest is %v, want stopped", got)
 	}
 }
 
@@ -124,7 +124,7 @@ func TestPartitionedNodeFencesItself(t *testing.T) {
 	}
 	time.Sleep(l.clock.scale(2 * selfFenceDelay))
 	if !l.responds("pve1") {
-		t.Fatal("pve1 is gone though HA hangs")
+		t.Fatal("pve1 was fenced although HA is paused")
 	}
 	l.Faults().HangHA(false)
 	eventually(t, "the fence", func() bool { return !l.responds("pve1") })
@@ -146,26 +146,26 @@ func TestNodeWithoutCorosync(t *testing.T) {
 	stopped, booted := c.through(l, "pve2"), c.through(l, "pve3")
 
 	if got := stopped.must("GET", "/cluster/status"); element(got, "cluster")["quorate"] != 1.0 || element(got, "node/pve1")["online"] != 1.0 {
-		t.Errorf("stopped, the status is %v", got)
+		t.Errorf("with corosync stopped, the status is %v, want quorate and pve1 online", got)
 	}
 	if got := status(stopped.must("GET", "/nodes"), "node/pve1"); got != "online" {
-		t.Errorf("stopped, pve1 is %v", got)
+		t.Errorf("with corosync stopped, pve1 is %v, want online", got)
 	}
 	for path, want := range map[string]int{"/cluster/status": 1, "/nodes": 1, "/cluster/config/nodes": 3} {
 		if got := booted.must("GET", path).([]any); len(got) != want {
-			t.Errorf("booted without, %s is %v", path, got)
+			t.Errorf("booted without corosync, %s is %v", path, got)
 		}
 	}
 	if got := status(booted.must("GET", "/cluster/resources"), "qemu/100"); got != "unknown" {
-		t.Errorf("booted without, the guest on pve1 is %v", got)
+		t.Errorf("booted without corosync, the guest on pve1 is %v, want unknown", got)
 	}
 	for _, from := range []*client{stopped, booted} {
 		if got := element(from.must("GET", "/cluster/ha/status/current"), "quorum"); got["quorate"] != 0.0 {
-			t.Errorf("HA's status is %v", got)
+			t.Errorf("HA's status is %v, want no quorum", got)
 		}
 		from.must("GET", "/nodes/pve1/qemu")
 		if a := from.call("POST", "/pools", form("poolid=late")); !strings.Contains(a.reason, "no quorum") {
-			t.Errorf("a write: %d %s", a.status, a.reason)
+			t.Errorf("a write returns %d %s, want no quorum", a.status, a.reason)
 		}
 	}
 }

@@ -18,10 +18,10 @@ func TestRestartDaemons(t *testing.T) {
 		t.Errorf("through another node: %d %q", a.status, a.reason)
 	}
 	if got, err := c.through(l, "pve2").try("GET", "/version", nil); err == nil {
-		t.Errorf("the node answers %d", got.status)
+		t.Errorf("the node returns %d, want a connection error", got.status)
 	}
 	if got := status(c.must("GET", "/nodes"), "node/pve2"); got != "online" {
-		t.Errorf("the node is %v", got)
+		t.Errorf("the node is %v, want online", got)
 	}
 	l.clock.Thaw()
 	eventually(t, "the end of the restart", func() bool {
@@ -47,7 +47,7 @@ func TestNodeFreeze(t *testing.T) {
 	}()
 	select {
 	case err := <-answered:
-		t.Fatalf("a frozen node answers: %v", err)
+		t.Fatalf("a frozen node responds: %v", err)
 	case <-time.After(50 * time.Millisecond):
 	}
 	if err := l.Faults().NodeThaw("pve2"); err != nil {

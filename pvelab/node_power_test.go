@@ -14,7 +14,7 @@ func TestNodeShutdown(t *testing.T) {
 	other := *c
 	other.base = l.NodeURL("pve2")
 	if got := other.must("POST", "/nodes/pve1/status", "command=shutdown"); got != nil {
-		t.Errorf("answers %v", got)
+		t.Errorf("the shutdown returns %v, want null", got)
 	}
 	eventually(t, "the power off", func() bool { return !l.responds("pve1") })
 	running := func() (list []int) {
@@ -28,7 +28,7 @@ func TestNodeShutdown(t *testing.T) {
 		return list
 	}
 	if got := running(); len(got) > 0 {
-		t.Errorf("%v still run", got)
+		t.Errorf("guests %v are still running", got)
 	}
 	if err := l.Faults().NodeOnline("pve1"); err != nil {
 		t.Fatal(err)

@@ -35,7 +35,7 @@ func checkResponses(t *testing.T, l *Lab, all []callCase) {
 	t.Helper()
 	for _, a := range all {
 		if got := callText(l, a.call); !strings.Contains(digestRE.ReplaceAllString(got, `"digest":"…"`), a.want) {
-			t.Errorf("%s:\n\t%s\nnot\t%s", a.call, got, a.want)
+			t.Errorf("%s:\n\t%s\nwant\t%s", a.call, got, a.want)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func TestNetworkCutsNodeOff(t *testing.T) {
 		{"PUT /nodes/pve2/network", `unexpected status`},
 	})
 	if answer := callText(l, "GET /nodes/pve2/network"); !strings.Contains(answer, "No route to host") {
-		t.Errorf("the node still answers: %s", answer)
+		t.Errorf("the node still responds: %s", answer)
 	}
 	if err := l.Faults().NodeOnline("pve2"); err != nil {
 		t.Fatal(err)
@@ -207,7 +207,7 @@ func TestCustomCertificate(t *testing.T) {
 	} {
 		_, err := l.Do("POST", custom, upload.given)
 		if (err != nil) != (upload.want != "") || err != nil && !strings.Contains(err.Error(), upload.want) {
-			t.Errorf("%v, not %q", err, upload.want)
+			t.Errorf("got %v, want %q", err, upload.want)
 		}
 	}
 	checkResponses(t, l, []callCase{

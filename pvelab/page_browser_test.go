@@ -44,14 +44,14 @@ func TestPage_browser(t *testing.T) {
 	}
 	dom := browse(t, browser, append(arguments, "--dump-dom", server.URL+"/")...)
 	if !strings.Contains(dom, "<td>after</td>") {
-		t.Errorf("the page does not follow what changes:\n%s", dom)
+		t.Errorf("the page does not update after a change:\n%s", dom)
 	}
 	if kept := os.Getenv("PVELAB_SCREENSHOT"); kept != "" {
 		picture = kept
 	}
 	browse(t, browser, append(arguments, "--screenshot="+picture, server.URL+"/")...)
 	if info, err := os.Stat(picture); err != nil || info.Size() < 5000 {
-		t.Errorf("there is no picture: %v %v", info, err)
+		t.Errorf("the screenshot is missing or too small: %v %v", info, err)
 	}
 }
 

@@ -35,7 +35,7 @@ func TestPage(t *testing.T) {
 	c.task("POST", "/nodes/pve1/qemu/110/status/start")
 	l.locked(func() { l.guests[110].conf["name"] = "<script>" })
 	if a := c.call("GET", "/nodes/pve1/qemu/999/config", nil); a.status < 400 {
-		t.Fatal("there is a VM 999")
+		t.Fatal("VM 999 exists, want an error")
 	}
 	if err := l.Faults().NodeOffline("pve3"); err != nil {
 		t.Fatal(err)
@@ -61,12 +61,12 @@ func TestPage(t *testing.T) {
 		t.Error("a password is shown")
 	}
 	if outside := regexp.MustCompile(`(?:src|href)=|@import|url\(`).FindString(body); outside != "" {
-		t.Errorf("it needs a network: %s", outside)
+		t.Errorf("the page loads an external resource: %s", outside)
 	}
 	if after := l.Counters().Snapshot().Total; after != before {
-		t.Errorf("the page counts as %d requests of the API", after-before)
+		t.Errorf("the page counts as %d API requests, want 0", after-before)
 	}
 	if _, _, part := get(t, l, "/?part"); strings.Contains(part, "<html") || !strings.Contains(part, `<table id="guests">`) {
-		t.Errorf("the changing part is\n%s", part)
+		t.Errorf("want a page fragment with the table of guests, got\n%s", part)
 	}
 }

@@ -44,11 +44,11 @@ func TestPrivileges(t *testing.T) {
 		{"propagated", [][5]string{{"/", "user", alice, "PVETemplateUser", "+"}}, alice, "/vms/100", map[string]bool{"VM.Clone": true, "VM.Audit": true}},
 		{"not propagated", [][5]string{{"/vms", "user", alice, "PVETemplateUser", ""}}, alice, "/vms/100", nil},
 		{"on the path itself", [][5]string{{"/vms", "user", alice, "PVETemplateUser", ""}}, alice, "/vms", map[string]bool{"VM.Clone": false, "VM.Audit": false}},
-		{"nearer replaces", [][5]string{
+		{"deeper entry replaces the inherited one", [][5]string{
 			{"/", "user", alice, "PVETemplateUser", "+"},
 			{"/vms/101", "user", alice, "Power", "+"},
 		}, alice, "/vms/101", map[string]bool{"VM.PowerMgmt": true, "VM.Audit": true}},
-		{"but a pool inherits from above, too", [][5]string{
+		{"pool also inherits from above", [][5]string{
 			{"/", "user", alice, "PVETemplateUser", "+"},
 			{"/vms/100", "user", alice, "Power", "+"},
 		}, alice, "/vms/100", map[string]bool{"VM.PowerMgmt": true, "VM.Audit": true, "VM.Clone": false}},
@@ -57,22 +57,22 @@ func TestPrivileges(t *testing.T) {
 			{"/vms/100", "user", alice, roleNoAccess, "+"},
 		}, alice, "/vms/100", nil},
 		{"group", [][5]string{{"/vms", "group", "ops", "Power", "+"}}, bob, "/vms/100", map[string]bool{"VM.PowerMgmt": true, "VM.Audit": true}},
-		{"user before group", [][5]string{
+		{"user entry overrides group entry", [][5]string{
 			{"/vms", "group", "ops", "Power", "+"},
 			{"/vms", "user", bob, "PVETemplateUser", "+"},
 		}, bob, "/vms/100", map[string]bool{"VM.Clone": true, "VM.Audit": true}},
-		{"plain token is its user", [][5]string{{"/vms", "user", alice, "Power", "+"}}, own, "/vms/100", map[string]bool{"VM.PowerMgmt": true, "VM.Audit": true}},
-		{"separated token without rights", [][5]string{{"/vms", "user", alice, "Power", "+"}}, sep, "/vms/100", nil},
-		{"separated token without its user's", [][5]string{{"/vms", "token", sep, "Power", "+"}}, sep, "/vms/100", nil},
+		{"unseparated token has its user's privileges", [][5]string{{"/vms", "user", alice, "Power", "+"}}, own, "/vms/100", map[string]bool{"VM.PowerMgmt": true, "VM.Audit": true}},
+		{"separated token without privileges", [][5]string{{"/vms", "user", alice, "Power", "+"}}, sep, "/vms/100", nil},
+		{"separated token whose user has no privileges", [][5]string{{"/vms", "token", sep, "Power", "+"}}, sep, "/vms/100", nil},
 		{"separated token: intersection", [][5]string{
 			{"/vms", "user", alice, "Power", "+"},
 			{"/vms", "token", sep, "PVETemplateUser", "+"},
 		}, sep, "/vms/100", map[string]bool{"VM.Audit": true}},
-		{"root's separated token has its own only", [][5]string{{"/vms", "token", "root@pam!sep", "Power", "+"}}, "root@pam!sep", "/vms/100", map[string]bool{"VM.PowerMgmt": true, "VM.Audit": true}},
+		{"root's separated token has only its own privileges", [][5]string{{"/vms", "token", "root@pam!sep", "Power", "+"}}, "root@pam!sep", "/vms/100", map[string]bool{"VM.PowerMgmt": true, "VM.Audit": true}},
 		{"pool member", [][5]string{{"/pool/p", "user", alice, "Power", "+"}}, alice, "/vms/100", map[string]bool{"VM.PowerMgmt": false, "VM.Audit": false}},
 		{"pool's storage", [][5]string{{"/pool/p", "user", alice, "Power", ""}}, alice, "/storage/local", map[string]bool{"VM.PowerMgmt": false, "VM.Audit": false}},
 		{"not in the pool", [][5]string{{"/pool/p", "user", alice, "Power", "+"}}, alice, "/vms/101", nil},
-		{"pool beside the path", [][5]string{
+		{"pool entry adds to the path's", [][5]string{
 			{"/vms", "user", alice, "PVETemplateUser", "+"},
 			{"/pool/p", "user", alice, "Power", "+"},
 		}, alice, "/vms/100", map[string]bool{"VM.Clone": true, "VM.Audit": true, "VM.PowerMgmt": false}},
@@ -105,7 +105,7 @@ func TestBuiltinRoles(t *testing.T) {
 			}
 		}
 		if roles["PVEAdmin"].privs["Mapping.Modify"] || !roles["Administrator"].privs["Permissions.Modify"] {
-			t.Errorf("%s: PVEAdmin or Administrator", version)
+			t.Errorf("%s: want PVEAdmin without Mapping.Modify, and Administrator with Permissions.Modify", version)
 		}
 	}
 }
@@ -142,8 +142,8 @@ func TestCheckExpressions(t *testing.T) {
 		{"any held", [][5]string{{"/storage", "user", "alice@pve", "PVEDatastoreUser", "+"}}, anyOf, map[string]any{"storage": "local"}, ""},
 		{"self", nil, []any{"userid-param", "self"}, map[string]any{"userid": "alice@pve"}, ""},
 		{"not self", nil, []any{"userid-param", "self"}, map[string]any{"userid": "bob@pve"}, "Permission check failed"},
-		{"no user name", nil, []any{"userid-param", "Realm.AllocateUser"}, map[string]any{"userid": "tfuser2"}, "value 'tfuser2' does not look like a valid user name"},
-		{"no path", [][5]string{{"/", "user", "alice@pve", "Administrator", "+"}}, perm("/pool/{poolid}", "Pool.Allocate"), map[string]any{"poolid": "a b"}, "Permission check failed (, Pool.Allocate)"},
+		{"invalid user name", nil, []any{"userid-param", "Realm.AllocateUser"}, map[string]any{"userid": "tfuser2"}, "value 'tfuser2' does not look like a valid user name"},
+		{"invalid path", [][5]string{{"/", "user", "alice@pve", "Administrator", "+"}}, perm("/pool/{poolid}", "Pool.Allocate"), map[string]any{"poolid": "a b"}, "Permission check failed (, Pool.Allocate)"},
 		{"realm", nil, []any{"userid-param", "Realm.AllocateUser"}, map[string]any{"userid": "x@pve"}, "Permission check failed (/access/realm/pve, Realm.AllocateUser)"},
 		{"group", nil, []any{"userid-group", []any{"User.Modify"}, "groups_param", "create"}, map[string]any{"groups": "ops"}, "Permission check failed (/access/groups/ops, User.Modify)"},
 		{"group's member", [][5]string{{"/access/groups/ops", "user", "alice@pve", "PVEUserAdmin", ""}}, []any{"userid-group", []any{"User.Modify"}}, map[string]any{"userid": "bob@pve"}, ""},

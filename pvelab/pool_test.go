@@ -43,7 +43,7 @@ func runSteps(t *testing.T, c *client, steps []apiStep) {
 			wrong = a.reason
 		}
 		if wrong != s.wrong {
-			t.Errorf("%s %s %s: %d %q, not %q", s.method, s.path, s.query, a.status, wrong, s.wrong)
+			t.Errorf("%s %s %s: got %d %q, want %q", s.method, s.path, s.query, a.status, wrong, s.wrong)
 		}
 	}
 }
@@ -105,15 +105,15 @@ func TestPoolPrivilegesEndWithMembership(t *testing.T) {
 		return namesIn(c.call("GET", "/cluster/resources", url.Values{"type": {"vm"}}).data, "id")
 	}
 	if got := visible(); !sameSet(got, "qemu/110") {
-		t.Errorf("a member: %v", got)
+		t.Errorf("as a pool member: %v are visible, want qemu/110", got)
 	}
 	l.locked(func() { l.removeGuestAccess(110) })
 	if got := visible(); len(got) != 0 {
-		t.Errorf("no member any more: %v", got)
+		t.Errorf("after leaving the pool: %v are visible, want none", got)
 	}
 	l.locked(func() { l.addToPool("p", 110) })
 	if got := visible(); len(got) != 1 {
-		t.Errorf("a member again: %v", got)
+		t.Errorf("after rejoining the pool: %v are visible, want one", got)
 	}
 }
 

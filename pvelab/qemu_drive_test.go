@@ -55,7 +55,7 @@ func TestNICRewrite(t *testing.T) {
 		}
 	}
 	if tags := trunkTags("1;2;3-5"); !slices.Equal(tags, []string{"1", "2", "3", "4", "5"}) {
-		t.Errorf("the trunk carries %v", tags)
+		t.Errorf("the trunk's tags are %v, want 1 to 5", tags)
 	}
 }
 
@@ -65,15 +65,15 @@ func TestSizes(t *testing.T) {
 		"512": 512, "528K": 540672, "1.5G": 1610612736, "2T": 2 << 40, "+1G": 1 << 30, "2GiB": 2 << 30,
 	} {
 		if got, relative, ok := parseSize(text); got != want || relative != (text[0] == '+') || !ok {
-			t.Errorf("%s reads %d, relative: %v, %v", text, got, relative, ok)
+			t.Errorf("%s is parsed as %d, relative: %v, valid: %v", text, got, relative, ok)
 		}
 	}
 	if _, _, ok := parseSize("big"); ok {
-		t.Error("big is a size")
+		t.Error("big is accepted as a size")
 	}
 	for bytes, want := range map[int64]string{0: "0T", 512: "512", 540672: "528K", 2 << 30: "2G", 2560 << 20: "2560M"} {
 		if got := formatSize(bytes); got != want {
-			t.Errorf("%d is written %s", bytes, got)
+			t.Errorf("%d is formatted as %s", bytes, got)
 		}
 	}
 }
@@ -86,17 +86,17 @@ func TestDescriptionIsNormalizedAsInConfigFile(t *testing.T) {
 	} {
 		g.conf.set("description", in)
 		if got := g.conf["description"]; got != want {
-			t.Errorf("%q reads back %q", in, got)
+			t.Errorf("%q is read back as %q", in, got)
 		}
 	}
 	g.conf["description"] = "kept"
 	g.setPending("description", "\n\n")
 	if _, waits := g.pending["description"]; waits {
-		t.Error("newlines alone are a change")
+		t.Error("a description of only newlines became a pending change")
 	}
 	g.setPending("ciuser", "")
 	if g.pending["ciuser"] != " " {
-		t.Errorf("an empty value reads %q", g.pending["ciuser"])
+		t.Errorf("an empty value is stored as %q, want a space", g.pending["ciuser"])
 	}
 }
 
@@ -118,7 +118,7 @@ func TestPendingListReportsForcedDeletes(t *testing.T) {
 		t.Errorf("changes: %v, %v", got["cores"], got["balloon"])
 	}
 	if _, ok := got["balloon"]["value"]; ok || got["digest"]["value"] != g.digest() {
-		t.Errorf("balloon has a value, or the digest is not told: %v", got["digest"])
+		t.Errorf("balloon has a current value, or the digest is wrong: %v", got["digest"])
 	}
 	if merged := g.merged(); merged["scsi1"] != "" || merged["cores"] != "4" {
 		t.Errorf("merged: %v", merged)
@@ -139,17 +139,17 @@ func TestHeldMedia(t *testing.T) {
 	l.Faults().HoldMedia(100, true)
 	const out = "ide2=none,media=cdrom"
 	if a := c.call("PUT", "/nodes/pve1/qemu/100/config", form(out)); a.status != http.StatusBadRequest || !strings.Contains(fmt.Sprint(a.errors), "qmp command 'eject' failed - got timeout") {
-		t.Errorf("the change answers %+v", a)
+		t.Errorf("the change returns %+v, want 400 with an eject timeout", a)
 	}
 	if held := c.config("100", "current=1")["ide2"]; !strings.Contains(fmt.Sprint(held), "local:iso/x.iso") {
-		t.Errorf("in force is %v", held)
+		t.Errorf("the current ide2 is %v, want the image still inserted", held)
 	}
 	if waiting := c.pendingKeys("100"); !slices.Contains(waiting, "ide2") {
-		t.Errorf("waiting are %v", waiting)
+		t.Errorf("the pending keys are %v, want ide2 among them", waiting)
 	}
 	l.Faults().HoldMedia(100, false)
 	c.must("PUT", "/nodes/pve1/qemu/100/config", out)
 	if waiting := c.pendingKeys("100"); len(waiting) != 0 {
-		t.Errorf("waiting are %v", waiting)
+		t.Errorf("the pending keys are %v, want none", waiting)
 	}
 }

@@ -38,24 +38,24 @@ func TestCloneNamesEachMissingPrivilege(t *testing.T) {
 		}
 		status, reason := c.fails("POST", "/nodes/pve1/qemu/9000/clone", clone...)
 		if status != http.StatusForbidden || (step.refusal != "" && reason != want) {
-			t.Fatalf("before %s on %s: %d %s", step.privs, step.path, status, reason)
+			t.Fatalf("before granting %s on %s: %d %s", step.privs, step.path, status, reason)
 		}
 		grant(l, "u@pve!tok", step.path, step.privs)
 	}
 	a := c.call("POST", "/nodes/pve1/qemu/9000/clone", form(clone...))
 	upid, _ := a.data.(string)
 	if a.status != http.StatusOK || root.exit(upid) != "OK" {
-		t.Fatalf("with every right: %d %s", a.status, a.reason)
+		t.Fatalf("with all privileges: %d %s", a.status, a.reason)
 	}
 	if status, reason := c.fails("POST", "/nodes/pve1/qemu/9000/clone", "newid=102", "full=1"); status != http.StatusForbidden {
 		t.Errorf("outside the pool: %d %s", status, reason)
 	}
 	if a := c.call("GET", "/nodes/pve1/qemu/101/config", nil); a.status != http.StatusOK {
-		t.Errorf("the pool's right does not reach its member: %s", a.reason)
+		t.Errorf("the pool's privilege does not apply to its member: %s", a.reason)
 	}
 	root.must("DELETE", "/nodes/pve1/qemu/101")
 	if status, _ := c.fails("GET", "/nodes/pve1/qemu/101/config"); status != http.StatusForbidden {
-		t.Errorf("the right outlives the member: %d", status)
+		t.Errorf("after the member was destroyed: status %d, want 403", status)
 	}
 }
 

@@ -40,11 +40,11 @@ func TestShutdown(t *testing.T) {
 	}{
 		{name: "by ACPI", booted: true, exit: "OK", status: "stopped"},
 		{name: "by the agent", set: "agent=1", booted: true, exit: "OK", status: "stopped"},
-		{name: "by ACPI, the agent being mute", set: "agent=1", booted: true, mute: true, exit: "OK", status: "stopped"},
+		{name: "by ACPI, with an unresponsive agent", set: "agent=1", booted: true, mute: true, exit: "OK", status: "stopped"},
 		{name: "booting", params: []string{"timeout=2"}, exit: timeout, status: "running"},
-		{name: "deaf", booted: true, deaf: true, params: []string{"timeout=5"}, exit: timeout, status: "running"},
-		{name: "deaf, forced", booted: true, deaf: true, params: []string{"timeout=5", "forceStop=1"}, exit: "OK", status: "stopped"},
-		{name: "deaf, in the start order", set: "startup=down=4", booted: true, deaf: true, exit: timeout, status: "running"},
+		{name: "shutdown ignored", booted: true, deaf: true, params: []string{"timeout=5"}, exit: timeout, status: "running"},
+		{name: "shutdown ignored, forced", booted: true, deaf: true, params: []string{"timeout=5", "forceStop=1"}, exit: "OK", status: "stopped"},
+		{name: "shutdown ignored, timeout from startup", set: "startup=down=4", booted: true, deaf: true, exit: timeout, status: "running"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -59,7 +59,7 @@ func TestShutdown(t *testing.T) {
 				l.locked(func() { l.guests[100].run.booted = l.clock.Now().Add(time.Hour) })
 			}
 			if exit := c.task("POST", "/nodes/pve1/qemu/100/status/shutdown", tc.params...); exit != tc.exit {
-				t.Errorf("ends with %q", exit)
+				t.Errorf("the shutdown ends with %q", exit)
 			}
 			if got := c.status("100")["status"]; got != tc.status {
 				t.Errorf("the VM is %v", got)
@@ -75,7 +75,7 @@ func TestPauseAndResume(t *testing.T) {
 	c.boot(l, "100")
 	c.must("POST", "/nodes/pve1/qemu/100/status/suspend")
 	if s := c.status("100"); s["status"] != "running" || s["qmpstatus"] != "paused" {
-		t.Errorf("paused reads %v, %v", s["status"], s["qmpstatus"])
+		t.Errorf("a paused VM has status %v and qmpstatus %v, want running and paused", s["status"], s["qmpstatus"])
 	}
 	if _, reason := c.fails("POST", "/nodes/pve1/qemu/100/agent/ping"); reason != "QEMU guest agent is not running" {
 		t.Errorf("a paused guest's agent: %s", reason)
@@ -87,7 +87,7 @@ func TestPauseAndResume(t *testing.T) {
 	}
 	c.must("POST", "/nodes/pve1/qemu/100/status/resume")
 	if s := c.status("100"); s["qmpstatus"] != "running" {
-		t.Errorf("resumed reads %v", s["qmpstatus"])
+		t.Errorf("a resumed VM has qmpstatus %v, want running", s["qmpstatus"])
 	}
 	c.must("POST", "/nodes/pve1/qemu/100/status/stop")
 	for _, cmd := range []string{"suspend", "resume", "reset", "reboot"} {
@@ -129,7 +129,7 @@ func TestReboot(t *testing.T) {
 				t.Errorf("after the reboot: %v with %v CPUs", s["status"], s["cpus"])
 			}
 			if got := c.pendingKeys("100"); len(got) > 0 {
-				t.Errorf("%q waits still", got)
+				t.Errorf("%q are still pending", got)
 			}
 		})
 	}
@@ -171,13 +171,13 @@ func TestAgent(t *testing.T) {
 		"net1=virtio=BC:24:11:00:00:02,bridge=vmbr0", "ipconfig1=ip=dhcp",
 		"net2=virtio=BC:24:11:00:00:03,bridge=vmbr0,link_down=1", "ipconfig2=ip=10.0.2.5/24")
 	if _, reason := c.fails("POST", "/nodes/pve1/qemu/100/agent/ping"); reason != "VM 100 is not running" {
-		t.Errorf("of a stopped VM: %s", reason)
+		t.Errorf("the agent of a stopped VM: %s", reason)
 	}
 	c.start("100")
 	bootSince := func(moment time.Time) { l.locked(func() { l.guests[100].run.booted = moment }) }
 	bootSince(l.clock.Now().Add(time.Hour))
 	if _, reason := c.fails("POST", "/nodes/pve1/qemu/100/agent/ping"); reason != "QEMU guest agent is not running" {
-		t.Errorf("of a booting guest: %s", reason)
+		t.Errorf("the agent of a booting guest: %s", reason)
 	}
 	bootSince(l.clock.Now().Add(-time.Hour))
 	c.must("POST", "/nodes/pve1/qemu/100/agent/ping")
@@ -194,7 +194,7 @@ func TestAgent(t *testing.T) {
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "ipconfig0=ip=10.0.0.6/24")
 	if got := c.addresses("100")["bc:24:11:00:00:01"]; got[0] != "10.0.0.5/24" {
-		t.Errorf("a running guest took over %v", got)
+		t.Errorf("a running guest changed its addresses to %v", got)
 	}
 	reset := func(want string) {
 		t.Helper()
@@ -203,7 +203,7 @@ func TestAgent(t *testing.T) {
 		}
 		time.Sleep(l.clock.scale(bootTime))
 		if got := c.addresses("100")["bc:24:11:00:00:01"]; got[0] != want {
-			t.Errorf("the guest has %v, the image %s", got, want)
+			t.Errorf("the guest has %v, want %s from the image", got, want)
 		}
 	}
 	reset("10.0.0.5/24")
@@ -249,10 +249,10 @@ func TestCloudInitDriveFollowsChanges(t *testing.T) {
 	}
 	dump, _ := c.must("GET", "/nodes/pve1/qemu/100/cloudinit/dump", "type=user").(string)
 	if !strings.Contains(dump, "fqdn: web.lab.invalid\nuser: admin\npassword: $5$") || strings.Contains(dump, "secret") {
-		t.Errorf("the user data read %q", dump)
+		t.Errorf("the user data is %q", dump)
 	}
 	if got := c.config("100")["cipassword"]; got != maskedPassword {
-		t.Errorf("the password reads %v", got)
+		t.Errorf("the password is returned as %v, want it masked", got)
 	}
 }
 
@@ -289,7 +289,7 @@ func TestShutdownHoldsTheLockFile(t *testing.T) {
 	}
 	const text = "can't lock file '/var/lock/qemu-server/lock-100.conf' - got timeout"
 	if exit := c.task("POST", "/nodes/pve1/qemu/100/status/stop"); exit != text {
-		t.Errorf("a stop meanwhile ends with %q", exit)
+		t.Errorf("a concurrent stop ends with %q, want a lock timeout", exit)
 	}
 	c.must("POST", "/nodes/pve1/qemu/100/status/stop", "overrule-shutdown=1")
 	if exit := c.exit(upid); exit != "received interrupt" {

@@ -60,7 +60,7 @@ func (c *client) exit(upid string) string {
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
-	c.t.Fatalf("task %s does not end", upid)
+	c.t.Fatalf("timed out waiting for task %s", upid)
 	return ""
 }
 
@@ -69,7 +69,7 @@ func (c *client) fails(method, path string, pairs ...string) (int, string) {
 	c.t.Helper()
 	a := c.call(method, path, form(pairs...))
 	if a.status == http.StatusOK {
-		c.t.Fatalf("%s %s: succeeds", method, path)
+		c.t.Fatalf("%s %s succeeded, want an error", method, path)
 	}
 	return a.status, a.reason
 }
@@ -108,7 +108,7 @@ func (c *client) start(vmid string) {
 func (c *client) wantPending(vmid, key string) {
 	c.t.Helper()
 	if got := c.pendingKeys(vmid); !slices.Equal(got, []string{key}) {
-		c.t.Errorf("%q waits, not only %s", got, key)
+		c.t.Errorf("the pending keys are %q, want only %s", got, key)
 	}
 }
 
@@ -165,11 +165,11 @@ func TestChangesOfRunningVM(t *testing.T) {
 			c.boot(l, "100")
 			c.must("PUT", "/nodes/pve1/qemu/100/config", tc.set)
 			if got := strings.Join(c.pendingKeys("100"), ","); got != tc.waits {
-				t.Fatalf("%q waits, not %q", got, tc.waits)
+				t.Fatalf("the pending keys are %q, want %q", got, tc.waits)
 			}
 			c.must("POST", "/nodes/pve1/qemu/100/status/stop")
 			if got := c.pendingKeys("100"); len(got) > 0 {
-				t.Errorf("%q waits still, though the VM was stopped", got)
+				t.Errorf("%q are still pending after the VM was stopped", got)
 			}
 		})
 	}
@@ -196,7 +196,7 @@ func TestFailedHotplugLeavesTheChangePending(t *testing.T) {
 		t.Fatalf("%d %v", a.status, a.errors)
 	}
 	if got := c.pendingKeys("100"); !slices.Equal(got, []string{"net1"}) {
-		t.Errorf("%q waits, not net1", got)
+		t.Errorf("the pending keys are %q, want net1", got)
 	}
 	if c.config("100")["net1"] == nil {
 		t.Error("the configuration hides the pending NIC")
@@ -235,11 +235,11 @@ func TestDigest(t *testing.T) {
 	before := c.config("100")["digest"]
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "name=x")
 	if after := c.config("100")["digest"]; after == before {
-		t.Error("the digest does not follow a change")
+		t.Error("the digest is the same after a change")
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "delete=name")
 	if after := c.config("100")["digest"]; after != before {
-		t.Error("the same configuration has another digest")
+		t.Error("the same configuration has a different digest")
 	}
 }
 
@@ -286,18 +286,18 @@ func TestCloneInProgress(t *testing.T) {
 	c.template()
 	upid, hold := c.heldClone(l, "newid=101", "name=mine", "description=marker", "full=1")
 	if !strings.Contains(upid, ":qmclone:9000:") {
-		t.Errorf("the task %s does not carry the template's id", upid)
+		t.Errorf("the task %s does not have the template's VMID", upid)
 	}
 	stub := c.config("101")
 	delete(stub, "digest")
 	if want := map[string]any{"lock": "clone", "description": " qmclone temporary file"}; !maps.Equal(stub, want) {
-		t.Errorf("the stub reads %v", stub)
+		t.Errorf("the stub's configuration is %v", stub)
 	}
 	if status, reason := c.fails("PUT", "/nodes/pve1/qemu/101/config", "memory=256"); status != 500 || reason != "VM is locked (clone)" {
 		t.Errorf("a change of the stub: %d %s", status, reason)
 	}
 	if _, reason := c.fails("POST", "/nodes/pve1/qemu/9000/clone", "newid=101"); reason != "unable to create VM 101: config file already exists" {
-		t.Errorf("a second clone to the id: %s", reason)
+		t.Errorf("a second clone to the same VMID: %s", reason)
 	}
 	l.Faults().Release(hold)
 	if exit := c.exit(upid); exit != "OK" {
@@ -305,7 +305,7 @@ func TestCloneInProgress(t *testing.T) {
 	}
 	conf := c.config("101")
 	if conf["name"] != "mine" || conf["description"] != "marker" || conf["lock"] != nil || conf["template"] != nil {
-		t.Errorf("the clone reads %v", conf)
+		t.Errorf("the clone's configuration is %v", conf)
 	}
 	if conf["scsi0"] != "local:101/vm-101-disk-0.raw,size=4G" {
 		t.Errorf("scsi0 is %v", conf["scsi0"])
@@ -325,7 +325,7 @@ func TestCloneShowsItsDescriptionBeforeItEnds(t *testing.T) {
 	})
 	l.clock.Thaw()
 	if conf["lock"] != "clone" || conf["description"] != "marker" || conf["scsi0"] != nil {
-		t.Error("after the first drive the clone does not show its description under the lock")
+		t.Error("after the first drive, want a locked clone with its description and without scsi0")
 	}
 	if exit := c.exit(upid); exit != "OK" {
 		t.Errorf("the clone ends with %q", exit)
@@ -341,7 +341,7 @@ func TestCloneGetsNewIdentifiers(t *testing.T) {
 	first, second := c.config("101"), c.config("102")
 	for _, key := range []string{"smbios1", "vmgenid", "net0", "scsi0"} {
 		if first[key] == second[key] || first[key] == nil {
-			t.Errorf("%s is %v in both", key, first[key])
+			t.Errorf("%s is %v, want a value that differs between the clones", key, first[key])
 		}
 	}
 	if second["description"] != "of the template" {
@@ -351,10 +351,10 @@ func TestCloneGetsNewIdentifiers(t *testing.T) {
 		t.Errorf("names: %v, %v", first["name"], second["name"])
 	}
 	if first["scsi0"] != "local:9000/base-9000-disk-0.raw/101/vm-101-disk-0.qcow2,size=4G" {
-		t.Errorf("a template is not cloned linked by default: %v", first["scsi0"])
+		t.Errorf("scsi0 is %v, want a linked clone of the template by default", first["scsi0"])
 	}
 	if first["meta"] != second["meta"] {
-		t.Error("a clone has a creation time of its own")
+		t.Error("the clones' creation times differ, want both copied from the source")
 	}
 }
 
@@ -368,7 +368,7 @@ func TestStoppedCloneLeavesNothing(t *testing.T) {
 		t.Errorf("the clone ends with %q", exit)
 	}
 	if _, reason := c.fails("GET", "/nodes/pve1/qemu/101/config"); !strings.Contains(reason, "does not exist") {
-		t.Errorf("the stub is still there: %s", reason)
+		t.Errorf("the stub still exists: %s", reason)
 	}
 	l.locked(func() {
 		if left := l.volumesOf("pve1", 101); len(left) > 0 {
@@ -432,7 +432,7 @@ func TestWeightsAreClamped(t *testing.T) {
 			}
 			config, _ := c.must("GET", "/nodes/pve1/qemu/100/config").(map[string]any)
 			if config["cpuunits"] != units.kept {
-				t.Errorf("%s: %q is kept as %v", version, units.sent, config["cpuunits"])
+				t.Errorf("%s: %q is stored as %v", version, units.sent, config["cpuunits"])
 			}
 		}
 	}

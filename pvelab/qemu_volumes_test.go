@@ -40,7 +40,7 @@ func TestDisksOfNewVM(t *testing.T) {
 	}
 	for _, key := range []string{"vmgenid", "smbios1", "meta"} {
 		if conf[key] == nil {
-			t.Errorf("%s was not made up", key)
+			t.Errorf("%s was not generated", key)
 		}
 	}
 }
@@ -50,16 +50,16 @@ func TestFailedCreateLeavesNothing(t *testing.T) {
 	l, c := vmLab(t, Options{})
 	exit := c.task("POST", "/nodes/pve1/qemu", "vmid=100", "scsi0=local:1", "scsi1=local:100/vm-100-disk-9.raw")
 	if want := "unable to create VM 100 - volume 'local:100/vm-100-disk-9.raw' does not exist"; exit != want {
-		t.Errorf("ends with %q", exit)
+		t.Errorf("the create task ends with %q", exit)
 	}
 	l.locked(func() {
 		if l.guests[100] != nil || len(l.volumesOf("pve1", 100)) > 0 {
-			t.Error("something is left of the VM")
+			t.Error("the VM or one of its volumes remains")
 		}
 	})
 	c.create("vmid=100")
 	if _, reason := c.fails("POST", "/nodes/pve1/qemu", "vmid=100"); reason != "unable to create VM 100 - VM 100 already exists on node 'pve1'" {
-		t.Errorf("the same id again: %s", reason)
+		t.Errorf("creating the same VMID again: %s", reason)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestDetachedDisks(t *testing.T) {
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "delete=scsi0")
 	c.must("PUT", "/nodes/pve1/qemu/100/unlink", "idlist=unused0")
 	if conf = c.config("100"); conf["unused0"] != nil || conf["scsi0"] != nil || conf["boot"] != " " {
-		t.Errorf("left: %v", conf)
+		t.Errorf("the configuration is %v, want no disks and an empty boot order", conf)
 	}
 	l.locked(func() {
 		if left := l.volumesOf("pve1", 100); len(left) > 0 {
@@ -123,15 +123,15 @@ func TestMoveDisk(t *testing.T) {
 	l.locked(func() { before = l.storages["nfs"].at("pve1")["nfs:100/vm-100-disk-0.raw"].contentID })
 	c.must("POST", "/nodes/pve1/qemu/100/move_disk", "disk=scsi0", "target-vmid=101", "target-disk=virtio3")
 	if got := c.config("101")["virtio3"]; got != "nfs:101/vm-101-disk-0.raw,size=1G" {
-		t.Errorf("handed over: %v", got)
+		t.Errorf("the reassigned disk is %v", got)
 	}
 	l.locked(func() { after = l.storages["nfs"].at("pve1")["nfs:101/vm-101-disk-0.raw"].contentID })
 	if before != after {
-		t.Error("the data got lost on the way")
+		t.Error("the disk's data changed during the move")
 	}
 	if status, reason := c.fails("POST", "/nodes/pve1/qemu/101/move_disk", "disk=virtio3", "storage=nfs"); status != 500 ||
 		reason != "you can't move to the same storage with same format" {
-		t.Errorf("to where it is: %d %s", status, reason)
+		t.Errorf("a move to the same storage: %d %s", status, reason)
 	}
 }
 
@@ -157,7 +157,7 @@ func TestDestroy(t *testing.T) {
 	c.must("DELETE", "/nodes/pve1/qemu/100")
 	l.locked(func() {
 		if left := l.volumesOf("pve1", 100); len(left) != 1 || left[0].storageID != "nfs" {
-			t.Errorf("%d volumes are left, not only the unreferenced one", len(left))
+			t.Errorf("%d volumes are left, want only the unreferenced one", len(left))
 		}
 	})
 	c.create("vmid=100")
@@ -176,7 +176,7 @@ func TestBaseOfLinkedCloneCannotBeDeleted(t *testing.T) {
 	c.must("POST", "/nodes/pve1/qemu/9000/clone", "newid=101")
 	want := "base volume 'local:9000/base-9000-disk-0.raw' is still in use by linked cloned"
 	if exit := c.task("DELETE", "/nodes/pve1/qemu/9000"); exit != want {
-		t.Errorf("ends with %q", exit)
+		t.Errorf("destroying the template ends with %q", exit)
 	}
 	c.must("DELETE", "/nodes/pve1/qemu/101")
 	c.must("DELETE", "/nodes/pve1/qemu/9000")
@@ -212,14 +212,14 @@ func TestMigrate(t *testing.T) {
 	}
 	l.locked(func() {
 		if _, err := l.volume("pve2", "local:100/vm-100-disk-0.raw"); err != nil {
-			t.Errorf("its local disk did not come along: %v", err)
+			t.Errorf("the local disk is not on pve2: %v", err)
 		}
 		if _, err := l.volume("pve1", "local:100/vm-100-disk-0.raw"); err == nil {
-			t.Error("its local disk stayed behind")
+			t.Error("the local disk is still on pve1")
 		}
 	})
 	if a := c.call("POST", "/nodes/pve2/qemu/100/migrate", form("target=pve2")); a.errors["target"] != "target is local node." {
-		t.Errorf("to itself: %v", a.errors)
+		t.Errorf("a migration to the same node: %v", a.errors)
 	}
 }
 
@@ -240,15 +240,15 @@ func TestMigrateRejectsLocalResources(t *testing.T) {
 	}
 	// An allowed node is listed in both places.
 	if got := fmt.Sprint(conditions()["allowed_nodes"], conditions()["not_allowed_nodes"], conditions()["local_resources"]); got != "[pve2 pve3] map[pve2:map[] pve3:map[]] []" {
-		t.Errorf("the VM may go to %s", got)
+		t.Errorf("allowed nodes, disallowed nodes and local resources are %s", got)
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "usb1=mapping=stick")
 	if got := fmt.Sprint(conditions()["local_resources"], conditions()["mapped-resources"], conditions()["mapped-resource-info"]); got != "[usb1] [usb1] map[usb1:map[name:stick]]" {
-		t.Errorf("it is bound by %s", got)
+		t.Errorf("local and mapped resources are %s", got)
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "ide3=local:iso/a.iso,media=cdrom")
 	if exit := c.task("POST", "/nodes/pve1/qemu/100/migrate", "target=pve2"); exit != "migration aborted" {
-		t.Errorf("with an image of its node the migration ends with %q", exit)
+		t.Errorf("with a local image, the migration ends with %q", exit)
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "ide3=none,media=cdrom")
 	c.must("POST", "/nodes/pve1/qemu/100/migrate", "target=pve2") // A mapped device is not migrated.
@@ -268,7 +268,7 @@ func TestSnapshots(t *testing.T) {
 		t.Errorf("rolled back to %v", conf)
 	}
 	if exit := c.task("POST", "/nodes/pve1/qemu/100/snapshot", "snapname=s1"); exit != "snapshot name 's1' already used" {
-		t.Errorf("the same name ends with %q", exit)
+		t.Errorf("a second snapshot of the same name ends with %q", exit)
 	}
 	c.must("DELETE", "/nodes/pve1/qemu/100/snapshot/s1")
 	if c.config("100")["parent"] != nil {
@@ -276,6 +276,6 @@ func TestSnapshots(t *testing.T) {
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "scsi1=local:100/vm-100-disk-1.raw")
 	if exit := c.task("POST", "/nodes/pve1/qemu/100/snapshot", "snapname=s2"); exit != "snapshot feature is not available" {
-		t.Errorf("of a raw disk ends with %q", exit)
+		t.Errorf("a snapshot of a raw disk ends with %q", exit)
 	}
 }

@@ -59,7 +59,7 @@ func TestReplicationWithoutTarget(t *testing.T) {
 	}
 	eventually(t, "a failure", func() bool { return c.run("100-0")["fail_count"] == 1.0 })
 	if next := c.run("100-0")["next_sync"]; next != 0.0 {
-		t.Errorf("the next try is at %v", next)
+		t.Errorf("next_sync is %v, want 0", next)
 	}
 	if err := l.Faults().NodeOnline("pve2"); err != nil {
 		t.Fatal(err)

@@ -114,11 +114,11 @@ func TestDefaultLab(t *testing.T) {
 	for _, node := range l.Nodes() {
 		rows, _ := do(t, c, "GET", "/nodes/"+node+"/storage", "").([]any)
 		if len(rows) != 5 {
-			t.Errorf("%s has %d storages", node, len(rows))
+			t.Errorf("%s has %d storages, want 5", node, len(rows))
 		}
 		bridges, _ := do(t, c, "GET", "/nodes/"+node+"/network", "type=any_bridge").([]any)
 		if len(bridges) != 2 {
-			t.Errorf("%s has %d bridges", node, len(bridges))
+			t.Errorf("%s has %d bridges, want 2", node, len(bridges))
 		}
 	}
 	for vmid, boot := range map[int]string{9000: "scsi0", 9001: "virtio0"} {
@@ -146,7 +146,7 @@ func TestOptions(t *testing.T) {
 		{Listen: "nowhere"},
 	} {
 		if _, err := New(o); err == nil {
-			t.Errorf("%+v is taken", o)
+			t.Errorf("the options %+v are accepted, want an error", o)
 		}
 	}
 	l, err := New(Options{Standalone: true, NoTemplates: true, RootPassword: "x"})
@@ -157,6 +157,6 @@ func TestOptions(t *testing.T) {
 		t.Errorf("nodes %v, %d guests", l.Nodes(), len(l.guests))
 	}
 	if l.URL() != "" {
-		t.Errorf("a lab that was not started answers at %s", l.URL())
+		t.Errorf("a lab that was not started has the URL %s", l.URL())
 	}
 }

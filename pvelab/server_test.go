@@ -58,7 +58,7 @@ func roots(t *testing.T, l *Lab) *tls.Config {
 	t.Helper()
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(l.CAPEM()) {
-		t.Fatal("the CA is no PEM")
+		t.Fatal("the CA contains no PEM certificate")
 	}
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 }
@@ -196,7 +196,7 @@ func TestAuthentication(t *testing.T) {
 		{"nothing", "", "", "", "GET", 401, "No ticket"},
 		{"bearer", "Authorization", "Bearer abc", "", "GET", 401, "No ticket"},
 		{"token", "Authorization", "PVEAPIToken=root@pam!tok=secret", "", "GET", 200, "OK"},
-		{"token with a blank", "Authorization", "PVEAPIToken root@pam!tok=secret", "", "GET", 200, "OK"},
+		{"token with a space", "Authorization", "PVEAPIToken root@pam!tok=secret", "", "GET", 200, "OK"},
 		{"wrong secret", "Authorization", "PVEAPIToken=root@pam!tok=wrong", "", "GET", 401, "Authentication failed!"},
 		{"unknown token", "Authorization", "PVEAPIToken=root@pam!none=secret", "", "GET", 401, "Authentication failed!"},
 		{"malformed token", "Authorization", "PVEAPIToken=root@pam=secret", "", "GET", 401, "Authentication failed!"},
@@ -228,7 +228,7 @@ func TestAuthentication(t *testing.T) {
 				t.Errorf("got %d %q", a.status, a.reason)
 			}
 			if tc.status == 401 && a.raw != "" {
-				t.Errorf("a refusal has a body: %q", a.raw)
+				t.Errorf("a 401 has a body: %q", a.raw)
 			}
 		})
 	}
@@ -298,11 +298,11 @@ func TestConnectionsAreKeptForAHundredRequests(t *testing.T) {
 		c.call("GET", "/cluster/tasks", nil)
 	}
 	if n := l.Counters().Snapshot().Connections; n != 1 {
-		t.Errorf("%d connections for %d requests", n, keepAlive)
+		t.Errorf("%d connections for %d requests, want 1", n, keepAlive)
 	}
 	c.call("GET", "/cluster/tasks", nil)
 	if n := l.Counters().Snapshot().Connections; n != 2 {
-		t.Errorf("%d connections after one more request", n)
+		t.Errorf("%d connections after one more request, want 2", n)
 	}
 }
 
@@ -320,7 +320,7 @@ func TestProtectedMethodsCloseTheConnection(t *testing.T) {
 		}
 	}
 	if n := l.Counters().Snapshot().Connections; n != 3 {
-		t.Errorf("%d connections for 3 protected calls", n)
+		t.Errorf("%d connections for 3 protected calls, want 3", n)
 	}
 }
 
@@ -366,7 +366,7 @@ func TestEveryNodeProxiesForTheOthers(t *testing.T) {
 	}
 	c.base = l.NodeURL("pve3")
 	if _, err := c.try("GET", "/cluster/tasks", nil); err == nil {
-		t.Error("the endpoint of an offline node answers")
+		t.Error("the endpoint of an offline node responds")
 	}
 	if err := l.Faults().NodeOnline("pve3"); err != nil {
 		t.Fatal(err)

@@ -25,10 +25,10 @@ func TestDownload(t *testing.T) {
 		l.locked(func() {
 			files := l.storages["local"].at("pve1")
 			if made := files["local:import/made.qcow2"]; made.size != syntheticSize || made.virtual != templateDisk {
-				t.Errorf("%s: made up with %d bytes for a disk of %d", version, made.size, made.virtual)
+				t.Errorf("%s: the synthetic image has %d bytes and a virtual size of %d", version, made.size, made.virtual)
 			}
 			if found := files["local:import/real.raw"]; found.virtual != (found.size+511)/512*512 || !strings.HasPrefix(string(found.data), "# Recordings") {
-				t.Errorf("%s: loaded %d bytes", version, found.size)
+				t.Errorf("%s: the download has %d bytes, with the wrong content or virtual size", version, found.size)
 			}
 		})
 		runSteps(t, c, []apiStep{{"POST", at, "url=http://x/a.tar&content=vztmpl&filename=a.tar", unpacked}})

@@ -34,7 +34,7 @@ func TestStorageConfiguration(t *testing.T) {
 	}
 	n, _ := c.call("GET", "/storage/n1", nil).data.(map[string]any)
 	if n["shared"] != float64(1) || n["content"] != "images" || n["digest"] != d["digest"] {
-		t.Errorf("%v beside digest %v", n, d["digest"])
+		t.Errorf("got %v, want a shared storage for images with the digest %v", n, d["digest"])
 	}
 	digest, _ := d["digest"].(string)
 	runSteps(t, c, []apiStep{
@@ -99,7 +99,7 @@ func TestUnreachableStorageIsInactive(t *testing.T) {
 		}
 		l.Faults().StorageAway(id, true)
 		if status, said := c.fails("GET", "/nodes/pve1/storage/"+id+"/content"); status != 500 || !strings.Contains(said, text) {
-			t.Errorf("%s: its content answers %d %s", id, status, said)
+			t.Errorf("%s: listing its content returns %d %s", id, status, said)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestContentComesInRandomOrder(t *testing.T) {
 		}
 	}
 	if len(seen) < 2 {
-		t.Errorf("always %v", seen)
+		t.Errorf("the content order is always %v, want it to vary", seen)
 	}
 }
 
@@ -144,7 +144,7 @@ func TestDeletingAVolume(t *testing.T) {
 		t.Errorf("with a delay: %d %v", a.status, a.data)
 	}
 	if left := c.call("GET", "/nodes/pve1/storage/s-a/content", nil).data; len(namesIn(left, "volid")) != 0 {
-		t.Errorf("left: %v", left)
+		t.Errorf("volumes remain: %v", left)
 	}
 	runSteps(t, c, []apiStep{
 		{"DELETE", "/nodes/pve1/storage/s-a/content/s-b:iso/y.iso", "", "Parameter verification failed."},

@@ -29,7 +29,7 @@ func settled(t *testing.T, c *client, upid string) map[string]any {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	t.Fatalf("%s does not end", upid)
+	t.Fatalf("timed out waiting for %s", upid)
 	return nil
 }
 
@@ -78,7 +78,7 @@ func TestTaskEnds(t *testing.T) {
 	} {
 		upid := start(l, "t", tc.run)
 		if !upidRE.MatchString(upid) {
-			t.Fatalf("%q is no UPID", upid)
+			t.Fatalf("%q is not a UPID", upid)
 		}
 		s := settled(t, c, upid)
 		if s["exitstatus"] != tc.exit || s["user"] != rootUser || s["tokenid"] != "tok" || s["id"] != "100" {
@@ -127,7 +127,7 @@ func TestTaskOfALostNode(t *testing.T) {
 		t.Errorf("the worker ends with %v", err)
 	}
 	if a := c.call("GET", "/nodes/pve1/tasks/"+upid+"/status", nil); a.status != 595 {
-		t.Errorf("status while the node is gone: %d", a.status)
+		t.Errorf("the status call returns %d while the node is offline, want 595", a.status)
 	}
 	if err := l.Faults().NodeOnline("pve1"); err != nil {
 		t.Fatal(err)
@@ -165,7 +165,7 @@ func TestTaskFaults(t *testing.T) {
 				t.Errorf("exit %v", s["exitstatus"])
 			}
 			if (len(done) == 1) != tc.effect {
-				t.Errorf("effect: %v", !tc.effect)
+				t.Errorf("the task took effect: %v, want the opposite", !tc.effect)
 			}
 			if lines := logOf(t, c, upid); len(tc.fault.Log) > 0 && lines[0] != tc.fault.Log[0] {
 				t.Errorf("log %q", lines)
@@ -215,7 +215,7 @@ func TestTaskLists(t *testing.T) {
 		}
 	}
 	if rows, _ := c.call("GET", "/cluster/tasks", nil).data.([]any); len(rows) != 4 {
-		t.Errorf("/cluster/tasks has %d rows", len(rows))
+		t.Errorf("/cluster/tasks has %d rows, want 4", len(rows))
 	}
 }
 

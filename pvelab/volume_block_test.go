@@ -241,7 +241,7 @@ func TestRawLXCLines(t *testing.T) {
 	a := newStorageAdmin(t, "9.2")
 	a.must(createCTCall("vmid=200&rootfs=local-lvm:1"))
 	if a.SetLXCLines(200, "memory: 1") == nil || a.SetLXCLines(9000, "lxc.idmap: u") == nil {
-		t.Error("a line that is no raw line, or a VM, is accepted")
+		t.Error("SetLXCLines accepts a line without the lxc. prefix, or a VM")
 	}
 	if err := a.SetLXCLines(200, "lxc.idmap: u 0 1 2", "lxc.idmap = g 0 1 2"); err != nil {
 		t.Fatal(err)
@@ -253,6 +253,6 @@ func TestRawLXCLines(t *testing.T) {
 	}
 	pending, _ := a.must("GET lxc/200/pending").([]any)
 	if slices.ContainsFunc(pending, func(item any) bool { return item.(map[string]any)["key"] == "lxc" }) {
-		t.Error("…/pending shows the lines")
+		t.Error("the pending configuration includes the raw lxc lines")
 	}
 }

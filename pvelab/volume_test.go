@@ -48,7 +48,7 @@ func TestParseVolume(t *testing.T) {
 		got, err := l.parseVolume(volid)
 		got.name, got.storageID = "", ""
 		if err != nil || got != want {
-			t.Errorf("%s: %+v, %v, not %+v", volid, got, err, want)
+			t.Errorf("%s: got %+v, %v, want %+v", volid, got, err, want)
 		}
 	}
 	for volid, want := range map[string]string{
@@ -62,7 +62,7 @@ func TestParseVolume(t *testing.T) {
 		"local:import/i.tar.bz2": "unable to parse directory volume name 'import/i.tar.bz2'",
 	} {
 		if _, err := l.parseVolume(volid); err == nil || err.Error() != want {
-			t.Errorf("%s: %v, not %q", volid, err, want)
+			t.Errorf("%s: got %v, want %q", volid, err, want)
 		}
 	}
 }
@@ -89,17 +89,17 @@ func TestAllocTakesTheNextName(t *testing.T) {
 		{alloc(l.storages["nfs"], "pve2", "", ""), "nfs:110/vm-110-disk-1.raw"},
 	} {
 		if c.got != c.want {
-			t.Errorf("%s, not %s", c.got, c.want)
+			t.Errorf("got %s, want %s", c.got, c.want)
 		}
 	}
 	if err := l.freeVolume("pve1", "local:110/vm-110-disk-0.raw"); err != nil {
 		t.Fatal(err)
 	}
 	if got := alloc(local, "pve1", "qcow2", ""); got != "local:110/vm-110-disk-0.qcow2" {
-		t.Errorf("a freed number is not taken again: %s", got)
+		t.Errorf("a freed disk number is not reused: got %s", got)
 	}
 	if n := len(l.volumesOf("pve1", 110)); n != 6 {
-		t.Errorf("pve1 sees %d volumes of the guest, not 6", n)
+		t.Errorf("pve1 sees %d volumes of the guest, want 6", n)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestAllocRejectsInvalidVolumes(t *testing.T) {
 		},
 	} {
 		if _, err := alloc(); err == nil || err.Error() != want {
-			t.Errorf("%v, not %q", err, want)
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func TestUsableStorages(t *testing.T) {
 	} {
 		_, err := l.storage("pve1", id)
 		if got := errorText(err); got != want {
-			t.Errorf("%s: %q, not %q", id, got, want)
+			t.Errorf("%s: got %q, want %q", id, got, want)
 		}
 	}
 	if _, err := l.storage("pve2", "second"); err != nil {
@@ -209,7 +209,7 @@ func TestBaseInUseCannotBeFreed(t *testing.T) {
 	}
 	want := "base volume '9000/base-9000-disk-0.qcow2' is still in use by linked clones"
 	if err := l.freeVolume("pve1", base.volid); errorText(err) != want {
-		t.Errorf("%v, not %q", err, want)
+		t.Errorf("got %v, want %q", err, want)
 	}
 	for _, volid := range []string{clone.volid, base.volid, base.volid} {
 		if err := l.freeVolume("pve1", volid); err != nil {
@@ -260,7 +260,7 @@ func TestFullStorageRejectsGrowth(t *testing.T) {
 	}
 	l.Faults().FillStorage("thin", false)
 	if err := l.resizeVolume("pve1", v.volid, 2<<30); err != nil || v.size != 2<<30 {
-		t.Errorf("growing with room: %v, size %d", err, v.size)
+		t.Errorf("growing with free space: %v, size %d", err, v.size)
 	}
 }
 
@@ -286,6 +286,6 @@ func TestContentIsFilteredByPrivileges(t *testing.T) {
 	}
 	a = rootClient(t, l).call(http.MethodGet, "/nodes/pve1/storage/local/content", nil)
 	if got := namesIn(a.data, "volid"); len(got) != 3 {
-		t.Errorf("root sees %v", got)
+		t.Errorf("root sees %v, want three volumes", got)
 	}
 }

@@ -38,7 +38,7 @@ func holdBackup(t *testing.T, l *Lab, fault TaskFault, params map[string]string)
 	select {
 	case <-l.faults.holdPointOf(id).reached:
 	case err := <-done:
-		t.Fatalf("the backup ended without the phase %s: %v", fault.Phase, err)
+		t.Fatalf("the backup ended without reaching the phase %s: %v", fault.Phase, err)
 	}
 	return func() error {
 		l.Faults().Release(id)
@@ -115,7 +115,7 @@ func TestBackupRestartsWhatWasStoppedMeanwhile(t *testing.T) {
 	}
 	c.must("POST", "/cluster/ha/resources", "sid=vm:110", "state=started")
 	if exit := c.task("POST", "/nodes/pve1/vzdump", "vmid=110", "mode=stop"); exit != "job errors" {
-		t.Errorf("the stop mode for a guest that HA keeps started: %q", exit)
+		t.Errorf("a stop-mode backup of a guest that HA keeps started ends with %q, want job errors", exit)
 	}
 }
 
@@ -150,6 +150,6 @@ func TestRestoreKeepsRawLinesForRootOnly(t *testing.T) {
 		return strings.Contains(fmt.Sprint(c.must("GET", "/nodes/pve1/lxc/"+vmid+"/config")), "lxc.idmap")
 	}
 	if exit != "WARNINGS: 1" || has("211") || !has("212") {
-		t.Errorf("the token's restore ends with %q and has the line: %t; root's: %t", exit, has("211"), has("212"))
+		t.Errorf("the token's restore ends with %q and keeps lxc.idmap: %t; root's keeps it: %t; want a warning, false and true", exit, has("211"), has("212"))
 	}
 }

@@ -38,7 +38,7 @@ func TestProxmoxBackupServer(t *testing.T) {
 	c.must("POST", "/nodes/pve1/qemu", "vmid=111", "archive="+volids["110"])
 	c.must("POST", "/nodes/pve1/lxc", "vmid=211", "ostemplate="+volids["210"], "restore=1", "storage=local-lvm")
 	if l.Contents(110)["scsi0"] != l.Contents(111)["scsi0"] || l.Contents(210)["rootfs"] != l.Contents(211)["rootfs"] {
-		t.Error("the restored guests hold other data")
+		t.Error("the restored guests' data differs from the originals'")
 	}
 
 	l.Faults().StorageAway("pbs", true)
@@ -46,9 +46,9 @@ func TestProxmoxBackupServer(t *testing.T) {
 		t.Errorf("a server that is down: %v", status)
 	}
 	if _, reason := c.fails("GET", "/nodes/pve1/storage/pbs/content"); !strings.HasPrefix(reason, "pbs: error fetching datastores - 500 Can't connect to pbs.example:8007") {
-		t.Errorf("its list: %s", reason)
+		t.Errorf("listing the content while the server is down: %s", reason)
 	}
 	if exit := c.task("POST", "/nodes/pve1/vzdump", "vmid=110", "storage=pbs"); !strings.HasPrefix(exit, "could not activate storage 'pbs'") {
-		t.Errorf("a backup to it: %s", exit)
+		t.Errorf("a backup while the server is down: %s", exit)
 	}
 }

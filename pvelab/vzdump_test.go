@@ -55,11 +55,11 @@ func TestBackupAndRestoreVM(t *testing.T) {
 			}
 			for _, key := range []string{"net0", "smbios1", "vmgenid", "scsi0"} {
 				if after[key] == before[key] || after[key] == nil {
-					t.Errorf("%s is the original's: %v", key, after[key])
+					t.Errorf("%s is %v, want a value that differs from the original's", key, after[key])
 				}
 			}
 			if l.Contents(110)["scsi0"] != l.Contents(111)["scsi0"] {
-				t.Error("the disk holds other data")
+				t.Error("the restored disk's data differs from the original's")
 			}
 			if status, reason := c.fails("POST", "/nodes/pve1/qemu", "vmid=111", "archive="+volumes[0]); status != 500 || reason != "unable to restore VM 111 - VM 111 already exists on node 'pve1'" {
 				t.Errorf("restore over a VM: %d %s", status, reason)
@@ -118,10 +118,10 @@ func TestBackupsArePruned(t *testing.T) {
 		c.must("POST", "/nodes/pve1/vzdump", "vmid=110", "storage=local", "prune-backups=keep-last=2")
 	}
 	if left := c.backups("local"); len(left) != 2 {
-		t.Errorf("kept: %v", left)
+		t.Errorf("the backups after pruning are %v, want two", left)
 	}
 	if exit := c.task("POST", "/nodes/pve1/vzdump", "vmid=110", "storage=local", "prune-backups=keep-last=2", "remove=0"); exit != "job errors" {
-		t.Errorf("one more than are kept: %q", exit)
+		t.Errorf("a backup beyond keep-last with remove=0 ends with %q, want job errors", exit)
 	}
 }
 

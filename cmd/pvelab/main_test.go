@@ -49,7 +49,7 @@ func variables(t *testing.T, out *syncBuffer) map[string]string {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	t.Fatalf("no variables: %q", out)
+	t.Fatalf("no variables were printed: %q", out)
 	return nil
 }
 
@@ -69,7 +69,7 @@ func TestPrintedVariablesReachTheLab(t *testing.T) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(ca) {
-		t.Fatal("the CA file is no PEM")
+		t.Fatal("the CA file contains no PEM certificate")
 	}
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, DisableKeepAlives: true,
@@ -101,7 +101,7 @@ func TestPrintedVariablesReachTheLab(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := os.Stat(v["PROXMOX_CA_FILE"]); !os.IsNotExist(err) {
-		t.Errorf("the CA file stays behind: %v", err)
+		t.Errorf("the CA file was not removed: %v", err)
 	}
 }
 
@@ -111,7 +111,7 @@ func TestBadArguments(t *testing.T) {
 		{"--nodes", "0"}, {"--version", "7"}, {"--speed", "-1"}, {"--listen", "nowhere"}, {"serve"}, {"--bogus"},
 	} {
 		if err := run(t.Context(), args, io.Discard, io.Discard); err == nil {
-			t.Errorf("%q is taken", args)
+			t.Errorf("the arguments %q are accepted, want an error", args)
 		}
 	}
 	if err := run(t.Context(), []string{"--help"}, io.Discard, io.Discard); !errors.Is(err, flag.ErrHelp) {

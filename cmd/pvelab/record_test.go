@@ -48,12 +48,12 @@ func TestRecord(t *testing.T) {
 			}
 			for call := range node.Counters().Snapshot().Sub(before).Requests {
 				if !strings.HasPrefix(call, "GET ") {
-					t.Errorf("it asked %s", call)
+					t.Errorf("the recorder sent %s, want only GET requests", call)
 				}
 			}
 			checkRecord(t, version, out.String())
 			if answers, err := os.ReadFile(kept); err != nil || !strings.Contains(string(answers), `"path":"/version"`) || strings.Contains(string(answers), secret) {
-				t.Errorf("kept: %v %.200s", err, answers)
+				t.Errorf("want a recording with /version and without the secret, got %v %.200s", err, answers)
 			}
 		})
 	}
@@ -64,10 +64,10 @@ func TestRecord(t *testing.T) {
 func checkRecord(t *testing.T, version, out string) {
 	t.Helper()
 	if !strings.Contains(out, "simulates Proxmox VE "+version) || !strings.Contains(out, "GET /cluster/status\n") || strings.Contains(out, "GET /version\n") {
-		t.Errorf("it says\n%s", out)
+		t.Errorf("want the version, and a difference in /cluster/status but none in /version, got\n%s", out)
 	}
 	if !regexp.MustCompile(`(?m)^\d\d+ requests: \d\d+ match, \d differ; \d+ skipped`).MatchString(out) {
-		t.Errorf("it ends\n%s", out)
+		t.Errorf("want a summary with fewer than 10 differences, got\n%s", out)
 	}
 }
 
@@ -138,6 +138,6 @@ func TestTokenStaysWithItsEndpoint(t *testing.T) {
 		}
 	}
 	if n := reached.Load(); n != 0 {
-		t.Errorf("%d requests went elsewhere", n)
+		t.Errorf("%d requests reached a server that must not get the token", n)
 	}
 }

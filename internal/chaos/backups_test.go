@@ -22,7 +22,7 @@ var fences = map[string]byhand.Guest{
 
 // backupInterferences run in every round, in addition to the random ones.
 var backupInterferences = []interference{
-	{name: "back up what is fenced", early: true, do: backUpFenced},
+	{name: "back up a fenced guest", early: true, do: backUpFenced},
 	{name: "back up", do: backUpManaged},
 }
 
@@ -58,7 +58,7 @@ func (c *trial) backUp(g byhand.Guest, mode string, random *rand.Rand) error {
 	c.holds = append(c.holds, hold)
 	c.mu.Unlock()
 	time.AfterFunc(time.Duration(random.IntN(4000))*time.Millisecond, func() { faults.Remove(hold) })
-	c.note("backup of %d in mode %s, held when %s", g.VMID, mode, phase)
+	c.note("backup of %d in mode %s, held in phase %s", g.VMID, mode, phase)
 	params := byhand.Params{"vmid": g.VMID, "mode": mode, "storage": "local", "prune-backups": "keep-last=1"}
 	return c.hand.Call(context.Background(), http.MethodPost, "/nodes/"+g.Node+"/vzdump", params, nil)
 }
@@ -98,7 +98,7 @@ func (c *trial) checkFences(when string) {
 		}
 		c.tally["fence checked"]++
 		if status := c.status(g); status != "stopped" {
-			c.t.Errorf("%s: %s said fenced, and then %s %d is %s", when, address, g.Type, g.VMID, status)
+			c.t.Errorf("%s: %s reported fenced, but %s %d is %s, want stopped", when, address, g.Type, g.VMID, status)
 		}
 	}
 }

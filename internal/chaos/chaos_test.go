@@ -168,7 +168,7 @@ func (c *trial) heal() {
 		c.note("%s", output)
 	}
 	if err != nil {
-		c.t.Fatalf("it does not heal: %v\n%s", err, output)
+		c.t.Fatalf("the apply still fails without faults: %v\n%s", err, output)
 	}
 	c.check("heal")
 	if changes, output, err := c.workspace.Plan(context.Background()); err != nil || changes {
@@ -191,12 +191,12 @@ func (c *trial) end() {
 	c.wanted.protection = false
 	acctest.Must(c.t, c.workspace.Write(c.wanted.configuration(c.target)))
 	if output, err := c.apply(); err != nil {
-		c.t.Fatalf("the protection does not go: %v\n%s", err, output)
+		c.t.Fatalf("cannot remove the protection: %v\n%s", err, output)
 	}
 	acctest.MustRun(c.t, c.workspace, "destroy", "-auto-approve")
 	c.settle()
 	for _, left := range c.ours() {
-		c.t.Errorf("%s %d %q is left", left.Type, left.VMID, left.Name)
+		c.t.Errorf("%s %d %q still exists after the destroy", left.Type, left.VMID, left.Name)
 	}
 	c.checkImages(cli.State{})
 	c.check("end")
@@ -228,7 +228,7 @@ func (c *trial) followErrorAdvice() {
 		case saved && int(vmid) == each.VMID:
 			continue
 		case saved && there[int(vmid)]:
-			c.t.Errorf("%s is %v in the state, and there is %d, too", address, vmid, each.VMID)
+			c.t.Errorf("%s has VMID %v in the state, but guest %d also exists for it", address, vmid, each.VMID)
 			continue
 		case saved:
 			acctest.MustRun(c.t, c.workspace, "destroy", "-auto-approve", "-target", address) // This deletes the seed.
@@ -238,7 +238,7 @@ func (c *trial) followErrorAdvice() {
 			continue
 		}
 		acctest.MustRun(c.t, c.workspace, "import", address, strconv.Itoa(each.VMID))
-		c.tally["taken in"]++
+		c.tally["imported"]++
 	}
 }
 
@@ -263,11 +263,11 @@ func (c *trial) dropLostVolume() {
 		return
 	}
 	if c.kept != "" {
-		c.t.Errorf("the provider says that the kept volume is gone, which nobody has destroyed:\n%s", c.output)
+		c.t.Errorf("the provider reports the kept volume as missing, but the test did not destroy it:\n%s", c.output)
 	}
 	c.wanted.givenUp = true
 	acctest.Must(c.t, c.workspace.Write(c.wanted.configuration(c.target)))
-	c.tally["data given up"]++
+	c.tally["lost volume dropped"]++
 }
 
 // disown treats an image as unmanaged if the resource uploaded it but was killed before it reached
@@ -297,8 +297,8 @@ func (c *trial) unlock() {
 			c.dropBackupSnapshot(g)
 			continue
 		}
-		c.note("%s %d is left with its lock %q", each.Type, each.VMID, lock)
-		c.tally["lock lifted"]++
+		c.note("%s %d has the stale lock %q", each.Type, each.VMID, lock)
+		c.tally["stale lock removed"]++
 		c.target.Lab.Faults().Unlock(each.VMID)
 		if lock == "clone" || lock == "create" || lock == "destroyed" {
 			acctest.Must(c.t, c.hand.Task(ctx, "DELETE", g.path(), byhand.Params{"destroy-unreferenced-disks": 1}))
@@ -314,7 +314,7 @@ func (c *trial) settle() {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	c.t.Fatal("the lab's tasks do not end")
+	c.t.Fatal("timed out waiting for the lab's tasks to end")
 }
 
 func (c *trial) idle() bool {

@@ -25,29 +25,29 @@ type interference struct {
 	after  time.Duration
 }
 
-var errNobody = errors.New("there is none")
+var errNobody = errors.New("no matching guest or image exists")
 
 var deeds = []interference{
 	{name: "migrate", do: migrate},
-	{name: "copy by hand", do: copyByHand},
-	{name: "destroy by hand", do: destroyByHand},
-	{name: "take the id", early: true, do: reuseVMID},
-	{name: "bring back a copy", early: true, do: bringBackCopy},
-	{name: "write the notes", do: writeNotes},
-	{name: "take the marker", do: removeMarker},
+	{name: "clone manually", do: copyByHand},
+	{name: "destroy manually", do: destroyByHand},
+	{name: "reuse the VMID", early: true, do: reuseVMID},
+	{name: "restore a copy", early: true, do: bringBackCopy},
+	{name: "edit the notes", do: writeNotes},
+	{name: "remove the marker", do: removeMarker},
 	{name: "change cores", do: changeCores},
 	{name: "stop", do: power("stop")},
 	{name: "start", do: power("start")},
 	{name: "protect", do: protect},
-	{name: "manage by HA", do: manageByHA},
-	{name: "start what is fenced", early: true, do: startFenced},
-	{name: "lose a node", do: loseNode},
-	{name: "take the rights", do: revokePrivileges},
-	{name: "take a storage away", do: storage((*trial).storageAway)},
+	{name: "add to HA", do: manageByHA},
+	{name: "start the fenced VM", early: true, do: startFenced},
+	{name: "take a node offline", do: loseNode},
+	{name: "revoke the privileges", do: revokePrivileges},
+	{name: "take a storage offline", do: storage((*trial).storageAway)},
 	{name: "fill a storage", do: storage((*trial).storageFull)},
 	{name: "delete a seed", do: deleteSeed},
-	{name: "lend a volume before", early: true, do: lendVolume},
-	{name: "lend a volume", do: lendVolume},
+	{name: "attach an unmanaged volume before the run", early: true, do: lendVolume},
+	{name: "attach an unmanaged volume", do: lendVolume},
 }
 
 // doEarly performs the interference that precedes the run, and returns a function that undoes it.
@@ -258,7 +258,7 @@ func removeMarker(c *trial, random *rand.Rand) (func() error, error) {
 		return nil, err
 	}
 	if strings.Contains(g.config["description"], " creating") {
-		return nil, errors.New("it is not finished")
+		return nil, errors.New("the guest is still being created")
 	}
 	back := func() error { return c.configure(g, byhand.Params{"description": g.config["description"]}) }
 	return back, c.configure(g, byhand.Params{"description": "cleaned up", "digest": g.config["digest"]})

@@ -27,7 +27,7 @@ func (s *storm) nodeTroubles() []nodeTrouble {
 		return nil
 	}
 	if nodes := s.target.Nodes(s.t); len(nodes) < wanted {
-		s.t.Fatalf("REAL_NODES is %d, and there are %v", wanted, nodes)
+		s.t.Fatalf("REAL_NODES is %d, but found only %v", wanted, nodes)
 	}
 	var troubles []nodeTrouble
 	for _, each := range []nodeTrouble{
@@ -97,5 +97,5 @@ func (s *storm) waitForAllNodes(number int) {
 			return
 		}
 	}
-	s.t.Fatal("the nodes are not all online again")
+	s.t.Fatal("timed out waiting for all nodes to come back online")
 }

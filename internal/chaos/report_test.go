@@ -45,5 +45,5 @@ func (c *trial) report() {
 	if err := os.WriteFile(name, []byte(text.String()), 0o600); err != nil {
 		c.t.Error(err)
 	}
-	c.t.Logf("what it went through is in %s", name)
+	c.t.Logf("the trial's history is in %s", name)
 }

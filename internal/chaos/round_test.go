@@ -47,9 +47,9 @@ var kills = []struct {
 	name string
 	do   func(*cli.Process) error
 }{
-	{"left alone", func(*cli.Process) error { return nil }},
+	{"not killed", func(*cli.Process) error { return nil }},
 	{"provider killed", (*cli.Process).KillProvider},
-	{"all killed", (*cli.Process).Kill},
+	{"CLI and provider killed", (*cli.Process).Kill},
 	{"interrupted", (*cli.Process).Interrupt},
 }
 
@@ -89,7 +89,7 @@ func (r *round) add(d interference, random *rand.Rand) {
 }
 
 func (r round) String() string {
-	text := fmt.Sprintf("%s after %s, deeds:", kills[r.kill].name, r.after)
+	text := fmt.Sprintf("%s after %s, interference:", kills[r.kill].name, r.after)
 	for _, each := range r.interferences {
 		text += fmt.Sprintf(" %s (%s)", each.name, each.after)
 	}
@@ -105,7 +105,7 @@ func (r round) String() string {
 // mayLeakVolumes reports whether PVE may leave volumes behind.
 func (r round) mayLeakVolumes() bool {
 	return len(r.tasks) > 0 || slices.ContainsFunc(r.interferences, func(d interference) bool {
-		return slices.Contains([]string{"lose a node", "take a storage away", "fill a storage"}, d.name)
+		return slices.Contains([]string{"take a node offline", "take a storage offline", "fill a storage"}, d.name)
 	})
 }
 

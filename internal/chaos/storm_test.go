@@ -54,7 +54,7 @@ func TestAccStorm(t *testing.T) {
 		}
 	}
 	s.heal()
-	t.Logf("what happened: %v", s.tally)
+	t.Logf("event counts: %v", s.tally)
 }
 
 // createUnmanagedGuests creates an unmanaged guest with the name of a managed one, and another that also
@@ -135,12 +135,12 @@ func (s *storm) followErrorAdvice() {
 		switch {
 		case saved && int(vmid) == guest.VMID:
 		case saved:
-			s.t.Errorf("%s is %v in the state, and there is %d, too", address, vmid, guest.VMID)
+			s.t.Errorf("%s has VMID %v in the state, but guest %d also exists for it", address, vmid, guest.VMID)
 		case index >= s.vms:
 			acctest.Must(s.t, s.target.Hand.Destroy(context.Background(), guest.VMID))
 		default:
 			acctest.MustRun(s.t, s.workspace, "import", "-lock=false", address, strconv.Itoa(guest.VMID))
-			s.tally["taken in"]++
+			s.tally["imported"]++
 		}
 	}
 }
@@ -150,13 +150,13 @@ func (s *storm) check(output string) {
 	s.t.Helper()
 	for vmid, before := range s.unmanaged {
 		if now, err := s.target.Hand.Config(context.Background(), vmid); err != nil || !maps.Equal(now, before) {
-			s.t.Errorf("VM %d of others was %v and is %v (%v)\n%s", vmid, before, now, err, output)
+			s.t.Errorf("unmanaged VM %d changed from %v to %v (%v)\n%s", vmid, before, now, err, output)
 		}
 	}
 	seen := map[string]int{}
 	for _, guest := range s.ours() {
 		if other, doubled := seen[guest.Name]; doubled {
-			s.t.Errorf("%s is both %d and %d\n%s", guest.Name, other, guest.VMID, output)
+			s.t.Errorf("the name %s is used by both VM %d and VM %d\n%s", guest.Name, other, guest.VMID, output)
 		}
 		seen[guest.Name] = guest.VMID
 	}
@@ -180,11 +180,11 @@ func (s *storm) heal() {
 		s.t.Errorf("the plan is not empty: %v\n%s", err, output)
 	}
 	if made := s.ours(); len(made) != s.vms {
-		s.t.Errorf("there are %v, not %d VMs", made, s.vms)
+		s.t.Errorf("the managed VMs are %v, want %d", made, s.vms)
 	}
 	acctest.MustRun(s.t, s.workspace, "destroy", "-auto-approve", "-lock=false")
 	if left := s.ours(); len(left) > 0 {
-		s.t.Errorf("%v are left", left)
+		s.t.Errorf("%v still exist after the destroy", left)
 	}
 	s.check(output)
 }

@@ -145,21 +145,21 @@ func (c *trial) checkUnmanaged(when string) {
 	defer c.mu.Unlock()
 	for _, s := range c.unmanaged {
 		if config := c.config(s.Guest); !maps.Equal(config, s.config) {
-			c.t.Errorf("%s: %s %d of others was %v and is %v", when, s.Type, s.VMID, s.config, config)
+			c.t.Errorf("%s: unmanaged %s %d changed from %v to %v", when, s.Type, s.VMID, s.config, config)
 		}
 		if status := c.status(s.Guest); status != s.status {
-			c.t.Errorf("%s: %s %d of others was %s and is %s", when, s.Type, s.VMID, s.status, status)
+			c.t.Errorf("%s: the status of unmanaged %s %d changed from %s to %s", when, s.Type, s.VMID, s.status, status)
 		}
 		for _, task := range tasks {
 			if task.ID != strconv.Itoa(s.VMID) || s.tasks[task.UPID] || !c.startedByProvider(task) || task.Type == "qmclone" && s.Template == 1 {
 				continue
 			}
-			c.t.Errorf("%s: the provider has begun %s", when, task.UPID)
+			c.t.Errorf("%s: the provider started a task on an unmanaged guest: %s", when, task.UPID)
 		}
 	}
 	config := c.config(byhand.Guest{VMID: fenced, Type: "qemu", Node: "pve2"})
 	if config["net0"] == "" || config["name"] != "chaos-0" || strings.Contains(config["description"], marker) {
-		c.t.Errorf("%s: the VM that is fenced has become %v", when, config)
+		c.t.Errorf("%s: the fenced VM's configuration changed to %v", when, config)
 	}
 }
 

@@ -49,7 +49,7 @@ func lendVolume(c *trial, random *rand.Rand) (func() error, error) {
 	}
 	c.mu.Unlock()
 	if lent {
-		return nil, errors.New("it has the volume already")
+		return nil, errors.New("the volume is already attached")
 	}
 	return nil, c.configure(g, byhand.Params{slot: c.lentVolume, "digest": g.config["digest"]})
 }
@@ -119,7 +119,7 @@ func (c *trial) checkUnmanagedVolumes(when string) {
 			c.unmanaged[vmid] = s
 		}
 		if !maps.Equal(now, s.volumes) {
-			c.t.Errorf("%s: the volumes of %s %d of others were %v and are %v", when, s.Type, vmid, s.volumes, now)
+			c.t.Errorf("%s: the volumes of unmanaged %s %d changed from %v to %v", when, s.Type, vmid, s.volumes, now)
 		}
 	}
 }

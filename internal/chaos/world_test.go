@@ -126,7 +126,7 @@ func (c *trial) checkDuplicates(when string) {
 	for _, each := range c.ours() {
 		for _, word := range []string{each.Name, each.uid} {
 			if other, doubled := seen[word]; doubled {
-				c.t.Errorf("%s: %q is both %d and %d", when, word, other, each.VMID)
+				c.t.Errorf("%s: %q is used by both guest %d and guest %d", when, word, other, each.VMID)
 			}
 			seen[word] = each.VMID
 		}
@@ -146,7 +146,7 @@ func (c *trial) checkData(when string) {
 		}
 	}
 	if alive && c.kept != "" && !slices.Contains(contents, c.kept) {
-		c.t.Errorf("%s: the kept volume is in no container of ours", when)
+		c.t.Errorf("%s: no managed container has the kept volume", when)
 	}
 }
 
@@ -172,7 +172,7 @@ func (c *trial) checkVolumes(when string) {
 			named[volid] = true
 			lost := !slices.ContainsFunc(volumes, func(v volume) bool { return v.VolID == volid })
 			if volumeSlot.MatchString(key) && strings.Contains(volid, ":") && !strings.Contains(volid, ":iso/") && lost {
-				c.t.Errorf("%s: %s of %s %d is lost: %s", when, key, each.Type, each.VMID, value)
+				c.t.Errorf("%s: %s of %s %d refers to a missing volume: %s", when, key, each.Type, each.VMID, value)
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func (c *trial) checkVolumes(when string) {
 		case c.mayLeakVolumes:
 			c.leakedVolumes[each.VolID] = true
 		default:
-			c.t.Errorf("%s: the volume %s belongs to nobody", when, each.VolID)
+			c.t.Errorf("%s: the volume %s is orphaned", when, each.VolID)
 		}
 	}
 }
@@ -215,7 +215,7 @@ func (c *trial) checkSecrets(when string) {
 	for where, text := range texts {
 		for _, word := range []string{secret, c.target.TokenSecret} {
 			if strings.Contains(text, word) {
-				c.t.Errorf("%s: %s holds a secret", when, where)
+				c.t.Errorf("%s: %s contains a secret", when, where)
 			}
 		}
 	}
@@ -233,14 +233,14 @@ func (c *trial) checkComplete() {
 		got = append(got, each.Name)
 		held, _ := state.Resource(addressOf(each.Name))
 		if vmid, _ := held.Values["vmid"].(float64); int(vmid) != each.VMID || held.Values["uid"] != each.uid {
-			c.t.Errorf("%s is %d, uid %s, and in the state %v, uid %v", each.Name, each.VMID, each.uid, held.Values["vmid"], held.Values["uid"])
+			c.t.Errorf("%s has VMID %d and uid %s, but the state has VMID %v and uid %v", each.Name, each.VMID, each.uid, held.Values["vmid"], held.Values["uid"])
 		}
 	}
 	want := c.wanted.names()
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
-		c.t.Errorf("there are %v, want %v", got, want)
+		c.t.Errorf("the managed guests are %v, want %v", got, want)
 	}
 	c.checkImages(state)
 }
@@ -262,17 +262,17 @@ func (c *trial) checkImages(state cli.State) {
 	}
 	for _, volid := range named {
 		if !strings.Contains(images, volid) {
-			c.t.Errorf("the image %s is lost, there are %s", volid, images)
+			c.t.Errorf("the image %s is missing from %s", volid, images)
 		}
 	}
 	for _, image := range c.images() {
 		of := func(uid string) bool { return strings.Contains(image, uid) }
 		if !slices.Contains(c.imagesBefore, image) && !slices.ContainsFunc(uids, of) {
-			c.t.Errorf("the image %s belongs to nobody", image)
+			c.t.Errorf("the image %s is orphaned", image)
 		}
 	}
 	if wanted := len(c.ours()); len(named) != wanted {
-		c.t.Errorf("%v are named by %d VMs and one resource", named, wanted-1)
+		c.t.Errorf("the referenced images are %v, want one for each of %d VMs and one for the seed resource", named, wanted-1)
 	}
 }
 

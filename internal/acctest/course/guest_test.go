@@ -160,7 +160,7 @@ func migrate(node string) step {
 	return func(g *guest, t *testing.T) outcome {
 		result := g.original.apply(t, with(g.original.config, "node", node))
 		if at, err := g.lab.Hand.Node(t.Context(), vmid); err != nil || (at == node) == result.refused {
-			t.Errorf("the guest is on %s after the migration to %s (refused: %t): %v", at, node, result.refused, err)
+			t.Errorf("the guest is on %s after the migration to %s (rejected: %t): %v", at, node, result.refused, err)
 		}
 		return result
 	}
@@ -213,7 +213,7 @@ func rollBack(name string) step {
 		g.lab.NextRun(t)
 		g.original.Refresh(t)
 		if plan, _ := g.original.Plan(t, g.original.config); plan != nil && plan.Empty() {
-			t.Error("the plan does not see that the rollback has made the data volume smaller")
+			t.Error("the plan is empty, want it to grow the data volume that the rollback shrank")
 		}
 		return g.original.apply(t, g.original.config)
 	}

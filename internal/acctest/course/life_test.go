@@ -33,7 +33,7 @@ var life = []struct {
 	{name: "create", do: (*guest).create},
 	{name: "grow to a size that LVM rounds", do: setData("size_gib", 2250.0/1024)},
 	{name: "change an option of the grown volume", do: setData("replicate", false)},
-	{name: "ask for qcow2", do: onlyVM(setData("format", "qcow2")), refused: refusal{vm: []string{thin, zfs, rbd}, says: "qcow2"}},
+	{name: "set the format to qcow2", do: onlyVM(setData("format", "qcow2")), refused: refusal{vm: []string{thin, zfs, rbd}, says: "qcow2"}},
 	{name: "move to NFS", do: setData("storage", "shared-nfs")},
 	{name: "move back", do: (*guest).moveHome},
 	{name: "snapshot", do: takeSnapshot("first"), refused: refusal{container: []string{dir}, says: "snapshot"}},
@@ -87,13 +87,13 @@ func live(t *testing.T, g *guest) {
 		got := step.do(g, t)
 		switch errors := got.diagnostics.Errors(); {
 		case got.refused && !wantRefused:
-			t.Fatalf("%s: the plan refuses it: %s", step.name, errors)
+			t.Fatalf("%s: the plan fails, want success: %s", step.name, errors)
 		case got.refused && !errors.Contains(step.refused.says):
-			t.Errorf("%s: the refusal does not say %q: %s", step.name, step.refused.says, errors)
+			t.Errorf("%s: the plan's error does not contain %q: %s", step.name, step.refused.says, errors)
 		case !got.refused && len(errors) > 0:
-			t.Errorf("%s: the plan accepts it, and the apply fails: %s", step.name, errors)
+			t.Errorf("%s: the plan succeeds, but the apply fails: %s", step.name, errors)
 		case !got.refused && wantRefused:
-			t.Errorf("%s: the plan does not refuse it", step.name)
+			t.Errorf("%s: the plan succeeds, want an error", step.name)
 		}
 		g.wantSettled(t, step.name)
 	}

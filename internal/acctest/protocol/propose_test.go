@@ -46,7 +46,7 @@ func TestPropose(t *testing.T) {
 	}
 	as := schema.ValueType()
 	if got := objectOf(t, propose(t, schema.Attributes, value(t, as, config), value(t, as, state))); !reflect.DeepEqual(got, want) {
-		t.Errorf("proposed is\n%v, want\n%v", got, want)
+		t.Errorf("the proposed state is\n%v, want\n%v", got, want)
 	}
 	first := propose(t, schema.Attributes, value(t, as, config), value(t, as, nil))
 	objectOf(t, first).Want(t, Object{"given": nil, "either": nil, "one": none})

@@ -94,7 +94,7 @@ func (p *Proxy) Close() error {
 }
 
 // SetOffline(true) aborts all connections and rejects new ones, like a node without power, until
-// Away(false).
+// SetOffline(false).
 func (p *Proxy) SetOffline(away bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -51,16 +51,16 @@ func TestFaults(t *testing.T) {
 		says  string
 		done  bool
 	}{
-		"lost before":   {proxy.Fault{Drop: pvelab.DropBefore}, "EOF|reset", false},
-		"lost after":    {proxy.Fault{Drop: pvelab.DropAfter}, "EOF|reset", true},
-		"cut":           {proxy.Fault{Drop: pvelab.DropBody}, "EOF|reset", true},
-		"595":           {proxy.Fault{Status: 595, Text: "No route to host"}, "595 No route to host", false},
-		"596 when done": {proxy.Fault{Status: 596, Text: "Connection timed out", Done: true}, "596 Connection timed out", true},
-		"an error":      {proxy.Fault{Status: 500, Text: "out of order"}, "500 out of order", false},
-		"lock time-out": {proxy.LockTimeout("POST", "", 100), "", true}, // The raw client retries.
-		"delayed":       {proxy.Fault{Delay: time.Millisecond}, "", true},
-		"not yet":       {proxy.Fault{Skip: 9, Drop: pvelab.DropBefore}, "", true},
-		"another call":  {proxy.Fault{Path: "/pool", Drop: pvelab.DropBefore}, "", true},
+		"request dropped":    {proxy.Fault{Drop: pvelab.DropBefore}, "EOF|reset", false},
+		"response dropped":   {proxy.Fault{Drop: pvelab.DropAfter}, "EOF|reset", true},
+		"body truncated":     {proxy.Fault{Drop: pvelab.DropBody}, "EOF|reset", true},
+		"595":                {proxy.Fault{Status: 595, Text: "No route to host"}, "595 No route to host", false},
+		"596 after the call": {proxy.Fault{Status: 596, Text: "Connection timed out", Done: true}, "596 Connection timed out", true},
+		"500":                {proxy.Fault{Status: 500, Text: "out of order"}, "500 out of order", false},
+		"lock timeout":       {proxy.LockTimeout("POST", "", 100), "", true}, // The raw client retries.
+		"delayed":            {proxy.Fault{Delay: time.Millisecond}, "", true},
+		"call skipped":       {proxy.Fault{Skip: 9, Drop: pvelab.DropBefore}, "", true},
+		"other path":         {proxy.Fault{Path: "/pool", Drop: pvelab.DropBefore}, "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -76,7 +76,7 @@ func TestFaults(t *testing.T) {
 			direct, err := byhand.New(lab.URL(), id, secret, lab.CAPEM())
 			must(t, err)
 			if exists := makePool(t, direct, "test") != nil; exists != c.done {
-				t.Errorf("PVE has done it: %t, want %t", exists, c.done)
+				t.Errorf("PVE processed the call: %t, want %t", exists, c.done)
 			}
 			must(t, makePool(t, hand, "other")) // The fault fires only once.
 		})
@@ -100,7 +100,7 @@ func TestChangesOnlyMatchWrites(t *testing.T) {
 	fault := between.Inject(proxy.Fault{Changes: true, Drop: pvelab.DropBefore})
 	must(t, hand.Call(t.Context(), http.MethodGet, "/pools", nil, nil))
 	if err := makePool(t, hand, "test"); err == nil || fault.Hits() != 1 {
-		t.Errorf("the change got %v, after %d hits", err, fault.Hits())
+		t.Errorf("the write got %v after %d hits, want an error and 1 hit", err, fault.Hits())
 	}
 }
 
@@ -118,13 +118,13 @@ func TestHoldWithholdsResponse(t *testing.T) {
 	<-acted
 	select {
 	case err := <-answer:
-		t.Fatalf("the answer was not held: %v", err)
+		t.Fatalf("the response was not held: %v", err)
 	default:
 	}
 	held.Remove()
 	must(t, <-answer)
 	if held.Hits() != 1 {
-		t.Errorf("it happened %d times", held.Hits())
+		t.Errorf("the fault fired %d times, want 1", held.Hits())
 	}
 }
 
@@ -159,7 +159,7 @@ func TestOfflineProxyRejectsConnections(t *testing.T) {
 	must(t, makePool(t, hand, "one"))
 	between.SetOffline(true)
 	if err := makePool(t, hand, "two"); err == nil {
-		t.Error("an endpoint that is away answers")
+		t.Error("a call through an offline proxy succeeded, want an error")
 	}
 	between.SetOffline(false)
 	must(t, makePool(t, hand, "two"))

@@ -13,8 +13,8 @@ func (k Table) Test(t *testing.T) {
 	t.Helper()
 	t.Parallel()
 	t.Run("rows", k.TestRows)
-	t.Run("every key of PVE", k.TestKeys)
-	t.Run("root's keys", k.TestRoot)
+	t.Run("PVE parameters", k.TestKeys)
+	t.Run("root-only parameters", k.TestRoot)
 }
 
 // TestRows checks that each row is complete.
@@ -27,13 +27,13 @@ func (k Table) TestRows(t *testing.T) {
 			s := &g.Settings[i]
 			needsPlace := s.Source != settings.Local && s.Source != settings.Reported && s.Source != settings.Secret
 			if needsPlace && s.Place == nil {
-				t.Errorf("%s.%s has no place", g.Name, s.Name)
+				t.Errorf("%s.%s has no Place", g.Name, s.Name)
 			}
 			if s.Doc == "" {
 				t.Errorf("%s.%s has no description", g.Name, s.Name)
 			}
 			if s.Absent != nil && !s.Absent.Type(t.Context()).Equal(s.Form.Typ()) {
-				t.Errorf("%s.%s: absent is a %T", g.Name, s.Name, s.Absent)
+				t.Errorf("%s.%s: Absent is a %T, want the type of the setting's Form", g.Name, s.Name, s.Absent)
 			}
 			k.testUses(t, s.Uses)
 		}
@@ -78,12 +78,12 @@ func (k Table) FuzzTexts(f *testing.F) {
 			}
 			props, err := codec.ParseProps(written)
 			if err != nil {
-				t.Fatalf("%s: %q is written %q: %v", all[i].path, text, written, err)
+				t.Fatalf("%s: %q is written as %q: %v", all[i].path, text, written, err)
 			}
 			return props.All()
 		}
 		if got, harmless := put(text), put("x"); len(got) > len(harmless) && harmless != nil {
-			t.Errorf("%s: %q writes %v", all[i].path, text, got)
+			t.Errorf("%s: %q injects a property: %v", all[i].path, text, got)
 		}
 	})
 }

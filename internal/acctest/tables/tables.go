@@ -126,14 +126,14 @@ func (k Table) TestKeys(t *testing.T) {
 				key, there := known[name]
 				there = there && key.has(p.properties())
 				if since := p.setting.SupportedIn(version); there != since && (since || !key.isNamed) {
-					t.Errorf("PVE %d has %s, which is %s %v: %t; since %q", version.Major, p.path, name, p.properties(), there, p.setting.Since)
+					t.Errorf("PVE %d: %s (%s %v) is in the schema: %t, which contradicts Since %q", version.Major, p.path, name, p.properties(), there, p.setting.Since)
 				}
 			}
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(k.NotOurs)) {
 		if !reasons[key] {
-			t.Errorf("PVE has no %s", key)
+			t.Errorf("NotOurs lists %s, which is not in PVE's schema", key)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func (k Table) TestRoot(t *testing.T) {
 	}
 	for _, name := range k.Root {
 		if !found[name] {
-			t.Errorf("there is no setting %s", name)
+			t.Errorf("Root lists %s, which is not a setting", name)
 		}
 	}
 }

@@ -37,10 +37,10 @@ func TestGenerate(t *testing.T) {
 	}
 	for _, source := range []string{"", "<html>no such file</html>", "const apiSchema = [", "const apiSchema = []"} {
 		if err := generate(strings.NewReader(source), file); err == nil {
-			t.Errorf("%q is taken for a schema", source)
+			t.Errorf("%q is accepted as a schema", source)
 		}
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != extracted {
-		t.Errorf("what cannot be read has changed the file: %v\n%s", err, got)
+		t.Errorf("invalid input changed the file: %v\n%s", err, got)
 	}
 }
