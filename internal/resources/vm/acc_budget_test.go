@@ -90,7 +90,7 @@ func list(texts []string) string { return `["` + strings.Join(texts, `", "`) + `
 // TestAccVM_refreshBudget refreshes 100 VMs on three nodes. It allows one call per VM, one cluster
 // list, one list per node, and one login.
 func TestAccVM_refreshBudget(t *testing.T) {
-	acctest.Long(t, "makes a hundred VMs")
+	acctest.Long(t, "creates a hundred VMs")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)
@@ -119,7 +119,7 @@ func TestAccVM_refreshBudget(t *testing.T) {
 // TestAccVM_twentyGetConsecutiveVMIDs creates twenty VMs in one apply. Their VMIDs do not collide, and ascend with no
 // gap except for an unmanaged VM.
 func TestAccVM_twentyGetConsecutiveVMIDs(t *testing.T) {
-	acctest.Long(t, "makes twenty VMs")
+	acctest.Long(t, "creates twenty VMs")
 	target := acctest.New(t)
 	ctx := context.Background()
 	stranger := target.First + 7
@@ -148,12 +148,12 @@ output "ids" { value = proxmox_vm.many[*].vmid }
 	for _, id := range ids {
 		number, _ := id.(float64)
 		if seen[number] || int(number) == stranger || int(number) < target.First || int(number) > target.Last {
-			t.Errorf("id %v was given twice, is a stranger's or out of range: %v", id, ids)
+			t.Errorf("VMID %v was allocated twice, belongs to the unmanaged VM, or is out of range: %v", id, ids)
 		}
 		seen[number] = true
 	}
 	if len(seen) != number {
-		t.Errorf("%d VMs, not %d", len(seen), number)
+		t.Errorf("got %d distinct VMIDs, want %d", len(seen), number)
 	}
 	guests, err := target.Hand.LiveVMs(ctx)
 	acctest.Must(t, err)
@@ -164,7 +164,7 @@ output "ids" { value = proxmox_vm.many[*].vmid }
 		}
 	}
 	if made != number {
-		t.Errorf("PVE has %d of these VMs, not %d", made, number)
+		t.Errorf("PVE has %d of these VMs, want %d", made, number)
 	}
 
 	if changes, output, err := workspace.Plan(ctx); err != nil || changes {

@@ -77,7 +77,7 @@ func (a *twentyVMApply) succeeds(t *testing.T) {
 		}
 	}
 	if made != a.number {
-		t.Errorf("PVE has %d VMs, not %d", made, a.number)
+		t.Errorf("PVE has %d VMs, want %d", made, a.number)
 	}
 	if changes, output, err := a.workspace.Plan(ctx); err != nil || changes {
 		t.Errorf("the plan is not empty: %v\n%s", err, output)
@@ -86,7 +86,7 @@ func (a *twentyVMApply) succeeds(t *testing.T) {
 
 // TestAccVM_ticketExpires invalidates all tickets in the middle of an apply.
 func TestAccVM_ticketExpires(t *testing.T) {
-	acctest.Long(t, "makes twenty VMs")
+	acctest.Long(t, "creates twenty VMs")
 	target := acctest.OnlyLab(t, "tickets have to expire")
 	file := filepath.Join(t.TempDir(), "password")
 	acctest.Must(t, os.WriteFile(file, []byte(target.Lab.RootPassword()+"\n"), 0o600))
@@ -98,13 +98,13 @@ func TestAccVM_ticketExpires(t *testing.T) {
 	a.succeeds(t)
 	// One process applies, and another plans afterwards.
 	if again := signedIn() - before; again != 2 {
-		t.Errorf("signed in %d times for one expiry and one more plan", again)
+		t.Errorf("logged in %d times, want 2: once after the expiry and once for the next plan", again)
 	}
 }
 
 // TestAccVM_tokenRotated rotates the token's secret during an apply, and then revokes the token.
 func TestAccVM_tokenRotated(t *testing.T) {
-	acctest.Long(t, "makes twenty VMs")
+	acctest.Long(t, "creates twenty VMs")
 	target := acctest.New(t)
 	ctx := context.Background()
 	const path = "/access/users/root@pam/token/rotated"
@@ -135,7 +135,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 	b.held.Remove()
 	output, err := b.process.Wait()
 	if err == nil {
-		t.Errorf("a revoked token went on:\n%s", output)
+		t.Errorf("the apply succeeded with a revoked token, want an error:\n%s", output)
 	}
 	said(t, output, "the API token is not accepted", "deleted or has expired")
 	issue()
@@ -144,7 +144,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 
 // TestAccVM_endpointFails makes the API endpoint unreachable during an apply on another node.
 func TestAccVM_endpointFails(t *testing.T) {
-	acctest.Long(t, "makes twenty VMs")
+	acctest.Long(t, "creates twenty VMs")
 	target := acctest.New(t)
 	a := startTwenty(t, target, fmt.Sprintf("endpoint = %q\nfallback_endpoints = [%q]\ntoken_id = %q\ntoken_secret = %q",
 		target.Endpoint, target.Direct, target.TokenID, target.TokenSecret))

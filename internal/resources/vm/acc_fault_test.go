@@ -21,16 +21,16 @@ const (
 
 // survived lists faults that a user never notices: one apply creates one VM.
 var survived = map[string]proxy.Fault{
-	"answer to the clone lost before PVE took it":        {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropBefore},
-	"answer to the clone lost after PVE took it":         {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropAfter},
-	"answer to the clone cut in its body":                {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropBody},
-	"596 while polling":                                  {Path: taskStatusPath, Status: 596, Text: "Connection timed out", Times: 3},
-	"500 while polling":                                  {Path: taskStatusPath, Status: 500, Text: "unable to open file", Times: 2},
-	"EOF while polling":                                  {Path: taskStatusPath, Drop: pvelab.DropBefore, Times: 3},
-	"lock time-out of the clone's call":                  proxy.LockTimeout(http.MethodPost, clonePath, 9000),
-	"lock time-out of the configuration":                 proxy.LockTimeout(http.MethodPut, configPath, 20000),
-	"answer to the configuration lost after PVE took it": {Method: http.MethodPut, Path: configPath, Drop: pvelab.DropAfter},
-	"answer to the start lost after PVE took it":         {Method: http.MethodPost, Path: "/nodes/[^/]+/qemu/[0-9]+/status/start", Drop: pvelab.DropAfter},
+	"clone request lost":                {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropBefore},
+	"clone response lost":               {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropAfter},
+	"clone response truncated":          {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropBody},
+	"596 while polling":                 {Path: taskStatusPath, Status: 596, Text: "Connection timed out", Times: 3},
+	"500 while polling":                 {Path: taskStatusPath, Status: 500, Text: "unable to open file", Times: 2},
+	"EOF while polling":                 {Path: taskStatusPath, Drop: pvelab.DropBefore, Times: 3},
+	"lock timeout of the clone request": proxy.LockTimeout(http.MethodPost, clonePath, 9000),
+	"lock timeout of the config update": proxy.LockTimeout(http.MethodPut, configPath, 20000),
+	"config update response lost":       {Method: http.MethodPut, Path: configPath, Drop: pvelab.DropAfter},
+	"start response lost":               {Method: http.MethodPost, Path: "/nodes/[^/]+/qemu/[0-9]+/status/start", Drop: pvelab.DropAfter},
 }
 
 func TestAccVM_faultsSurvived(t *testing.T) {
@@ -75,7 +75,7 @@ func survives(t *testing.T, target *acctest.Target, power string, hits func() in
 	}
 	one := target.One(t, "acc-fault")
 	if one.VMID != vmidOf(vm) {
-		t.Errorf("the state names VM %d, PVE has %d", vmidOf(vm), one.VMID)
+		t.Errorf("the state has VM %d, but PVE has VM %d", vmidOf(vm), one.VMID)
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -89,7 +89,7 @@ func onlyTemplatesLeft(t *testing.T, target *acctest.Target) {
 	acctest.Must(t, err)
 	for _, guest := range guests {
 		if guest.VMID >= target.First && guest.VMID <= target.Last {
-			t.Errorf("guest %d %q is left", guest.VMID, guest.Name)
+			t.Errorf("guest %d %q still exists", guest.VMID, guest.Name)
 		}
 	}
 }
@@ -172,23 +172,23 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 	acctest.Must(t, faults.Reached(ctx, held))
 	asksAfter := func(what string) {
 		before := target.Lab.Counters().Snapshot()
-		eventually(t, "the provider asks after "+what, func() bool {
+		eventually(t, "the provider polls "+what, func() bool {
 			return target.Lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/tasks/{upid}/status"] > 0
 		})
 	}
 	asksAfter("the task") // By then the response to the clone has arrived.
 	acctest.Must(t, faults.NodeOffline("pve1"))
-	asksAfter("the task that is lost")
+	asksAfter("the task on the offline node")
 	acctest.Must(t, faults.NodeOnline("pve1"))
 	faults.Release(held)
 	if output, err := process.Wait(); err == nil {
-		t.Fatalf("a clone that was lost counts as a success:\n%s", output)
+		t.Fatalf("the apply succeeded although the clone task was lost:\n%s", output)
 	}
 
 	left := acctest.Resource(t, workspace, address)
 	output, err := workspace.Apply(ctx)
 	if err == nil {
-		t.Errorf("a locked stub was taken for ours:\n%s", output)
+		t.Errorf("a locked partial clone was treated as managed, want an error:\n%s", output)
 	}
 	said(t, output, fmt.Sprintf("qm unlock %d", vmidOf(left)))
 
@@ -202,7 +202,7 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 // recreates it, and nothing changes until the node is back.
 func TestAccVM_offlineNodeKeepsState(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "a node has to be away")
+	target := acctest.OnlyLab(t, "a node has to be offline")
 	ctx := context.Background()
 	config := func(tag string) string {
 		return target.Provider() + vmBlock("test", target, "acc-offline",
@@ -214,18 +214,18 @@ func TestAccVM_offlineNodeKeepsState(t *testing.T) {
 	changes, output, err := workspace.Plan(ctx)
 	acctest.Must(t, err)
 	if changes {
-		t.Errorf("a VM on a node that is away is planned anew:\n%s", output)
+		t.Errorf("the plan for a VM on an offline node is not empty:\n%s", output)
 	}
 	said(t, output, "warning", "pve2")
 	acctest.Must(t, workspace.Write(config("two")))
 	if output, err := workspace.Apply(ctx); err == nil {
-		t.Errorf("a VM that could not be seen was changed:\n%s", output)
+		t.Errorf("updating a VM on an offline node succeeded, want an error:\n%s", output)
 	}
 
 	acctest.Must(t, target.Lab.Faults().NodeOnline("pve2"))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if after := acctest.Resource(t, workspace, address); vmidOf(after) != vmidOf(vm) {
-		t.Errorf("VM %d became %d", vmidOf(vm), vmidOf(after))
+		t.Errorf("the VMID changed from %d to %d", vmidOf(vm), vmidOf(after))
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }

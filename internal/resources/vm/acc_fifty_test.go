@@ -11,7 +11,7 @@ import (
 // TestAccVM_fiftyClonesDoNotCollide creates fifty VMs concurrently from one template, without a VMID collision or a
 // visible lock error.
 func TestAccVM_fiftyClonesDoNotCollide(t *testing.T) {
-	acctest.Long(t, "makes fifty VMs")
+	acctest.Long(t, "creates fifty VMs")
 	target := acctest.New(t)
 	number := target.UpTo(50)
 	workspace := target.Workspace(t)
@@ -28,13 +28,13 @@ resource "proxmox_vm" "many" {
 	count := target.Proxy.Count().Since(before)
 	said(t, output, fmt.Sprintf("%d added", number))
 	if strings.Contains(output, "got timeout") || strings.Contains(output, "can't lock") {
-		t.Errorf("a lock was shown:\n%s", output)
+		t.Errorf("the output contains a lock error:\n%s", output)
 	}
 	// On a busy node some tasks die before they start, and are retried.
 	if clones := count.Requests["POST /nodes/{node}/qemu/{vmid}/clone"]; clones != number && target.Lab != nil {
-		t.Errorf("%d clones for %d VMs: ids collided", clones, number)
+		t.Errorf("got %d clone requests for %d VMs: VMIDs collided", clones, number)
 	}
-	t.Logf("%.1f calls a VM besides polls, %d connections", float64(count.ExcludingPolls())/float64(number), count.Connections)
+	t.Logf("%.1f calls per VM excluding polls, %d connections", float64(count.ExcludingPolls())/float64(number), count.Connections)
 	for n := range number {
 		target.One(t, fmt.Sprintf("acc-fifty-%d", n))
 	}

@@ -46,7 +46,7 @@ func has(t *testing.T, what string, object map[string]any, want map[string]strin
 	t.Helper()
 	for key, value := range want {
 		if got := fmt.Sprint(object[key]); got != value {
-			t.Errorf("%s: %s is %s, not %s", what, key, got, value)
+			t.Errorf("%s: %s is %s, want %s", what, key, got, value)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func onZFS(target *acctest.Target, name, body string) string {
 // TestAccVM_ha covers the lifecycle of a VM with HA and replication.
 func TestAccVM_ha(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "it takes ZFS")
+	acctest.NeedLab(t, "it requires ZFS")
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
 		ctx := context.Background()
 		config := func(body string) string { return onZFS(target, "acc-ha", body) }
@@ -72,7 +72,7 @@ func TestAccVM_ha(t *testing.T) {
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "started", "max_restart": "3", "max_relocate": "1", "comment": "the web"})
 		made := jobs(t, target, vmid)
 		if len(made) != 2 {
-			t.Errorf("the jobs are %v", made)
+			t.Errorf("the replication jobs are %v, want 2", made)
 		}
 		has(t, "the job", made["pve2"], map[string]string{"schedule": "*/5", "comment": "a copy"})
 		acctest.EmptyPlan(t, workspace)
@@ -85,7 +85,7 @@ func TestAccVM_ha(t *testing.T) {
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "started", "max_restart": "1", "max_relocate": "2", "comment": "<nil>"})
 		made = jobs(t, target, vmid)
 		if len(made) != 1 {
-			t.Errorf("the jobs are %v", made)
+			t.Errorf("the replication jobs are %v, want 1", made)
 		}
 		has(t, "the job", made["pve2"], map[string]string{"rate": "10", "disable": "1", "comment": "<nil>", "schedule": "<nil>"})
 		acctest.EmptyPlan(t, workspace)
@@ -105,7 +105,7 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 		said(t, apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }")), "The HA manager starts VM")
 		if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
-			t.Errorf("the VM is %s (%v)", status, err)
+			t.Errorf("the VM is %s (%v), want running", status, err)
 		}
 		acctest.EmptyPlan(t, workspace)
 		acctest.Must(t, workspace.Write(config("power = \"stopped\"\nha = { state = \"started\" }")))
@@ -114,22 +114,22 @@ func TestAccVM_ha(t *testing.T) {
 		// Removing them leaves the VM running. What others set up afterwards stays unmanaged.
 		apply(t, workspace, config(""))
 		if left := service(t, target, sid); left != nil || len(jobs(t, target, vmid)) > 0 {
-			t.Errorf("these are left: %v, %v", left, jobs(t, target, vmid))
+			t.Errorf("got HA resource %v and replication jobs %v, want none", left, jobs(t, target, vmid))
 		}
 		if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
-			t.Errorf("the VM is %s (%v)", status, err)
+			t.Errorf("the VM is %s (%v), want running", status, err)
 		}
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "max_restart": 5}, nil))
 		acctest.EmptyPlan(t, workspace)
-		expectCommandFails(t, workspace, destroyArgs, "The HA manager manages it", "not configured here")
+		expectCommandFails(t, workspace, destroyArgs, "The HA manager manages it", "This resource does not configure that")
 
 		// Once configured, existing HA and replication are taken over, and deleted with the VM.
-		said(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "manages VM", "already")
+		said(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "HA already manages VM")
 		has(t, "HA", service(t, target, sid), map[string]string{"max_restart": "5"})
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
 		if left := service(t, target, sid); left != nil || len(jobs(t, target, vmid)) > 0 {
-			t.Errorf("these are left: %v, %v", left, jobs(t, target, vmid))
+			t.Errorf("got HA resource %v and replication jobs %v, want none", left, jobs(t, target, vmid))
 		}
 		checkNoOrphanedVolumes(t, target)
 	})
@@ -139,7 +139,7 @@ func TestAccVM_ha(t *testing.T) {
 // and the job reverses direction.
 func TestAccVM_haMoves(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it takes ZFS")
+	target := acctest.OnlyLab(t, "it requires ZFS")
 	config := onZFS(target, "acc-ha-moves", `
   allowed_nodes = ["pve1", "pve2"]
   ha            = {}
@@ -152,18 +152,18 @@ func TestAccVM_haMoves(t *testing.T) {
 	}
 	acctest.EmptyPlan(t, workspace)
 	if jobs(t, target, vmidOf(vm))["pve1"] == nil {
-		t.Errorf("the job has not turned around: %v", jobs(t, target, vmidOf(vm)))
+		t.Errorf("the replication jobs are %v, want one with the target pve1", jobs(t, target, vmidOf(vm)))
 	}
 	acctest.MustRun(t, workspace, destroyArgs...)
 	if left := jobs(t, target, vmidOf(vm)); len(left) > 0 {
-		t.Errorf("jobs are left: %v", left)
+		t.Errorf("the replication jobs are %v, want none", left)
 	}
 }
 
 // TestAccVM_invalidHAFailsPlan checks that invalid HA and replication settings fail the plan.
 func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "it takes ZFS")
+	acctest.NeedLab(t, "it requires ZFS")
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
 		workspace := target.Workspace(t)
 		tries := map[string]string{
@@ -197,7 +197,7 @@ func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 // TestAccVM_haImported checks that an import takes over HA and replication, with an empty plan.
 func TestAccVM_haImported(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it takes ZFS")
+	target := acctest.OnlyLab(t, "it requires ZFS")
 	config := onZFS(target, "acc-ha-imported", "ha = { max_restart = 2 }\nreplication = { pve3 = { comment = \"x\" } }")
 	workspace, vm := applied(t, target, config)
 	acctest.MustRun(t, workspace, "state", "rm", address)
@@ -205,7 +205,7 @@ func TestAccVM_haImported(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	if left := jobs(t, target, vmidOf(vm)); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmidOf(vm))) != nil {
-		t.Errorf("these are left: %v", left)
+		t.Errorf("the HA resource or a replication job still exists; jobs: %v", left)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestAccVM_haImported(t *testing.T) {
 // and not at all if no VM uses them.
 func TestAccVM_haBudget(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})
+	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
 	config := func(body string) string {
 		blocks := target.Provider()
 		for i := range 4 {
@@ -227,7 +227,7 @@ func TestAccVM_haBudget(t *testing.T) {
 		apply(t, workspace, config(body))
 		count := counted(t, target, workspace, "plan")
 		if count.Requests[status] != want || count.Requests[replications] != want {
-			t.Errorf("with %q a refresh of 4 VMs takes %v", body, count.Requests)
+			t.Errorf("with %q, a refresh of 4 VMs made the wrong number of HA or replication calls: %v", body, count.Requests)
 		}
 	}
 	acctest.MustRun(t, workspace, destroyArgs...)
@@ -247,15 +247,15 @@ const haAndReplicationPaths = "/cluster/(ha|replication).*"
 // TestAccVM_haKilled kills the provider at each HA and replication call of a create, an update and
 // a destroy. Nothing is duplicated or left behind, and the next apply finishes the work.
 func TestAccVM_haKilled(t *testing.T) {
-	acctest.Long(t, "makes a VM for every call")
-	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})
+	acctest.Long(t, "creates a VM for every call")
+	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
 	check := func(t *testing.T, vmid, change int) {
 		t.Helper()
 		has(t, "HA", service(t, target, fmt.Sprintf("vm:%d", vmid)), map[string]string{"max_restart": fmt.Sprint(2 + change), "request_state": "started"})
 		made := jobs(t, target, vmid)
 		has(t, "the job", made[fmt.Sprintf("pve%d", 2+change%2)], map[string]string{"schedule": fmt.Sprintf("*/%d", 5+change)})
 		if len(made) != 1 {
-			t.Errorf("the jobs are %v", made)
+			t.Errorf("the replication jobs are %v, want 1", made)
 		}
 	}
 	for skip, more := 0, true; more; skip++ {
@@ -281,7 +281,7 @@ func TestAccVM_haKilled(t *testing.T) {
 		more = killedAt(t, target, workspace, at, "apply", "destroy.plan") || more
 		acctest.MustRun(t, workspace, destroyArgs...)
 		if left := jobs(t, target, vmid); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmid)) != nil {
-			t.Errorf("call %d: these are left: %v", skip, left)
+			t.Errorf("call %d: the HA resource or a replication job still exists; jobs: %v", skip, left)
 		}
 		checkNoOrphanedVolumes(t, target)
 	}
@@ -290,14 +290,14 @@ func TestAccVM_haKilled(t *testing.T) {
 // TestAccVM_haLostResponses drops the response to each HA and replication change once.
 func TestAccVM_haLostResponses(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})
+	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
 	lose := func(calls ...string) {
 		for _, call := range calls {
 			method, path, _ := strings.Cut(call, " ")
 			broken := target.Proxy.Inject(proxy.Fault{Method: method, Path: path, Drop: pvelab.DropAfter})
 			t.Cleanup(func() {
 				if broken.Hits() != 1 {
-					t.Errorf("%s was lost %d times", call, broken.Hits())
+					t.Errorf("the response to %s was dropped %d times, want 1", call, broken.Hits())
 				}
 			})
 		}
@@ -312,6 +312,6 @@ func TestAccVM_haLostResponses(t *testing.T) {
 	lose("DELETE "+resources+"/.*", "DELETE "+replications+"/.*")
 	acctest.MustRun(t, workspace, destroyArgs...)
 	if left := jobs(t, target, vmidOf(vm)); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmidOf(vm))) != nil {
-		t.Errorf("these are left: %v", left)
+		t.Errorf("the HA resource or a replication job still exists; jobs: %v", left)
 	}
 }

@@ -78,7 +78,7 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 				output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
 				warned := strings.Contains(output, "destroyed guests may be reused")
 				if warned != test.again {
-					t.Errorf("warned: %t\n%s", warned, output)
+					t.Errorf("VMID reuse warning shown: %t, want it only without a pool\n%s", warned, output)
 				}
 				vm := acctest.Resource(t, workspace, "proxmox_vm.test")
 				if pool, err := target.Hand.Pool(t.Context(), vmidOf(vm)); err != nil || pool != test.pool {
@@ -88,7 +88,7 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 				acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 			}
 			if again := ids[0] == ids[1]; again != test.again {
-				t.Errorf("ids %v", ids)
+				t.Errorf("the VMIDs are %v, want the same one twice only without a pool", ids)
 			}
 		})
 	}
@@ -97,7 +97,7 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 // TestAccVM_idsOfTwoProcesses has two runs concurrently create guests, destroy them and create
 // more.
 func TestAccVM_idsOfTwoProcesses(t *testing.T) {
-	acctest.Long(t, "makes twelve VMs")
+	acctest.Long(t, "creates twelve VMs")
 	target := acctest.New(t)
 	pool := reservationPool(t, target, "acc-two")
 	var mu sync.Mutex
@@ -137,7 +137,7 @@ resource "proxmox_vm" "many" {
 	}
 	runs.Wait()
 	if len(given) != 12 {
-		t.Errorf("%d different ids for 12 guests: %v", len(given), given)
+		t.Errorf("got %d distinct VMIDs, want 12: %v", len(given), given)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestAccVM_vmidReservationBudget(t *testing.T) {
 	with := made(reservationPool(t, target, "acc-budget"), "with")
 	t.Logf("%d calls with a pool, %d without", with, without)
 	if with > without+2 {
-		t.Errorf("%d calls with a pool, %d without", with, without)
+		t.Errorf("%d calls with a pool and %d without, want at most 2 more", with, without)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }

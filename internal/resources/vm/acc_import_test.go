@@ -73,7 +73,7 @@ resource "proxmox_vm" "test" {
 			continue
 		}
 		if !strings.Contains(strings.ToLower(acctest.Unwrap(output)), strings.ToLower(want)) {
-			t.Errorf("import of %q: the message does not say %q:\n%s", id, want, output)
+			t.Errorf("import of %q: the output does not contain %q:\n%s", id, want, output)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func finishes(t *testing.T, target *acctest.Target, workspace *cli.Workspace, na
 	said(t, output, "0 destroyed", "1 changed")
 	finished := acctest.Resource(t, workspace, address)
 	if vmidOf(finished) != vmidOf(interrupted) {
-		t.Errorf("the next apply made VM %d, but %d was begun", vmidOf(finished), vmidOf(interrupted))
+		t.Errorf("the next apply created VM %d, want it to finish VM %d", vmidOf(finished), vmidOf(interrupted))
 	}
 	if finished.Values["provisioned"] != true {
 		t.Error("the VM is not provisioned after the next apply")
@@ -92,7 +92,7 @@ func TestAccVM_killClone(t *testing.T) {
 
 	output, err := workspace.Run(ctx, "apply", "-auto-approve", "-lock=false")
 	if err == nil {
-		t.Fatalf("a second VM was made beside the unfinished one:\n%s", output)
+		t.Fatalf("the apply succeeded, want an error about the unfinished VM:\n%s", output)
 	}
 	unfinished := target.One(t, "acc-killed")
 	said(t, output, "did not finish", "import", "destroy")
@@ -102,7 +102,7 @@ func TestAccVM_killClone(t *testing.T) {
 	acctest.MustRun(t, workspace, "import", "-lock=false", address, strconv.Itoa(unfinished.VMID))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 	if target.One(t, "acc-killed").VMID != unfinished.VMID {
-		t.Error("the import was replaced")
+		t.Error("the imported VM was replaced")
 	}
 	if changes, output, err := workspace.Plan(ctx, "-lock=false"); err != nil || changes {
 		t.Errorf("the plan after import and apply is not empty: %v\n%s", err, output)
@@ -122,7 +122,7 @@ func TestAccVM_killProvider(t *testing.T) {
 
 	output, err := workspace.Apply(context.Background())
 	if err == nil {
-		t.Fatalf("a second VM was made beside the unfinished one:\n%s", output)
+		t.Fatalf("the apply succeeded, want an error about the unfinished VM:\n%s", output)
 	}
 	said(t, output, "did not finish", strconv.Itoa(target.One(t, "acc-crashed").VMID))
 }
@@ -133,7 +133,7 @@ func checkRecoversOnApply(t *testing.T, target *acctest.Target, workspace *cli.W
 	t.Helper()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if one := target.One(t, name); one.VMID != vmidOf(acctest.Resource(t, workspace, address)) {
-		t.Errorf("PVE has VM %d, the state another", one.VMID)
+		t.Errorf("PVE has VM %d, but the state has a different VMID", one.VMID)
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")

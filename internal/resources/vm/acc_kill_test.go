@@ -82,7 +82,7 @@ func checkNoOrphanedVolumes(t *testing.T, target *acctest.Target, guests ...int)
 			owned = owned || guest == vmid
 		}
 		if !owned {
-			t.Errorf("the volume %s belongs to nobody", volume)
+			t.Errorf("the volume %s is orphaned", volume)
 		}
 	}
 }
@@ -138,7 +138,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 
 	// The number of preceding polls varies, so the last call cannot be selected by its index.
 	if _, lost := killedCreate(t, target, "acc-killed-last", killable(target, facts, "acc-killed-last", 0), lastCall); !lost {
-		t.Error("killed at its last call a create leaves no finished VM outside the state")
+		t.Error("a create killed at its last call left no finished VM outside the state, want one")
 	}
 	checkNoOrphanedVolumes(t, target, stranger)
 	check()
@@ -148,7 +148,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 // template's node and then migrates.
 func TestAccVM_killedInCrossNodeClone(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
-	target := acctest.OnlyLab(t, "it takes a template on a storage that is not shared", pvelab.Options{Speed: fast})
+	target := acctest.OnlyLab(t, "it requires a template on a storage that is not shared", pvelab.Options{Speed: fast})
 	target.Template = 9001
 	stranger, check := bystander(t, target)
 	calls, more := 0, true
@@ -176,12 +176,12 @@ func killedCreate(t *testing.T, target *acctest.Target, name, configuration stri
 	lost := finishedButUnsaved(t, target, workspace, name)
 	output := recovers(t, target, workspace, name)
 	if lost != 0 {
-		said(t, output, "warning", "has the name of VM", strconv.Itoa(lost))
+		said(t, output, "warning", "has the same name as VM", strconv.Itoa(lost))
 		acctest.Must(t, target.Hand.Destroy(context.Background(), lost))
 	}
 	one := target.One(t, name).VMID
 	if vmidOf(acctest.Resource(t, workspace, address)) != one {
-		t.Errorf("%s: PVE has VM %d, the state another", name, one)
+		t.Errorf("%s: PVE has VM %d, but the state has a different VMID", name, one)
 	}
 	checkNoOrphanedVolumes(t, target, target.UnmanagedVMID(0), one)
 	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
@@ -206,7 +206,7 @@ func TestAccVM_finishedMarkerIsLastCall(t *testing.T) {
 	acctest.Must(t, workspace.Write(killable(target, target.Facts(t), "acc-last", 0)))
 	said(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 added")
 	if after := target.Proxy.Count().Since(before); last.Hits() != 1 || after.Total > 0 {
-		t.Errorf("these follow the last write: %v", after.Requests)
+		t.Errorf("want the marker write exactly once and as the last call; calls after it: %v", after.Requests)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
@@ -249,18 +249,18 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 		}
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		if one := target.One(t, name).VMID; one != vmidOf(vm) {
-			t.Errorf("call %d: VM %d became %d", skip, vmidOf(vm), one)
+			t.Errorf("call %d: the VMID changed from %d to %d", skip, vmidOf(vm), one)
 		}
 		config, err := target.Hand.Config(ctx, vmidOf(vm))
 		acctest.Must(t, err)
 		if config["cores"] != strconv.Itoa(cores) {
-			t.Errorf("call %d: cores are %s, not %d", skip, config["cores"], cores)
+			t.Errorf("call %d: cores is %s, want %d", skip, config["cores"], cores)
 		}
 		if changes, output, err := workspace.Plan(ctx); err != nil || changes {
 			t.Errorf("call %d: the plan is not empty: %v\n%s", skip, err, output)
 		}
 		// After a kill during the restart the VM is still booting, and would miss the next restart.
-		eventually(t, "the agent answers", func() bool {
+		eventually(t, "the agent responds", func() bool {
 			return target.Hand.Call(ctx, http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/agent/ping", target.Node, vmidOf(vm)), nil, nil) == nil
 		})
 	}

@@ -46,21 +46,21 @@ func TestAccVM_unresponsiveAgent(t *testing.T) {
 	}
 	known := addresses()
 	if known == "[]" {
-		t.Fatal("the agent told no address: the test proves nothing")
+		t.Fatal("the agent reported no address: the test proves nothing")
 	}
 	target.Proxy.Inject(proxy.Fault{Path: ".*/agent/.*", Status: http.StatusInternalServerError, Text: "QEMU guest agent is not running", Times: -1})
 	count := counted(t, target, workspace, "plan", "-detailed-exitcode")
 	if asked := count.Requests["GET /nodes/{node}/qemu/{vmid}/agent/network-get-interfaces"]; asked != 1 {
-		t.Errorf("the agent was asked %d times", asked)
+		t.Errorf("the plan queried the agent %d times, want 1", asked)
 	}
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only")
 	if addresses() != known || acctest.Resource(t, workspace, address).Values["addresses_stale"] != true {
-		t.Errorf("the addresses were %s and are %s, stale: %v", known, addresses(), acctest.Resource(t, workspace, address).Values["addresses_stale"])
+		t.Errorf("the addresses were %s and are %s, stale: %v; want them unchanged and stale", known, addresses(), acctest.Resource(t, workspace, address).Values["addresses_stale"])
 	}
 	acctest.EmptyPlan(t, workspace)
 	count = counted(t, target, workspace, destroyArgs...)
 	if asked := count.Requests["GET /nodes/{node}/qemu/{vmid}/agent/network-get-interfaces"]; asked > 1 {
-		t.Errorf("the agent was asked %d times by a destroy", asked)
+		t.Errorf("the destroy queried the agent %d times, want at most 1", asked)
 	}
 }
 
@@ -82,7 +82,7 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 	waits := func(want string) {
 		t.Helper()
 		if got := fmt.Sprint(acctest.Resource(t, workspace, address).Values["reboot_required"]); got != want {
-			t.Errorf("waiting is %s, want %s", got, want)
+			t.Errorf("reboot_required is %s, want %s", got, want)
 		}
 		acctest.EmptyPlan(t, workspace)
 	}
@@ -164,12 +164,12 @@ func TestAccVM_on84(t *testing.T) {
 	apply(t, workspace, config(""))
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vm.Values["addresses_stale"] != false {
-		t.Errorf("status %v, provisioned %v, stale %v", vm.Values["status"], vm.Values["provisioned"], vm.Values["addresses_stale"])
+		t.Errorf("got status %v, provisioned %v, stale %v; want running, true, false", vm.Values["status"], vm.Values["provisioned"], vm.Values["addresses_stale"])
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/groups", byhand.Params{"group": "first", "nodes": "pve1"}, nil))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": fmt.Sprintf("vm:%d", vmidOf(vm)), "group": "first"}, nil))
-	eventually(t, "HA sees the VM", func() bool {
+	eventually(t, "HA manages the VM", func() bool {
 		output, err := workspace.Run(ctx, "plan", "-destroy")
 		return err != nil && strings.Contains(acctest.Unwrap(output), "HA manager")
 	})

@@ -57,7 +57,7 @@ func TestAccVM_unknownDisks(t *testing.T) {
 	// The disks are checked again right before the call.
 	expectCommandFails(t, workspace, append(destroyArgs, "-refresh=false"), "scsi5="+storage, "Nothing was stopped")
 	if after := volumes(t, target); len(after) != len(before) {
-		t.Errorf("the volumes are %v, before %v", after, before)
+		t.Errorf("the volumes are %v, want %v", after, before)
 	}
 
 	apply(t, workspace, config(`on_destroy = { unknown_disks = "destroy" }`))
@@ -69,7 +69,7 @@ func TestAccVM_unknownDisks(t *testing.T) {
 // and stops nothing.
 func TestAccVM_haOrReplicationBlocksDestroy(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "replication takes a storage of ZFS")
+	target := acctest.OnlyLab(t, "replication requires a ZFS storage")
 	ctx := context.Background()
 	config := func(body string) string {
 		return target.Provider() + vmBlock("test", target, "acc-managed", "storage = \"local-zfs\"\n"+body)
@@ -81,7 +81,7 @@ func TestAccVM_haOrReplicationBlocksDestroy(t *testing.T) {
 	expectCommandFails(t, workspace, destroyArgs, fmt.Sprintf("job %d-0", vmid))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, fmt.Sprintf("/cluster/replication/%d-0", vmid), byhand.Params{"force": 1}, nil))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": fmt.Sprintf("vm:%d", vmid)}, nil))
-	eventually(t, "HA sees the VM", func() bool {
+	eventually(t, "HA manages the VM", func() bool {
 		var status struct {
 			HA struct {
 				Managed int `json:"managed"`
@@ -104,7 +104,7 @@ func TestAccVM_haOrReplicationBlocksDestroy(t *testing.T) {
 	})
 	expectCommandFails(t, workspace, destroyArgs, "HA manager")
 	if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
-		t.Errorf("the VM is %s (%v)", status, err)
+		t.Errorf("the VM is %s (%v), want running", status, err)
 	}
 	apply(t, workspace, config("on_destroy = { purge = true }"))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, fmt.Sprintf("/cluster/ha/resources/vm:%d", vmid), nil, nil))
@@ -123,7 +123,7 @@ func TestAccVM_power(t *testing.T) {
 	status := func(want string) {
 		t.Helper()
 		if got := acctest.Resource(t, workspace, address).Values["status"]; got != want {
-			t.Errorf("status is %v, not %s", got, want)
+			t.Errorf("status is %v, want %s", got, want)
 		}
 		acctest.EmptyPlan(t, workspace)
 	}
@@ -166,7 +166,7 @@ func TestAccVM_hardStop(t *testing.T) {
 	apply(t, workspace, config("protection = true\nstop = { shutdown_timeout = \"5s\" }"))
 	expectCommandFails(t, workspace, destroyArgs, "protected", "apply that first")
 	if status, err := target.Hand.Status(ctx, vmidOf(vm)); err != nil || status != "running" {
-		t.Errorf("the VM is %s (%v)", status, err)
+		t.Errorf("the VM is %s (%v), want running", status, err)
 	}
 	apply(t, workspace, config("protection = false\nstop = { shutdown_timeout = \"5s\" }"))
 	acctest.MustRun(t, workspace, destroyArgs...)
@@ -187,13 +187,13 @@ func TestAccVM_cloudInit(t *testing.T) {
 	said(t, output, "warning", "waiting for cloud-init")
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "installing" || vm.Values["provisioned"] != false || vm.Tainted {
-		t.Errorf("status %v, provisioned %v, tainted %t", vm.Values["status"], vm.Values["provisioned"], vm.Tainted)
+		t.Errorf("got status %v, provisioned %v, tainted %t; want installing, false, false", vm.Values["status"], vm.Values["provisioned"], vm.Tainted)
 	}
 	target.Lab.Faults().MuteAgent(target.First, false)
 	apply(t, workspace, config("acc-cloud-init", ""))
 	vm = acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vmidOf(vm) != target.First || vm.Values["addresses_stale"] != false {
-		t.Errorf("VM %d: status %v, provisioned %v", vmidOf(vm), vm.Values["status"], vm.Values["provisioned"])
+		t.Errorf("got VM %d, status %v, provisioned %v; want the same VM, running, provisioned and with current addresses", vmidOf(vm), vm.Values["status"], vm.Values["provisioned"])
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)

@@ -45,7 +45,7 @@ func TestAccVM_clonesRunConcurrently(t *testing.T) {
 	defer cancel()
 	for n, id := range held {
 		if err := faults.Reached(patience, id); err != nil {
-			t.Errorf("%d clones run at once, not %d: %v", n, atOnce, err)
+			t.Errorf("%d clones run concurrently, want %d: %v", n, atOnce, err)
 			break
 		}
 	}
@@ -59,7 +59,7 @@ func TestAccVM_clonesRunConcurrently(t *testing.T) {
 func TestAccVM_busyStorageLowersConcurrency(t *testing.T) {
 	t.Parallel()
 	const number, storage = 30, "shared-nfs"
-	target := acctest.OnlyLab(t, "a storage has to be crowded")
+	target := acctest.OnlyLab(t, "a storage has to limit concurrent clones")
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(several(target, number)))
 	target.Lab.Faults().CrowdStorage(storage, 2)
@@ -68,7 +68,7 @@ func TestAccVM_busyStorageLowersConcurrency(t *testing.T) {
 	acctest.Must(t, err)
 	process, err := workspace.Start(t.Context(), applyArgs...)
 	acctest.Must(t, err)
-	eventually(t, "a clone is refused", func() bool { return target.Lab.Faults().Refused(storage) > 0 })
+	eventually(t, "a clone is rejected", func() bool { return target.Lab.Faults().Refused(storage) > 0 })
 	target.Lab.Faults().Release(held)
 	output, err := process.Wait()
 	if err != nil {
@@ -76,12 +76,12 @@ func TestAccVM_busyStorageLowersConcurrency(t *testing.T) {
 	}
 	said(t, output, fmt.Sprintf("%d added", number))
 	if strings.Contains(output, "got lock request timeout") || strings.Contains(output, "another operation's lock") {
-		t.Errorf("a lock was shown:\n%s", output)
+		t.Errorf("the output contains a lock error:\n%s", output)
 	}
 	refused := target.Lab.Faults().Refused(storage)
-	t.Logf("%d clones were refused for %d VMs", refused, number)
+	t.Logf("%d clones were rejected for %d VMs", refused, number)
 	if refused == 0 || refused > number {
-		t.Errorf("%d clones were refused for %d VMs", refused, number)
+		t.Errorf("%d clones were rejected, want between 1 and %d", refused, number)
 	}
 	for n := range number {
 		target.One(t, fmt.Sprintf("acc-many-%d", n))

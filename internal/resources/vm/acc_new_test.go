@@ -51,7 +51,7 @@ func TestAccVM_createFromImage(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vm.Values["template"] != nil {
-		t.Errorf("it is %v, finished %v, of template %v", vm.Values["status"], vm.Values["provisioned"], vm.Values["template"])
+		t.Errorf("got status %v, provisioned %v, template %v; want running, true, nil", vm.Values["status"], vm.Values["provisioned"], vm.Values["template"])
 	}
 
 	// PVE does not record the disk's source image.
@@ -91,7 +91,7 @@ resource "proxmox_vm" "test" {
 	acctest.Must(t, workspace.Write(config(4)))
 	output, err := workspace.Apply(context.Background())
 	if err == nil {
-		t.Errorf("it is made:\n%s", output)
+		t.Errorf("the apply succeeded, want an error:\n%s", output)
 	}
 	said(t, output, "scsi0 is larger than configured", "configure at least size_gib = 0.0078125")
 	checkNoOrphanedVolumes(t, target)
@@ -123,9 +123,9 @@ func TestAccVM_newKilled(t *testing.T) {
 func TestAccVM_newFaults(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]proxy.Fault{
-		"answer lost before PVE took it": {Method: http.MethodPost, Path: createPath, Drop: pvelab.DropBefore},
-		"answer lost after PVE took it":  {Method: http.MethodPost, Path: createPath, Drop: pvelab.DropAfter},
-		"lock time-out of the call":      proxy.LockTimeout(http.MethodPost, createPath, 20000),
+		"request lost":  {Method: http.MethodPost, Path: createPath, Drop: pvelab.DropBefore},
+		"response lost": {Method: http.MethodPost, Path: createPath, Drop: pvelab.DropAfter},
+		"lock timeout":  proxy.LockTimeout(http.MethodPost, createPath, 20000),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -136,7 +136,7 @@ func TestAccVM_newFaults(t *testing.T) {
 				t.Error("the fault did not happen: the test proves nothing")
 			}
 			if one := target.One(t, "acc-new-fault"); one.VMID != vmidOf(vm) {
-				t.Errorf("the state names VM %d, PVE has %d", vmidOf(vm), one.VMID)
+				t.Errorf("the state has VM %d, but PVE has VM %d", vmidOf(vm), one.VMID)
 			}
 			acctest.EmptyPlan(t, workspace)
 			acctest.MustRun(t, workspace, destroyArgs...)
@@ -170,11 +170,11 @@ func TestAccVM_diskFromImageKilled(t *testing.T) {
 		acctest.MustRun(t, workspace, applyArgs...)
 		acctest.EmptyPlan(t, workspace)
 		if after := volumesOn(t, target, target.Node); len(after) != before+1 {
-			t.Errorf("call %d: the volumes are %v", skip, after)
+			t.Errorf("call %d: the volumes are %v, want exactly one more than before", skip, after)
 		}
 		apply(t, workspace, config(""))
 		if after := volumesOn(t, target, target.Node); len(after) != before {
-			t.Errorf("call %d: %v are left", skip, after)
+			t.Errorf("call %d: the volumes are %v, want the added one deleted", skip, after)
 		}
 	}
 	checkNoOrphanedVolumes(t, target, vmidOf(vm))

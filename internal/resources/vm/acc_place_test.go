@@ -41,14 +41,14 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	output := acctest.MustRun(t, workspace, applyArgs...)
 	said(t, output, fmt.Sprintf("is migrated from %s to %s", three, one), "keeps running", "0 destroyed")
 	if node, err := target.Hand.Node(ctx, vmid); err != nil || node != one {
-		t.Errorf("the VM is on %s (%v)", node, err)
+		t.Errorf("the VM is on %s (%v), want the first node", node, err)
 	}
 	apply(t, workspace, config(`node = "pve2"`))
 	if node, err := target.Hand.Node(ctx, vmid); err != nil || node != two {
-		t.Errorf("the VM is on %s (%v)", node, err)
+		t.Errorf("the VM is on %s (%v), want the second node", node, err)
 	}
 	if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
-		t.Errorf("the VM is %s (%v)", status, err)
+		t.Errorf("the VM is %s (%v), want running", status, err)
 	}
 	acctest.EmptyPlan(t, workspace)
 
@@ -71,7 +71,7 @@ func TestAccVM_templateOnAnotherNode(t *testing.T) {
 	acctest.Must(t, workspace.Write(plain(target, "acc-elsewhere", "node = \"pve2\"\nstorage = \"shared-nfs\"")))
 	count := counted(t, target, workspace, applyArgs...)
 	if clones := count.Requests["POST /nodes/{node}/qemu/{vmid}/clone"]; clones != 1 || count.Requests["POST /nodes/{node}/qemu/{vmid}/migrate"] != 0 {
-		t.Errorf("not one clone: %v", count.Requests)
+		t.Errorf("want one clone and no migration, got %v", count.Requests)
 	}
 	acctest.MustRun(t, workspace, destroyArgs...)
 	if target.Lab == nil {
@@ -86,11 +86,11 @@ func TestAccVM_templateOnAnotherNode(t *testing.T) {
 	within(t, "create on another node", count.ExcludingPolls(), 14, count)
 	for call, number := range map[string]int{"clone": 1, "migrate": 1, "status/start": 1} {
 		if got := count.Requests["POST /nodes/{node}/qemu/{vmid}/"+call]; got != number {
-			t.Errorf("%d × %s: %v", got, call, count.Requests)
+			t.Errorf("got %d %s requests, want 1: %v", got, call, count.Requests)
 		}
 	}
 	if node, err := target.Hand.Node(t.Context(), target.One(t, "acc-elsewhere").VMID); err != nil || node != "pve2" {
-		t.Errorf("the VM is on %s (%v)", node, err)
+		t.Errorf("the VM is on %s (%v), want pve2", node, err)
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
@@ -111,13 +111,13 @@ func TestAccVM_linkedClone(t *testing.T) {
 	real, err := target.Hand.Config(context.Background(), vmidOf(vm))
 	acctest.Must(t, err)
 	if disk := real[facts.BootDisk]; !strings.Contains(disk, fmt.Sprintf("/base-%d-disk-", target.Template)) || !strings.Contains(disk, fmt.Sprintf("vm-%d-disk-", vmidOf(vm))) {
-		t.Errorf("%s is %s", facts.BootDisk, disk)
+		t.Errorf("%s is %s, want a linked clone of the template's disk", facts.BootDisk, disk)
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	checkNoOrphanedVolumes(t, target)
 	if _, err := target.Hand.Config(context.Background(), target.Template); err != nil {
-		t.Errorf("the template: %v", err)
+		t.Errorf("cannot read the template after the destroy: %v", err)
 	}
 }
 
@@ -194,28 +194,28 @@ func TestAccVM_adopt(t *testing.T) {
 
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-adopted", "")))
-	expectCommandFails(t, workspace, []string{"import", address, fmt.Sprint(vmid)}, "carries no marker", fmt.Sprintf("adopt:%d", vmid))
+	expectCommandFails(t, workspace, []string{"import", address, fmt.Sprint(vmid)}, "has no marker", fmt.Sprintf("adopt:%d", vmid))
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprintf("adopt:%d", vmid))
 	if config, err := target.Hand.Config(ctx, vmid); err != nil || config["digest"] != before["digest"] {
 		t.Errorf("the import changed something: %v (%v)", config, err)
 	}
 	count := counted(t, target, workspace, applyArgs...)
 	if count.Requests["PUT /nodes/{node}/qemu/{vmid}/config"] != 1 {
-		t.Errorf("more than the marker was written: %v", count.Requests)
+		t.Errorf("want exactly one config write, for the marker, got %v", count.Requests)
 	}
 	after, err := target.Hand.Config(ctx, vmid)
 	acctest.Must(t, err)
 	vm := acctest.Resource(t, workspace, address)
 	if want := fmt.Sprintf("made by hand\n\nterraform-proxmox-uid=%v/%d", vm.Values["uid"], vmid); after["description"] != want {
-		t.Errorf("the description is %q, not %q", after["description"], want)
+		t.Errorf("the description is %q, want %q", after["description"], want)
 	}
 	for key, value := range before {
 		if key != "digest" && key != "description" && after[key] != value {
-			t.Errorf("%s was %s and is %s", key, value, after[key])
+			t.Errorf("%s changed from %s to %s", key, value, after[key])
 		}
 	}
 	if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" || vm.Values["marked"] != true {
-		t.Errorf("the VM is %s (%v), marked %v", status, err, vm.Values["marked"])
+		t.Errorf("the VM is %s (%v), marked %v; want running and marked", status, err, vm.Values["marked"])
 	}
 	acctest.EmptyPlan(t, workspace)
 	expectCommandFails(t, workspace, []string{"import", "proxmox_vm.other", fmt.Sprintf("adopt:%d", vmid)}, "")
@@ -238,7 +238,7 @@ func TestAccVM_restoreMarker(t *testing.T) {
 	config, err := target.Hand.Config(ctx, vmidOf(vm))
 	acctest.Must(t, err)
 	if line := strings.TrimSpace(original["description"]); !strings.HasSuffix(config["description"], line) || config["tags"] != "x" {
-		t.Errorf("the description is %q, the tags are %q; the marker was %q", config["description"], config["tags"], line)
+		t.Errorf("got description %q and tags %q, want the marker %q and the tag x", config["description"], config["tags"], line)
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)

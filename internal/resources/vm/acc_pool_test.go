@@ -93,7 +93,7 @@ func TestAccVM_tokenWithoutPrivileges(t *testing.T) {
 	acctest.Must(t, workspace.Write(plain(&powerless, "acc-powerless", "")))
 	output, err := workspace.Apply(ctx)
 	if err == nil {
-		t.Errorf("a token without rights made a VM:\n%s", output)
+		t.Errorf("a token without privileges created a VM:\n%s", output)
 	}
 	said(t, output, "has no privileges", "privilege separation", "--privsep 0", "VM.Clone on")
 	acctest.Must(t, target.CheckGone("acc-powerless")(nil))
@@ -117,7 +117,7 @@ func TestAccVM_poolAndTags(t *testing.T) {
 	for _, pool := range append(pools, pools[0]) {
 		vm := applyVMLines(t, target, workspace, "acc-pools", fmt.Sprintf("pool = %q", pool), `tags = ["Web", "prod"]`)
 		if uid != "" && text(vm, "uid") != uid {
-			t.Error("it is another VM")
+			t.Error("the uid changed: the VM was replaced")
 		}
 		uid = text(vm, "uid")
 		if real, err := target.Hand.Pool(ctx, vmidOf(vm)); err != nil || real != pool {

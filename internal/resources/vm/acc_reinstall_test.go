@@ -48,14 +48,14 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 		more = killedAt(t, target, workspace, proxy.Fault{Changes: true, Skip: kills}, "apply", "-auto-approve")
 		killed := read(byhand.Params{"current": 1})
 		if system := volumeIn(killed[facts.BootDisk]); volumes(t, target)[target.Node+" "+system] == 0 || killed["boot"] != first["boot"] {
-			t.Errorf("call %d: the VM boots %s from %q", kills, killed["boot"], system)
+			t.Errorf("call %d: got boot order %s and system disk %q, want the original order and an existing volume", kills, killed["boot"], system)
 		}
 
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		after := read(nil)
 		if !slices.Equal(slices.Sorted(maps.Keys(after)), slices.Sorted(maps.Keys(first))) || after["scsi5"] != first["scsi5"] ||
 			after["description"] != first["description"] || !strings.HasSuffix(after[facts.BootDisk], "size=40G") || len(volumes(t, target)) != volumeCount {
-			t.Errorf("call %d: the VM is %v with the volumes %v", kills, after, volumes(t, target))
+			t.Errorf("call %d: got config %v and volumes %v, want the original layout", kills, after, volumes(t, target))
 		}
 		// If killed after the last call, the VM is reinstalled again, and the disk gets its first
 		// name back.
@@ -63,11 +63,11 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 			t.Errorf("call %d: the VM kept its system disk", kills)
 		}
 		if status, err := target.Hand.Status(t.Context(), vmid); err != nil || status != "running" {
-			t.Errorf("call %d: the VM is %s (%v)", kills, status, err)
+			t.Errorf("call %d: the VM is %s (%v), want running", kills, status, err)
 		}
 	}
 	if kills-1 != 6 {
-		t.Errorf("it was killed at %d calls, want 6: copy, stop, swap, resize, start, delete", kills-1)
+		t.Errorf("the provider was killed at %d calls, want 6: copy, stop, swap, resize, start, delete", kills-1)
 	}
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -77,7 +77,7 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 // TestAccTemplate_clonesFollow replaces a template in each way. One plan shows its clones replaced or
 // reinstalled, and the plan after the apply is empty.
 func TestAccTemplate_clonesFollow(t *testing.T) {
-	target := acctest.OnlyLab(t, "needs a range of ids for templates", pvelab.Options{Speed: fast})
+	target := acctest.OnlyLab(t, "it requires a VMID range for templates", pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
 	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9109")
 	write := func(size int, createFirst bool) {
@@ -116,7 +116,7 @@ resource "proxmox_vm" "kept" {
 		said(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "may be reinstalled", "has linked clones", `"linked" on pve1`)
 		acctest.MustRun(t, workspace, "apply", "next.plan")
 		if template, err := target.Hand.Config(t.Context(), 9101+round); err != nil || template["name"] != "base" {
-			t.Errorf("round %d: the next id has %v (%v)", round, template, err)
+			t.Errorf("round %d: the next VMID has %v (%v), want the new template", round, template, err)
 		}
 		for _, name := range []string{"linked", "kept"} {
 			config, err := target.Hand.Config(t.Context(), target.One(t, name).VMID)

@@ -22,7 +22,7 @@ func backedUp(t *testing.T, target *acctest.Target, vmid int) string {
 	var found []struct{ VolID string }
 	acctest.Must(t, target.Hand.List(ctx, "/nodes/"+node+"/storage/local/content", byhand.Params{"content": "backup", "vmid": vmid}, &found))
 	if len(found) != 1 {
-		t.Fatalf("VM %d has the backups %v", vmid, found)
+		t.Fatalf("VM %d has the backups %v, want exactly one", vmid, found)
 	}
 
 	return found[0].VolID
@@ -41,7 +41,7 @@ resource "proxmox_vm" "test" {
 `, name, backup, body)
 }
 
-const noBackups = "QEMU of the test bed makes no backups"
+const noBackups = "the test bed's QEMU cannot create backups"
 
 // TestAccVM_restore creates a VM from the backup of one that still exists. Both are managed, and
 // they share neither address nor uid.
@@ -57,7 +57,7 @@ func TestAccVM_restore(t *testing.T) {
 		acctest.EmptyPlan(t, original)
 		for _, name := range []string{"vmid", "uid"} {
 			if restoredVM.Values[name] == vm.Values[name] {
-				t.Errorf("both have the %s %v", name, vm.Values[name])
+				t.Errorf("the original and the restored VM have the same %s, %v", name, vm.Values[name])
 			}
 		}
 		before, err := target.Hand.Config(context.Background(), vmidOf(vm))
@@ -65,10 +65,10 @@ func TestAccVM_restore(t *testing.T) {
 		after, err := target.Hand.Config(context.Background(), vmidOf(restoredVM))
 		acctest.Must(t, err)
 		if after["cores"] != "3" || after["memory"] != before["memory"] || !strings.HasPrefix(after["description"], "what it is for") {
-			t.Errorf("restored: %v", after)
+			t.Errorf("the restored VM has %v, want 3 cores and the original's memory and description", after)
 		}
 		if after["net0"] == before["net0"] || after["smbios1"] == before["smbios1"] {
-			t.Errorf("both have %s and %s", after["net0"], after["smbios1"])
+			t.Errorf("the restored VM has net0 %s and smbios1 %s, want both to differ from the original's", after["net0"], after["smbios1"])
 		}
 
 		// An import does not know the backup. The next apply records it.
@@ -122,7 +122,7 @@ func TestAccVM_restoreFaults(t *testing.T) {
 			t.Error("the fault did not happen: the test proves nothing")
 		}
 		if one := target.One(t, "acc-restore-"+name); one.VMID != vmidOf(vm) {
-			t.Errorf("the state names VM %d, PVE has %d", vmidOf(vm), one.VMID)
+			t.Errorf("the state has VM %d, but PVE has VM %d", vmidOf(vm), one.VMID)
 		}
 		acctest.MustRun(t, workspace, destroyArgs...)
 	}

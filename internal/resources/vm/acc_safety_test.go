@@ -58,14 +58,14 @@ func untouched(t *testing.T, target *acctest.Target, vmid int) func() {
 		t.Helper()
 		after, err := target.Hand.Config(ctx, vmid)
 		if err != nil {
-			t.Errorf("the stranger %d: %v", vmid, err)
+			t.Errorf("cannot read guest %d, which must stay untouched: %v", vmid, err)
 			return
 		}
 		if before["digest"] != after["digest"] {
-			t.Errorf("the stranger %d was changed: %v, before %v", vmid, after, before)
+			t.Errorf("guest %d was changed: got %v, want %v", vmid, after, before)
 		}
 		if now, err := target.Hand.Status(ctx, vmid); err != nil || now != power {
-			t.Errorf("the stranger %d is %s (%v), before %s", vmid, now, err, power)
+			t.Errorf("guest %d is %s (%v), want it still %s", vmid, now, err, power)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func said(t *testing.T, output string, want ...string) {
 	flat := strings.ToLower(acctest.Unwrap(output))
 	for _, part := range want {
 		if !strings.Contains(flat, strings.ToLower(part)) {
-			t.Errorf("%q is not said:\n%s", part, output)
+			t.Errorf("the output does not contain %q:\n%s", part, output)
 		}
 	}
 }
@@ -171,14 +171,14 @@ func TestAccVM_reusedVMIDIsNotDestroyed(t *testing.T) {
 	// Destroy without a refresh, from a state that still has the VMID.
 	output, err = workspace.Destroy(ctx, "-refresh=false")
 	if err != nil {
-		t.Errorf("destroying what is gone is no error: %v\n%s", err, output)
+		t.Errorf("destroying an already deleted VM failed: %v\n%s", err, output)
 	}
-	said(t, output, "was already deleted", "left alone", "it carries no marker")
+	said(t, output, "was already deleted", "left alone", "it has no marker")
 	check()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	check()
 	if ours := target.One(t, "acc-ours"); ours.VMID == vmidOf(vm) {
-		t.Errorf("the new VM has the stranger's id %d", ours.VMID)
+		t.Errorf("the new VM has the unmanaged guest's VMID, %d", ours.VMID)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	check()
@@ -199,9 +199,9 @@ func TestAccVM_reusedVMIDIsNotUpdated(t *testing.T) {
 	acctest.Must(t, workspace.Write(plain(target, "acc-ours-2", "cpu = { cores = 2 }\ntags = [\"ours\"]")))
 	output, err := workspace.Apply(ctx, "-refresh=false")
 	if err == nil {
-		t.Errorf("the stranger was taken for ours:\n%s", output)
+		t.Errorf("the unmanaged guest was treated as managed, want an error:\n%s", output)
 	}
-	said(t, output, fmt.Sprint(vmidOf(vm)), "not managed by this provider", "it carries no marker")
+	said(t, output, fmt.Sprint(vmidOf(vm)), "not managed by this provider", "it has no marker")
 	check()
 }
 
@@ -218,7 +218,7 @@ func TestAccVM_sameNameIsUntouched(t *testing.T) {
 	config := target.Provider() + vmBlock("test", target, "acc-twin", "vmid = "+fmt.Sprint(target.First)+"\npower = \"stopped\"")
 	workspace, vm := applied(t, target, config)
 	if vmidOf(vm) != target.First {
-		t.Errorf("vmid is %d, configured was %d", vmidOf(vm), target.First)
+		t.Errorf("vmid is %d, want %d", vmidOf(vm), target.First)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	check()
@@ -243,11 +243,11 @@ func TestAccVM_vmidTaken(t *testing.T) {
 	output, err := workspace.Run(ctx, "apply", "saved.plan")
 	var exit *cli.ExitError
 	if !errors.As(err, &exit) {
-		t.Errorf("the id of a stranger was taken: %v", err)
+		t.Errorf("the apply with an unmanaged guest's VMID returned %v, want an exit error", err)
 	}
 	said(t, output, fmt.Sprint(vmid), "taken")
 	if output, err := workspace.Run(ctx, "state", "list"); err == nil && strings.Contains(output, "proxmox_vm") {
-		t.Errorf("the stranger is in the state:\n%s", output)
+		t.Errorf("the unmanaged guest is in the state:\n%s", output)
 	}
 	planFails(t, workspace, fmt.Sprint(vmid), "taken")
 	check()

@@ -25,7 +25,7 @@ const (
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not in a short round")
+		t.Skip("skipped in short mode")
 	}
 }
 
@@ -80,7 +80,7 @@ func wantDrive(t *testing.T, target *acctest.Target, vm cli.Resource, slot, want
 	}
 	for key, value := range config {
 		if strings.Contains(value, "cloudinit") && want != "" && strings.Contains(want, "iso/") {
-			t.Errorf("a cloud-init drive is left beside the seed: %s=%s", key, value)
+			t.Errorf("the VM has a cloud-init drive in addition to the seed: %s=%s", key, value)
 		}
 	}
 }
@@ -120,17 +120,17 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	wantSeeds(t, target, storage, uid, seedValue(first, "volume_id"))
 	wantDrive(t, target, first, seedValue(first, "slot"), seedValue(first, "volume_id"))
 	if host := hostName(t, target, first); host != "from-user-data" {
-		t.Errorf("the guest calls itself %q", host)
+		t.Errorf("the guest's host name is %q, want from-user-data", host)
 	}
 	devices, _ := first.Values["addresses"].(map[string]any)
 	if addresses := fmt.Sprint(devices["net0"]); !strings.Contains(addresses, "ipv4:[10.99.0.50]") {
-		t.Errorf("the agent reports %s", addresses)
+		t.Errorf("the agent reports %s, want 10.99.0.50", addresses)
 	}
 
 	// The running VM switches to the new seed, and the old one is deleted.
 	second := applyVMLines(t, target, workspace, "acc-seed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(second, "volume_id") == seedValue(first, "volume_id") || seedValue(second, "instance_id") == seedValue(first, "instance_id") {
-		t.Errorf("other user data leave the seed as it was: %v", second.Values["seed"])
+		t.Errorf("after a user data change the seed is %v, want a new volume_id and instance_id", second.Values["seed"])
 	}
 	wantSeeds(t, target, storage, uid, seedValue(second, "volume_id"))
 	wantDrive(t, target, second, seedValue(second, "slot"), seedValue(second, "volume_id"))
@@ -138,7 +138,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	// The host name is the VM's name, so a rename changes the image but not the instance ID.
 	third := applyVMLines(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(third, "volume_id") == seedValue(second, "volume_id") || seedValue(third, "instance_id") != seedValue(second, "instance_id") {
-		t.Errorf("after a rename: %v", third.Values["seed"])
+		t.Errorf("after a rename the seed is %v, want a new volume_id and the same instance_id", third.Values["seed"])
 	}
 	wantSeeds(t, target, storage, uid, seedValue(third, "volume_id"))
 	target.PowerByHand(t, "acc-seed-renamed", "stop")
@@ -157,7 +157,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	acctest.MustRun(t, workspace, "import", address, uid)
 	fifth := applyVMLines(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(fifth, "volume_id") != seedValue(third, "volume_id") {
-		t.Errorf("imported: %v", fifth.Values["seed"])
+		t.Errorf("after an import the seed is %v, want the same volume_id", fifth.Values["seed"])
 	}
 
 	// Removing the seed empties the drive and deletes the image.
@@ -181,7 +181,7 @@ func TestAccVM_seedOfNewDevice(t *testing.T) {
 		seedLine("seeds", seedUser, `interfaces = { net0 = { ipv4 = { method = "dhcp" } }, net1 = { ipv4 = { address = "10.98.0.50/24" } } }`))
 	devices, _ := vm.Values["addresses"].(map[string]any)
 	if addresses := fmt.Sprint(devices["net1"]); !strings.Contains(addresses, "[10.98.0.50]") {
-		t.Errorf("net1 is %s", addresses)
+		t.Errorf("net1 is %s, want 10.98.0.50", addresses)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
@@ -208,7 +208,7 @@ func TestAccVM_seedGone(t *testing.T) {
 	_, output, err := workspace.Plan(ctx)
 	for _, words := range []string{"its seed still exists", seedValue(vm, "volume_id"), "must be replaced", `"gone"`} {
 		if said := acctest.Unwrap(output); err != nil || !strings.Contains(said, words) {
-			t.Errorf("the plan does not say %q, %v:\n%s", words, err, output)
+			t.Errorf("the plan does not contain %q, %v:\n%s", words, err, output)
 		}
 	}
 	vm = applyVMLines(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
@@ -236,7 +236,7 @@ func TestAccVM_cdromMoved(t *testing.T) {
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/migrate", target.Node, vmidOf(vm)), byhand.Params{"target": other}))
 	_, output, err := workspace.Plan(ctx)
 	if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, "There is no image "+text(seed, "volume_id")+" on node "+other) || !strings.Contains(said, "is not shared") {
-		t.Errorf("the plan says %v:\n%s", err, output)
+		t.Errorf("want a plan error about the missing image, got %v:\n%s", err, output)
 	}
 	// PVE inserts only an image that exists on the node, but it can be deleted afterwards.
 	acctest.Must(t, target.Hand.UploadImage(ctx, other, text(seed, "volume_id"), []byte("x")))
@@ -244,7 +244,7 @@ func TestAccVM_cdromMoved(t *testing.T) {
 	acctest.Must(t, target.Hand.DeleteImage(ctx, other, text(seed, "volume_id")))
 	_, output, err = workspace.Plan(ctx)
 	if said := acctest.Unwrap(output); err != nil || !strings.Contains(said, text(seed, "volume_id")+" is not on node "+other) {
-		t.Errorf("the plan says %v:\n%s", err, output)
+		t.Errorf("want a plan warning about the missing image, got %v:\n%s", err, output)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	wantSeeds(t, target, storage, text(seed, "uid"))
@@ -263,15 +263,15 @@ func TestAccVM_seedMoved(t *testing.T) {
 	target.ConfigureByHand(t, "acc-seed-moved", byhand.Params{seedValue(vm, "slot"): "none,media=cdrom"})
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/migrate", target.Node, vmidOf(vm)), byhand.Params{"target": other}))
 	_, output, err := workspace.Plan(ctx)
-	if said := acctest.Unwrap(output); err != nil || !strings.Contains(said, fmt.Sprintf("moved from %s to %s, away from its seed", target.Node, other)) {
-		t.Errorf("the plan says %v:\n%s", err, output)
+	if said := acctest.Unwrap(output); err != nil || !strings.Contains(said, fmt.Sprintf("moved from %s to %s, where its seed is not available", target.Node, other)) {
+		t.Errorf("want a plan warning about the unavailable seed, got %v:\n%s", err, output)
 	}
 	applyVMLines(t, target, workspace, "acc-seed-moved", lines...)
 	there := func() []byhand.Image {
 		return slices.DeleteFunc(target.ImagesOn(t, other, storage), func(image byhand.Image) bool { return !strings.Contains(image.VolID, text(vm, "uid")) })
 	}
 	if images := there(); len(images) != 1 {
-		t.Errorf("%s has %v", other, images)
+		t.Errorf("%s has the seeds %v, want 1", other, images)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if images := there(); len(images) != 0 {
@@ -284,20 +284,20 @@ func TestAccVM_invalidSeedFailsPlan(t *testing.T) {
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	for name, test := range map[string]struct{ lines, says string }{
-		"bad YAML":                  {seedLine("seeds", "#cloud-config\na: [b\n"), "not YAML"},
-		"a storage of disks":        {seedLine(target.LocalStorage(t, false), seedUser), "does not allow ISO images"},
-		"beside cloud_init":         {seedLine("seeds", seedUser) + "\ncloud_init = { user = \"ops\" }", "cloud_init"},
-		"in a disk's slot":          {seedLine("seeds", seedUser, `slot = "scsi0"`), "scsi0 is a disk"},
-		"twice in a slot":           {seedLine("seeds", seedUser, `slot = "ide0"`) + "\ncdrom = { ide0 = { volume_id = \"none\" } }", "both"},
-		"an image that is not":      {`cdrom = { ide0 = { volume_id = "seeds:iso/nothing.iso" } }`, target.Translate("There is no image seeds:iso/nothing.iso on node pve1")},
-		"a drive in a disk's slot":  {`cdrom = { scsi0 = { volume_id = "none" } }`, "scsi0 is a disk"},
-		"an image of no form":       {`cdrom = { ide0 = { volume_id = "/dev/cdrom" } }`, "volume id of an ISO image"},
-		"an interface of no device": {seedLine("seeds", seedUser, `interfaces = { eth0 = { ipv4 = { method = "dhcp" } } }`), "eth0"},
+		"bad YAML":                    {seedLine("seeds", "#cloud-config\na: [b\n"), "not YAML"},
+		"storage without ISO content": {seedLine(target.LocalStorage(t, false), seedUser), "does not allow ISO images"},
+		"seed and cloud_init":         {seedLine("seeds", seedUser) + "\ncloud_init = { user = \"ops\" }", "cloud_init"},
+		"seed in a disk's slot":       {seedLine("seeds", seedUser, `slot = "scsi0"`), "scsi0 is a disk"},
+		"seed and CD-ROM in one slot": {seedLine("seeds", seedUser, `slot = "ide0"`) + "\ncdrom = { ide0 = { volume_id = \"none\" } }", "both"},
+		"missing image":               {`cdrom = { ide0 = { volume_id = "seeds:iso/nothing.iso" } }`, target.Translate("There is no image seeds:iso/nothing.iso on node pve1")},
+		"CD-ROM in a disk's slot":     {`cdrom = { scsi0 = { volume_id = "none" } }`, "scsi0 is a disk"},
+		"malformed volume ID":         {`cdrom = { ide0 = { volume_id = "/dev/cdrom" } }`, "volume id of an ISO image"},
+		"interface without a device":  {seedLine("seeds", seedUser, `interfaces = { eth0 = { ipv4 = { method = "dhcp" } } }`), "eth0"},
 	} {
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-refused", test.lines)))
 		_, output, err := workspace.Plan(context.Background())
 		if err == nil || !strings.Contains(acctest.Unwrap(output), test.says) {
-			t.Errorf("%s: the plan does not say %q: %v\n%s", name, test.says, err, output)
+			t.Errorf("%s: the plan does not contain %q: %v\n%s", name, test.says, err, output)
 		}
 	}
 }
@@ -332,7 +332,7 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 	wantDrive(t, target, b, "ide2", text(first, "volume_id"))
 	a, b, second := apply(config("#!/bin/sh\n", drive))
 	if text(second, "volume_id") == text(first, "volume_id") {
-		t.Error("the image is the same")
+		t.Error("the volume_id did not change with the user data")
 	}
 	wantDrive(t, target, a, "ide2", text(second, "volume_id"))
 	wantDrive(t, target, b, "ide2", text(second, "volume_id"))
@@ -345,16 +345,16 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 	kept := map[string]bool{text(second, "volume_id"): true, text(third, "volume_id"): true, text(fourth, "volume_id"): true}
 	for _, image := range target.Images(t, "seeds") {
 		if strings.Contains(image.VolID, text(second, "uid")) && !kept[image.VolID] {
-			t.Errorf("%s is left", image.VolID)
+			t.Errorf("the outdated image %s was not deleted", image.VolID)
 		}
 		delete(kept, image.VolID)
 	}
 	if len(kept) > 0 {
-		t.Errorf("gone: %v", kept)
+		t.Errorf("these images were deleted, want them kept: %v", kept)
 	}
 	output, err := workspace.Destroy(ctx)
 	if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, "is in use") || !strings.Contains(said, `"by-hand"`) {
-		t.Errorf("the destruction says %v:\n%s", err, output)
+		t.Errorf("want a destroy error that names the clone using the seed, got %v:\n%s", err, output)
 	}
 	acctest.Must(t, target.Hand.Destroy(ctx, target.UnmanagedVMID(1)))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -374,7 +374,7 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 func TestAccVM_seedLeastPrivilege(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the token has the roles of the documentation")
+	target := acctest.OnlyLab(t, "it requires a token with the documented roles")
 	target.TokenID, target.TokenSecret = target.Lab.Token("least")
 	workspace := target.Workspace(t)
 	lines := []string{`pool = "terraform"`, `storage = "shared-nfs"`}
@@ -407,7 +407,7 @@ func TestAccVM_seedSecret(t *testing.T) {
 	first := applyVMLines(t, target, workspace, "acc-seed-secret", line(1), `power = "stopped"`)
 	second := applyVMLines(t, target, workspace, "acc-seed-secret", line(2), `power = "stopped"`)
 	if seedValue(first, "volume_id") != seedValue(second, "volume_id") {
-		t.Error("the same user data make another image")
+		t.Error("the same user data produced a different image")
 	}
 	_, plan, err := workspace.Plan(context.Background())
 	acctest.Must(t, err)
@@ -425,7 +425,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 	t.Parallel()
 	const upload = "/nodes/[^/]+/storage/[^/]+/upload"
 	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
-		t.Run("answer lost "+name, func(t *testing.T) {
+		t.Run("connection dropped "+name+" the upload", func(t *testing.T) {
 			t.Parallel()
 			target := acctest.New(t)
 			workspace := target.Workspace(t)
@@ -435,7 +435,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 			wantSeeds(t, target, "seeds", anySeed)
 		})
 	}
-	t.Run("a task that fails, at creation and at an update", func(t *testing.T) {
+	t.Run("upload task fails in create and update", func(t *testing.T) {
 		t.Parallel()
 		target := acctest.OnlyLab(t, "a task has to fail")
 		workspace := target.Workspace(t)
@@ -447,14 +447,14 @@ func TestAccVM_seedFaults(t *testing.T) {
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-fault", strings.Join(lines, "\n"))))
 		fail()
 		if output, err := workspace.Apply(context.Background()); err == nil || !strings.Contains(output, "out of luck") {
-			t.Errorf("the apply says %v:\n%s", err, output)
+			t.Errorf("want the apply to fail with the task's error, got %v:\n%s", err, output)
 		}
 		vm := applyVMLines(t, target, workspace, "acc-seed-fault", lines...)
 		other := []string{seedLine("seeds", "#!/bin/sh\n"), `power = "stopped"`}
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-fault", strings.Join(other, "\n"))))
 		fail()
 		if output, err := workspace.Apply(context.Background()); err == nil {
-			t.Errorf("the update succeeds:\n%s", output)
+			t.Errorf("the update succeeded, want an error:\n%s", output)
 		}
 		wantDrive(t, target, vm, seedValue(vm, "slot"), seedValue(vm, "volume_id"))
 		vm = applyVMLines(t, target, workspace, "acc-seed-fault", other...)

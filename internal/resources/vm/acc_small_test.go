@@ -69,7 +69,7 @@ func TestAccVM_planAndStateStaySmall(t *testing.T) {
 			}
 			attribute := strings.Fields(text)[1]
 			if !strings.Contains(" "+strings.Join(change.shows, " ")+" ", " "+attribute+" ") {
-				t.Errorf("%s: the plan shows %s", name, text)
+				t.Errorf("%s: the plan shows an unexpected change: %s", name, text)
 			}
 		}
 	}

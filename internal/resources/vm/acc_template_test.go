@@ -60,7 +60,7 @@ resource "proxmox_vm" "test" {
 		acctest.EmptyPlan(t, workspace)
 		template := acctest.Resource(t, workspace, templateAddress)
 		if made.Values["status"] != "running" || made.Values["template"] != template.Values["vmid"] {
-			t.Errorf("the VM is %v, of template %v", made.Values["status"], made.Values["template"])
+			t.Errorf("got status %v and template %v, want a running clone of the new template", made.Values["status"], made.Values["template"])
 		}
 		said(t, apply(t, workspace, golden(t, target, "acc-template", `tags = ["a"]`)+vm), "1 changed")
 		acctest.EmptyPlan(t, workspace)
@@ -92,11 +92,11 @@ func TestAccTemplate_killed(t *testing.T) {
 			acctest.MustRun(t, workspace, applyArgs...)
 		}
 		if lost != 0 {
-			said(t, output, "has the name of", strconv.Itoa(lost))
+			said(t, output, "has the same name as", strconv.Itoa(lost))
 			acctest.Must(t, target.Hand.Destroy(ctx, lost))
 		}
 		if one := target.One(t, name).VMID; one != vmidOf(acctest.Resource(t, workspace, templateAddress)) {
-			t.Errorf("PVE has template %d, the state another", one)
+			t.Errorf("PVE has template %d, but the state has a different VMID", one)
 		}
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
@@ -113,7 +113,7 @@ func TestAccTemplate_lostResponse(t *testing.T) {
 	acctest.Must(t, workspace.Write(golden(t, target, "acc-template", "")))
 	acctest.MustRun(t, workspace, applyArgs...)
 	if fault.Hits() == 0 || target.One(t, "acc-template").VMID != vmidOf(acctest.Resource(t, workspace, templateAddress)) {
-		t.Error("the answer was not lost, or the state names another template")
+		t.Error("the response was not dropped, or the state has a different template than PVE")
 	}
 	acctest.MustRun(t, workspace, destroyArgs...)
 	checkNoOrphanedVolumes(t, target)

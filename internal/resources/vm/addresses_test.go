@@ -36,7 +36,7 @@ func TestAddressesAfterAnApply(t *testing.T) {
 					want = "[10.0.0.5]"
 				}
 				if has := fmt.Sprint(d.State.At(t, "addresses", "net0")["ipv4"]); has != want {
-					t.Errorf("the state has %s, configured is %s", has, address)
+					t.Errorf("the state has the wrong addresses, %s, after configuring %s", has, address)
 				}
 			}
 		})
@@ -51,7 +51,7 @@ func TestWaitForAddressesWaitsForDHCP(t *testing.T) {
 	given := config(block{"power": nil, "agent": block{"enabled": true}, "wait_for": "addresses", "timeouts": block{"create": "1m"}, "cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}}})
 	protocol.Must(t, d.applyWithoutErrors(t, given))
 	if has := fmt.Sprint(d.State.At(t, "addresses", "net0")["ipv4"]); has == "[]" || d.State["addresses_stale"] != false {
-		t.Errorf("the state has %s, stale %v", has, d.State["addresses_stale"])
+		t.Errorf("the state has %s, stale %v; want a current DHCP address", has, d.State["addresses_stale"])
 	}
 }
 

@@ -19,7 +19,7 @@ func TestHostDevice(t *testing.T) {
 		real, err := d.lab.Hand.Config(t.Context(), 20000)
 		protocol.Must(t, err)
 		if real["scsi1"] != disk || real["unused0"] != "" {
-			t.Errorf("scsi1 is not %q: %v", disk, real)
+			t.Errorf("want scsi1 = %q and no unused0, got %v", disk, real)
 		}
 	}
 	spare := block{"host_device": "/dev/sdb"}
@@ -55,7 +55,7 @@ func TestHostDeviceAsOnlyDisk(t *testing.T) {
 	delete(metal, "cloud_init")
 	d.apply(t, metal)
 	metal["node"] = "pve2"
-	d.wantPlanError(t, metal, "it has devices of its node: /dev/sdb")
+	d.wantPlanError(t, metal, "it uses node-local devices: /dev/sdb")
 	if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
@@ -81,7 +81,7 @@ func TestHostDeviceAndRestore(t *testing.T) {
 	d.lab.LoginAsRoot(t)
 	d.apply(t, config(nil))
 	backup := backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
-	for slot, says := range map[string]string{"scsi0": "restores it from the backup as a volume", "scsi1": "keep the original stopped"} {
+	for slot, says := range map[string]string{"scsi0": "restores it from the backup as a volume", "scsi1": "keep the original VM stopped"} {
 		_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, block{
 			"name": "copy", "vmid": 20001, "node": "pve1", "restore_from": backup, "disks": block{slot: block{"host_device": "/dev/sdb"}},
 		})

@@ -55,7 +55,7 @@ func TestRefreshQueriesAgentOnce(t *testing.T) {
 	count := lab.Counters().Snapshot().Sub(before)
 	asked := count.Requests["GET /nodes/{node}/qemu/{vmid}/agent/network-get-interfaces"]
 	if asked != number || count.Total != 2*number+2 {
-		t.Errorf("%d VMs took %d calls, %d of an agent: %v", number, count.Total, asked, count.Requests)
+		t.Errorf("%d VMs took %d calls, %d of them to an agent; want 2 per VM (1 to its agent) plus 2: %v", number, count.Total, asked, count.Requests)
 	}
 }
 

@@ -75,7 +75,7 @@ func TestSMBIOSKeepsTheUUID(t *testing.T) {
 	uuid := uuidOf(d.real(t)["smbios1"])
 	d.apply(t, with("def"))
 	if after := uuidOf(d.real(t)["smbios1"]); uuid == "" || after != uuid {
-		t.Errorf("the uuid was %q and is %q", uuid, after)
+		t.Errorf("the UUID was %q and is %q, want it set and unchanged", uuid, after)
 	}
 
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve1/qemu/20000/config", byhand.Params{"smbios1": "base64=1,serial=ZGVm"}, nil))
@@ -104,7 +104,7 @@ func TestBlankVM(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	_, diagnostics = first.Successor(t, blank)
-	diagnostics.Errors().WantContains(t, "the new one would have no system")
+	diagnostics.Errors().WantContains(t, "the new one would have no operating system")
 }
 
 // A new volume without a storage follows the boot disk to the storage that it is moved to.

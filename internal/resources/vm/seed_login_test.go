@@ -25,7 +25,7 @@ func TestSeedLogin(t *testing.T) {
 	}
 	d.apply(t, login(password, 1, nil))
 	if strings.Contains(fmt.Sprint(d.State), password) {
-		t.Errorf("the state holds the password: %v", d.State)
+		t.Errorf("the state contains the password: %v", d.State)
 	}
 	first, instance := d.image(t), d.State.At(t, "seed")["instance_id"]
 
@@ -34,7 +34,7 @@ func TestSeedLogin(t *testing.T) {
 	d.Refresh(t)
 	d.apply(t, login(password, 1, nil))
 	if again := d.image(t); again != first || d.State.At(t, "seed")["instance_id"] != instance {
-		t.Errorf("the same inputs give %s, and gave %s", again, first)
+		t.Errorf("the same inputs produced %s, want %s and the same instance_id", again, first)
 	}
 	// An imported guest's seed is recognized.
 	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "", block{"vmid": 20000})
@@ -44,12 +44,12 @@ func TestSeedLogin(t *testing.T) {
 	other := &device{imported, d.lab}
 	other.apply(t, login(password, 1, block{"description": "imported"}))
 	if again := other.image(t); again != first {
-		t.Errorf("the import makes %s of %s", again, first)
+		t.Errorf("after an import the image is %s, want %s", again, first)
 	}
 
 	d.apply(t, login("another", 2, nil))
 	if d.image(t) == first || d.State.At(t, "seed")["instance_id"] == instance {
-		t.Errorf("another password is not taken over: %v", d.State.At(t, "seed"))
+		t.Errorf("after a password change the seed is %v, want a new image and instance_id", d.State.At(t, "seed"))
 	}
 }
 
@@ -63,7 +63,7 @@ func TestSeedsOfOtherSystems(t *testing.T) {
 	first := d.image(t)
 	d.apply(t, seeded(block{"user_data": nil, "user_data_base64": base64.StdEncoding.EncodeToString([]byte(talos))}, nil))
 	if again := d.image(t); again != first {
-		t.Errorf("in base64 it is another image: %s after %s", again, first)
+		t.Errorf("the same user data in base64 produced %s, want %s", again, first)
 	}
 	d.apply(t, seeded(block{"user_data": nil, "user_data_base64": "H4sIAAAA/w=="}, nil))
 
@@ -71,10 +71,10 @@ func TestSeedsOfOtherSystems(t *testing.T) {
 		seed block
 		says string
 	}{
-		"keys beside Talos":      {block{"user_data": talos, "ssh_keys": []any{publicKey}}, "not cloud-init's"},
-		"a user beside Ignition": {block{"user_data": nil, "user_data_base64": base64.StdEncoding.EncodeToString([]byte(`{"ignition": {}}`)), "user": "ops"}, "not cloud-init's"},
-		"a user in two places":   {block{"user_data": "#cloud-config\nuser: bob\n", "user": "ops"}, "have user themselves"},
-		"no base64":              {block{"user_data": nil, "user_data_base64": "#!"}, "not in base64"},
+		"ssh_keys with Talos": {block{"user_data": talos, "ssh_keys": []any{publicKey}}, "not in a cloud-init format"},
+		"user with Ignition":  {block{"user_data": nil, "user_data_base64": base64.StdEncoding.EncodeToString([]byte(`{"ignition": {}}`)), "user": "ops"}, "not in a cloud-init format"},
+		"user set twice":      {block{"user_data": "#cloud-config\nuser: bob\n", "user": "ops"}, "also sets user, which would override"},
+		"invalid base64":      {block{"user_data": nil, "user_data_base64": "#!"}, "not in base64"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, diagnostics := d.Plan(t, seeded(test.seed, nil))

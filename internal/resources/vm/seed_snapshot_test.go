@@ -70,7 +70,7 @@ func TestFailedMigrationPutsTheSeedBack(t *testing.T) {
 			after, err := d.lab.Hand.Config(t.Context(), 20000)
 			protocol.Must(t, err)
 			if slot, _ := d.State.At(t, "seed")["slot"].(string); after[slot] == "" || after[slot] != before[slot] || after["boot"] != before["boot"] {
-				t.Errorf("%s is %q, it was %q; the boot order %q, it was %q", slot, after[slot], before[slot], after["boot"], before["boot"])
+				t.Errorf("%s is %q, want %q; the boot order is %q, want %q", slot, after[slot], before[slot], after["boot"], before["boot"])
 			}
 			d.WantEmpty(t, on("pve1"))
 		})

@@ -84,13 +84,13 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 		"destroyed, and its image deleted": {after: func(t *testing.T, d *device, volid string) {
 			protocol.Must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", volid))
 		}},
-		"its id is another's": {kept: true, after: func(t *testing.T, d *device, _ string) {
+		"VMID reused": {kept: true, after: func(t *testing.T, d *device, _ string) {
 			protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"memory": "64"}))
 		}},
-		"its image is with the one that has its id": {left: true, after: func(t *testing.T, d *device, volid string) {
+		"VMID reused by a VM that uses the image": {left: true, after: func(t *testing.T, d *device, volid string) {
 			protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"ide2": volid + ",media=cdrom"}))
 		}},
-		"a copy of it has the image": {kept: true, refuses: "VM 300", left: true, after: func(t *testing.T, d *device, volid string) {
+		"a copy uses the image": {kept: true, refuses: "VM 300", left: true, after: func(t *testing.T, d *device, volid string) {
 			protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 300, byhand.Params{"ide0": volid + ",media=cdrom"}))
 		}},
 	} {
@@ -105,7 +105,7 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 				test.after(t, d, volid)
 			}
 			if said := d.Refresh(t).String(); !strings.Contains(said, "no longer exists") || strings.Contains(said, volid) != test.kept {
-				t.Errorf("the refresh says %s", said)
+				t.Errorf("want the refresh to report the deleted VM, and its seed only if the VM stays in the state, got %s", said)
 			}
 			if kept := d.State != nil; kept != test.kept {
 				t.Fatalf("in the state: %t, want %t", kept, test.kept)
@@ -114,10 +114,10 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 				d.State.Want(t, block{"status": "gone"})
 				plan, diagnostics := d.Plan(t, vm)
 				if plan == nil || !strings.Contains(strings.Join(plan.Replace, " "), "status") {
-					t.Errorf("the plan is %+v: %s", plan, diagnostics)
+					t.Errorf("the plan is %+v, want status to force replacement: %s", plan, diagnostics)
 				}
 				if said := destroy(t, d.Resource).String(); strings.Contains(said, "is in use") != (test.refuses != "") || !strings.Contains(said, test.refuses) {
-					t.Errorf("the destruction says %s", said)
+					t.Errorf("want an in-use error only if another VM uses the seed, got %s", said)
 				}
 			}
 			if !test.left {
@@ -158,15 +158,15 @@ func TestSeedUsedByACopyIsKept(t *testing.T) {
 // reinserted by an apply.
 func TestEjectedSeedIsReinsertedOrDeleted(t *testing.T) {
 	t.Parallel()
-	for name, back := range map[string]bool{"destroyed": false, "put back, then destroyed": true} {
+	for name, back := range map[string]bool{"destroyed": false, "reinserted, then destroyed": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := newDevice(t, "9.2")
 			d.apply(t, seeded(nil, nil))
 			first := d.image(t)
 			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide2": "none,media=cdrom"}))
-			if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "is not in its drive any more") {
-				t.Errorf("the refresh says %v", told)
+			if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "is no longer in its drive") {
+				t.Errorf("want one warning about the ejected seed, got %v", told)
 			}
 			if back {
 				d.apply(t, seeded(nil, nil))
@@ -192,7 +192,7 @@ func TestManuallyReplacedSeedIsDetected(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 	d.lab.NextRun(t) // The list of images is cached for a while within a run.
 	if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "was changed outside Terraform") {
-		t.Fatalf("the refresh says %v", told)
+		t.Fatalf("want one warning about the changed seed, got %v", told)
 	}
 	d.apply(t, seeded(nil, nil))
 	wantImages(t, d.lab, volid)
@@ -228,7 +228,7 @@ func TestSeedOfALostVM(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 20000))
 	protocol.Must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", d.image(t)))
 	if said := d.Refresh(t); !strings.Contains(said.String(), stray) {
-		t.Errorf("the refresh says %s", said)
+		t.Errorf("want the refresh to report the orphaned seed, got %s", said)
 	}
 	d.State.Want(t, block{"status": "gone"})
 	if said := destroy(t, d.Resource); len(said.Errors()) != 0 {
@@ -250,7 +250,7 @@ func TestSeedIsDeletedWhileANodeIsOffline(t *testing.T) {
 	}
 	images, err := d.lab.Hand.Images(t.Context(), "pve1", "shared-nfs")
 	if err != nil || len(images) != 0 {
-		t.Errorf("left are %v, %v", images, err)
+		t.Errorf("the images are %v (%v), want none", images, err)
 	}
 }
 
@@ -264,10 +264,10 @@ func TestSeedIsKeptIfEjectFails(t *testing.T) {
 	other := seeded(block{"user_data": "#!/bin/sh\ntrue\n"}, running)
 	d.lab.Faults().HoldMedia(20000, true)
 	if said := d.try(t, other).String(); !strings.Contains(said, "qmp command 'eject' failed") {
-		t.Errorf("the update says %s", said)
+		t.Errorf("want the update to report the failed eject, got %s", said)
 	}
 	if got := d.real(t)[slot]; !strings.HasPrefix(got, first) {
-		t.Errorf("%s is %s", slot, got)
+		t.Errorf("%s is %s, want the original seed", slot, got)
 	}
 	d.lab.Faults().HoldMedia(20000, false)
 	d.apply(t, other)
@@ -288,9 +288,9 @@ func TestSharedSeedIsEjectedBeforeDeletion(t *testing.T) {
 		slot, empty string
 		held        bool
 	}{
-		"let go of":          {slot: "ide2", empty: "none,media=cdrom"},
-		"held":               {slot: "ide2", empty: "none,media=cdrom", held: true},
-		"waiting for a boot": {slot: "ide0"},
+		"ejected":       {slot: "ide2", empty: "none,media=cdrom"},
+		"eject fails":   {slot: "ide2", empty: "none,media=cdrom", held: true},
+		"pending drive": {slot: "ide0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -310,7 +310,7 @@ func TestSharedSeedIsEjectedBeforeDeletion(t *testing.T) {
 			said := destroy(t, seed)
 			if test.held {
 				if text := said.String(); !strings.Contains(text, "from VM 20000") || !strings.Contains(text, "(at ide2)") || !strings.Contains(text, "eject") {
-					t.Errorf("the destruction says %s", text)
+					t.Errorf("want an eject error that names the VM and the slot, got %s", text)
 				}
 				wantImages(t, d.lab, volid)
 				protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "stop"))
@@ -324,7 +324,7 @@ func TestSharedSeedIsEjectedBeforeDeletion(t *testing.T) {
 				t.Errorf("%s is %q, want %q", test.slot, got, test.empty)
 			}
 			if status, err := d.lab.Hand.Status(t.Context(), 20000); err != nil || (status == "running") == test.held {
-				t.Errorf("the VM is %s, %v", status, err)
+				t.Errorf("the VM is %s (%v), want it running unless the test stopped it", status, err)
 			}
 		})
 	}
@@ -343,29 +343,29 @@ func TestSeedParts(t *testing.T) {
 	const meta = "instance-id: i-1\n"
 	d.apply(t, seeded(block{"network_config": network, "meta_data": meta}, running))
 	if net0 := d.State.At(t, "addresses", "net0"); !strings.Contains(strings.Join(texts(net0["ipv4"]), " "), "10.0.0.21") {
-		t.Errorf("the guest has %v", net0)
+		t.Errorf("net0 has %v, want 10.0.0.21", net0)
 	}
 	first := d.image(t)
 	d.apply(t, seeded(block{"network_config": written, "meta_data": meta}, running))
 	if d.image(t) != first {
-		t.Errorf("the object and its YAML are two images")
+		t.Errorf("the object and its YAML produced different images")
 	}
 	d.apply(t, seeded(block{"network_config_wo": network, "network_config_wo_version": 1, "meta_data_wo": meta, "meta_data_wo_version": 1}, running))
 	if d.image(t) != first {
-		t.Errorf("the secret parts make another image")
+		t.Errorf("the write-only attributes produced a different image")
 	}
 	d.State.At(t, "seed").Want(t, block{"network_config": nil, "network_config_wo": nil, "meta_data": nil, "meta_data_wo": nil})
 	d.apply(t, seeded(block{"network_config_wo": block{"version": 1}, "network_config_wo_version": 2, "meta_data_wo": meta, "meta_data_wo_version": 1}, running))
 	if d.image(t) == first {
-		t.Errorf("another version leaves the image as it was")
+		t.Errorf("the image did not change with network_config_wo_version")
 	}
 	for words, seed := range map[string]block{
-		"there is no version":             {"network_config": block{"ethernets": block{}}},
-		"is an object, or YAML as a text": {"network_config_wo": []any{"version"}, "network_config_wo_version": 1},
-		"is not YAML":                     {"network_config": "a: b\n c: d\n"},
-		"no instance-id":                  {"meta_data_wo": "a: b\n", "meta_data_wo_version": 1},
-		"interfaces":                      {"network_config": network, "interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}},
-		"network_config_wo_version":       {"network_config_wo": network},
+		"there is no version":                {"network_config": block{"ethernets": block{}}},
+		"must be an object or a YAML string": {"network_config_wo": []any{"version"}, "network_config_wo_version": 1},
+		"is not YAML":                        {"network_config": "a: b\n c: d\n"},
+		"no instance-id":                     {"meta_data_wo": "a: b\n", "meta_data_wo_version": 1},
+		"interfaces":                         {"network_config": network, "interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}},
+		"network_config_wo_version":          {"network_config_wo": network},
 	} {
 		d.wantPlanError(t, seeded(seed, running), words)
 	}
@@ -388,9 +388,9 @@ func TestSeedLimit(t *testing.T) {
 	d := newDevice(t, "9.2")
 	half := script + strings.Repeat("#", 16<<20)
 	both := block{"user_data": half, "vendor_data_wo": half, "vendor_data_wo_version": 1}
-	d.wantPlanError(t, seeded(both, nil), "Cannot build the seed", "33554452 bytes together", "33554432")
+	d.wantPlanError(t, seeded(both, nil), "Cannot build the seed", "total 33554452 bytes", "33554432")
 	both["meta_data"] = protocol.Unknown
-	d.wantPlanError(t, seeded(both, nil), "33554452 bytes together")
+	d.wantPlanError(t, seeded(both, nil), "total 33554452 bytes")
 }
 
 // TestImportedSeedHidesCloudInit checks that an import does not set both, which would make a
@@ -402,6 +402,6 @@ func TestImportedSeedHidesCloudInit(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ipconfig0": "ip=dhcp"}))
 	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "20000", nil)
 	if len(diagnostics) != 0 || imported.State["seed"] == nil || imported.State["cloud_init"] != nil {
-		t.Errorf("it is imported as %v: %s", imported.State, diagnostics)
+		t.Errorf("the imported state is %v, want seed, no cloud_init and no diagnostics: %s", imported.State, diagnostics)
 	}
 }
