@@ -37,15 +37,15 @@ func testLinkedClone(t *testing.T, d *device) {
 		t.Errorf("scsi0 is %s", disk)
 	}
 	if d.State["node"] != "pve2" || d.State["linked_clone"] != true {
-		t.Errorf("it is on %v, linked %v", d.State["node"], d.State["linked_clone"])
+		t.Errorf("got node %v and linked_clone %v, want pve2 and true", d.State["node"], d.State["linked_clone"])
 	}
 	if err := d.lab.Hand.Destroy(t.Context(), 9000); err == nil || !strings.Contains(err.Error(), "still in use by linked clone") {
-		t.Errorf("the template goes: %v", err)
+		t.Errorf("destroying the template returned %v, want an error about its linked clone", err)
 	}
 
 	d.apply(t, linked(block{"size_gib": 4, "storage": "local-lvm"}))
 	if disk := d.real(t)["scsi0"]; !strings.HasPrefix(disk, "local-lvm:vm-20000-disk-") {
-		t.Errorf("scsi0 has moved to %s", disk)
+		t.Errorf("scsi0 is %s after the move, want a full copy on local-lvm", disk)
 	}
 	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 9000))
 }
@@ -85,13 +85,13 @@ func TestCrossNodeCloneMigrates(t *testing.T) {
 		storage any
 		disk    string
 	}{
-		"to the same storage":       {nil, nil, "local-lvm:vm-20000-disk-0"},
-		"to another one":            {nil, "local-zfs", "local-zfs:vm-20000-disk-0"},
-		"to a shared one":           {nil, "shared-nfs", "shared-nfs:20000/vm-20000-disk-0.raw"},
-		"to one of that node alone": {nil, "second", "second:vm-20000-disk-0"},
-		"out of a file":             {byhand.Params{"virtio0": "files:1,format=qcow2"}, "second", "second:vm-20000-disk-0"},
-		"as the template has it":    {byhand.Params{"virtio0": "everywhere:1,format=qcow2"}, nil, "everywhere:20000/vm-20000-disk-0.qcow2"},
-		"from file to file":         {byhand.Params{"virtio0": "files:1,format=qcow2"}, "more-files", "more-files:20000/vm-20000-disk-0.qcow2"},
+		"to the same storage":                  {nil, nil, "local-lvm:vm-20000-disk-0"},
+		"to another storage":                   {nil, "local-zfs", "local-zfs:vm-20000-disk-0"},
+		"to a shared storage":                  {nil, "shared-nfs", "shared-nfs:20000/vm-20000-disk-0.raw"},
+		"to a storage of the target node only": {nil, "second", "second:vm-20000-disk-0"},
+		"from a file to LVM-thin":              {byhand.Params{"virtio0": "files:1,format=qcow2"}, "second", "second:vm-20000-disk-0"},
+		"the template's storage and format":    {byhand.Params{"virtio0": "everywhere:1,format=qcow2"}, nil, "everywhere:20000/vm-20000-disk-0.qcow2"},
+		"from file to file":                    {byhand.Params{"virtio0": "files:1,format=qcow2"}, "more-files", "more-files:20000/vm-20000-disk-0.qcow2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -113,10 +113,10 @@ func TestCrossNodeCloneMigrates(t *testing.T) {
 			}
 			d.apply(t, elsewhere)
 			if node, err := d.lab.Hand.Node(t.Context(), 20000); err != nil || node != "pve2" || d.State["node"] != node {
-				t.Errorf("it is on %s (%v), in state on %v", node, err, d.State["node"])
+				t.Errorf("the VM is on %s (%v), in the state on %v, want pve2", node, err, d.State["node"])
 			}
 			if disk := d.real(t)["virtio0"]; disk != test.disk+",size=4G" {
-				t.Errorf("virtio0 is %s", disk)
+				t.Errorf("virtio0 is %s, want %s,size=4G", disk, test.disk)
 			}
 		})
 	}
@@ -137,7 +137,7 @@ func TestCrossNodeCloneWarningNamesStorage(t *testing.T) {
 	} {
 		_, diagnostics := d.Plan(t, config(block{"template": test.template, "node": "pve2", "storage": test.storage}))
 		if warned := strings.Contains(diagnostics.String(), "do not share"); warned != (test.says != "") || !strings.Contains(diagnostics.String(), test.says) {
-			t.Errorf("template %d to %v: %s", test.template, test.storage, diagnostics)
+			t.Errorf("template %d to %v: got %s, want the warning %q", test.template, test.storage, diagnostics, test.says)
 		}
 	}
 }
@@ -165,12 +165,12 @@ func TestImpossibleCrossNodeCloneIsRejected(t *testing.T) {
 		storage  any
 		says     string
 	}{
-		"an image": {
+		"a local ISO image": {
 			byhand.Params{"scsi0": "shared-nfs:1", "ide2": "local:iso/debian-13.1.0-amd64-netinst.iso,media=cdrom"}, nil, "local:iso/debian-13.1.0-amd64-netinst.iso has to be ejected",
 		},
-		"a storage that is not there":  {byhand.Params{"scsi0": "first:1"}, nil, "the other node has no storage first"},
-		"ZFS to LVM":                   {byhand.Params{"scsi0": "first:1"}, "second", "copies from ZFS only to ZFS"},
-		"a shared disk to a local one": {byhand.Params{"scsi0": "shared-nfs:1"}, "second", "does not copy disks from a shared storage"},
+		"a storage missing on the target node": {byhand.Params{"scsi0": "first:1"}, nil, "the target node has no storage first"},
+		"ZFS to LVM":                           {byhand.Params{"scsi0": "first:1"}, "second", "copies disks from ZFS only to ZFS"},
+		"a shared disk to a local storage":     {byhand.Params{"scsi0": "shared-nfs:1"}, "second", "does not copy disks from a shared storage"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

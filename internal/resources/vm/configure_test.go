@@ -25,7 +25,7 @@ func documentOf(t *testing.T, values o) settings.Document {
 	t.Helper()
 	object, ok := resourceSchema(t).Schema.Type().(types.ObjectType)
 	if !ok {
-		t.Fatal("the schema is no object")
+		t.Fatal("the schema's type is not an object")
 	}
 	d := settings.Document{Types: object.AttrTypes}
 	if values != nil {
@@ -55,7 +55,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 		set     map[string]string
 		remove  []string
 	}{
-		"nothing": {
+		"no change": {
 			config: o{
 				"name": "web", "cpu": o{"cores": 2, "type": "host"}, "memory": o{"mib": 2048}, "tags": []string{"b", "a"}, "description": "words\n",
 				"disks":      o{"scsi0": o{"size_gib": 3.5, "discard": true, "backup": true}},
@@ -65,7 +65,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 			applied: paths(`disks["scsi0"].backup`, `network["net0"].link_down`, "cloud_init.upgrade"),
 			set:     map[string]string{},
 		},
-		"what is PVE's default is written all the same when it is new": {
+		"a newly configured value is written even if it is PVE's default": {
 			config: o{"name": "web", "cpu": o{"sockets": 1}, "tablet": true, "network": o{"net0": o{"link_down": false}}},
 			set:    map[string]string{"sockets": "1", "tablet": "1", "net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1,tag=20,link_down=0"},
 		},
@@ -73,7 +73,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 			config: o{"name": "new", "cpu": o{"cores": 4, "sockets": 1}, "tags": []string{"x"}, "on_boot": false},
 			set:    map[string]string{"name": "new", "cores": "4", "sockets": "1", "tags": "x", "onboot": "0"},
 		},
-		"a property keeps its neighbours": {
+		"changing a property keeps the key's other properties": {
 			config: o{
 				"name": "web", "cpu": o{"type": "x86-64-v2-AES"}, "agent": o{"enabled": false},
 				"disks": o{"scsi0": o{"discard": false, "ssd": true}}, "network": o{"net0": o{"bridge": "vmbr1", "firewall": false, "model": "e1000"}},
@@ -84,13 +84,13 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 				"net0":  "e1000=BC:24:11:00:00:01,bridge=vmbr1,firewall=0,tag=20",
 			},
 		},
-		"removed is deleted, inherited is not": {
+		"removed settings are deleted, inherited ones are kept": {
 			config:  o{"name": "web"},
 			applied: paths("cpu.cores", "cpu.type", "tags", "description", "agent.enabled", `network["net0"].vlan`, "network", `network["net0"]`, "cloud_init.user", "cloud_init.password_wo"),
 			set:     map[string]string{"cpu": "kvm64,flags=+aes", "agent": "enabled=0,fstrim_cloned_disks=1", "description": "terraform-proxmox-uid=" + uid + "/110"},
 			remove:  []string{"cipassword", "ciuser", "cores", "net0", "tags"},
 		},
-		"empty is deleted": {
+		"empty values are deleted": {
 			config: o{"name": "web", "tags": []string{}, "description": "", "cloud_init": o{"ssh_keys": []string{}}},
 			set:    map[string]string{"description": "terraform-proxmox-uid=" + uid + "/110"},
 			remove: []string{"sshkeys", "tags"},
@@ -102,7 +102,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 			},
 			set: map[string]string{"virtio1": "local-lvm:1.5,discard=on,backup=0", "net1": "virtio,bridge=vmbr2,tag=7", "net2": "e1000,bridge=vmbr9"},
 		},
-		"slots taken away": {
+		"removed slots": {
 			config:  o{"name": "web", "disks": o{"scsi0": o{}}},
 			state:   o{"name": "web", "disks": o{"scsi0": o{}, "scsi1": o{"on_removal": "detach"}}},
 			applied: paths("disks", `disks["scsi0"]`, `disks["scsi1"]`, `disks["scsi1"].size_gib`),
@@ -119,21 +119,21 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 			config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}}, "net1": o{"ipv6": o{"address": "2001:db8::5/64"}}}}},
 			set:    map[string]string{"ipconfig0": "ip=dhcp,ip6=auto", "ipconfig1": "ip6=2001:db8::5/64"},
 		},
-		"keys are encoded as PVE wants them": {
+		"SSH keys are percent-encoded": {
 			config: o{"name": "web", "cloud_init": o{"ssh_keys": []string{"ssh-ed25519 AA+/= me@x\n"}, "dns": o{"servers": []string{"10.0.0.9"}, "domain": "example.com"}}},
 			set:    map[string]string{"sshkeys": "ssh-ed25519%20AA%2B%2F%3D%20me%40x", "nameserver": "10.0.0.9", "searchdomain": "example.com"},
 		},
-		"a password is set when the guest is made": {
+		"a password is set when the guest is created": {
 			config: o{"name": "web", "cloud_init": o{"password_wo": "secret", "password_wo_version": 1}}, first: true,
 			set: map[string]string{"cipassword": "secret", "description": "words\n\nterraform-proxmox-uid=" + uid + "/110 creating"},
 		},
-		"and when its version changes": {
+		"a password is set when its version changes": {
 			config:  o{"name": "web", "cloud_init": o{"password_wo": "secret", "password_wo_version": 2}},
 			state:   o{"name": "web", "cloud_init": o{"password_wo_version": 1}},
 			applied: paths("cloud_init.password_wo"),
 			set:     map[string]string{"cipassword": "secret"},
 		},
-		"and not otherwise": {
+		"a password is not set while its version is unchanged": {
 			config:  o{"name": "web", "cloud_init": o{"password_wo": "secret", "password_wo_version": 1}},
 			state:   o{"name": "web", "cloud_init": o{"password_wo_version": 1}},
 			applied: paths("cloud_init.password_wo"),
@@ -171,7 +171,7 @@ func TestUpdateSkipsPendingChanges(t *testing.T) {
 	update, err := a.compare(config)
 	must(t, err)
 	if len(update.Set) > 0 || len(update.Delete) > 0 {
-		t.Errorf("sent %v, deleted %v", update.Set, update.Delete)
+		t.Errorf("the update sets %v and deletes %v, want no change", update.Set, update.Delete)
 	}
 }
 
@@ -201,7 +201,7 @@ func TestUpdateAddsTheCloudInitDrive(t *testing.T) {
 	update, err := a.compare(configured110(values))
 	must(t, err)
 	if got := update.Set["ide0"]; got != "local-lvm:cloudinit" {
-		t.Errorf("set %v", update.Set)
+		t.Errorf("the update sets %v, want ide0=local-lvm:cloudinit", update.Set)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestSizesReturnsOnlyConfiguredSizes(t *testing.T) {
 	a := &vmApply{Apply: &guests.Apply{Kind: kind, Config: config, Plan: plan}}
 	sizes := a.sizes()
 	if len(sizes) != 1 || settings.BytesOf(sizes["scsi0"]) != 20<<30 {
-		t.Errorf("sizes are %v", sizes)
+		t.Errorf("sizes are %v, want only scsi0 with 20 GiB", sizes)
 	}
 }
 

@@ -41,7 +41,7 @@ func TestHostDeviceSlot(t *testing.T) {
 	} {
 		key, device, _ := strings.Cut(value, "=")
 		if got := hostDeviceSlot(configured110(map[string]string{key: device})); got != want {
-			t.Errorf("%s: %q", value, got)
+			t.Errorf("%s: got slot %q, want %q", value, got, want)
 		}
 	}
 }
@@ -62,9 +62,9 @@ func TestAddresses(t *testing.T) {
 		found guests.FoundAddresses
 		want  map[string]string
 	}{
-		"the agent's, by MAC": {agent, map[string]string{"net0": "[10.0.0.9/24 2001:db8::5/64]"}},
-		"those of cloud-init": {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
-		"those of the seed":   {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
+		"from the agent, by MAC": {agent, map[string]string{"net0": "[10.0.0.9/24 2001:db8::5/64]"}},
+		"from cloud-init":        {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
+		"from the seed":          {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
 	} {
 		got := map[string]string{}
 		for slot, addresses := range test.found.Slots {

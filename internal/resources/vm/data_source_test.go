@@ -25,12 +25,12 @@ func TestDataSource(t *testing.T) {
 	}
 	ours := read(block{"vmid": 20000})
 	if byUID := read(block{"uid": d.State["uid"]}); !reflect.DeepEqual(byUID, ours) {
-		t.Errorf("by uid it is %v, by vmid %v", byUID, ours)
+		t.Errorf("the lookup by uid returned %v, want the same as by vmid: %v", byUID, ours)
 	}
 	ours.Want(t, protocol.Object{"name": "device", "node": d.State["node"], "uid": d.State["uid"], "status": "stopped"})
 	ours.At(t, "memory").Want(t, protocol.Object{"mib": 1024.0})
 	if disk := ours.At(t, "disks", "scsi0"); disk["storage"] == nil || disk["size_gib"] == nil {
-		t.Errorf("the boot disk is %v", disk)
+		t.Errorf("the boot disk is %v, want storage and size_gib to be set", disk)
 	}
 	theirs := read(block{"name": "theirs"})
 	theirs.Want(t, protocol.Object{"vmid": 300.0, "node": "pve2", "uid": nil, "pool": nil})

@@ -71,7 +71,7 @@ func wantStateMatchesRefresh(t *testing.T, applied, found block) {
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		unasked := applied["addresses_stale"] == true && slices.Contains([]string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}, name)
 		if !unasked && applied[name] != nil && !reflect.DeepEqual(applied[name], found[name]) {
-			t.Errorf("the apply left %s = %v, and there is %v", name, applied[name], found[name])
+			t.Errorf("the apply stored %s = %v, but the refresh read %v", name, applied[name], found[name])
 		}
 	}
 }
@@ -90,7 +90,7 @@ func (d *device) wantPlanError(t *testing.T, config block, words ...string) {
 	t.Helper()
 	plan, diagnostics := d.Plan(t, config)
 	if plan != nil {
-		t.Errorf("planned in spite of %v", words)
+		t.Errorf("the plan succeeded, want an error with %q", words)
 		return
 	}
 	for _, word := range words {
@@ -205,7 +205,7 @@ func TestHardware(t *testing.T) {
 			"ciuser": "", "citype": "", "cicustom": "", "scsi1": "", "protection": "", "net0": "virtio=BC:24:11:00:00:99,bridge=vmbr1",
 		})
 		if got := d.real(t)["smbios1"]; got != fmt.Sprint("uuid=", uuid) {
-			t.Errorf("smbios1 is %q, the uuid was %v", got, uuid)
+			t.Errorf("smbios1 is %q, want only the original uuid %v", got, uuid)
 		}
 		unused := map[string]bool{}
 		for key, value := range d.real(t) {
@@ -214,7 +214,7 @@ func TestHardware(t *testing.T) {
 			}
 		}
 		if len(unused) != 2 || !unused["local-lvm:vm-20000-disk-0"] {
-			t.Errorf("unused are %v: the EFI variables and the TPM's state are kept, the disk is destroyed", unused)
+			t.Errorf("the unused volumes are %v, want the EFI disk and the TPM state, but not the destroyed disk", unused)
 		}
 	})
 }
@@ -251,7 +251,7 @@ func TestInvalidMachineIsRejected(t *testing.T) {
 		machine block
 		word    string
 	}{
-		{block{"type": "pc-i440fx-9.0", "viommu": "intel"}, "needs q35"},
+		{block{"type": "pc-i440fx-9.0", "viommu": "intel"}, "requires the q35 machine type"},
 		{block{"type": "q35", "viommu": "intel", "aw_bits": 40}, "39 and 48"},
 	} {
 		d.wantPlanError(t, config(block{"machine": refusal.machine}), refusal.word)
@@ -259,7 +259,7 @@ func TestInvalidMachineIsRejected(t *testing.T) {
 	// The template's value is not known before the clone.
 	diagnostics := d.try(t, config(block{"machine": block{"aw_bits": 40}}))
 	if !strings.Contains(diagnostics.String(), "cannot set aw-bits if no vIOMMU is configured") {
-		t.Errorf("got %s", diagnostics)
+		t.Errorf("got %s, want PVE's error about aw-bits", diagnostics)
 	}
 	d.apply(t, config(block{"machine": block{"viommu": "virtio", "aw_bits": 40}}))
 	d.wantPlanError(t, config(block{"cpu": block{"units": 10001}}), "10000")

@@ -77,7 +77,7 @@ func TestForeignVolumeIsRejectedBeforeTheCall(t *testing.T) {
 			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": volid}))
 			plan.Apply(t).Errors().WantContains(t, "a volume belongs to another guest", "belongs to VMID 100")
 			if size := d.volumeSize(t, volid); size != 1<<30 {
-				t.Errorf("the volume of VM 100 has %d bytes", size)
+				t.Errorf("the volume of VM 100 has %d bytes, want 1 GiB as before", size)
 			}
 		})
 	}
@@ -93,10 +93,10 @@ func TestForeignVolumeSurvivesDestroyAndRemoval(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi2": volid}))
 	d.Refresh(t)
 	if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 {
-		t.Errorf("the destroy reports %s", diagnostics)
+		t.Errorf("the destroy reported %s, want no diagnostics", diagnostics)
 	}
 	if d.State != nil || d.volumeSize(t, volid) != 1<<30 {
-		t.Errorf("the VM is %v, and the volume has %d bytes", d.State, d.volumeSize(t, volid))
+		t.Errorf("the state is %v and the volume has %d bytes, want no state and 1 GiB", d.State, d.volumeSize(t, volid))
 	}
 }
 
@@ -117,7 +117,7 @@ func TestImportFromRunningVM(t *testing.T) {
 	copied.wantPlanError(t, from(theirs, "pve2"), "is on node pve1, not on pve2")
 	plan, diagnostics := copied.Plan(t, from(theirs, "pve1"))
 	if plan == nil || len(diagnostics) != 0 {
-		t.Fatalf("a stopped source: %s", diagnostics)
+		t.Fatalf("the plan with a stopped source reported %s, want no diagnostics", diagnostics)
 	}
 
 	protocol.Must(t, d.lab.Hand.Power(t.Context(), 103, "start"))
@@ -129,7 +129,7 @@ func TestImportFromRunningVM(t *testing.T) {
 	}
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/qemu/103/status/current", nil, &status))
 	if status.QMP != "paused" || copied.State != nil {
-		t.Errorf("the source is %s, the copy %v", status.QMP, copied.State)
+		t.Errorf("the source is %s and the copy's state is %v, want paused and no state", status.QMP, copied.State)
 	}
 
 	d.apply(t, config(block{"power": "running", "storage": "shared-nfs"}))
@@ -147,7 +147,7 @@ func TestImportFromLinkedClone(t *testing.T) {
 	protocol.Must(t, err)
 	volid, _, _ := strings.Cut(linked["scsi0"], ",")
 	if !strings.Contains(volid, "base-100-") {
-		t.Fatalf("%s is no linked clone", volid)
+		t.Fatalf("%s is not a linked clone", volid)
 	}
 	d.apply(t, block{"name": "copy", "node": "pve1", "vmid": 20000, "power": "stopped", "disks": block{"scsi0": block{"import_from": volid, "storage": "local-lvm"}}})
 }
@@ -184,6 +184,6 @@ func TestRestoreThatKeepsTheOriginalVolume(t *testing.T) {
 	d.HandTo(d.lab.Server)
 	plan.Apply(t).Errors().WantContains(t, "was not started", "scsi0 still refers to "+volid)
 	if status, err := d.lab.Hand.Status(t.Context(), 20000); err != nil || status != "stopped" {
-		t.Errorf("the copy is %s (%v)", status, err)
+		t.Errorf("the restored VM is %s (%v), want stopped", status, err)
 	}
 }

@@ -43,7 +43,7 @@ func TestHAAndReplication(t *testing.T) {
 		}
 		d.apply(t, stopped)
 		if d.State["status"] != "stopped" {
-			t.Errorf("HA has left it %v", d.State["status"])
+			t.Errorf("status is %v, want stopped", d.State["status"])
 		}
 		d.wantPlanError(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "Cannot replicate the VM to its own node, pve1")
 		d.apply(t, with(nil, nil))
@@ -75,7 +75,7 @@ func TestHAGroup(t *testing.T) {
 	}
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodGet, "/cluster/ha/resources/vm:20000", nil, &resource))
 	if resource.Group != "second" {
-		t.Errorf("its group is %q", resource.Group)
+		t.Errorf("the HA group is %q, want second", resource.Group)
 	}
 	d.apply(t, grouped)
 	if said := destroy(t, d.Resource).Errors(); len(said) != 0 {

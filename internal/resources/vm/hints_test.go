@@ -14,16 +14,16 @@ func TestOtherProvidersNotationsGetHints(t *testing.T) {
 	}{
 		"VLAN 0":  {block{"network": block{"net0": block{"vlan": 0}}}, []string{"must be at least 1", "vlan is 0", "set it to null"}},
 		"VLAN -1": {block{"network": block{"net0": block{"vlan": -1}}}, []string{"vlan is -1"}},
-		"an address by DHCP": {
+		"dhcp as an address": {
 			block{"cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"address": "dhcp"}}}}}, []string{`Write method = "dhcp"`},
 		},
-		"an address by SLAAC, in a seed": {
+		"auto as an address in a seed": {
 			block{"seed": block{"storage": "seeds", "interfaces": block{"net0": block{"ipv6": block{"address": "auto"}}}}}, []string{`Write method = "auto"`},
 		},
-		"a seed without a drive": {
+		"a seed without a free drive": {
 			block{"seed": block{"storage": "seeds"}, "cdrom": block{"ide0": iso, "ide1": iso, "ide2": iso, "ide3": iso}}, []string{"no free drive for the seed"},
 		},
-		"a seed in the place of an image": {
+		"a seed in the slot of a CD-ROM drive": {
 			block{"seed": block{"storage": "seeds", "slot": "ide0"}, "cdrom": block{"ide0": iso}}, []string{"ide0 is configured for both a CD-ROM drive and the seed"},
 		},
 	} {

@@ -36,7 +36,7 @@ func (d *device) reboots(t *testing.T, address string) {
 	}
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/agent/network-get-interfaces", nil, &answer))
 	if !strings.Contains(fmt.Sprint(answer), address) {
-		t.Errorf("the guest has %v, not %s", answer.Result, address)
+		t.Errorf("the guest's addresses are %v, want %s", answer.Result, address)
 	}
 }
 
@@ -52,15 +52,15 @@ func TestCloudInitOfARunningVM(t *testing.T) {
 	before := d.lab.Counters().Snapshot()
 	d.apply(t, addressed("10.0.0.6"))
 	if made := d.lab.Counters().Snapshot().Sub(before).Requests[regenerate]; made != 1 {
-		t.Errorf("the image was made %d times", made)
+		t.Errorf("the image was regenerated %d times, want 1", made)
 	}
 	if waits := d.State["reboot_required"].([]any); len(waits) != 0 {
-		t.Errorf("waiting are %v", waits)
+		t.Errorf("reboot_required is %v, want it empty", waits)
 	}
 	d.reboots(t, "10.0.0.6")
 	d.apply(t, addressed("10.0.0.6"))
 	if again := d.uptimeTask(t); again != started {
-		t.Errorf("the VM was started again: %s, then %s", started, again)
+		t.Errorf("the VM was restarted: its last start task changed from %s to %s", started, again)
 	}
 }
 
@@ -83,17 +83,17 @@ func TestCloudInitImageIsRegeneratedOnlyIfNeeded(t *testing.T) {
 		want  int
 	}{
 		{"stopped", with("stopped", "admin", block{}), 0},
-		{"started along", with("running", "ops", block{}), 0},
-		{"running, a tag", with("running", "ops", block{"tags": []any{"a"}}), 0},
-		{"running, the link", with("running", "ops", block{"network": block{"net0": block{"link_down": true}}}), 0},
-		{"running, the name", with("running", "ops", block{"name": "renamed"}), 1},
-		{"paused along", with("paused", "admin", block{"name": "renamed"}), 1},
-		{"stopped along", with("stopped", "ops", block{"name": "renamed"}), 0},
+		{"started in the same apply", with("running", "ops", block{}), 0},
+		{"running, tags changed", with("running", "ops", block{"tags": []any{"a"}}), 0},
+		{"running, link_down changed", with("running", "ops", block{"network": block{"net0": block{"link_down": true}}}), 0},
+		{"running, name changed", with("running", "ops", block{"name": "renamed"}), 1},
+		{"paused in the same apply", with("paused", "admin", block{"name": "renamed"}), 1},
+		{"stopped in the same apply", with("stopped", "ops", block{"name": "renamed"}), 0},
 	} {
 		before := d.lab.Counters().Snapshot()
 		d.apply(t, each.given)
 		if made := d.lab.Counters().Snapshot().Sub(before).Requests[regenerate]; made != each.want {
-			t.Errorf("%s: the image was made %d times, want %d", each.what, made, each.want)
+			t.Errorf("%s: the image was regenerated %d times, want %d", each.what, made, each.want)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestCloudInitWithoutThePrivilege(t *testing.T) {
 	d.HandTo(frugal)
 	diagnostics := d.try(t, addressed("10.0.0.6"))
 	if len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "VM.Config.Cloudinit") {
-		t.Errorf("got %s", diagnostics)
+		t.Errorf("got %s, want only a warning about VM.Config.Cloudinit", diagnostics)
 	}
 	d.has(t, map[string]string{"ipconfig0": "ip=10.0.0.6/24"})
 }

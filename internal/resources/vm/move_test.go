@@ -33,7 +33,7 @@ func TestSeedMovesWithVM(t *testing.T) {
 
 	plan, diagnostics := d.Plan(t, at("pve2"))
 	if plan == nil || !strings.Contains(diagnostics.String(), "keeps running") || !strings.Contains(diagnostics.String(), "recreated on the target node") {
-		t.Fatalf("got %s", diagnostics)
+		t.Fatalf("got %s, want a warning that the VM keeps running and its seed is recreated", diagnostics)
 	}
 	if diagnostics := plan.Apply(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
@@ -46,7 +46,7 @@ func TestSeedMovesWithVM(t *testing.T) {
 	}
 	images, err := d.lab.Hand.Images(t.Context(), "pve2", "seeds")
 	if protocol.Must(t, err); len(images) != 1 || images[0].VolID != volid {
-		t.Errorf("pve2 has %v", images)
+		t.Errorf("pve2 has the images %v, want only the seed", images)
 	}
 	wantImages(t, d.lab, "seeds:iso/other.iso") // Nothing is left on the source node.
 	d.apply(t, at("pve2"))
@@ -71,7 +71,7 @@ func TestMoveByHA(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	if node, err := d.lab.Hand.Node(t.Context(), 20000); err != nil || node != "pve2" || d.State["node"] != "pve2" || d.State["status"] != "running" {
-		t.Errorf("the VM is %v on %s (%v), in state on %v", d.State["status"], node, err, d.State["node"])
+		t.Errorf("the VM is %v on %s (%v), in the state on %v, want running on pve2", d.State["status"], node, err, d.State["node"])
 	}
 }
 
@@ -103,7 +103,7 @@ func TestMoveAgainstHA(t *testing.T) {
 				if strict == 1 {
 					d.wantPlanError(t, at("pve2"), "HA keeps it on pve1 (home)")
 				} else if plan, diagnostics := d.Plan(t, at("pve2")); plan == nil {
-					t.Errorf("a preference binds the VM: %s", diagnostics)
+					t.Errorf("the plan failed although the HA node is only a preference: %s", diagnostics)
 				}
 			})
 		}
@@ -139,6 +139,6 @@ func TestMoveOfALockedVM(t *testing.T) {
 	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20000/migrate", Status: http.StatusInternalServerError, Text: "VM is locked (migrate)"})
 	plan, diagnostics := d.Plan(t, config(block{"node": "pve2", "storage": "shared-nfs"}))
 	if plan == nil || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "is locked") {
-		t.Errorf("the plan fails or says nothing of it: %s", diagnostics)
+		t.Errorf("got %s, want a successful plan with a warning about the lock", diagnostics)
 	}
 }

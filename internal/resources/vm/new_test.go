@@ -44,7 +44,7 @@ func TestNewFromImage(t *testing.T) {
 		}
 		d.wantPlanError(t, disks(3.0), "scsi0 is larger than configured")
 		if vm := d.State["disks"].(block)["scsi0"].(block); vm["import_from"] != image || d.State["template"] != nil || d.State["scsi_controller"] != nil {
-			t.Errorf("the state has template %v, controller %v, %v", d.State["template"], d.State["scsi_controller"], vm)
+			t.Errorf("the state has template %v, scsi_controller %v and scsi0 %v, want null, null and the configured import_from", d.State["template"], d.State["scsi_controller"], vm)
 		}
 	})
 }
@@ -96,7 +96,7 @@ func TestDiskFromImage(t *testing.T) {
 	disks["scsi1"].(block)["import_from"] = "local:import/other.qcow2"
 	plan, diagnostics := d.Plan(t, config(block{"disks": disks}))
 	if plan == nil || len(plan.Replace) == 0 {
-		t.Errorf("another image makes no other VM: %v", diagnostics)
+		t.Errorf("changing the image does not force replacement: %v", diagnostics)
 	}
 }
 
@@ -113,18 +113,18 @@ func TestInvalidNewVMIsRejected(t *testing.T) {
 		config block
 		want   string
 	}{
-		"no node":                    {nowhere, "No node is configured"},
-		"no such node":               {elsewhere, "There is no node pve9"},
-		"no storage":                 {scsi0(block{"size_gib": 1.0}), "The new volume needs a storage"},
-		"neither size nor image":     {scsi0(block{"storage": "local-lvm"}), "needs a size"},
-		"no such image":              {scsi0(block{"storage": "local-lvm", "import_from": "local:import/other.qcow2"}), "There is no image local:import/other.qcow2 on node pve1"},
-		"a storage without images":   {scsi0(block{"storage": "local-lvm", "import_from": "seeds:import/x.qcow2"}), `Storage "seeds" does not allow images for import`},
-		"larger than the disk":       {scsi0(block{"storage": "local-lvm", "import_from": image, "size_gib": 2.0}), "size_gib = 3"},
-		"a linked clone":             {fresh(block{"linked_clone": true}), "linked_clone needs a template"},
-		"an image and a volume":      {scsi0(block{"import_from": image, "attach": "local-lvm:vm-20000-disk-0"}), "are mutually exclusive"},
-		"a device without a bridge":  {fresh(block{"network": block{"net0": block{}}}), "needs a bridge"},
-		"an agent that is not asked": {fresh(block{"wait_for": "agent"}), "Cannot wait for the guest agent"},
-		"the disk of a template":     {config(block{"disks": block{"scsi0": block{"import_from": image}}}), "scsi0 comes from the template"},
+		"no node":                        {nowhere, "No node is configured"},
+		"no such node":                   {elsewhere, "There is no node pve9"},
+		"no storage":                     {scsi0(block{"size_gib": 1.0}), "The new volume needs a storage"},
+		"neither size nor image":         {scsi0(block{"storage": "local-lvm"}), "needs a size"},
+		"no such image":                  {scsi0(block{"storage": "local-lvm", "import_from": "local:import/other.qcow2"}), "There is no image local:import/other.qcow2 on node pve1"},
+		"a storage without images":       {scsi0(block{"storage": "local-lvm", "import_from": "seeds:import/x.qcow2"}), `Storage "seeds" does not allow images for import`},
+		"an image larger than the disk":  {scsi0(block{"storage": "local-lvm", "import_from": image, "size_gib": 2.0}), "size_gib = 3"},
+		"a linked clone":                 {fresh(block{"linked_clone": true}), "linked_clone needs a template"},
+		"an image and a volume":          {scsi0(block{"import_from": image, "attach": "local-lvm:vm-20000-disk-0"}), "are mutually exclusive"},
+		"a device without a bridge":      {fresh(block{"network": block{"net0": block{}}}), "needs a bridge"},
+		"waiting for a disabled agent":   {fresh(block{"wait_for": "agent"}), "Cannot wait for the guest agent"},
+		"an image for a template's disk": {config(block{"disks": block{"scsi0": block{"import_from": image}}}), "scsi0 comes from the template"},
 	} {
 		t.Run(name, func(t *testing.T) { d.wantPlanError(t, test.config, test.want) })
 	}
@@ -149,7 +149,7 @@ func TestNewWithoutSystem(t *testing.T) {
 	d.has(t, map[string]string{"scsi0": "", "scsihw": "virtio-scsi-single"})
 	for name, change := range map[string]block{"template": config(nil), "linked_clone": blank(block{"linked_clone": true})} {
 		if plan, diagnostics := d.Plan(t, change); plan == nil || len(plan.Replace) == 0 {
-			t.Errorf("%s makes no other VM: %v", name, diagnostics)
+			t.Errorf("changing %s does not force replacement: %v", name, diagnostics)
 		}
 	}
 }

@@ -93,11 +93,11 @@ func TestSpreadSkipsNodesThatCannotHaveTheVM(t *testing.T) {
 
 	d.try(t, spread("db", merged(onLVM, block{"allowed_nodes": []any{"pve2", "pve3", "pve9"}}))).WantContains(t, "Placement skips some of allowed_nodes", "pve2: ", "pve9: ")
 	if d.State["node"] != "pve3" {
-		t.Errorf("the VM is on %v", d.State["node"])
+		t.Errorf("the VM is on %v, want pve3", d.State["node"])
 	}
 	d.apply(t, spread("db", onLVM))
 	if d.State["node"] != "pve3" {
-		t.Errorf("the VM moved to %v", d.State["node"])
+		t.Errorf("the VM moved to %v, want it to stay on pve3", d.State["node"])
 	}
 }
 
@@ -105,7 +105,7 @@ func TestRangeWithExceptions(t *testing.T) {
 	t.Parallel()
 	lab := threeNodes(t, block{"vmid_range": block{"first": 8998, "last": 9004, "except": []any{9000, 9001, 8999, 9004, 77777}}})
 	d := &device{lab.Manage(t, "proxmox_vm"), lab}
-	d.wantPlanError(t, config(block{"vmid": 8999}), "outside the range", "8998-9004 except 8999, 9000, 9001, 9004.")
+	d.wantPlanError(t, config(block{"vmid": 8999}), "outside the provider's VMID range", "8998-9004 except 8999, 9000, 9001, 9004.")
 	var ids []string
 	for _, name := range []string{"a", "b", "c"} {
 		vm := lab.Manage(t, "proxmox_vm")
@@ -113,10 +113,10 @@ func TestRangeWithExceptions(t *testing.T) {
 		ids = append(ids, fmt.Sprint(vm.State["vmid"]))
 	}
 	if fmt.Sprint(ids) != "[8998 9002 9003]" {
-		t.Errorf("the VMs got the ids %v", ids)
+		t.Errorf("the VMs got the VMIDs %v, want [8998 9002 9003]", ids)
 	}
 	lab.NextRun(t)
-	d.wantPlanError(t, config(block{"vmid": nil}), "3 of its 3 ids are in use")
+	d.wantPlanError(t, config(block{"vmid": nil}), "3 of its 3 VMIDs are in use")
 
 	inside := threeNodes(t, block{"vmid_range": block{"first": 100, "last": 9199}})
 	(&device{inside.Manage(t, "proxmox_vm"), inside}).wantPlanError(t, config(block{"vmid": 103}), "Add 9000 to vmid_range.except")

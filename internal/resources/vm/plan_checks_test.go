@@ -21,21 +21,21 @@ func TestErrorsFoundInThePlan(t *testing.T) {
 		at, says string
 	}{
 		"a device without bridge": {block{"network": block{"net1": block{}}}, "network.net1.bridge", "net1: it needs a bridge"},
-		"a processor":             {block{"cpu": block{"type": "Pentium9"}}, "cpu.type", `has no CPU type "Pentium9"`},
-		"a processor's spelling":  {block{"cpu": block{"type": "KVM64"}}, "cpu.type", "It is spelled kvm64"},
-		"a model of the cluster's": {
+		"an unknown CPU type":     {block{"cpu": block{"type": "Pentium9"}}, "cpu.type", `has no CPU type "Pentium9"`},
+		"a misspelled CPU type":   {block{"cpu": block{"type": "KVM64"}}, "cpu.type", "It is spelled kvm64"},
+		"a missing custom CPU model": {
 			block{"cpu": block{"type": "custom-none"}}, "cpu.type", "The cluster has no such custom model, or the token cannot see it",
 		},
-		"too many processors": {block{"power": nil, "cpu": block{"cores": 5, "sockets": 2}}, "cpu", "has 8 processors, not 10"},
-		"a key":               {block{"cloud_init": block{"ssh_keys": []any{"ssh-ed25519 nonsense"}}}, "cloud_init", "SSH"},
-		"a snippet": {
+		"too many vCPUs":     {block{"power": nil, "cpu": block{"cores": 5, "sockets": 2}}, "cpu", "has 8 processors, not 10"},
+		"an invalid SSH key": {block{"cloud_init": block{"ssh_keys": []any{"ssh-ed25519 nonsense"}}}, "cloud_init", "SSH"},
+		"a missing snippet": {
 			block{"cloud_init": block{"custom": block{"user": "local:snippets/none.yaml"}}}, "cloud_init.custom.user", "There is no snippet local:snippets/none.yaml",
 		},
-		"a pool":          {block{"pool": "nowhere"}, "pool", `There is no pool "nowhere"`},
-		"PCI Express":     {block{"pci": block{"hostpci0": block{"mapping": "gpu", "pcie": true}}}, "pci.hostpci0.pcie", "PCI Express needs q35"},
-		"an interface":    {block{"cloud_init": block{"interfaces": block{"net1": block{"ipv4": block{"method": "dhcp"}}}}}, "cloud_init.interfaces.net1", "The VM has no network device net1"},
-		"another's vmid":  {block{"vmid": 20050}, "vmid", "vmid 20050 is taken"},
-		"no such storage": {block{"disks": block{"scsi0": block{}, "scsi1": block{"size_gib": 1, "storage": "nowhere"}}}, "disks.scsi1.storage", "nowhere"},
+		"a missing pool":                {block{"pool": "nowhere"}, "pool", `There is no pool "nowhere"`},
+		"PCI Express without q35":       {block{"pci": block{"hostpci0": block{"mapping": "gpu", "pcie": true}}}, "pci.hostpci0.pcie", "PCI Express requires the q35 machine type"},
+		"an interface without a device": {block{"cloud_init": block{"interfaces": block{"net1": block{"ipv4": block{"method": "dhcp"}}}}}, "cloud_init.interfaces.net1", "The VM has no network device net1"},
+		"an unmanaged guest's vmid":     {block{"vmid": 20050}, "vmid", "vmid 20050 is taken"},
+		"no such storage":               {block{"disks": block{"scsi0": block{}, "scsi1": block{"size_gib": 1, "storage": "nowhere"}}}, "disks.scsi1.storage", "nowhere"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if test.config["vmid"] != nil {
@@ -43,14 +43,14 @@ func TestErrorsFoundInThePlan(t *testing.T) {
 			}
 			plan, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(test.config))
 			if plan != nil {
-				t.Fatal("it is planned")
+				t.Fatal("the plan succeeded, want an error")
 			}
 			for _, each := range diagnostics.Errors() {
 				if strings.HasPrefix(protocol.Path(each), test.at) && strings.Contains(protocol.Diagnostics{each}.String(), test.says) {
 					return
 				}
 			}
-			t.Errorf("%s does not say %q: %s", test.at, test.says, diagnostics)
+			t.Errorf("no error at %s contains %q: %s", test.at, test.says, diagnostics)
 		})
 	}
 }
@@ -92,11 +92,11 @@ func TestPlanWarnsOfPendingChanges(t *testing.T) {
 	d.Refresh(t)
 	again, diagnostics := d.Plan(t, with(3, nil))
 	if !again.Empty() {
-		t.Errorf("it would change %v", again.Changes(t))
+		t.Errorf("the plan changes %v, want an empty plan", again.Changes(t))
 	}
 	diagnostics.Warnings().WantContains(t, says, "cores")
 	if _, diagnostics := d.Plan(t, with(3, block{"power": "stopped"})); strings.Contains(diagnostics.String(), says) {
-		t.Errorf("a VM that is stopped goes on with nothing: %s", diagnostics)
+		t.Errorf("got a warning about pending changes although the plan stops the VM: %s", diagnostics)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestDiskInAnotherSlot(t *testing.T) {
 		return config(block{"disks": block{"scsi0": block{}, slot: block{"size_gib": 1, "storage": "local-lvm", "on_removal": removal}}})
 	}
 	d.apply(t, with("scsi1", "destroy"))
-	d.wantPlanError(t, with("scsi2", "destroy"), "scsi2 would be a new volume, and scsi1 destroyed")
+	d.wantPlanError(t, with("scsi2", "destroy"), "scsi2 would be a new, empty volume, and scsi1 would be destroyed")
 	d.apply(t, with("scsi1", "detach"))
 	plan, diagnostics := d.Plan(t, with("scsi2", "detach"))
 	if plan == nil {
@@ -139,7 +139,7 @@ func TestSeedAvoidsSlotOfImage(t *testing.T) {
 			d.apply(t, with(block{"cdrom": block{"ide2": block{"volume_id": "local:iso/debian-13.1.0-amd64-netinst.iso"}}}))
 			real := d.real(t)
 			if !strings.HasPrefix(real["ide2"], "local:iso/debian") || !strings.HasPrefix(real["ide0"], "seeds:iso/") {
-				t.Errorf("the drives are ide2=%s, ide0=%s", real["ide2"], real["ide0"])
+				t.Errorf("the drives are ide2=%s, ide0=%s, want the image in ide2 and the seed in ide0", real["ide2"], real["ide0"])
 			}
 		})
 	}
@@ -157,7 +157,7 @@ func TestTemplateWithoutDisks(t *testing.T) {
 	d := &device{lab.Manage(t, "proxmox_vm"), lab}
 	d.apply(t, config(block{"template": 9500, "node": "pve2", "disks": block{"scsi1": block{"size_gib": 1}}}))
 	if node := d.State["node"]; node != "pve2" {
-		t.Errorf("it is on %v", node)
+		t.Errorf("the VM is on %v, want pve2", node)
 	}
 }
 
@@ -168,7 +168,7 @@ func TestVMIDTakenByAnotherGuest(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
 	_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "other"}))
-	diagnostics.Warnings().WantContains(t, "vmid 20000 is still in use", "Terraform created it")
+	diagnostics.Warnings().WantContains(t, "vmid 20000 is still in use", "Terraform created that guest")
 }
 
 // TestHighVMIDWarns checks the warning for a VMID near the end of the range. VMIDs are allocated above
@@ -179,7 +179,7 @@ func TestHighVMIDWarns(t *testing.T) {
 	for vmid, warns := range map[int]bool{20000: false, 20040: false, 20090: true} {
 		plan, diagnostics := d.Plan(t, config(block{"vmid": vmid}))
 		if plan == nil || strings.Contains(diagnostics.String(), fmt.Sprintf("vmid %d leaves few ids", vmid)) != warns {
-			t.Errorf("%d: %s", vmid, diagnostics)
+			t.Errorf("vmid %d: got %s, want a warning: %t", vmid, diagnostics, warns)
 		}
 	}
 	plan, _ := d.Plan(t, config(block{"vmid": 20090}))
@@ -187,7 +187,7 @@ func TestHighVMIDWarns(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	if _, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "next", "vmid": 20095})); len(diagnostics) != 0 {
-		t.Errorf("it warns again: %s", diagnostics)
+		t.Errorf("got %s for the next VM, want no second warning", diagnostics)
 	}
 }
 
@@ -204,6 +204,6 @@ func TestImportedBootOrder(t *testing.T) {
 	vm := &device{imported, d.lab}
 	vm.apply(t, config(block{"cdrom": block{"ide0": block{"volume_id": "local:iso/debian-13.1.0-amd64-netinst.iso"}}}))
 	if order := vm.State["boot_order"]; !strings.Contains(fmt.Sprint(order), "ide0") {
-		t.Errorf("it boots from %v", order)
+		t.Errorf("boot_order is %v, want it to include ide0", order)
 	}
 }

@@ -91,8 +91,8 @@ func TestDraftChanges(t *testing.T) {
 		want          o
 		replace       string
 	}{
-		"nothing but a name": {config: o{"name": "web", "template": 9000}, want: o{}},
-		"all as it is": {
+		"only name and template": {config: o{"name": "web", "template": 9000}, want: o{}},
+		"the configuration matches the state": {
 			config: o{"name": "web", "cpu": o{"cores": 1}, "disks": o{"scsi0": o{"size_gib": 4}}, "power": "stopped"},
 			state:  finished(o{"cpu": o{"cores": 1}, "disks": o{"scsi0": o{"size_gib": 4}}}), want: o{},
 		},
@@ -111,11 +111,11 @@ func TestDraftChanges(t *testing.T) {
 				"addresses": o{"net0": o{"mac": "?", "ipv4": "?", "ipv6": "?"}}, "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
 			},
 		},
-		"a local setting touches nothing else": {config: o{"name": "web", "on_wait_timeout": "fail"}, want: o{"on_wait_timeout": "fail"}},
-		"a local default that an earlier release noted": {
+		"a local setting changes nothing else": {config: o{"name": "web", "on_wait_timeout": "fail"}, want: o{"on_wait_timeout": "fail"}},
+		"a local default that an earlier release stored": {
 			config: o{"name": "web"}, state: finished(o{"wait_for": "none", "stop": o{"shutdown_timeout": "60s", "force": true}}), want: o{},
 		},
-		"a disk not named before": {
+		"a newly configured existing disk": {
 			config: o{"name": "web", "disks": o{"scsi5": o{"discard": true}}},
 			want:   o{"disks": o{"scsi5": o{"discard": true}}, "devices": devicesBut("scsi5"), "reboot_required": "?"},
 		},
@@ -125,28 +125,28 @@ func TestDraftChanges(t *testing.T) {
 		"a linked clone instead": {
 			config: o{"name": "web", "linked_clone": true}, want: o{"linked_clone": true}, replace: "linked_clone",
 		},
-		"a full clone as it is":         {config: o{"name": "web", "linked_clone": false}, want: o{"linked_clone": false}},
-		"a linked clone left out":       {config: o{"name": "web"}, state: finished(o{"linked_clone": true}), want: o{}},
-		"another vmid":                  {config: o{"name": "web", "vmid": 20002}, want: o{"vmid": num("20002")}, replace: "vmid"},
-		"a template not known yet":      {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}, "node": unknown{}}, want: o{}},
-		"power left out":                {config: o{"name": "web"}, want: o{}},
-		"a moved guest is brought back": {config: o{"name": "web", "node": "pve2"}, want: o{"node": "pve2", "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"}},
+		"linked_clone = false for a full clone": {config: o{"name": "web", "linked_clone": false}, want: o{"linked_clone": false}},
+		"linked_clone omitted":                  {config: o{"name": "web"}, state: finished(o{"linked_clone": true}), want: o{}},
+		"another vmid":                          {config: o{"name": "web", "vmid": 20002}, want: o{"vmid": num("20002")}, replace: "vmid"},
+		"an unknown template":                   {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}, "node": unknown{}}, want: o{}},
+		"power omitted":                         {config: o{"name": "web"}, want: o{}},
+		"a moved guest is migrated back":        {config: o{"name": "web", "node": "pve2"}, want: o{"node": "pve2", "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"}},
 		"a moved guest stays on allowed nodes": {
 			config: o{"name": "web", "node": "pve2", "allowed_nodes": []string{"pve1", "pve2"}}, state: finished(o{"allowed_nodes": []string{"pve1", "pve2"}}), want: o{},
 		},
-		"a guest that may not be where it is": {
+		"a guest outside allowed_nodes": {
 			config: o{"name": "web", "allowed_nodes": []string{"pve3", "pve2"}}, want: o{"node": "pve2", "allowed_nodes": strings.Replace(list("pve3", "pve2"), "List", "Set", 1), "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"},
 		},
-		"a power that is enforced": {
+		"power is enforced": {
 			config: o{"name": "web", "power": "running", "enforce_power": true}, state: finished(o{"power": "running", "enforce_power": true}),
 			want: o{
 				"status": "?", "reboot_required": "?", "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
 				"addresses": o{"net0": o{"mac": "BC:24:11:00:00:01", "ipv4": "?", "ipv6": "?"}},
 			},
 		},
-		"a power that is not":                            {config: o{"name": "web", "power": "running"}, state: finished(o{"power": "running"}), want: o{}},
-		"a marker that was lost is not restored unasked": {config: o{"name": "web"}, state: finished(o{"marked": false}), want: o{}},
-		"a marker that is restored": {
+		"power is not enforced":                {config: o{"name": "web", "power": "running"}, state: finished(o{"power": "running"}), want: o{}},
+		"a lost marker without restore_marker": {config: o{"name": "web"}, state: finished(o{"marked": false}), want: o{}},
+		"a lost marker with restore_marker": {
 			config: o{"name": "web", "restore_marker": true}, state: finished(o{"marked": false}), want: o{"marked": true, "restore_marker": true},
 		},
 		"an adoption": {
@@ -154,8 +154,8 @@ func TestDraftChanges(t *testing.T) {
 			change: func(d *vmDraft) { d.Imported, d.Adopting = true, "0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a11" },
 			want:   o{"marked": true, "uid": "0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a11"},
 		},
-		"a storage that an import noted": {config: o{"name": "web", "storage": "other"}, state: finished(o{"storage": "local-lvm"}), want: o{}},
-		"an unfinished guest is finished": {
+		"a storage that an import stored": {config: o{"name": "web", "storage": "other"}, state: finished(o{"storage": "local-lvm"}), want: o{}},
+		"an unfinished creation is resumed": {
 			config: o{"name": "web"}, state: finished(o{"provisioned": false, "status": nil, "devices": nil, "addresses": nil}),
 			want: o{
 				"provisioned": "?", "status": "?", "reboot_required": "?", "marked": "?", "devices": "?",
@@ -192,7 +192,7 @@ func TestDraftChanges(t *testing.T) {
 				t.Error(diff)
 			}
 			if len(got) != len(test.want) && d.State.Provisioned() {
-				t.Errorf("changed are %v", slices.Sorted(maps.Keys(got)))
+				t.Errorf("the plan changes %v, want %v", slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(test.want)))
 			}
 			replaced := ""
 			if len(d.Replaces) > 0 {
@@ -230,30 +230,30 @@ func TestDraftRejectsInvalidConfig(t *testing.T) {
 		change        func(*vmDraft)
 		want          string
 	}{
-		"a linked clone with a storage":     {config: o{"name": "web", "template": 9000, "linked_clone": true, "storage": "local-lvm"}, creates: true, want: "has no storage of its own"},
+		"a linked clone with a storage":     {config: o{"name": "web", "template": 9000, "linked_clone": true, "storage": "local-lvm"}, creates: true, want: "storage cannot be set for a linked clone"},
 		"shrink":                            {config: o{"name": "web", "disks": o{"scsi0": o{"size_gib": 3.5}}}, want: "scsi0 is larger than configured"},
-		"shrink of a disk not named before": {config: o{"name": "web", "disks": o{"scsi0": o{}, "scsi5": o{"size_gib": 1}}}, want: "scsi5 is larger than configured"},
-		"a disk in a drive":                 {config: o{"name": "web", "disks": o{"scsi0": o{}, "ide2": o{"size_gib": 1}}}, want: "ide2 for a disk: it is a CD-ROM drive"},
+		"shrink of a newly configured disk": {config: o{"name": "web", "disks": o{"scsi0": o{}, "scsi5": o{"size_gib": 1}}}, want: "scsi5 is larger than configured"},
+		"a disk in a CD-ROM drive's slot":   {config: o{"name": "web", "disks": o{"scsi0": o{}, "ide2": o{"size_gib": 1}}}, want: "ide2 for a disk: it is a CD-ROM drive"},
 		"a disk without size":               {config: o{"name": "web", "disks": o{"scsi0": o{}, "scsi1": o{}}}, want: "needs a size"},
 		"another version of the TPM": {config: o{"name": "web", "tpm": o{"version": "v2.0"}}, change: func(d *vmDraft) {
 			d.Actual = kind.AllSettings(map[string]string{"tpmstate0": "local-lvm:vm-20001-disk-2,size=4M,version=v1.2"})
 		}, want: "tpm.version cannot be changed"},
-		"a burst without its base":         {config: o{"name": "web", "disks": o{"scsi0": o{"limits": o{"iops_read_max": 5}}}}, want: "iops_read_max needs iops_read"},
-		"bounds in all and apart":          {config: o{"name": "web", "disks": o{"scsi0": o{"limits": o{"mbps": 5, "mbps_write": 5}}}}, want: "mbps_write and mbps are mutually exclusive"},
-		"no device":                        {config: o{"name": "web", "usb": o{"usb0": o{"usb3": true}}}, want: "Missing mapping or host"},
-		"two devices":                      {config: o{"name": "web", "pci": o{"hostpci0": o{"mapping": "gpu", "host": "01:00"}}}, want: "are mutually exclusive"},
-		"more processors than there are":   {config: o{"name": "web", "cpu": o{"cores": 2, "vcpus": 3}}, want: "vcpus exceeds"},
+		"a burst without its base limit":   {config: o{"name": "web", "disks": o{"scsi0": o{"limits": o{"iops_read_max": 5}}}}, want: "iops_read_max needs iops_read"},
+		"combined and separate limits":     {config: o{"name": "web", "disks": o{"scsi0": o{"limits": o{"mbps": 5, "mbps_write": 5}}}}, want: "mbps_write and mbps are mutually exclusive"},
+		"neither mapping nor host":         {config: o{"name": "web", "usb": o{"usb0": o{"usb3": true}}}, want: "Missing mapping or host"},
+		"both mapping and host":            {config: o{"name": "web", "pci": o{"hostpci0": o{"mapping": "gpu", "host": "01:00"}}}, want: "are mutually exclusive"},
+		"more vcpus than cores":            {config: o{"name": "web", "cpu": o{"cores": 2, "vcpus": 3}}, want: "vcpus exceeds"},
 		"a balloon larger than the memory": {config: o{"name": "web", "memory": o{"mib": 512, "balloon_mib": 513}}, want: "balloon_mib exceeds"},
 		"ssd on virtio":                    {config: o{"name": "web", "disks": o{"scsi0": o{}, "virtio1": o{"size_gib": 1, "ssd": true}}}, want: "ssd is not supported on virtio disks"},
-		"thread on sata":                   {config: o{"name": "web", "disks": o{"scsi0": o{}, "sata1": o{"size_gib": 1, "iothread": true}}}, want: "iothread is not supported on sata disks"},
+		"iothread on sata":                 {config: o{"name": "web", "disks": o{"scsi0": o{}, "sata1": o{"size_gib": 1, "iothread": true}}}, want: "iothread is not supported on sata disks"},
 		"address and dhcp": {
 			config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.0.0.1/24", "method": "dhcp"}}}}}, want: "requires the static method",
 		},
-		"static without address": {config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv6": o{"method": "static"}}}}}, want: "requires an address"},
-		"gateway alone":          {config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"gateway": "10.0.0.1"}}}}}, want: "A gateway needs"},
-		"too long":               {config: o{"name": "web", "description": strings.Repeat("x", 8192)}, want: "Invalid description"},
-		"no agent to wait for":   {config: o{"name": "web", "wait_for": "agent"}, want: "Cannot wait for the guest agent"},
-		"the first NIC taken away": {
+		"static without address":         {config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv6": o{"method": "static"}}}}}, want: "requires an address"},
+		"gateway alone":                  {config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"gateway": "10.0.0.1"}}}}}, want: "A gateway needs"},
+		"a description that is too long": {config: o{"name": "web", "description": strings.Repeat("x", 8192)}, want: "Invalid description"},
+		"no agent to wait for":           {config: o{"name": "web", "wait_for": "agent"}, want: "Cannot wait for the guest agent"},
+		"the first NIC removed": {
 			config: o{"name": "web"}, change: func(d *vmDraft) { d.Applied = paths("network", `network["net0"]`) }, want: "net0 cannot be removed",
 		},
 	}
@@ -286,13 +286,13 @@ func TestDraftAnnouncesRestarts(t *testing.T) {
 		config, state o
 		want          bool
 	}{
-		"cores of a running guest":        {o{"name": "web", "reboot": "auto", "cpu": o{"cores": 2}}, running(nil), true},
-		"tags of a running guest":         {o{"name": "web", "reboot": "auto", "tags": []string{"a"}}, running(nil), false},
-		"nothing":                         {o{"name": "web", "reboot": "auto"}, running(nil), false},
-		"what waits already":              {o{"name": "web", "reboot": "auto"}, running(o{"reboot_required": []string{"cores"}}), true},
-		"never":                           {o{"name": "web", "reboot": "never", "cpu": o{"cores": 2}}, running(nil), false},
-		"a stopped guest":                 {o{"name": "web", "reboot": "auto", "cpu": o{"cores": 2}}, running(o{"status": "stopped"}), false},
-		"a guest that is stopped with it": {o{"name": "web", "reboot": "auto", "power": "stopped", "cpu": o{"cores": 2}}, running(nil), false},
+		"cores of a running guest":          {o{"name": "web", "reboot": "auto", "cpu": o{"cores": 2}}, running(nil), true},
+		"tags of a running guest":           {o{"name": "web", "reboot": "auto", "tags": []string{"a"}}, running(nil), false},
+		"no change":                         {o{"name": "web", "reboot": "auto"}, running(nil), false},
+		"changes already pending":           {o{"name": "web", "reboot": "auto"}, running(o{"reboot_required": []string{"cores"}}), true},
+		"reboot = never":                    {o{"name": "web", "reboot": "never", "cpu": o{"cores": 2}}, running(nil), false},
+		"a stopped guest":                   {o{"name": "web", "reboot": "auto", "cpu": o{"cores": 2}}, running(o{"status": "stopped"}), false},
+		"a guest stopped by the same apply": {o{"name": "web", "reboot": "auto", "power": "stopped", "cpu": o{"cores": 2}}, running(nil), false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -303,10 +303,10 @@ func TestDraftAnnouncesRestarts(t *testing.T) {
 				announced = announced || strings.Contains(each.Summary(), "restarted")
 			}
 			if announced != test.want {
-				t.Errorf("announced is %t", announced)
+				t.Errorf("the plan announces a restart: %t, want %t", announced, test.want)
 			}
 			if kind.Restarts(d.Plan, d.State) != test.want {
-				t.Errorf("the update would restart: %t", !test.want)
+				t.Errorf("the update would restart the VM: %t, want %t", !test.want, test.want)
 			}
 		})
 	}
@@ -325,10 +325,10 @@ func TestDraftToleratesUnknown(t *testing.T) {
 	}
 	for _, name := range []string{"name", "template", "vmid", "node", "tags", "disks"} {
 		if !d.Plan.Values[name].IsUnknown() {
-			t.Errorf("%s is %s", name, d.Plan.Values[name])
+			t.Errorf("%s is %s, want unknown", name, d.Plan.Values[name])
 		}
 	}
 	if bridge := settings.Fields(settings.Entries(d.Plan.Values["network"])["net0"])["bridge"]; !bridge.Equal(types.StringUnknown()) {
-		t.Errorf("bridge is %s", bridge)
+		t.Errorf("bridge is %s, want unknown", bridge)
 	}
 }

@@ -40,7 +40,7 @@ func TestPoolMoves(t *testing.T) {
 		d.apply(t, pooled("two"))
 		in("two")
 		if d.State["uid"] != uid || d.State["status"] != "running" {
-			t.Errorf("it is not the same VM, running: %v", d.State)
+			t.Errorf("the state is %v, want the same uid and the status running", d.State)
 		}
 
 		pools(byhand.Params{"poolid": "one", "vms": 20000, "allow-move": 1})
@@ -72,7 +72,7 @@ func TestPoolOfTheSameRun(t *testing.T) {
 	pooled := config(block{"pool": "web"})
 	d.wantPlanError(t, pooled, `There is no pool "web"`, "pool = proxmox_pool.web.name")
 	if plan, diagnostics := d.Plan(t, config(block{"pool": protocol.Unknown})); plan == nil {
-		t.Errorf("a pool that is not known yet is refused: %s", diagnostics)
+		t.Errorf("the plan rejects an unknown pool value: %s", diagnostics)
 	}
 	pool := d.lab.Manage(t, "proxmox_pool")
 	made, diagnostics := pool.Plan(t, block{"name": "web"})
@@ -89,7 +89,7 @@ func TestPoolOfTheSameRun(t *testing.T) {
 		}
 	}
 	if in, err := d.lab.Hand.Pool(t.Context(), 20000); err != nil || in != "web" {
-		t.Errorf("the VM is in the pool %q: %v", in, err)
+		t.Errorf("the VM is in the pool %q, want web: %v", in, err)
 	}
 }
 
@@ -98,10 +98,10 @@ func TestPoolMoveNeedsPrivilegesOnBothPools(t *testing.T) {
 	t.Parallel()
 	const guest = "VM.Allocate VM.Audit VM.Config.Options VM.PowerMgmt "
 	for name, test := range map[string]struct{ one, two, says string }{
-		"all":              {guest + "Pool.Allocate Pool.Audit", guest + "Pool.Allocate Pool.Audit", ""},
-		"not the old pool": {guest + "Pool.Audit", guest + "Pool.Allocate Pool.Audit", "Pool.Allocate on /pool/one"},
-		"not the new pool": {guest + "Pool.Allocate Pool.Audit", guest + "Pool.Audit", "Pool.Allocate on /pool/two"},
-		"no sight of it":   {guest + "Pool.Allocate Pool.Audit", "Pool.Allocate Pool.Audit", "would lose access"},
+		"all privileges":                   {guest + "Pool.Allocate Pool.Audit", guest + "Pool.Allocate Pool.Audit", ""},
+		"no Pool.Allocate on the old pool": {guest + "Pool.Audit", guest + "Pool.Allocate Pool.Audit", "Pool.Allocate on /pool/one"},
+		"no Pool.Allocate on the new pool": {guest + "Pool.Allocate Pool.Audit", guest + "Pool.Audit", "Pool.Allocate on /pool/two"},
+		"no VM.Audit on the new pool":      {guest + "Pool.Allocate Pool.Audit", "Pool.Allocate Pool.Audit", "would lose access"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -121,7 +121,7 @@ func TestPoolMoveNeedsPrivilegesOnBothPools(t *testing.T) {
 				t.Fatal(said)
 			}
 			if said := plan.Apply(t); len(said) != 0 || !strings.Contains(d.State["pool"].(string), "two") {
-				t.Errorf("it is in %v: %s", d.State["pool"], said)
+				t.Errorf("the VM is in the pool %v, want two and no diagnostics: %s", d.State["pool"], said)
 			}
 		})
 	}

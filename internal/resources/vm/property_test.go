@@ -80,17 +80,17 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 		}
 		plan, diagnostics := guest.Plan(t, block)
 		if plan == nil {
-			t.Fatalf("%s is not planned: %s\n%v", what, diagnostics, config)
+			t.Fatalf("%s: the plan failed: %s\n%v", what, diagnostics, config)
 		}
 		if diagnostics := plan.Apply(t); len(diagnostics.Errors()) != 0 {
 			t.Fatalf("%s: %s\n%v", what, diagnostics, config)
 		}
 		if diagnostics := guest.Refresh(t); len(diagnostics) != 0 {
-			t.Fatalf("read when %s: %s", what, diagnostics)
+			t.Fatalf("%s: the refresh reported %s", what, diagnostics)
 		}
 		again, diagnostics := guest.Plan(t, block)
 		if again == nil || !again.Empty() {
-			t.Fatalf("the plan is not empty when %s: %s\n%s\n%v", what, strings.Join(again.Changes(t), ", "), diagnostics, config)
+			t.Fatalf("%s: the next plan is not empty: %s\n%s\n%v", what, strings.Join(again.Changes(t), ", "), diagnostics, config)
 		}
 		vmid, _ := guest.State["vmid"].(float64)
 		real, err := lab.Hand.Config(t.Context(), int(vmid))

@@ -363,7 +363,7 @@ func Differences(t *testing.T, config, before o, real map[string]string) []strin
 		if s.Source == settings.Local || same(s, want, got) {
 			return
 		}
-		differences = append(differences, fmt.Sprintf("%s is %v, configured is %s", at, got, want))
+		differences = append(differences, fmt.Sprintf("%s is %v, want the configured %s", at, got, want))
 	})
 	if before == nil {
 		return differences
@@ -375,7 +375,7 @@ func Differences(t *testing.T, config, before o, real map[string]string) []strin
 		if s.Source != settings.Configured || s.Kept || configuredNow[at.String()] || settings.IsNull(got) || got.Equal(s.None()) || settings.TextOf(got) == settings.MethodStatic {
 			return // An address implies that it is static.
 		}
-		differences = append(differences, fmt.Sprintf("%s is still %s, and no longer configured", at, got))
+		differences = append(differences, fmt.Sprintf("%s is still %s although it is no longer configured", at, got))
 	})
 	return append(differences, leftSlots(config, before, real)...)
 }
@@ -394,14 +394,14 @@ func leftSlots(config, before o, real map[string]string) []string {
 		now, _ := config[g.Name].(o)
 		then, _ := before[g.Name].(o)
 		if g.Device != "" && then != nil && now == nil && real[g.Device] != "" {
-			left = append(left, g.Device+" is still there")
+			left = append(left, g.Device+" still exists although it is no longer configured")
 		}
 		if g.Slots == nil {
 			continue
 		}
 		for _, slot := range slices.Sorted(maps.Keys(then)) {
 			if _, kept := now[slot]; !kept && real[slot] != "" {
-				left = append(left, slot+" is still there")
+				left = append(left, slot+" still exists although it is no longer configured")
 			}
 		}
 	}

@@ -52,15 +52,15 @@ func (d *device) wantReinstalled(t *testing.T, before map[string]string, status 
 			attached = append(attached, volumeIn(after[key]))
 		}
 		if replaced := key == "scsi0" || key == "scsi2"; key != "digest" && (after[key] != before[key]) != replaced {
-			t.Errorf("%s was %q, and is %q", key, before[key], after[key])
+			t.Errorf("%s was %q and is %q, want exactly scsi0 and scsi2 to change", key, before[key], after[key])
 		}
 	}
 	storage, _, _ := strings.Cut(after["scsi0"], ":")
 	if slices.Sort(attached); !slices.Equal(d.volumesOfVM(t, storage), attached) {
-		t.Errorf("the storage has %v, the VM %v", d.volumesOfVM(t, storage), attached)
+		t.Errorf("the storage has the volumes %v, want only the attached %v", d.volumesOfVM(t, storage), attached)
 	}
 	if !strings.HasSuffix(after["scsi0"], "size=20G,ssd=1") || !strings.HasSuffix(after["scsi2"], "size=2G") {
-		t.Errorf("the new disks are %s and %s", after["scsi0"], after["scsi2"])
+		t.Errorf("the new disks are %s and %s, want size=20G,ssd=1 and size=2G", after["scsi0"], after["scsi2"])
 	}
 	if now, err := d.lab.Hand.Status(t.Context(), 20000); err != nil || now != status || d.State["status"] != status {
 		t.Errorf("the VM is %s (%v), in the state %v, want %s", now, err, d.State["status"], status)
@@ -79,7 +79,7 @@ func TestReinstallFromAnotherTemplate(t *testing.T) {
 		diagnostics.Single(t, "VM 20000 is reinstalled", "scsi0: replaced by a copy of local-lvm:base-9001-disk-0", "scsi1: kept", "scsi2: replaced by an empty disk")
 		plan.After.Want(t, block{"reinstallation": block{"scsi0": "replaced", "scsi1": "kept", "scsi2": "replaced"}, "uid": uid})
 		if diagnostics := plan.Apply(t); len(diagnostics) != 0 || len(plan.Replace) != 0 {
-			t.Fatalf("it replaces for %v: %s", plan.Replace, diagnostics)
+			t.Fatalf("got replacement because of %v and the diagnostics %s, want neither", plan.Replace, diagnostics)
 		}
 		d.wantReinstalled(t, before, "running")
 		d.WantEmpty(t, reinstallable(9001, nil, around))
@@ -140,7 +140,7 @@ func TestReinstallWithUnknownSource(t *testing.T) {
 		plan, diagnostics := d.Plan(t, unknown)
 		diagnostics.Single(t, "VM 20000 may be reinstalled", "scsi0: replaced", "scsi1: kept")
 		if len(plan.Replace) != 0 {
-			t.Errorf("it is replaced for %v", plan.Replace)
+			t.Errorf("the VM is replaced because of %v, want no replacement", plan.Replace)
 		}
 		d.WantConsistentFinalPlan(t, unknown, reinstallable(9000, "1", nil))
 	}
@@ -152,7 +152,7 @@ func TestReinstallIsRejectedInThePlan(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, reinstallable(9000, "1", block{"power": "stopped"}))
 	keep := func(slot string) block { return block{"reinstall": block{"keep": []any{slot}, "trigger": "2"}} }
-	d.wantPlanError(t, reinstallable(9000, "2", keep("scsi0")), "its system disk scsi0 is in keep")
+	d.wantPlanError(t, reinstallable(9000, "2", keep("scsi0")), "its system disk scsi0 is in reinstall.keep")
 	d.wantPlanError(t, reinstallable(9000, "2", keep("scsi7")), "there is no disk scsi7 to keep")
 	d.wantPlanError(t, reinstallable(9000, "2", block{"node": "pve2"}), "template 9000 is on node pve1, not on pve2")
 	d.wantPlanError(t, reinstallable(9000, "2", block{"disks": block{"scsi0": block{"size_gib": 1}}}), "scsi0 is larger than configured")
@@ -162,9 +162,9 @@ func TestReinstallIsRejectedInThePlan(t *testing.T) {
 	before := d.volumesOfVM(t, "local-lvm")
 	d.snapshot(t, "s1")
 	d.wantPlanError(t, reinstallable(9000, "2", nil), "it has snapshots", "s1")
-	plan.Apply(t).Errors().WantContains(t, "its snapshots refer to the old disks")
+	plan.Apply(t).Errors().WantContains(t, "the VM's snapshots refer to the old disks")
 	if after := d.volumesOfVM(t, "local-lvm"); !slices.Equal(before, after) {
-		t.Errorf("the volumes were %v, and are %v", before, after)
+		t.Errorf("the volumes changed from %v to %v", before, after)
 	}
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"protection": 1}))
 	d.Refresh(t)
@@ -204,7 +204,7 @@ func TestReinstallResumes(t *testing.T) {
 				}
 				after := d.real(t)
 				if after["digest"] = before["digest"]; !maps.Equal(before, after) || len(d.volumesOfVM(t, "local-lvm")) != 4 || d.State["status"] != "running" {
-					t.Errorf("the VM is %v with %v and the volumes %v", d.State["status"], after, d.volumesOfVM(t, "local-lvm"))
+					t.Errorf("the VM is %v with %v and the volumes %v, want it running and unchanged, with 4 volumes", d.State["status"], after, d.volumesOfVM(t, "local-lvm"))
 				}
 			})
 		}
@@ -243,7 +243,7 @@ func TestReinstallAbandonedTwiceReturnsToItsSource(t *testing.T) {
 	before := d.real(t)
 	d.Apply(t, reinstallable(9000, "1", nil)).Single(t, "VM 20000 is reinstalled", "base-9000")
 	if after := d.real(t); after["scsi0"] == before["scsi0"] || len(d.volumesOfVM(t, "local-lvm")) != 4 {
-		t.Errorf("the VM is %v with the volumes %v", after, d.volumesOfVM(t, "local-lvm"))
+		t.Errorf("the VM is %v with the volumes %v, want a new scsi0 and 4 volumes", after, d.volumesOfVM(t, "local-lvm"))
 	}
 	d.WantEmpty(t, reinstallable(9000, "1", nil))
 }

@@ -25,8 +25,8 @@ func TestAttach(t *testing.T) {
 	const volume = "local-lvm:vm-20000-disk-0"
 	d.has(t, map[string]string{"scsi1": "", "unused0": volume})
 	d.wantPlanError(t, with(block{"scsi2": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "Its unused volumes are: "+volume)
-	d.wantPlanError(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "Cannot change size_gib of scsi2 while attaching", "change it afterwards")
-	d.wantPlanError(t, config(block{"power": nil, "disks": block{"scsi0": block{"attach": volume}}}), "scsi0 has a volume already")
+	d.wantPlanError(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "Cannot change size_gib of scsi2 while attaching", "set this attribute in a later apply")
+	d.wantPlanError(t, config(block{"power": nil, "disks": block{"scsi0": block{"attach": volume}}}), "scsi0 already has a volume")
 
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "ssd": true}}))
 	d.has(t, map[string]string{"scsi2": volume + ",size=1G,ssd=1", "unused0": ""})
@@ -34,7 +34,7 @@ func TestAttach(t *testing.T) {
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2, "ssd": true, "storage": "shared-nfs"}}))
 	d.has(t, map[string]string{"scsi2": "shared-nfs:20000/vm-20000-disk-1.raw,size=2G,ssd=1", "unused0": ""})
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
-		t.Errorf("the disk does not go with the VM: %s", diagnostics)
+		t.Errorf("the attached disk blocks the VM's destroy: %s", diagnostics)
 	}
 }
 
@@ -49,10 +49,10 @@ func TestPendingDiskBlocksDestroy(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	if waits := fmt.Sprint(d.State["reboot_required"]); waits != "[ide1]" {
-		t.Fatalf("waiting is %s: the test proves nothing", waits)
+		t.Fatalf("precondition: reboot_required is %s, want [ide1]", waits)
 	}
 	if plan, diagnostics := d.Plan(t, nil); plan != nil || !strings.Contains(diagnostics.String(), "ide1=local-lvm:vm-20000-disk-0") {
-		t.Errorf("got %s", diagnostics)
+		t.Errorf("got %s, want the destroy to be rejected because of ide1", diagnostics)
 	}
 }
 
@@ -79,10 +79,10 @@ func TestDisksOfARunningVM(t *testing.T) {
 	d.apply(t, with(block{}))
 	d.has(t, map[string]string{"scsi1": "", "scsi2": "", "unused0": "shared-nfs:20000/vm-20000-disk-2.qcow2"})
 	if waits := d.State["reboot_required"].([]any); len(waits) != 0 {
-		t.Errorf("waiting are %v", waits)
+		t.Errorf("reboot_required is %v, want it empty", waits)
 	}
 	if again := d.uptimeTask(t); again != started {
-		t.Errorf("the VM was started again: %s, then %s", started, again)
+		t.Errorf("the VM was restarted: its last start task changed from %s to %s", started, again)
 	}
 	d.wantPlanError(t, config(block{"power": nil, "disks": block{}, "cpu": block{"cores": 2}}), "scsi0 cannot be removed")
 }
@@ -99,7 +99,7 @@ func TestManuallyStartedVMIsRestarted(t *testing.T) {
 	protocol.Must(t, d.applyWithoutErrors(t, config(block{"reboot": "auto", "cpu": block{"cores": 3}})))
 	d.Refresh(t)
 	if waits := fmt.Sprint(d.State["reboot_required"]); waits != "[]" || d.State["status"] != "running" {
-		t.Errorf("the VM is %v, and waiting is %s", d.State["status"], waits)
+		t.Errorf("status is %v and reboot_required is %s, want running and []", d.State["status"], waits)
 	}
 }
 
@@ -149,12 +149,12 @@ func TestResizeSurvivesPendingChanges(t *testing.T) {
 	d.apply(t, with(5, "none"))
 	d.apply(t, with(5, "writeback"))
 	if waits := fmt.Sprint(d.State["reboot_required"]); waits != "[scsi0]" {
-		t.Fatalf("waiting is %s: the test proves nothing", waits)
+		t.Fatalf("precondition: reboot_required is %s, want [scsi0]", waits)
 	}
 	started := d.uptimeTask(t)
 	d.apply(t, with(7, "writeback"))
 	if again := d.uptimeTask(t); again != started {
-		t.Errorf("the VM was started again: %s, then %s", started, again)
+		t.Errorf("the VM was restarted: its last start task changed from %s to %s", started, again)
 	}
 	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "stop"))
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
@@ -163,7 +163,7 @@ func TestResizeSurvivesPendingChanges(t *testing.T) {
 	d.apply(t, with(7, "writeback"))
 	grown := d.real(t)["scsi0"]
 	if !strings.Contains(grown, "size=7G") || !strings.Contains(grown, "cache=writeback") {
-		t.Errorf("scsi0 is %s", grown)
+		t.Errorf("scsi0 is %s, want size=7G and cache=writeback", grown)
 	}
 
 	// If that has already happened, growing the disk to its actual size changes nothing.
@@ -183,7 +183,7 @@ func (d *device) uptimeTask(t *testing.T) string {
 	}
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/tasks", byhand.Params{"typefilter": "qmstart"}, &tasks))
 	if len(tasks) == 0 {
-		t.Fatal("nothing was started")
+		t.Fatal("found no qmstart task")
 	}
 	return tasks[0].UPID
 }
@@ -196,7 +196,7 @@ func (d *device) awaitBoot(t *testing.T) {
 			return
 		}
 	}
-	t.Fatal("the agent never answers")
+	t.Fatal("the guest agent never responded")
 }
 
 // TestRejectedChangeIsReverted covers a change that PVE rejects on a running VM, which would
@@ -209,7 +209,7 @@ func TestRejectedChangeIsReverted(t *testing.T) {
 	d.awaitBoot(t)
 	diagnostics := d.try(t, config(block{"power": nil, "disks": block{"scsi0": block{}}, "boot_order": []any{"scsi0"}}))
 	if !strings.Contains(diagnostics.String(), "can't unplug bootdisk 'scsi1'") {
-		t.Fatalf("got %s", diagnostics)
+		t.Fatalf("got %s, want PVE's error about unplugging the boot disk", diagnostics)
 	}
 	var pending []map[string]any
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/pending", nil, &pending))

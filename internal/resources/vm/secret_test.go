@@ -23,7 +23,7 @@ func TestSecretsAreNotStored(t *testing.T) {
 		t.Helper()
 		for _, each := range held {
 			if strings.Contains(fmt.Sprint(each), password) {
-				t.Errorf("%s it holds the password: %v", when, each)
+				t.Errorf("%s contains the password: %v", when, each)
 			}
 		}
 	}
@@ -32,22 +32,22 @@ func TestSecretsAreNotStored(t *testing.T) {
 		if plan == nil {
 			t.Fatal(diagnostics)
 		}
-		hidden("planned", plan.After)
+		hidden("the plan", plan.After)
 		if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 			t.Fatal(diagnostics)
 		}
-		hidden("applied", d.State)
+		hidden("the state after the apply", d.State)
 		if got := d.real(t)["cipassword"]; got == "" {
 			t.Error("the guest has no password")
 		}
 		if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 			t.Fatal(diagnostics)
 		}
-		hidden("refreshed", d.State)
+		hidden("the state after the refresh", d.State)
 	}
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, map[string]any{"description": ""}))
 	if said := d.try(t, secret(3, nil)); len(said.Errors()) == 0 {
 		t.Error("a guest without a marker was changed")
 	}
-	hidden("after a failure", d.State)
+	hidden("the state after a failure", d.State)
 }

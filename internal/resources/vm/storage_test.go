@@ -79,10 +79,10 @@ func TestVolumesAreCreatedAndDeletedInTasks(t *testing.T) {
 	d.apply(t, config(block{"storage": zfs, "disks": block{"scsi1": block{"size_gib": 1, "on_removal": "destroy"}}, "tpm": block{"version": "v2.0"}}))
 	d.apply(t, config(block{"storage": zfs, "tpm": block{"version": "v2.0"}}))
 	if n := d.lab.Faults().PoolTimeouts(zfs); n != 0 {
-		t.Errorf("%d calls timed out", n)
+		t.Errorf("%d calls timed out, want 0", n)
 	}
 	if d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi2": zfs + ":1"}) == nil {
-		t.Error("the pool is not slow")
+		t.Error("a synchronous allocation succeeded, want a timeout from the slow pool")
 	}
 }
 
@@ -135,7 +135,7 @@ func TestMigrationWithSnapshots(t *testing.T) {
 			if test.rejected != "" {
 				d.wantPlanError(t, on(test.target), "Cannot migrate the VM from pve1 to "+test.target, test.rejected)
 			} else if errors := d.Apply(t, on(test.target)).Errors(); len(errors) != 0 || d.State["node"] != test.target {
-				t.Errorf("the VM is on %v: %s", d.State["node"], errors)
+				t.Errorf("the VM is on %v, want %s and no errors: %s", d.State["node"], test.target, errors)
 			}
 		})
 	}
@@ -183,12 +183,12 @@ func TestGuestStaysWhileItsNodeIsOffline(t *testing.T) {
 	d.lab.NextRun(t)
 	d.Refresh(t)
 	plan, diagnostics := d.Plan(t, onThree)
-	diagnostics.Single(t, "is not migrated, because its node is offline", "stays on pve1 until pve3 is online")
+	diagnostics.Single(t, "is not migrated, because the target node is offline", "stays on pve1 until pve3 is online")
 	if plan == nil || !plan.Empty() {
 		t.Fatal("the plan is not empty")
 	}
 	if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 || d.State != nil {
-		t.Errorf("the destroy reports %s", diagnostics)
+		t.Errorf("the destroy reported %s, want no diagnostics and no state", diagnostics)
 	}
 }
 
@@ -198,9 +198,9 @@ func TestLeftoverCloudInitVolume(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/storage/local-lvm/content",
 		byhand.Params{"vmid": 20000, "filename": "vm-20000-cloudinit", "size": "4M"}, nil))
 	errors := d.Apply(t, config(block{"storage": "local-lvm"})).Errors()
-	errors.WantContains(t, "no guest has VMID 20000, but a leftover volume does", "pvesm free")
-	if errors.Contains("is taken") {
-		t.Errorf("the id is reported as taken: %s", errors)
+	errors.WantContains(t, "no guest has VMID 20000, but a leftover volume with that VMID exists", "pvesm free")
+	if errors.Contains("is taken") || errors.Contains("is already in use") {
+		t.Errorf("the VMID is reported as in use by a guest: %s", errors)
 	}
 	d.lab.NextRun(t)
 	d.Apply(t, config(block{"storage": "local-lvm", "vmid": nil})).Warnings().WantContains(t, "a leftover volume")

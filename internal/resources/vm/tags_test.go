@@ -26,7 +26,7 @@ func TestTagCaseCausesNoDiff(t *testing.T) {
 		}
 		d.apply(t, tagged("prod", "web"))
 		if calls := d.lab.Counters().Snapshot().Requests["GET "+clusterOptions]; calls != 0 {
-			t.Errorf("%d calls for tags in lower case", calls)
+			t.Errorf("got %d reads of the cluster options for lowercase tags, want 0", calls)
 		}
 		d.apply(t, tagged("Web", "prod"))
 		wantTags([]any{"prod", "web"}, "prod;web")

@@ -36,11 +36,11 @@ func TestUnknownTemplateReplacesOnlyWhereOneIsCreated(t *testing.T) {
 	vm := &device{d.lab.Manage(t, "proxmox_vm"), d.lab}
 	vm.apply(t, config(nil))
 	plan, diagnostics := vm.Plan(t, config(block{"template": protocol.Unknown}))
-	if diagnostics.Single(t, "source is unknown until apply"); len(plan.Replace) != 0 {
-		t.Errorf("it is replaced for %v", plan.Replace)
+	if diagnostics.Single(t, "template or disk image is unknown until apply"); len(plan.Replace) != 0 {
+		t.Errorf("the VM is replaced because of %v, want no replacement", plan.Replace)
 	}
 	d.Plan(t, templateOfSize(1, nil))
 	if plan, diagnostics = vm.Plan(t, config(block{"template": protocol.Unknown})); plan == nil || len(plan.Replace) != 1 {
-		t.Errorf("it is not replaced: %s", diagnostics)
+		t.Errorf("the VM is not replaced although the run creates a template: %s", diagnostics)
 	}
 }

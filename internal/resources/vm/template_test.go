@@ -34,14 +34,14 @@ func TestTemplateFromImage(t *testing.T) {
 		before := d.lab.Counters().Snapshot()
 		d.apply(t, template)
 		if made := d.lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/qemu"]; made != 1 {
-			t.Errorf("%d calls made it", made)
+			t.Errorf("got %d create calls, want 1", made)
 		}
 		d.State.Want(t, block{"vmid": float64(9100), "node": "pve1"})
 		real, err := d.lab.Hand.Config(t.Context(), 9100)
 		protocol.Must(t, err)
 		if real["template"] != "1" || !strings.HasPrefix(real["scsi0"], "shared-nfs:9100/base-9100-disk-") || real["agent"] != "1" || real["scsihw"] != "virtio-scsi-single" ||
 			!strings.Contains(real["description"], "uid="+d.State["uid"].(string)) || strings.Contains(real["description"], "creating") {
-			t.Errorf("it is %v", real)
+			t.Errorf("the configuration is %v, want a finished, marked template with the configured settings", real)
 		}
 
 		template["memory"], template["tags"] = block{"mib": 1024}, []any{"golden", "new"}
@@ -50,16 +50,16 @@ func TestTemplateFromImage(t *testing.T) {
 		protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"memory": 2048}))
 		d.Refresh(t)
 		if plan, _ := d.Plan(t, template); plan.Empty() {
-			t.Error("a change by hand is not seen")
+			t.Error("the plan is empty after a manual change, want a diff")
 		}
 
 		vm := d.lab.Manage(t, "proxmox_vm")
 		if plan, diagnostics := vm.Plan(t, block{"name": "web", "template": 9105}); plan == nil {
-			t.Errorf("a template that the same run may make is refused: %s", diagnostics)
+			t.Errorf("the plan rejects a template that the same run may create: %s", diagnostics)
 		}
 		vm.Apply(t, block{"name": "web", "template": 9100, "power": "stopped", "linked_clone": true})
 		if len(d.Apply(t, nil).Errors()) == 0 {
-			t.Error("it was destroyed under a linked clone")
+			t.Error("the template was destroyed although it has a linked clone")
 		}
 		vm.Apply(t, nil)
 		if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 {
@@ -75,10 +75,10 @@ func TestTemplateIsReplaced(t *testing.T) {
 	of := func(disk block) block { return block{"name": "debian", "disks": block{"scsi0": disk}} }
 	d.apply(t, of(block{"import_from": image}))
 	for name, disk := range map[string]block{
-		"blank": {"size_gib": 1.0}, "another image": {"import_from": "local:import/other.qcow2"}, "elsewhere": {"import_from": image, "storage": "local-lvm"},
+		"blank": {"size_gib": 1.0}, "another image": {"import_from": "local:import/other.qcow2"}, "another storage": {"import_from": image, "storage": "local-lvm"},
 	} {
 		if plan, diagnostics := d.Plan(t, of(disk)); plan == nil || len(plan.Replace) == 0 {
-			t.Errorf("%s: it is not replaced: %s", name, diagnostics)
+			t.Errorf("%s: the template is not replaced: %s", name, diagnostics)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestTemplateDisks(t *testing.T) {
 		}
 		for _, disk := range []block{{"size_gib": 8.0, "ssd": true, "backup": false}, {"storage": "shared-nfs", "ssd": true}, {}} {
 			if plan, diagnostics := d.Plan(t, of(disk)); plan == nil || len(plan.Replace) != 0 {
-				t.Fatalf("%v makes another template: %s", disk, diagnostics)
+				t.Fatalf("%v forces replacement, want an update in place: %s", disk, diagnostics)
 			}
 			d.apply(t, of(disk))
 		}
@@ -108,7 +108,7 @@ func TestTemplateDisks(t *testing.T) {
 			t.Errorf("scsi0 is %s", disk)
 		}
 		if plan, diagnostics := d.Plan(t, of(block{"size_gib": 9.0})); plan == nil || len(plan.Replace) == 0 {
-			t.Errorf("a template grows: %s", diagnostics)
+			t.Errorf("a larger disk does not force replacement: %s", diagnostics)
 		}
 	})
 }
@@ -123,13 +123,13 @@ func TestTemplateRejectsUnmanagedOrOutOfRangeVMID(t *testing.T) {
 	}
 	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 9101, byhand.Params{"name": "foreign", "template": 1}))
 	d.wantPlanError(t, blank(9101), "vmid 9101 is taken")
-	d.wantPlanError(t, blank(20000), "outside the range")
+	d.wantPlanError(t, blank(20000), "outside the provider's VMID range")
 	if _, diagnostics := d.lab.Import(t, "proxmox_template", "9101", nil); !strings.Contains(diagnostics.String(), "no marker") {
-		t.Errorf("a stranger's template is imported: %s", diagnostics)
+		t.Errorf("importing an unmanaged template reported %s, want an error about its missing marker", diagnostics)
 	}
 
-	if _, diagnostics := d.lab.Import(t, "proxmox_template", "adopt:9101", nil); !strings.Contains(diagnostics.String(), "set template of the VMs to its VMID") {
-		t.Errorf("a stranger's template is adopted: %s", diagnostics)
+	if _, diagnostics := d.lab.Import(t, "proxmox_template", "adopt:9101", nil); !strings.Contains(diagnostics.String(), "set each VM's template to its VMID") {
+		t.Errorf("adopting an unmanaged template reported %s, want an error that suggests cloning it", diagnostics)
 	}
 
 	d.apply(t, blank(9102))
@@ -139,10 +139,10 @@ func TestTemplateRejectsUnmanagedOrOutOfRangeVMID(t *testing.T) {
 	}
 	imported.Refresh(t)
 	if plan, diagnostics := imported.Plan(t, blank(9102)); plan == nil || len(plan.Replace) != 0 {
-		t.Errorf("after an import it is replaced for %v: %s", plan.Replace, diagnostics)
+		t.Errorf("the imported template is replaced because of %v: %s", plan.Replace, diagnostics)
 	}
 	if diagnostics := imported.Apply(t, nil); len(diagnostics) != 0 {
-		t.Errorf("after an import it is not destroyed: %s", diagnostics)
+		t.Errorf("destroying the imported template reported %s, want no diagnostics", diagnostics)
 	}
 	d.Refresh(t)
 	d.apply(t, blank(9102))
@@ -150,7 +150,7 @@ func TestTemplateRejectsUnmanagedOrOutOfRangeVMID(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/qemu/9102", nil))
 	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 9102, byhand.Params{"name": "foreign", "template": 1}))
 	if d.Refresh(t); d.State != nil {
-		t.Error("a stranger's template is taken for ours")
+		t.Error("an unmanaged template with the same VMID is treated as the managed one")
 	}
 }
 
@@ -162,7 +162,7 @@ func TestTemplateInPool(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": "lab"}, nil))
 	d.apply(t, block{"name": "debian", "pool": "lab", "tags": []any{"golden"}, "disks": block{"scsi0": block{"import_from": image}}})
 	if tags := d.configOf(t)["tags"]; tags != "golden" {
-		t.Errorf("its tags are %q", tags)
+		t.Errorf("the tags are %q, want golden", tags)
 	}
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"scsi5": "shared-nfs:1"}))
 	d.Refresh(t)
@@ -191,7 +191,7 @@ func TestTemplatePassword(t *testing.T) {
 		real, err := d.lab.Hand.Config(t.Context(), 9100)
 		protocol.Must(t, err)
 		if _, has := real["cipassword"]; has != (len(cloudInit) > 0) || real["digest"] == digest {
-			t.Errorf("with version %v it is %v", cloudInit["password_wo_version"], real)
+			t.Errorf("with password_wo_version %v the configuration is %v, want the password written or deleted", cloudInit["password_wo_version"], real)
 		}
 		digest = real["digest"]
 	}

@@ -61,7 +61,7 @@ func terraformObject(t *testing.T, typ tftypes.Type, raw o) tftypes.Value {
 	}
 	object, ok := typ.(tftypes.Object)
 	if !ok {
-		t.Fatalf("%s is no object", typ)
+		t.Fatalf("%s is not an object", typ)
 	}
 	for name, attribute := range object.AttributeTypes {
 		values[name] = terraform(t, attribute, raw[name])
@@ -188,13 +188,13 @@ func TestPlanner(t *testing.T) {
 			state:  o{"name": "web", "cpu": o{"cores": 4, "type": "host"}, "tags": []string{"template"}},
 			want:   o{"cpu": o{"cores": num("4"), "type": "host"}},
 		},
-		"removed: PVE's default returns": {
+		"removed: reset to PVE's default": {
 			config:  o{"name": "web"},
 			state:   o{"name": "web", "cpu": o{"cores": 4, "sockets": 2}, "description": "words", "on_boot": true},
 			applied: paths("cpu.cores", "description", "on_boot"),
 			want:    o{"cpu": o{"sockets": num("2")}, "description": nil, "on_boot": nil},
 		},
-		"one spelling is kept": {
+		"an equivalent value keeps the state's spelling": {
 			config: o{"name": "web", "tags": []string{"b", "a"}, "description": "x\n", "network": o{"net0": o{"mac_address": "bc:24:11:00:00:01"}}},
 			state:  o{"name": "web", "tags": []string{"a", "b"}, "description": "x", "network": o{"net0": o{"mac_address": "BC:24:11:00:00:01"}}},
 			want: o{
@@ -207,7 +207,7 @@ func TestPlanner(t *testing.T) {
 			state:  o{"name": "web", "tags": []string{"a"}, "description": "x", "disks": o{"scsi0": o{"size_gib": 1}}},
 			want:   o{"tags": `tftypes.Set[tftypes.String]<>`, "description": "", "disks": o{"scsi0": o{"size_gib": num("1")}}},
 		},
-		"slots are those configured": {
+		"only configured slots are planned": {
 			config: o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"size_gib": 5}}},
 			state:  o{"name": "web", "disks": o{"scsi0": o{"size_gib": 10, "discard": true, "on_removal": "detach"}, "scsi2": o{"size_gib": 1}}},
 			want: o{"disks": o{
@@ -219,7 +219,7 @@ func TestPlanner(t *testing.T) {
 			state:  o{"name": "web", "disks": o{"scsi0": o{"size_gib": 10}}},
 			want:   o{"disks": o{"scsi0": o{"size_gib": num("10")}}},
 		},
-		"the last slot taken away": {
+		"the last slot removed": {
 			config:  o{"name": "web"},
 			state:   o{"name": "web", "disks": o{"scsi1": o{"size_gib": 10}}},
 			applied: paths("disks", `disks["scsi1"]`, `disks["scsi1"].size_gib`),
@@ -230,7 +230,7 @@ func TestPlanner(t *testing.T) {
 			state:  o{"name": "web", "cpu": o{"cores": 4}, "network": o{"net0": o{}}},
 			want:   o{"name": "?", "cpu": o{"cores": "?"}, "network": "?"},
 		},
-		"a static address takes the place of another method": {
+		"a static address replaces another method": {
 			config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.0.0.1/24"}}}}},
 			state:  o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}}}}},
 			want:   o{"cloud_init": o{"dns": nil, "interfaces": o{"net0": o{"ipv4": o{"address": "10.0.0.1/24"}, "ipv6": nil}}}},
@@ -348,7 +348,7 @@ func TestReaderResolvesUnknownValues(t *testing.T) {
 	})
 	disks := settings.Entries(settings.Fields(got)["disks"])
 	if slots := slices.Sorted(maps.Keys(disks)); !slices.Equal(slots, []string{"scsi0", "scsi1"}) {
-		t.Errorf("disks hold %v", slots)
+		t.Errorf("disks has the slots %v, want scsi0 and scsi1", slots)
 	}
 
 	// If the apply is interrupted before any read, all values must still be known.
@@ -357,6 +357,6 @@ func TestReaderResolvesUnknownValues(t *testing.T) {
 	raw, err := got.ToTerraformValue(t.Context())
 	must(t, err)
 	if !raw.IsFullyKnown() {
-		t.Errorf("not known: %s", raw)
+		t.Errorf("got unknown values in %s", raw)
 	}
 }

@@ -24,14 +24,14 @@ func TestCloneTimesOut(t *testing.T) {
 		return d.lab.Faults().Hits(held) > 0 && diagnostics.Contains("timed out after")
 	})
 	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "timed out after "+given) {
-		t.Errorf("got %s", diagnostics)
+		t.Errorf("got %s, want one warning that it timed out after %s", diagnostics, given)
 	}
 	if d.State["provisioned"] != false || d.State["vmid"] != 20000.0 {
-		t.Errorf("the VM is %v, provisioned %v", d.State["vmid"], d.State["provisioned"])
+		t.Errorf("got vmid %v and provisioned %v, want 20000 and false", d.State["vmid"], d.State["provisioned"])
 	}
 	d.lab.Faults().Clear()
 	if plan, diagnostics := d.Plan(t, config(block{"power": nil, "timeouts": block{"create": given}})); plan == nil || plan.Empty() || len(plan.Replace) != 0 {
-		t.Errorf("the same configuration does not plan to finish it: %s", diagnostics)
+		t.Errorf("the same configuration does not plan an update that finishes the VM: %s", diagnostics)
 	}
 	d.wantResumes(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
 }
@@ -63,7 +63,7 @@ func (d *device) wantResumes(t *testing.T, config block) {
 	}
 	d.apply(t, config)
 	if d.State["provisioned"] != true || d.State["vmid"] != 20000.0 || d.State["status"] != "running" {
-		t.Errorf("the VM is %v, provisioned %v, %v", d.State["vmid"], d.State["provisioned"], d.State["status"])
+		t.Errorf("got vmid %v, provisioned %v and status %v, want 20000, true and running", d.State["vmid"], d.State["provisioned"], d.State["status"])
 	}
 }
 
@@ -105,11 +105,11 @@ func TestKilledInAnAdoption(t *testing.T) {
 		d.Resource = adopted
 		d.LosePrivate()
 		if diagnostics := d.Refresh(t); len(diagnostics) != 0 || d.State == nil {
-			t.Fatalf("marked %t: %s, in the state %v", marked, diagnostics, d.State)
+			t.Fatalf("marked %t: the refresh reported %s with the state %v, want no diagnostics and the VM kept", marked, diagnostics, d.State)
 		}
 		d.apply(t, config(nil))
 		if d.State["marked"] != true || d.State["uid"] == nil {
-			t.Errorf("it is marked %v with %v", d.State["marked"], d.State["uid"])
+			t.Errorf("got marked %v and uid %v, want true and a uid", d.State["marked"], d.State["uid"])
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestUnsupportedCloudInitUpgradeIsSkipped(t *testing.T) {
 	guest := &device{server.Manage(t, "proxmox_vm"), d.lab}
 	diagnostics := guest.try(t, config(block{"cloud_init": block{"user": "ops", "upgrade": false}, "tags": []any{"a"}}))
 	if len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "does not support cloud_init.upgrade") {
-		t.Fatalf("got %s", diagnostics)
+		t.Fatalf("got %s, want only a warning about cloud_init.upgrade", diagnostics)
 	}
 	guest.has(t, map[string]string{"ciuser": "ops", "tags": "a", "ciupgrade": ""})
 }
@@ -74,7 +74,7 @@ func TestStateOfAnEarlierRelease(t *testing.T) {
 	given["tags"] = []any{"a"}
 	d.apply(t, config(given))
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
-		t.Fatalf("it cannot be destroyed: %s", diagnostics)
+		t.Fatalf("the destroy plan failed: %s", diagnostics)
 	} else if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -90,13 +90,13 @@ func TestStateWithoutApplied(t *testing.T) {
 	d.SetPrivate(t, "applied", []string{"tags"})
 	d.SetPrivate(t, "disks", []string{"scsi0"})
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
-		t.Fatalf("it cannot be destroyed: %s", diagnostics)
+		t.Fatalf("the destroy plan failed: %s", diagnostics)
 	}
 	d.apply(t, config(block{}))
 	d.has(t, map[string]string{"tags": ""})
 	d.LosePrivate()
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
-		t.Fatalf("the update took no note of it: %s", diagnostics)
+		t.Fatalf("the destroy plan failed, so the update did not record the disks in applied: %s", diagnostics)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestImportRejectsDuplicateUID(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Clone(t.Context(), 9000, 20007, "forged", nil))
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20007, byhand.Params{"description": fmt.Sprintf("terraform-proxmox-uid=%v/20007", d.State["uid"])}))
 	_, diagnostics := d.lab.Import(t, "proxmox_vm", fmt.Sprint(d.State["uid"]), nil)
-	for _, word := range []string{"20000", "20007", "both carry the uid"} {
+	for _, word := range []string{"20000", "20007", "both have the uid"} {
 		if !strings.Contains(diagnostics.String(), word) {
 			t.Errorf("%q is missing in %s", word, diagnostics)
 		}

@@ -24,10 +24,10 @@ func TestWaitForCloudInit(t *testing.T) {
 		times int
 		warns string
 	}{
-		"not there yet":    {text: "Agent error: failed to open file '/run/cloud-init/result.json' (mode: 'r'): No such file or directory", times: 3},
-		"a restart, PVE 9": {text: "VM 20000 qga command 'guest-file-open' failed - got timeout", times: 2},
-		"a restart, PVE 8": {text: "VM 20000 qmp command 'guest-file-read' failed - client closed connection", times: 2},
-		"a refusal":        {text: "Agent error: Command guest-file-open has been disabled", times: -1, warns: "has been disabled"},
+		"no result file yet":      {text: "Agent error: failed to open file '/run/cloud-init/result.json' (mode: 'r'): No such file or directory", times: 3},
+		"an agent restart, PVE 9": {text: "VM 20000 qga command 'guest-file-open' failed - got timeout", times: 2},
+		"an agent restart, PVE 8": {text: "VM 20000 qmp command 'guest-file-read' failed - client closed connection", times: 2},
+		"a disabled command":      {text: "Agent error: Command guest-file-open has been disabled", times: -1, warns: "has been disabled"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -36,13 +36,13 @@ func TestWaitForCloudInit(t *testing.T) {
 			protocol.Must(t, err)
 			diagnostics := d.try(t, waiting)
 			if len(diagnostics.Errors()) != 0 || len(diagnostics) != 0 != (test.warns != "") || !strings.Contains(diagnostics.String(), test.warns) {
-				t.Errorf("got %s", diagnostics)
+				t.Errorf("got %s, want no errors and the warning %q", diagnostics, test.warns)
 			}
 			if d.lab.Faults().Hits(fault) == 0 {
-				t.Error("the agent was never asked")
+				t.Error("the agent was never queried")
 			}
 			if provisioned := d.State["provisioned"]; provisioned != (test.warns == "") || d.State["vmid"] != 20000.0 {
-				t.Errorf("the VM is %v, provisioned %v", d.State["vmid"], provisioned)
+				t.Errorf("got vmid %v and provisioned %v, want 20000 and %t", d.State["vmid"], provisioned, test.warns == "")
 			}
 		})
 	}
@@ -60,22 +60,22 @@ func TestNoAddressToWaitFor(t *testing.T) {
 		given block
 		warns bool
 	}{
-		"none":                          {block{}, true},
-		"a user alone":                  {block{"cloud_init": block{"user": "ops"}}, true},
-		"of no template":                {block{"template": nil, "node": "pve1", "disks": block{"scsi0": block{"import_from": image, "storage": "shared-nfs"}}, "cloud_init": block{}}, true},
-		"one":                           {block{"cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}}}, false},
-		"one to come":                   {block{"cloud_init": block{"interfaces": protocol.Unknown}}, false},
-		"the template's":                {block{"template": 9501}, false},
-		"the image's own configuration": {block{"template": 9500}, false},
-		"that of Windows":               {block{"template": 9502}, false},
-		"not started":                   {block{"power": "stopped"}, false},
-		"not waited for":                {block{"wait_for": "agent"}, false},
+		"no address":                 {block{}, true},
+		"only a user":                {block{"cloud_init": block{"user": "ops"}}, true},
+		"no template":                {block{"template": nil, "node": "pve1", "disks": block{"scsi0": block{"import_from": image, "storage": "shared-nfs"}}, "cloud_init": block{}}, true},
+		"a configured address":       {block{"cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}}}, false},
+		"an unknown address":         {block{"cloud_init": block{"interfaces": protocol.Unknown}}, false},
+		"the template's address":     {block{"template": 9501}, false},
+		"no cloud-init drive":        {block{"template": 9500}, false},
+		"a Windows template":         {block{"template": 9502}, false},
+		"not started":                {block{"power": "stopped"}, false},
+		"waiting only for the agent": {block{"wait_for": "agent"}, false},
 	} {
 		given := config(block{"power": nil, "agent": block{"enabled": true}, "wait_for": "addresses"})
 		maps.Copy(given, test.given)
 		plan, diagnostics := d.Plan(t, given)
-		if plan == nil || strings.Contains(diagnostics.String(), "Nothing gives the VM an address") != test.warns {
-			t.Errorf("%s: %s", name, diagnostics)
+		if plan == nil || strings.Contains(diagnostics.String(), "wait_for waits for an address, but none is configured") != test.warns {
+			t.Errorf("%s: got %s, want a warning: %t", name, diagnostics, test.warns)
 		}
 	}
 }
