@@ -93,7 +93,7 @@ func TestFenceTimeoutDuringBackupStopsNothing(t *testing.T) {
 	if !errors.As(err, &refusal) || refusal.Check != CheckLock || !strings.Contains(err.Error(), "container 102 is being backed up in stop mode") || !before.IsEmpty() {
 		t.Errorf("%v, before %+v", err, before)
 	}
-	b.wantProof(t, durableVM, Lapsed, "VM 101 runs")
+	b.wantProof(t, durableVM, Lapsed, "VM 101 is running")
 }
 
 // TestProveDetectsRestartAfterBackup checks that a guest that a backup stopped only temporarily does not

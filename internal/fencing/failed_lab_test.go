@@ -53,10 +53,10 @@ func TestFenceNodeStopsNothingIfCheckFails(t *testing.T) {
 			_, taken, err := Fence(t.Context(), b.client, durable)
 			var refused *proxmox.FenceRefusal
 			if err == nil || !taken.IsEmpty() || errors.As(err, &refused) != (test.check != "") || refused != nil && refused.Check != test.check {
-				t.Errorf("%v, taken %v", err, taken)
+				t.Errorf("got %v and the record %v, want an error and nothing stopped", err, taken)
 			}
 			if made := pvetest.Mutations(before, b.Counters().Snapshot()); len(made) > 0 {
-				t.Errorf("it made %q", made)
+				t.Errorf("got the changes %q, want none", made)
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func TestFenceNodeIgnoresGuestThatLeft(t *testing.T) {
 	pvetest.NoError(t, err)
 	wantState(t, proof, Fenced)
 	if len(before.Guests) != 1 {
-		t.Errorf("to bring back: %v", before)
+		t.Errorf("got %v to restore, want one guest", before)
 	}
 }
 
@@ -110,19 +110,19 @@ func TestFenceNodeReportsPartialStop(t *testing.T) {
 	if !slices.Equal(begun.Stopped, []string{`VM 101 "VM 101"`}) || len(before.Guests) != 2 {
 		t.Errorf("stopped %q of %v", begun.Stopped, before.Guests)
 	}
-	for _, says := range []string{`could not be proven: VM 102 "VM 102" runs`, "stopping guest 102", "something broke", "stopped by now, and left so: VM 101"} {
+	for _, says := range []string{`could not be verified: VM 102 "VM 102" is running`, "stopping guest 102", "something broke", "already stopped or disconnected, and not restored: VM 101"} {
 		if !strings.Contains(err.Error(), says) {
-			t.Errorf("it does not say %q: %v", says, err)
+			t.Errorf("the error does not contain %q: %v", says, err)
 		}
 	}
 	if status, err := b.client.Cluster.Status(t.Context()); err != nil || !online(status, "pve2") {
-		t.Errorf("the node was shut down with a guest that runs: %v", err)
+		t.Errorf("the node was shut down with a running guest: %v", err)
 	}
 	// Only the guest that was stopped is restarted.
 	var told []string
 	f.Progress = func(line string) { told = append(told, line) }
 	if left := b.unfence(t, f, before); len(left) > 0 || !slices.Equal(told, []string{`starting VM 101 "VM 101"`}) {
-		t.Errorf("left %q, told %q", left, told)
+		t.Errorf("got %q not restored and the progress %q, want only VM 101 started", left, told)
 	}
 }
 
@@ -146,12 +146,12 @@ func TestFenceNodeHandlesErrorsAfterFirstStop(t *testing.T) {
 		// says is the expected error text, or "" if the fence continues.
 		says string
 	}{
-		"the guests cannot be listed": {StopGuests, later("/nodes/pve2/qemu"), "not any more"},
-		"HA cannot be asked":          {StopGuests, later(ha), "not any more"},
-		"the node is busy":            {StopGuests, busy("/nodes/pve2/lxc"), ""},
-		"HA's node is busy":           {StopGuests, busy(ha), ""},
-		"the node is not shut down":   {Shutdown, broken("POST", "/nodes/pve2/status"), "something broke"},
-		"that answer is lost":         {Shutdown, pvelab.Fault{Method: "POST", Path: "/nodes/pve2/status", Drop: pvelab.DropAfter, Times: 1}, ""},
+		"the guests cannot be listed":   {StopGuests, later("/nodes/pve2/qemu"), "not any more"},
+		"the HA status cannot be read":  {StopGuests, later(ha), "not any more"},
+		"the node is busy":              {StopGuests, busy("/nodes/pve2/lxc"), ""},
+		"the HA status times out once":  {StopGuests, busy(ha), ""},
+		"the node's shutdown fails":     {Shutdown, broken("POST", "/nodes/pve2/status"), "something broke"},
+		"the shutdown response is lost": {Shutdown, pvelab.Fault{Method: "POST", Path: "/nodes/pve2/status", Drop: pvelab.DropAfter, Times: 1}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -160,7 +160,7 @@ func TestFenceNodeHandlesErrorsAfterFirstStop(t *testing.T) {
 			b.fault(t, test.fault)
 			_, before, err := Fence(t.Context(), b.client, Request{Action: test.action, Node: "pve2", Foreign: true})
 			if len(before.Guests) != 1 {
-				t.Errorf("to bring back: %v", before)
+				t.Errorf("got %v to restore, want one guest", before)
 			}
 			var begun *PartialError
 			if test.says == "" {
@@ -199,7 +199,7 @@ func TestFenceNodeFailsIfNodeStaysOnline(t *testing.T) {
 		b.vm(t, "pve2", 101, nil)
 		ctx, cancel := context.WithCancel(t.Context())
 		_, _, err := Fence(ctx, b.client, Request{Action: Shutdown, Node: "pve2", Foreign: true, Progress: func(line string) {
-			if strings.HasPrefix(line, "shutting node") {
+			if strings.HasPrefix(line, "shutting down node") {
 				b.fault(t, status)
 				clock.atPause = cancel
 			}
@@ -245,10 +245,10 @@ func TestUnfenceNodeReturnsAPIErrors(t *testing.T) {
 	f := Request{Action: StopGuests, Node: "pve2", Foreign: true}
 	before := b.Counters().Snapshot()
 	if left, err := Unfence(t.Context(), b.client, f, Before{}); err != nil || len(left) > 0 {
-		t.Errorf("of nothing: %v, %v", left, err)
+		t.Errorf("with nothing to restore: got %v, %v, want no result and no error", left, err)
 	}
 	if made := b.Counters().Snapshot().Sub(before).Total; made > 0 {
-		t.Errorf("nothing takes %d calls", made)
+		t.Errorf("got %d requests with nothing to restore, want 0", made)
 	}
 	ran := Before{Guests: []Guest{{Kind: guestconfig.KindVM, VMID: 101}, {Kind: guestconfig.KindContainer, VMID: 105}}}
 	for _, path := range []string{"/cluster/status", "/nodes/pve2/qemu"} {
@@ -260,7 +260,7 @@ func TestUnfenceNodeReturnsAPIErrors(t *testing.T) {
 		b.Faults().Remove(id)
 	}
 	if b.status(t, "pve2", 101).Running() {
-		t.Error("it was started")
+		t.Error("the VM was started although the requests failed")
 	}
 	o := b.options
 	o.FenceScope.Nodes = nil
@@ -270,7 +270,7 @@ func TestUnfenceNodeReturnsAPIErrors(t *testing.T) {
 		t.Errorf("a node that has left the fence scope: %v", err)
 	}
 	left := b.unfence(t, f, ran)
-	if len(left) != 1 || !strings.Contains(left[0], "container 105 is not on node pve2 any more") || !b.status(t, "pve2", 101).Running() {
-		t.Errorf("left %q", left)
+	if len(left) != 1 || !strings.Contains(left[0], "container 105 was not started because it is no longer on node pve2") || !b.status(t, "pve2", 101).Running() {
+		t.Errorf("got %q not restored, want only container 105, and VM 101 running", left)
 	}
 }

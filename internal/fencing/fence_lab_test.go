@@ -108,18 +108,18 @@ func (b *fenceBench) settled(t *testing.T, sid, state string) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("%s does not become %s", sid, state)
+	t.Fatalf("timed out waiting for %s to reach the HA state %s", sid, state)
 }
 
 func wantState(t *testing.T, proof Proof, state State, reasons ...string) {
 	t.Helper()
 
 	if proof.State != state || len(proof.Reasons) != len(reasons) {
-		t.Fatalf("it is %s, want %s: %q", proof.State, state, proof.Reasons)
+		t.Fatalf("got the state %s, want %s; reasons: %q", proof.State, state, proof.Reasons)
 	}
 	for i, reason := range reasons {
 		if !strings.Contains(proof.Reasons[i], reason) {
-			t.Errorf("reason %q does not say %q", proof.Reasons[i], reason)
+			t.Errorf("reason %q does not contain %q", proof.Reasons[i], reason)
 		}
 	}
 }
@@ -137,8 +137,8 @@ func TestFenceStop(t *testing.T) {
 			state   State
 			reasons []string
 		}{
-			{name: "ours", params: byhand.Params{"description": ours(20001)}, state: Fenced},
-			{name: "foreign", foreign: true, state: Fenced},
+			{name: "managed", params: byhand.Params{"description": ours(20001)}, state: Fenced},
+			{name: "unmanaged", foreign: true, state: Fenced},
 			{name: "on boot", foreign: true, params: byhand.Params{"onboot": 1}, state: Transient, reasons: []string{"onboot"}},
 			{name: "under HA", foreign: true, ha: "started", state: Fenced},
 			{name: "HA ignores it", foreign: true, ha: "ignored", state: Fenced},
@@ -161,21 +161,21 @@ func TestFenceStop(t *testing.T) {
 				pvetest.NoError(t, err)
 				wantState(t, proof, tc.state, tc.reasons...)
 				if b.status(t, "pve2", vmid).Running() {
-					t.Error("it runs")
+					t.Error("the VM is running, want it stopped")
 				}
 				if len(before.Guests) != 1 || before.Guests[0].VMID != vmid || (tc.ha == "started") != (before.Guests[0].HA == "started") {
-					t.Errorf("to bring back: %+v", before)
+					t.Errorf("got %+v to restore, want the VM with its requested HA state", before)
 				}
 				b.unfence(t, f, before)
 				if !b.status(t, "pve2", vmid).Running() {
-					t.Error("it does not run again")
+					t.Error("the VM is not running after unfencing")
 				}
 				if tc.ha == "started" {
 					b.settled(t, proxmox.HASID(guestconfig.KindVM, vmid), "started")
 				}
 				proof, err = Prove(t.Context(), b.client, f)
 				pvetest.NoError(t, err)
-				if proof.State != Lapsed || !strings.Contains(proof.Reasons[0], "runs on pve2") {
+				if proof.State != Lapsed || !strings.Contains(proof.Reasons[0], "is running on pve2") {
 					t.Errorf("after unfencing: %+v", proof)
 				}
 			})
@@ -195,7 +195,7 @@ func TestFenceLinks(t *testing.T) {
 		pvetest.NoError(t, err)
 		wantState(t, proof, Fenced)
 		if !slices.Equal(before.LinksUp, []string{"net0"}) {
-			t.Errorf("were up: %v", before.LinksUp)
+			t.Errorf("got %v as the links that were up, want net0", before.LinksUp)
 		}
 		config, err := b.admin.Config(t.Context(), 101)
 		pvetest.NoError(t, err)
@@ -239,12 +239,12 @@ func TestFenceLapses(t *testing.T) {
 		}
 		proof, err = Prove(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
-		wantState(t, proof, Lapsed, "runs on pve2", "HA wants VM 101 started")
+		wantState(t, proof, Lapsed, "is running on pve2", "the requested HA state of VM 101 is started")
 		b.Faults().HangHA(true) // Otherwise HA recovers the VM on another node before the verification.
 		pvetest.NoError(t, b.Faults().NodeOffline("pve2"))
 		proof, err = Prove(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
-		wantState(t, proof, Unknown, "only another path")
+		wantState(t, proof, Unknown, "verified as stopped outside the Proxmox VE API")
 	})
 }
 
@@ -265,7 +265,7 @@ func TestUnfenceAwaitsNode(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		f.Progress = func(string) { cancel() }
 		if _, err := Unfence(ctx, b.client, f, before); !errors.Is(err, context.Canceled) {
-			t.Errorf("with the node away: %v", err)
+			t.Errorf("with the node offline: got %v, want context.Canceled", err)
 		}
 		var told []string
 		f.Progress = func(line string) {
@@ -274,10 +274,10 @@ func TestUnfenceAwaitsNode(t *testing.T) {
 			}
 		}
 		if left := b.unfence(t, f, before); len(left) > 0 || !strings.Contains(told[0], "waiting for the node of VM 101") {
-			t.Errorf("left out: %v, told: %q", left, told)
+			t.Errorf("got %v not restored and the progress %q, want all restored after waiting for the node", left, told)
 		}
 		if !b.status(t, "pve2", 101).Running() {
-			t.Error("it does not run again")
+			t.Error("the VM is not running after unfencing")
 		}
 	})
 }
@@ -294,10 +294,10 @@ func (b *fenceBench) wantProofRequests(t *testing.T, f Request, state State, cal
 	proof, err := Prove(t.Context(), b.client, f)
 	pvetest.NoError(t, err)
 	if proof.State != state {
-		t.Errorf("it is %s, want %s: %q", proof.State, state, proof.Reasons)
+		t.Errorf("got the state %s, want %s; reasons: %q", proof.State, state, proof.Reasons)
 	}
 	if made := b.Counters().Snapshot().Sub(before).Requests; !maps.Equal(made, calls) {
-		t.Errorf("proving %s makes %v, want %v", f.Action, made, calls)
+		t.Errorf("verifying %s sends %v, want %v", f.Action, made, calls)
 	}
 }
 
@@ -340,7 +340,7 @@ func TestUnfenceRepeatsHARequest(t *testing.T) {
 			_ = pvetest.NewSwiftClock().Sleep(t.Context(), haSettleTime) // By then, all HA requests have taken effect.
 			b.settled(t, "vm:101", "started")
 			if !b.status(t, "pve2", 101).Running() {
-				t.Errorf("after %s it does not run", f.Action)
+				t.Errorf("the VM is not running after undoing %s", f.Action)
 			}
 		}
 	})
@@ -367,7 +367,7 @@ func (b *fenceBench) abortedFence(t *testing.T, f Request) Before {
 	_, before, err := Fence(ctx, b.client, f)
 	var begun *PartialError
 	if !errors.As(err, &begun) || len(begun.Stopped) > 0 || isRefused(err) || len(before.WantedByHA()) != 1 {
-		t.Fatalf("it was begun: %v, before: %v", err, before)
+		t.Fatalf("got %v and the record %v, want a PartialError with nothing stopped and one HA guest", err, before)
 	}
 	return before
 }
@@ -431,13 +431,13 @@ func TestFenceNode(t *testing.T) {
 		pvetest.NoError(t, err)
 		wantState(t, proof, Transient, "container 359")
 		if len(before.Guests) != guests || len(told) < guests {
-			t.Errorf("%d guests to bring back, %d lines of progress", len(before.Guests), len(told))
+			t.Errorf("got %d guests to restore and %d progress lines, want one for each guest", len(before.Guests), len(told))
 		}
-		if !strings.Contains(told[0], "HA wants container 301 started") {
-			t.Errorf("what HA wants is not told first: %q", told[0])
+		if !strings.Contains(told[0], "container 301 has the requested HA state started") {
+			t.Errorf("the first progress line is %q, want the requested HA state of container 301", told[0])
 		}
 		if wanted := before.WantedByHA(); len(wanted) != 1 || wanted[0].VMID != 301 {
-			t.Errorf("wanted by HA: %v", wanted)
+			t.Errorf("got %v with the requested HA state started, want container 301", wanted)
 		}
 		// The token's permissions were already read by the fence. PVE exposes onboot only in each
 		// guest's configuration.
@@ -449,7 +449,7 @@ func TestFenceNode(t *testing.T) {
 		list, err := nodeGuests(t.Context(), b.client, "pve2")
 		pvetest.NoError(t, err)
 		if up := running(list); len(up) > 0 || len(list) != guests {
-			t.Errorf("of %d run: %v", len(list), up)
+			t.Errorf("got %d guests, of which %v are running; want all listed and none running", len(list), up)
 		}
 		// The lists are enough to detect a lapse.
 		pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 302, "status", "start"), nil))
@@ -460,14 +460,14 @@ func TestFenceNode(t *testing.T) {
 		b.settled(t, "ct:301", "started")
 		proof, _, err = Fence(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
-		wantState(t, proof, Unknown, "only another path")
+		wantState(t, proof, Unknown, "off by other means")
 		pvetest.NoError(t, b.Faults().NodeOnline("pve2"))
 		left := b.unfence(t, f, before)
 		list, err = nodeGuests(t.Context(), b.client, "pve2")
 		pvetest.NoError(t, err)
 		// HA may have recovered its container on another node.
 		if up := running(list); len(up)+len(left) != guests || len(left) > 1 || len(left) == 1 && !strings.Contains(left[0], "container 301") {
-			t.Errorf("%d run after unfencing, left out: %v", len(up), left)
+			t.Errorf("%d guests are running after unfencing; not restored: %v", len(up), left)
 		}
 	})
 }

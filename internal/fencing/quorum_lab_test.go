@@ -35,12 +35,12 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 		// counted uses a token without Sys.Audit on /, which infers quorum by counting nodes.
 		counted, fiveMinutesLater bool
 	}{
-		"cut":                       {lose: (*pvelab.Faults).NodeCut},
-		"cut, counted":              {lose: (*pvelab.Faults).NodeCut, counted: true},
-		"corosync stopped":          {lose: (*pvelab.Faults).StopCorosync},
-		"corosync stopped, counted": {lose: (*pvelab.Faults).StopCorosync, counted: true, fiveMinutesLater: true},
-		"booted without":            {lose: (*pvelab.Faults).BootWithoutCorosync},
-		"booted without, counted":   {lose: (*pvelab.Faults).BootWithoutCorosync, counted: true},
+		"partitioned":                            {lose: (*pvelab.Faults).NodeCut},
+		"partitioned, by node count":             {lose: (*pvelab.Faults).NodeCut, counted: true},
+		"corosync stopped":                       {lose: (*pvelab.Faults).StopCorosync},
+		"corosync stopped, by node count":        {lose: (*pvelab.Faults).StopCorosync, counted: true, fiveMinutesLater: true},
+		"booted without corosync":                {lose: (*pvelab.Faults).BootWithoutCorosync},
+		"booted without corosync, by node count": {lose: (*pvelab.Faults).BootWithoutCorosync, counted: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -54,7 +54,7 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 			fence := Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
 			proof, err := Prove(t.Context(), cut, fence)
 			if err != nil || proof.State != Fenced {
-				t.Fatalf("before the cut: %+v (%v)", proof, err)
+				t.Fatalf("before the partition: got %+v (%v), want fenced", proof, err)
 			}
 
 			pvetest.NoError(t, test.lose(b.Faults(), "pve3"))
@@ -66,26 +66,26 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 			pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve1", 101, "status", "start"), nil))
 
 			if proof, err := Prove(t.Context(), cut, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "no quorum") {
-				t.Errorf("the fence, through the cut node: %+v (%v)", proof, err)
+				t.Errorf("the fence, through the node without quorum: got %+v (%v), want unknown", proof, err)
 			}
 			if proof, err := Prove(t.Context(), either, fence); err != nil || proof.State != Lapsed {
-				t.Errorf("the fence, with another endpoint: %+v (%v)", proof, err)
+				t.Errorf("the fence, with a fallback endpoint: got %+v (%v), want lapsed", proof, err)
 			}
 			made := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve1"}
 			if look, err := cut.Inspect(t.Context(), made); err != nil || look.Ownership != proxmox.Unreachable {
-				t.Errorf("a guest made since, through the cut node: %v (%v)", look.Ownership, err)
+				t.Errorf("a new guest, through the node without quorum: got %v (%v), want unreachable", look.Ownership, err)
 			}
 			if free, err := cut.Cluster.VMIDFree(t.Context(), 20001); free || !apierrors.IsNoQuorum(err) {
-				t.Errorf("its id, through the cut node: free %t (%v)", free, err)
+				t.Errorf("its VMID, through the node without quorum: got free %t (%v), want a quorum error", free, err)
 			}
 			if look, err := either.Inspect(t.Context(), made); err != nil || look.Ownership != proxmox.Ours {
-				t.Errorf("a guest made since, with another endpoint: %v (%v)", look.Ownership, err)
+				t.Errorf("a new guest, with a fallback endpoint: got %v (%v), want ours", look.Ownership, err)
 			}
 			if found, err := cut.FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA); !apierrors.IsNoQuorum(err) {
-				t.Errorf("by its uid, through the cut node: %v (%v)", found, err)
+				t.Errorf("by its uid, through the node without quorum: got %v (%v), want a quorum error", found, err)
 			}
 			if err := cut.Pools.Create(t.Context(), "late", ""); !apierrors.IsNoQuorum(err) {
-				t.Errorf("a write through the cut node: %v", err)
+				t.Errorf("a write through the node without quorum: got %v, want a quorum error", err)
 			}
 			pvetest.NoError(t, either.Pools.Create(t.Context(), "late", ""))
 		})
@@ -105,7 +105,7 @@ func TestQuorumByNodeCountIsCrossChecked(t *testing.T) {
 	stale, fence := b.through(t, "pve3").client, Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
 	made := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}
 	if s, err := stale.Gate.Observe(t.Context(), made); err != nil || s.Ownership() != proxmox.Gone {
-		t.Fatalf("a guest that is nowhere: %v (%v)", s.Ownership(), err)
+		t.Fatalf("a guest that does not exist: got %v (%v), want gone", s.Ownership(), err)
 	}
 
 	pvetest.NoError(t, b.Faults().StopCorosync("pve3"))
@@ -113,8 +113,8 @@ func TestQuorumByNodeCountIsCrossChecked(t *testing.T) {
 	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve1", 101, "status", "start"), nil))
 	b.vm(t, "pve2", 20001, byhand.Params{"description": ours(20001)})
 	pvetest.NoError(t, stale.CheckQuorum(t.Context()))
-	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "node pve1 has it") {
-		t.Errorf("the fence: %+v (%v)", proof, err)
+	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "node pve1 has the guest") {
+		t.Errorf("the fence: got %+v (%v), want unknown because pve1 has the guest", proof, err)
 	}
 	pvetest.NoError(t, b.Faults().MoveConfig(20002, "pve2"))
 	pvetest.NoError(t, b.admin.Destroy(t.Context(), 20002))
@@ -123,13 +123,13 @@ func TestQuorumByNodeCountIsCrossChecked(t *testing.T) {
 	denied("/nodes/[^/]+/qemu/20003/pending")(t, b)
 	for made.VMID = 20001; made.VMID <= 20003; made.VMID++ { // With a new VMID, with an unmanaged guest's VMID, and in a pool.
 		if s, err := stale.Gate.Observe(t.Context(), made); err != nil || s.Ownership() != proxmox.Unreachable {
-			t.Errorf("guest %d, made since: %v (%v)", made.VMID, s.Ownership(), err)
+			t.Errorf("new guest %d: got %v (%v), want unreachable", made.VMID, s.Ownership(), err)
 		}
 	}
 
 	pvetest.NoError(t, b.Faults().NodeCutUnnoticed("pve1"))
-	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "does not answer") {
-		t.Errorf("the fence, where its node does not answer: %+v (%v)", proof, err)
+	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "is not responding") {
+		t.Errorf("the fence, when the guest's node does not respond: got %+v (%v), want unknown", proof, err)
 	}
 }
 
@@ -145,7 +145,7 @@ func awaitStatusExpiry(t *testing.T, c *proxmox.Client) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("the others stay online")
+	t.Fatal("timed out waiting for the status of the other nodes to expire")
 }
 
 // TestUnmanagedGuestIsConfirmedWithQuorum covers a partitioned node that still shows an unmanaged guest under a
@@ -161,7 +161,7 @@ func TestUnmanagedGuestIsConfirmedWithQuorum(t *testing.T) {
 	pvetest.NoError(t, b.admin.Destroy(t.Context(), 20001))
 	b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
 	if s, err := client.Gate.Observe(t.Context(), proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}); err != nil || s.Ownership() != proxmox.Ours {
-		t.Errorf("the guest is %v (%v)", s.Ownership(), err)
+		t.Errorf("got the ownership %v (%v), want ours", s.Ownership(), err)
 	}
 }
 
@@ -214,7 +214,7 @@ func TestUnnoticedPartitionFailsOver(t *testing.T) {
 	pvetest.NoError(t, b.Faults().NodeCutUnnoticed("pve3"))
 	guest := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve1"}
 	if look, err := client.Inspect(t.Context(), guest); err != nil || look.Ownership != proxmox.Ours {
-		t.Errorf("the guest is %v (%v)", look.Ownership, err)
+		t.Errorf("got the ownership %v (%v), want ours", look.Ownership, err)
 	}
 	owned, err := client.Gate.Own(t.Context(), guest)
 	pvetest.NoError(t, err)

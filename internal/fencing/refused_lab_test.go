@@ -32,7 +32,7 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 		options func(*proxmox.Options)
 	}
 	cases := []refusal{
-		{name: "a stranger", fence: with(stop, func(f *Request) { f.Foreign = false }), says: "outside the range"},
+		{name: "an unmanaged VM", fence: with(stop, func(f *Request) { f.Foreign = false }), says: "outside the VMID range"},
 		{name: "not in the scope", fence: with(stop, func(f *Request) { f.VMID = 102 }), says: "not in the fence scope"},
 		{name: "no scope", fence: stop, options: func(o *proxmox.Options) { o.FenceScope = proxmox.FenceScope{} }, says: "not in the fence scope"},
 		{name: "another node", fence: with(stop, func(f *Request) { f.Node = "pve1" }), check: proxmox.CheckNode, says: "is on node pve2, not on pve1"},
@@ -43,7 +43,7 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 		{name: "not durable: on boot", fence: with(stop, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"onboot": 1}))
 		}, check: CheckOnBoot, says: "onboot"},
-		{name: "HA in error", fence: stop, setup: haError, check: CheckHA, says: "error state"},
+		{name: "HA in error", fence: stop, setup: haError, check: CheckHA, says: `HA state "error"`},
 		{name: "no replication job", fence: with(stop, func(f *Request) { f.Precondition.Job = "101-0" }), check: CheckReplication, says: "no replication job 101-0"},
 		{name: "no replica yet", fence: with(stop, func(f *Request) { f.Precondition.Job = "101-0" }), setup: replicaByHand(0), check: CheckReplication, says: "never succeeded"},
 		{name: "a replica too old", fence: with(stop, func(f *Request) {
@@ -51,7 +51,7 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 		}), setup: replicaByHand(time.Hour), check: CheckReplication, says: "lags 1h"},
 		{name: "no quorum", fence: stop, setup: cutOff, check: CheckQuorum, says: "has no quorum"},
 		{name: "no quorum for a node", fence: with(node, func(f *Request) { f.Node = "pve1" }), setup: cutOff, check: CheckQuorum, says: "has no quorum"},
-		{name: "no quorum, counted", fence: stop, setup: func(t *testing.T, b *fenceBench) {
+		{name: "no quorum, by node count", fence: stop, setup: func(t *testing.T, b *fenceBench) {
 			denied("/cluster/status")(t, b)
 			cutOff(t, b)
 		}, check: CheckQuorum, says: "1 of 3 nodes"},
@@ -72,8 +72,8 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 		{name: "a container", fence: stop, setup: func(t *testing.T, b *fenceBench) {
 			gone(t, b)
 			containerByHand(101)(t, b)
-		}, says: "container's now"},
-		{name: "a VM of ours with another uid", fence: with(stop, func(f *Request) { f.VMID, f.UID, f.Foreign = 20001, pvetest.UIDB, false }), setup: func(t *testing.T, b *fenceBench) {
+		}, says: "now belongs to a container"},
+		{name: "a managed VM with another uid", fence: with(stop, func(f *Request) { f.VMID, f.UID, f.Foreign = 20001, pvetest.UIDB, false }), setup: func(t *testing.T, b *fenceBench) {
 			b.vm(t, "pve2", 20001, byhand.Params{"description": ours(20001)})
 		}, says: "another guest's marker"},
 		{name: "a VM in the range without a marker", fence: with(stop, func(f *Request) { f.VMID, f.Foreign = 20001, false }), setup: func(t *testing.T, b *fenceBench) {
@@ -81,35 +81,35 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 		}, says: "marker"},
 		{name: "a VM on a node that does not exist", fence: with(stop, func(f *Request) { f.Node = "pve9" }), check: proxmox.CheckNode, says: "is on node pve2, not on pve9"},
 		{name: "a VM on a node that is offline", fence: stop, setup: offline, says: "cannot be reached"},
-		{name: "HA that nobody tells, durable", fence: with(stop, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
+		{name: "unreadable HA status, durable", fence: with(stop, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
 			b.addToHA(t, "vm:101", "started", "started")
 			denied("/cluster/ha/status/current")(t, b)
 		}, check: CheckHA, says: "cannot be read"},
 		{name: "links of a locked VM", fence: links, setup: lockByHand("backup"), check: CheckLock, says: "locked (backup)"},
-		{name: "a link whose device waits for a change", fence: links, setup: func(t *testing.T, b *fenceBench) {
+		{name: "a link with a pending change", fence: links, setup: func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"hotplug": "disk"}))
 			pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"net0": "e1000,bridge=vmbr0"}))
-		}, check: CheckLinks, says: "waits for the next start"},
+		}, check: CheckLinks, says: "would not go down until the VM's next start"},
 		{name: "no such link", fence: Request{Action: LinkDown, Node: "pve2", VMID: 101, Foreign: true, NICs: []string{"net7"}}, check: CheckLinks, says: "no network device net7"},
 
-		{name: "a node without consent", fence: with(node, func(f *Request) { f.Foreign = false }), check: CheckScope, says: "foreign = true"},
+		{name: "a node without foreign = true", fence: with(node, func(f *Request) { f.Foreign = false }), check: CheckScope, says: "foreign = true"},
 		{name: "a node not in the scope", fence: with(node, func(f *Request) { f.Node = "pve3" }), says: "not in the fence scope"},
-		{name: "the node that answers", fence: with(node, func(f *Request) { f.Node = "pve1" }), check: proxmox.CheckEndpoint, says: "answers the API itself"},
+		{name: "the endpoint's node", fence: with(node, func(f *Request) { f.Node = "pve1" }), check: proxmox.CheckEndpoint, says: "is the API endpoint"},
 		{name: "a node that is offline", fence: node, setup: func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.Faults().NodeOffline("pve2"))
 		}, check: proxmox.CheckNode, says: "offline"},
 		{name: "a node that does not exist", fence: with(node, func(f *Request) { f.Node = "pve9" }), check: proxmox.CheckNode, says: "has no node pve9", options: func(o *proxmox.Options) {
 			o.FenceScope.Nodes = []string{"pve9"}
 		}},
-		{name: "when nobody tells which node answers", fence: node, setup: denied("/cluster/status"), check: proxmox.CheckEndpoint, says: "which node answers cannot be told"},
+		{name: "the endpoint's node is unknown", fence: node, setup: denied("/cluster/status"), check: proxmox.CheckEndpoint, says: "cannot determine which node serves the API"},
 		{name: "a node that does not list its containers", fence: node, setup: denied("/nodes/pve2/lxc"), check: CheckVisible, says: "cannot be listed"},
-		{name: "a node, when nobody tells what HA wants", fence: node, setup: denied("/cluster/ha/status/current"), check: CheckHA, says: "requested HA states cannot be read"},
+		{name: "a node, with unreadable HA status", fence: node, setup: denied("/cluster/ha/status/current"), check: CheckHA, says: "requested HA states cannot be read"},
 		{name: "a node, without a replica", fence: with(node, func(f *Request) { f.Precondition.Job = "101-0" }), check: CheckReplication, says: "no replication job 101-0"},
 		{name: "a locked guest on the node", fence: node, setup: lockByHand("backup"), check: CheckLock, says: "locked (backup)"},
 		{name: "a node, not durable", fence: with(node, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"onboot": 1}))
 		}, check: CheckOnBoot, says: `VM 101`},
-		{name: "HA in error on the node", fence: node, setup: haError, check: CheckHA, says: "error state"},
+		{name: "HA in error on the node", fence: node, setup: haError, check: CheckHA, says: `HA state "error"`},
 	}
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, tc := range cases {
@@ -133,14 +133,14 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 				_, _, err := Fence(ctx, b.client, tc.fence)
 				var refused *proxmox.FenceRefusal
 				if !isRefused(err) || tc.check != "" && (!errors.As(err, &refused) || refused.Check != tc.check) {
-					t.Fatalf("it is not refused by %q: %v", tc.check, err)
+					t.Fatalf("want a rejection by the check %q, got %v", tc.check, err)
 				}
 				if !strings.Contains(err.Error(), tc.says) {
-					t.Errorf("it does not say %q: %v", tc.says, err)
+					t.Errorf("the error does not contain %q: %v", tc.says, err)
 				}
 				for call, n := range b.Counters().Snapshot().Sub(before).Requests {
 					if !strings.HasPrefix(call, "GET ") {
-						t.Errorf("%d × %s", n, call)
+						t.Errorf("got %d × %s, want only GET requests", n, call)
 					}
 				}
 			})
@@ -206,7 +206,7 @@ func replicaFailed(t *testing.T, b *fenceBench) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("the job does not fail")
+	t.Fatal("timed out waiting for the job to fail")
 }
 
 // replicaByHand creates a job whose last success has the given age, or 0 for no success.
@@ -229,7 +229,7 @@ func replicaByHand(age time.Duration) func(*testing.T, *fenceBench) {
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
-		t.Fatal("the job does not run")
+		t.Fatal("timed out waiting for the job to run")
 	}
 }
 
@@ -247,13 +247,13 @@ func TestFenceWithMissingPrivilegesIsNeverVerified(t *testing.T) {
 		check  string
 		says   string
 	}{
-		{"a VM nobody may read", map[string]string{"/": "Sys.Audit"}, durable, "", "VM.Audit"},
-		{"requested HA states", map[string]string{"/vms": "VM.Audit VM.PowerMgmt"}, durable, CheckHA, "requested state cannot be read"},
-		{"which node answers", map[string]string{"/vms": "VM.Audit VM.PowerMgmt"}, node, proxmox.CheckEndpoint, "which node answers cannot be told"},
-		{"unmanaged guests", map[string]string{"/": "Sys.Audit", "/vms/101": "VM.Audit VM.PowerMgmt"}, node, CheckVisible, "VM.Audit on /vms"},
-		{"the plug of one", map[string]string{"/": "Sys.Audit", "/vms": "VM.Audit"}, node, CheckVisible, "VM.PowerMgmt on /vms/101"},
+		{"reading the VM", map[string]string{"/": "Sys.Audit"}, durable, "", "VM.Audit"},
+		{"reading the requested HA states", map[string]string{"/vms": "VM.Audit VM.PowerMgmt"}, durable, CheckHA, "requested state cannot be read"},
+		{"identifying the endpoint's node", map[string]string{"/vms": "VM.Audit VM.PowerMgmt"}, node, proxmox.CheckEndpoint, "cannot determine which node serves the API"},
+		{"listing unmanaged guests", map[string]string{"/": "Sys.Audit", "/vms/101": "VM.Audit VM.PowerMgmt"}, node, CheckVisible, "VM.Audit on /vms"},
+		{"stopping a guest", map[string]string{"/": "Sys.Audit", "/vms": "VM.Audit"}, node, CheckVisible, "VM.PowerMgmt on /vms/101"},
 		{
-			"the node's plug",
+			"shutting down the node",
 			map[string]string{"/": "Sys.Audit", "/vms": "VM.Audit VM.PowerMgmt"},
 			Request{Action: Shutdown, Node: "pve2", Foreign: true},
 			CheckVisible, "Sys.PowerMgmt on /nodes/pve2",
@@ -270,10 +270,10 @@ func TestFenceWithMissingPrivilegesIsNeverVerified(t *testing.T) {
 				_, _, err := Fence(t.Context(), few.client, tc.fence)
 				var refused *proxmox.FenceRefusal
 				if !isRefused(err) || tc.check != "" && (!errors.As(err, &refused) || refused.Check != tc.check) || !strings.Contains(err.Error(), tc.says) {
-					t.Errorf("it is not refused by %q: %v", tc.check, err)
+					t.Errorf("want a rejection by the check %q, got %v", tc.check, err)
 				}
 				if !b.status(t, "pve2", 101).Running() {
-					t.Error("it was stopped")
+					t.Error("the VM was stopped despite the rejection")
 				}
 			})
 		}

@@ -31,10 +31,10 @@ func TestConfigure(t *testing.T) {
 	ok := pvetest.On(pvetest.WriteGuest).With("digest", "d1").With("cores", "2")
 	tests := map[string][]pvetest.Step{
 		"two calls":                  pvetest.Steps(pvetest.OursHere, ok),
-		"somebody was faster":        pvetest.Steps(pvetest.OursHere, ok.Fail(500, "checksum mismatch (file change by other user?)"), changed, pvetest.On(pvetest.WriteGuest).With("digest", "d2").With("cores", "9")),
+		"concurrent change":          pvetest.Steps(pvetest.OursHere, ok.Fail(500, "checksum mismatch (file change by other user?)"), changed, pvetest.On(pvetest.WriteGuest).With("digest", "d2").With("cores", "9")),
 		"lock file held":             pvetest.Steps(pvetest.OursHere, ok.Fail(500, "can't lock file '/x' - got timeout"), pvetest.OursHere, ok),
 		"being backed up":            pvetest.Steps(pvetest.OursHere, ok.Fail(500, "VM is locked (backup)"), pvetest.OursHere, ok),
-		"answer lost":                pvetest.Steps(pvetest.OursHere, ok.Cut(), changed, pvetest.On(pvetest.WriteGuest).With("digest", "d2").With("cores", "9")),
+		"response lost":              pvetest.Steps(pvetest.OursHere, ok.Cut(), changed, pvetest.On(pvetest.WriteGuest).With("digest", "d2").With("cores", "9")),
 		"not reached by PVE's proxy": pvetest.Steps(pvetest.OursHere, ok.Fail(595, "No route to host"), pvetest.OursHere, ok),
 	}
 	for name, list := range tests {
@@ -67,7 +67,7 @@ func TestConfigureUsesGivenPermission(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Configure(t.Context(), c, ourGuest(), own, fixed(update)); !errors.Is(err, proxmox.ErrPermissionSpent) {
-		t.Errorf("a spent permission: %v", err)
+		t.Errorf("a used permission: got %v, want ErrPermissionSpent", err)
 	}
 	// A permission that the gate did not grant is treated as none, so the gate is consulted.
 	if _, err := Configure(t.Context(), c, ourGuest(), &proxmox.Owned{}, fixed(update)); err != nil {
@@ -108,13 +108,13 @@ func TestConfigureRevertsRejectedPendingChange(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := Configure(t.Context(), script(t, list...), ourGuest(), nil, fixed(update))
-			if err == nil || !strings.Contains(err.Error(), "hotplug problem") || strings.Contains(err.Error(), "stays pending") {
+			if err == nil || !strings.Contains(err.Error(), "hotplug problem") || strings.Contains(err.Error(), "still pending") {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
 	failing := script(t, pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(before), refused, pvetest.On(pvetest.ReadGuest).Data(after), pvetest.On(pvetest.WriteGuest).Fail(403, "no"))...)
-	if _, err := Configure(t.Context(), failing, ourGuest(), nil, fixed(update)); err == nil || !strings.Contains(err.Error(), "stays pending ([net1])") {
+	if _, err := Configure(t.Context(), failing, ourGuest(), nil, fixed(update)); err == nil || !strings.Contains(err.Error(), "still pending ([net1])") {
 		t.Errorf("a revert that fails too: %v", err)
 	}
 }
@@ -174,16 +174,16 @@ func TestGrow(t *testing.T) {
 		steps []pvetest.Step
 		want  string
 	}{
-		"grows":            {"scsi0", pvetest.Steps(pvetest.OursHere, call.Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
-		"is large enough":  {"scsi0", pvetest.Steps(grown), ""},
-		"answer lost":      {"scsi0", pvetest.Steps(pvetest.OursHere, call.Cut(), grown), ""},
-		"somebody changed": {"scsi0", pvetest.Steps(pvetest.OursHere, call.Data(upid), pvetest.TaskSteps(upid, "checksum mismatch (file change by other user?)"), grown), ""},
+		"grows":             {"scsi0", pvetest.Steps(pvetest.OursHere, call.Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
+		"is large enough":   {"scsi0", pvetest.Steps(grown), ""},
+		"response lost":     {"scsi0", pvetest.Steps(pvetest.OursHere, call.Cut(), grown), ""},
+		"concurrent change": {"scsi0", pvetest.Steps(pvetest.OursHere, call.Data(upid), pvetest.TaskSteps(upid, "checksum mismatch (file change by other user?)"), grown), ""},
 		"never shrinks": {
-			"scsi0", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:1/x.raw,size=8G"))), "never shrink",
+			"scsi0", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:1/x.raw,size=8G"))), "cannot be shrunk",
 		},
-		"no such disk": {"scsi1", pvetest.Steps(pvetest.OursHere), "no volume scsi1"},
+		"no such disk": {"scsi1", pvetest.Steps(pvetest.OursHere), "no volume in slot scsi1"},
 		"a cdrom": {
-			"ide2", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "ide2", "local:iso/x.iso,media=cdrom,size=1G"))), "no volume ide2",
+			"ide2", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "ide2", "local:iso/x.iso,media=cdrom,size=1G"))), "no volume in slot ide2",
 		},
 		"task fails": {"scsi0", pvetest.Steps(pvetest.OursHere, call.Data(upid), pvetest.TaskSteps(upid, "lvextend failed")), "lvextend failed"},
 	}
@@ -212,16 +212,16 @@ func TestPower(t *testing.T) {
 		options PowerOptions
 		steps   []pvetest.Step
 	}{
-		"start":             {PowerRunning, PowerOptions{}, pvetest.Steps(pvetest.OursHere, ends(startCall, startUPID))},
-		"start a running":   {PowerRunning, PowerOptions{}, pvetest.Steps(already, status("running", "running"))},
-		"start a paused":    {PowerRunning, PowerOptions{}, pvetest.Steps(already, status("paused", "running"), pvetest.OursHere, ends(resume, resumeUPID))},
-		"startCall, lost":   {PowerRunning, PowerOptions{}, pvetest.Steps(pvetest.OursHere, pvetest.On(startCall).Cut(), already, status("running", "running"))},
-		"startCall, locked": {PowerRunning, PowerOptions{}, pvetest.Steps(pvetest.OursHere, pvetest.On(startCall).Data(startUPID), pvetest.TaskSteps(startUPID, "VM is locked (backup)"), pvetest.OursHere, ends(startCall, startUPID))},
-		"stop":              {PowerStopped, PowerOptions{}, pvetest.Steps(pvetest.OursHere, ends(stopCall, stopUPID))},
-		"shut down":         {PowerStopped, PowerOptions{ShutdownTimeout: time.Minute}, pvetest.Steps(pvetest.OursHere, pvetest.On(shutdown).With("timeout", "60").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"))},
-		"pause":             {PowerPaused, PowerOptions{}, pvetest.Steps(pvetest.OursHere, status("running", "running"), pvetest.OursHere, ends(suspend, suspendUPID))},
-		"pause a paused":    {PowerPaused, PowerOptions{}, pvetest.Steps(pvetest.OursHere, status("paused", "running"))},
-		"pause a stopped":   {PowerPaused, PowerOptions{}, pvetest.Steps(pvetest.OursHere, status("stopped", "stopped"), ends(startCall, startUPID), pvetest.OursHere, ends(suspend, suspendUPID))},
+		"start":                {PowerRunning, PowerOptions{}, pvetest.Steps(pvetest.OursHere, ends(startCall, startUPID))},
+		"start a running VM":   {PowerRunning, PowerOptions{}, pvetest.Steps(already, status("running", "running"))},
+		"start a paused VM":    {PowerRunning, PowerOptions{}, pvetest.Steps(already, status("paused", "running"), pvetest.OursHere, ends(resume, resumeUPID))},
+		"start, response lost": {PowerRunning, PowerOptions{}, pvetest.Steps(pvetest.OursHere, pvetest.On(startCall).Cut(), already, status("running", "running"))},
+		"start, locked":        {PowerRunning, PowerOptions{}, pvetest.Steps(pvetest.OursHere, pvetest.On(startCall).Data(startUPID), pvetest.TaskSteps(startUPID, "VM is locked (backup)"), pvetest.OursHere, ends(startCall, startUPID))},
+		"stop":                 {PowerStopped, PowerOptions{}, pvetest.Steps(pvetest.OursHere, ends(stopCall, stopUPID))},
+		"shut down":            {PowerStopped, PowerOptions{ShutdownTimeout: time.Minute}, pvetest.Steps(pvetest.OursHere, pvetest.On(shutdown).With("timeout", "60").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"))},
+		"pause":                {PowerPaused, PowerOptions{}, pvetest.Steps(pvetest.OursHere, status("running", "running"), pvetest.OursHere, ends(suspend, suspendUPID))},
+		"pause a paused VM":    {PowerPaused, PowerOptions{}, pvetest.Steps(pvetest.OursHere, status("paused", "running"))},
+		"pause a stopped VM":   {PowerPaused, PowerOptions{}, pvetest.Steps(pvetest.OursHere, status("stopped", "stopped"), ends(startCall, startUPID), pvetest.OursHere, ends(suspend, suspendUPID))},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -37,11 +37,11 @@ func TestCommandContainer(t *testing.T) {
 		verb  PowerVerb
 		steps []pvetest.Step
 	}{
-		"start":             {VerbStart, pvetest.Steps(found("stopped"), ends("POST "+ctAt+"start", upid), ctNow("running"))},
-		"start a running":   {VerbStart, pvetest.Steps(found("running"), pvetest.On("POST "+ctAt+"start").Fail(500, "CT 10000 already running"), ctNow("running"))},
-		"HA takes its time": {VerbStart, pvetest.Steps(found("stopped"), ends("POST "+ctAt+"start", upid), ctNow("stopped"), ctNow("running"))},
-		"stop asks nobody":  {VerbStop, pvetest.Steps(found("running"), ends("POST "+ctAt+"stop", upid), ctNow("stopped"))},
-		"stop a stopped":    {VerbStop, pvetest.Steps(found("stopped"), pvetest.On("POST "+ctAt+"stop").Fail(500, "CT 10000 not running"), ctNow("stopped"))},
+		"start":                 {VerbStart, pvetest.Steps(found("stopped"), ends("POST "+ctAt+"start", upid), ctNow("running"))},
+		"start when running":    {VerbStart, pvetest.Steps(found("running"), pvetest.On("POST "+ctAt+"start").Fail(500, "CT 10000 already running"), ctNow("running"))},
+		"HA starts it late":     {VerbStart, pvetest.Steps(found("stopped"), ends("POST "+ctAt+"start", upid), ctNow("stopped"), ctNow("running"))},
+		"stop without shutdown": {VerbStop, pvetest.Steps(found("running"), ends("POST "+ctAt+"stop", upid), ctNow("stopped"))},
+		"stop when stopped":     {VerbStop, pvetest.Steps(found("stopped"), pvetest.On("POST "+ctAt+"stop").Fail(500, "CT 10000 not running"), ctNow("stopped"))},
 		"shut down": {VerbShutdown, pvetest.Steps(found("running"), pvetest.On("POST "+ctAt+"shutdown").With("timeout", "60").With("forceStop", "").Data(upid),
 			pvetest.TaskSteps(upid, "OK"), ctNow("stopped"))},
 		"reboot": {VerbReboot, pvetest.Steps(found("running"), ends("POST "+ctAt+"reboot", upid), ctOurs, ctNow("running"), ctNow("running"))},
@@ -55,7 +55,7 @@ func TestCommandContainer(t *testing.T) {
 				PowerOptions: PowerOptions{ShutdownTimeout: time.Minute, Progress: func(line string) { told = append(told, line) }},
 			})
 			if err != nil || !slices.Contains(told, string(test.verb)+" container 10000 on pve1") {
-				t.Errorf("got %v, told %q", err, told)
+				t.Errorf("got %v and the progress %q, want no error and the command reported", err, told)
 			}
 		})
 	}
@@ -69,9 +69,9 @@ func TestCommandContainerRejectsImpossibleCommands(t *testing.T) {
 		steps []pvetest.Step
 		says  string
 	}{
-		"pause":            {VerbPause, nil, ErrNoPause.Error()},
-		"resume":           {VerbResume, nil, ErrNoPause.Error()},
-		"reboot a stopped": {VerbReboot, pvetest.Steps(ctListed, ctOurs, ctNow("stopped")), "container 10000 does not run"},
+		"pause":               {VerbPause, nil, ErrNoPause.Error()},
+		"resume":              {VerbResume, nil, ErrNoPause.Error()},
+		"reboot when stopped": {VerbReboot, pvetest.Steps(ctListed, ctOurs, ctNow("stopped")), "container 10000 is not running"},
 	} {
 		var unfit *NotPossibleError
 		err := CommandContainer(t.Context(), script(t, test.steps...), PowerCommand{Verb: test.verb, VMID: 10000})
@@ -84,11 +84,11 @@ func TestCommandContainerRejectsImpossibleCommands(t *testing.T) {
 		steps   []pvetest.Step
 		want    proxmox.Ownership
 	}{
-		"a stranger":      {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(ctListed, ctForeign), proxmox.Unmanaged},
-		"another's":       {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Steps(ctListed, ctOurs), proxmox.Unmanaged},
-		"a VM's id":       {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})), proxmox.Unmanaged},
-		"out of range":    {PowerCommand{Verb: VerbStop, VMID: 9999}, nil, proxmox.OutOfRange},
-		"in no scope too": {PowerCommand{Verb: VerbStop, VMID: 9999, AllowUnmanaged: true}, nil, proxmox.OutOfRange},
+		"unmanaged":                       {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(ctListed, ctForeign), proxmox.Unmanaged},
+		"another uid":                     {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Steps(ctListed, ctOurs), proxmox.Unmanaged},
+		"a VM has the VMID":               {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})), proxmox.Unmanaged},
+		"out of range":                    {PowerCommand{Verb: VerbStop, VMID: 9999}, nil, proxmox.OutOfRange},
+		"out of range, unmanaged allowed": {PowerCommand{Verb: VerbStop, VMID: 9999, AllowUnmanaged: true}, nil, proxmox.OutOfRange},
 	} {
 		var refused *proxmox.OwnershipError
 		err := CommandContainer(t.Context(), script(t, test.steps...), test.command)
@@ -105,9 +105,9 @@ func TestCommandContainerReturnsAPIErrors(t *testing.T) {
 		steps []pvetest.Step
 		says  string
 	}{
-		"no state":          {pvetest.Steps(ctListed, ctOurs, pvetest.On("GET "+ctAt+"current").Fail(500, "no cgroup")), "no cgroup"},
-		"the call":          {pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, pvetest.On("POST "+ctAt+"stop").Fail(500, "no such cgroup")), "no such cgroup"},
-		"no state after it": {pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, ends("POST "+ctAt+"stop", pvetest.UPIDOf("vzstop", "10000")), pvetest.On("GET "+ctAt+"current").Fail(500, "no cgroup")), "no cgroup"},
+		"status fails":            {pvetest.Steps(ctListed, ctOurs, pvetest.On("GET "+ctAt+"current").Fail(500, "no cgroup")), "no cgroup"},
+		"command fails":           {pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, pvetest.On("POST "+ctAt+"stop").Fail(500, "no such cgroup")), "no such cgroup"},
+		"status fails afterwards": {pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, ends("POST "+ctAt+"stop", pvetest.UPIDOf("vzstop", "10000")), pvetest.On("GET "+ctAt+"current").Fail(500, "no cgroup")), "no cgroup"},
 	} {
 		err := CommandContainer(t.Context(), script(t, test.steps...), PowerCommand{Verb: VerbStop, VMID: 10000})
 		if err == nil || !strings.Contains(err.Error(), test.says) {
@@ -116,8 +116,8 @@ func TestCommandContainerReturnsAPIErrors(t *testing.T) {
 	}
 	c := script(t, pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, ends("POST "+ctAt+"stop", pvetest.UPIDOf("vzstop", "10000")), ctNow("running"))...)
 	err := CommandContainer(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
-	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "container 10000 on pve1 is running after stop") {
-		t.Errorf("what does not show: %v", err)
+	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "container 10000 on pve1 is still running after the stop command") {
+		t.Errorf("a command without effect: got %v, want a cancellation that names the state", err)
 	}
 }
 

@@ -48,17 +48,17 @@ func TestCommand(t *testing.T) {
 		options PowerOptions
 		steps   []pvetest.Step
 	}{
-		"start":           {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
-		"start a running": {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), alreadyUp, statusStep("running"), statusStep("running"))},
-		"HA takes its time": {
+		"start":              {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
+		"start when running": {VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), alreadyUp, statusStep("running"), statusStep("running"))},
+		"HA starts it late": {
 			VerbStart, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), statusStep("stopped"), statusStep("stopped"), statusStep("running")),
 		},
-		"stop asks nobody": {VerbStop, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(stopCall, stopUPID), statusStep("stopped"))},
+		"stop without shutdown": {VerbStop, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(stopCall, stopUPID), statusStep("stopped"))},
 		"shut down": {
 			VerbShutdown, minute,
 			pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), pvetest.On(shutdown).With("timeout", "60").With("forceStop", "").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped")),
 		},
-		"shut down a paused, by force": {
+		"shut down when paused, by force": {
 			VerbShutdown, forced,
 			pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused"), pvetest.On(shutdown).With("forceStop", "1").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped")),
 		},
@@ -73,7 +73,7 @@ func TestCommand(t *testing.T) {
 			test.options.Progress = func(line string) { told = append(told, line) }
 			err := Command(t.Context(), script(t, test.steps...), PowerCommand{Verb: test.verb, VMID: 10000, UID: pvetest.UIDA, PowerOptions: test.options})
 			if err != nil || len(told) < 2 || told[0] != string(test.verb)+" VM 10000 on pve1" {
-				t.Errorf("got %v, told %q", err, told)
+				t.Errorf("got %v and the progress %q, want no error and the command reported first", err, told)
 			}
 		})
 	}
@@ -95,17 +95,17 @@ func TestCommandRejectsImpossibleCommands(t *testing.T) {
 		steps   []pvetest.Step
 		says    string
 	}{
-		"reboot a stopped":        {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "VM 10000 does not run"},
-		"reboot a paused":         {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},
-		"reboot what HA gave up":  {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), inError), "error state"},
-		"pause a stopped":         {VerbPause, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "does not run"},
-		"resume a running":        {VerbResume, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running")), "is not paused"},
-		"shut a paused down":      {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},
-		"start a template":        {VerbStart, false, true, pvetest.Found(template), "is a template, which never runs"},
-		"pause a stranger":        {VerbPause, true, true, nil, "only be started, stopped and shut down"},
-		"resume a stranger":       {VerbResume, true, true, nil, "only be started, stopped and shut down"},
-		"reboot a stranger":       {VerbReboot, true, true, nil, "only be started, stopped and shut down"},
-		"start a paused stranger": {VerbStart, true, false, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("paused")), "is paused, and an unmanaged VM is never resumed"},
+		"reboot when stopped":         {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "VM 10000 is not running"},
+		"reboot when paused":          {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},
+		"reboot in HA state error":    {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), inError), `HA state "error"`},
+		"pause when stopped":          {VerbPause, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "is not running"},
+		"resume when running":         {VerbResume, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running")), "is not paused"},
+		"shut down when paused":       {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},
+		"start a template":            {VerbStart, false, true, pvetest.Found(template), "is a template, and templates cannot run"},
+		"pause an unmanaged VM":       {VerbPause, true, true, nil, "only be started, stopped and shut down"},
+		"resume an unmanaged VM":      {VerbResume, true, true, nil, "only be started, stopped and shut down"},
+		"reboot an unmanaged VM":      {VerbReboot, true, true, nil, "only be started, stopped and shut down"},
+		"start a paused unmanaged VM": {VerbStart, true, false, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("paused")), "is paused, and the provider does not resume unmanaged VMs"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -114,10 +114,10 @@ func TestCommandRejectsImpossibleCommands(t *testing.T) {
 			err := Command(t.Context(), c, PowerCommand{Verb: test.verb, VMID: 10000, AllowUnmanaged: test.foreign})
 			var unfit *NotPossibleError
 			if !errors.As(err, &unfit) || unfit.Permanent != test.never || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
-				t.Fatalf("got %v, want a refusal that says %q", err, test.says)
+				t.Fatalf("got %v, want a NotPossibleError with %q", err, test.says)
 			}
 			if when := map[bool]string{true: "not possible for this guest", false: "not possible in this state"}[test.never]; !strings.Contains(err.Error(), when) {
-				t.Errorf("%q does not say %q", err, when)
+				t.Errorf("%q does not contain %q", err, when)
 			}
 		})
 	}
@@ -132,10 +132,10 @@ func TestCommandChecksOwnershipFirst(t *testing.T) {
 		steps   []pvetest.Step
 		want    proxmox.Ownership
 	}{
-		"a stranger":               {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Found(pvetest.UnmarkedHere), proxmox.Unmanaged},
-		"ours, with another uid":   {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Found(pvetest.OursHere), proxmox.Unmanaged},
-		"out of range":             {PowerCommand{Verb: VerbStop, VMID: 9999}, nil, proxmox.OutOfRange},
-		"gone, in the fence scope": {PowerCommand{Verb: VerbStop, VMID: 10000, AllowUnmanaged: true}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), proxmox.Gone},
+		"unmanaged":                 {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Found(pvetest.UnmarkedHere), proxmox.Unmanaged},
+		"managed, with another uid": {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Found(pvetest.OursHere), proxmox.Unmanaged},
+		"out of range":              {PowerCommand{Verb: VerbStop, VMID: 9999}, nil, proxmox.OutOfRange},
+		"gone, in the fence scope":  {PowerCommand{Verb: VerbStop, VMID: 10000, AllowUnmanaged: true}, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), proxmox.Gone},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -149,7 +149,7 @@ func TestCommandChecksOwnershipFirst(t *testing.T) {
 	}
 	err := Command(t.Context(), script(t), PowerCommand{Verb: VerbStop, VMID: 10001, AllowUnmanaged: true})
 	if !errors.Is(err, proxmox.ErrFenceScope) {
-		t.Errorf("a stranger outside the fence scope: %v", err)
+		t.Errorf("an unmanaged VM outside the fence scope: got %v, want ErrFenceScope", err)
 	}
 }
 
@@ -162,12 +162,12 @@ func TestCommandControlsUnmanagedVMInFenceScope(t *testing.T) {
 		verb  PowerVerb
 		steps []pvetest.Step
 	}{
-		"start":           {VerbStart, pvetest.Steps(statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
-		"start a running": {VerbStart, pvetest.Steps(statusStep("running"), alreadyUp, statusStep("running"))},
-		"stop":            {VerbStop, pvetest.Steps(statusStep("running"), ends(stopCall, stopUPID), statusStep("stopped"))},
+		"start":              {VerbStart, pvetest.Steps(statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
+		"start when running": {VerbStart, pvetest.Steps(statusStep("running"), alreadyUp, statusStep("running"))},
+		"stop":               {VerbStop, pvetest.Steps(statusStep("running"), ends(stopCall, stopUPID), statusStep("stopped"))},
 		"shut down": {VerbShutdown, pvetest.Steps(statusStep("running"), pvetest.On(shutdown).With("timeout", "60").With("forceStop", "1").Data(shutdownUPID),
 			pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped"))},
-		"startCall, locked": {VerbStart, pvetest.Steps(statusStep("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "VM is locked (backup)"),
+		"start, locked": {VerbStart, pvetest.Steps(statusStep("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "VM is locked (backup)"),
 			pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), ends(startCall, qmstart), statusStep("running"))},
 	}
 	for name, test := range tests {
@@ -193,12 +193,12 @@ func TestCommandReturnsAPIErrors(t *testing.T) {
 		foreign bool
 		says    string
 	}{
-		"no state":       {pvetest.Steps(pvetest.Found(pvetest.OursHere), pvetest.On(statusCall).Fail(500, "no such qmp")), false, "no such qmp"},
+		"status fails":   {pvetest.Steps(pvetest.Found(pvetest.OursHere), pvetest.On(statusCall).Fail(500, "no such qmp")), false, "no such qmp"},
 		"the task fails": {pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "out of memory")), false, "out of memory"},
-		"the task fails, foreign": {
+		"the task fails, unmanaged": {
 			pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "out of memory")), true, "out of memory",
 		},
-		"no state after it": {pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), pvetest.On(statusCall).Fail(500, "no such qmp")), false, "no such qmp"},
+		"status fails afterwards": {pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped"), ends(startCall, qmstart), pvetest.On(statusCall).Fail(500, "no such qmp")), false, "no such qmp"},
 		"gone before the second try": {
 			pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"),
 				pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), true, "VM 10000 does not exist",
@@ -223,7 +223,7 @@ func TestCommandStopsWhenCanceled(t *testing.T) {
 
 	c := script(t, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(stopCall, stopUPID), statusStep("running"))...)
 	err := Command(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
-	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "VM 10000 is running after stop") {
+	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "VM 10000 is still running after the stop command") {
 		t.Errorf("got %v", err)
 	}
 	c = script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"))...)

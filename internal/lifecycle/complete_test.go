@@ -21,12 +21,12 @@ func TestComplete(t *testing.T) {
 	done := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "digest", "d2"))
 	tests := map[string][]pvetest.Step{
 		"one read": pvetest.Steps(started, last),
-		"somebody changed it while it was waited for": pvetest.Steps(started, last.Fail(500, "checksum mismatch (file change by other user?)"),
+		"concurrent change during the wait": pvetest.Steps(started, last.Fail(500, "checksum mismatch (file change by other user?)"),
 			pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating, "description", "hi\n\n"+pvetest.Creating.String(), "digest", "d3")),
 			pvetest.On(pvetest.WriteGuest).With("digest", "d3").With("description", strings.Replace(finished, "hello", "hi", 1))),
-		"lock file held":                  pvetest.Steps(started, last.Fail(500, "can't lock file '/x' - got timeout"), unfinished, last),
-		"answer lost, and it took effect": pvetest.Steps(started, last.Cut(), done),
-		"answer lost, and it did not":     pvetest.Steps(started, last.Cut(), unfinished, last),
+		"lock file held":                   pvetest.Steps(started, last.Fail(500, "can't lock file '/x' - got timeout"), unfinished, last),
+		"response lost, write applied":     pvetest.Steps(started, last.Cut(), done),
+		"response lost, write not applied": pvetest.Steps(started, last.Cut(), unfinished, last),
 	}
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -53,6 +53,6 @@ func TestCompleteWithoutStartChecksOwnership(t *testing.T) {
 	}
 	c = script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000, Creating: true})))
 	if _, err := c.Complete(t.Context(), ourGuest(), nil); err == nil {
-		t.Error("a stranger's creation was completed")
+		t.Error("an unmanaged guest's creation was completed, want an error")
 	}
 }

@@ -40,24 +40,24 @@ func TestCreateCloneLostResponse(t *testing.T) {
 		"by PVE's proxy": {
 			pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(596, "Broken pipe"), ours, ours), 10000,
 		},
-		"after PVE accepted, rights through a pool": {
+		"after PVE accepted, privileges through a pool": {
 			pvetest.Steps(idleCluster(), lost, hidden, busy, cloneLog(cloneUPID, "10000"), hidden, idle, ours, ours), 10000,
 		},
-		"it arrives late: the second call finds the first's guest": {
+		"late request: the second call finds the guest of the first": {
 			pvetest.Steps(idleCluster(), lost, gone, pvetest.On(clone).With("newid", "10000").Fail(500, exists),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), busy, cloneLog(cloneUPID, "10000"), ours, ours), 10000,
 		},
-		"it arrives late: the second task finds the first's guest": {
+		"late request: the second task finds the guest of the first": {
 			pvetest.Steps(idleCluster(), lost, gone, cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, exists),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating, "lock", "clone")), busy, cloneLog(cloneUPID, "10000"), ours, ours), 10000,
 		},
-		"a stranger took the id": {
+		"an unmanaged guest took the VMID": {
 			pvetest.Steps(idleCluster(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})), second), 10001,
 		},
-		"a stranger took the id, unseen": {
+		"a hidden unmanaged guest took the VMID": {
 			pvetest.Steps(idleCluster(), lost, hidden, idle, hidden, idle, second), 10001,
 		},
-		"a stranger's stub": {
+		"an unmanaged guest's stub": {
 			pvetest.Steps(idleCluster(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), idle, pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), idle, second), 10001,
 		},
 	}
@@ -113,11 +113,11 @@ func TestCreateCloneLostResponseReturnsPossibleGuest(t *testing.T) {
 		"interrupted": func(cancel func()) []pvetest.Step {
 			return pvetest.Steps(idleCluster(), pvetest.On(clone).Cut().And(cancel))
 		},
-		"interrupted while looking": func(cancel func()) []pvetest.Step {
+		"interrupted while checking": func(cancel func()) []pvetest.Step {
 			return pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()),
 				pvetest.On(listTasks).Data(tasksOf(cloneUPID)), cloneLog(cloneUPID, "10000").And(cancel))
 		},
-		"refused the second time": func(func()) []pvetest.Step {
+		"rejected the second time": func(func()) []pvetest.Step {
 			return pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), gone, pvetest.On(clone).Fail(403, "Permission check failed (/vms/9000, VM.Clone)"), gone)
 		},
 		"node down": func(func()) []pvetest.Step {
@@ -133,7 +133,7 @@ func TestCreateCloneLostResponseReturnsPossibleGuest(t *testing.T) {
 			created, err := CreateClone(ctx, script(t, list(cancel)...), webSpec())
 			want := proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 			if err == nil || created.Guest != want || !strings.Contains(err.Error(), "VM 10000") {
-				t.Fatalf("got %+v, %v; want %+v beside an error", created.Guest, err, want)
+				t.Fatalf("got %+v, %v; want %+v and an error", created.Guest, err, want)
 			}
 			var interrupted *apierrors.InterruptedError
 			if errors.As(err, &interrupted) != strings.HasPrefix(name, "interrupted") {
@@ -159,7 +159,7 @@ func TestResumeClone(t *testing.T) {
 		want  string
 		left  bool
 	}{
-		"ended well": {upid, pvetest.Steps(pvetest.TaskSteps(cloneUPID, "OK"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), "", true},
+		"succeeded": {upid, pvetest.Steps(pvetest.TaskSteps(cloneUPID, "OK"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), "", true},
 		"PVE has forgotten the task": {
 			upid, pvetest.Steps(status.Fail(400, "no such task"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), "", true,
 		},
@@ -168,8 +168,8 @@ func TestResumeClone(t *testing.T) {
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), "", true,
 		},
 		"failed meanwhile":    {upid, pvetest.Steps(pvetest.TaskSteps(cloneUPID, "clone failed: interrupted by signal"), gone), "interrupted by signal", false},
-		"destroyed meanwhile": {codec.UPID{}, gone, "does not exist any more", false},
-		"a stranger has the id": {
+		"destroyed meanwhile": {codec.UPID{}, gone, "no longer exists", false},
+		"an unmanaged guest has the VMID": {
 			upid, pvetest.Steps(pvetest.TaskSteps(cloneUPID, "OK"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), "not the guest", false,
 		},
 		"its worker was killed": {

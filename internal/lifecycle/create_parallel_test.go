@@ -26,7 +26,7 @@ func TestAllocatorExhausted(t *testing.T) {
 	if exhausted.Range.String() != testRange.String() || exhausted.Used != 2 || exhausted.Highest != 10009 || exhausted.Pool != "" {
 		t.Errorf("got %+v", *exhausted)
 	}
-	if want := "2 of its 10 ids are in use"; !strings.Contains(err.Error(), want) {
+	if want := "2 of its 10 VMIDs are in use"; !strings.Contains(err.Error(), want) {
 		t.Errorf("%q lacks %q", err, want)
 	}
 }
@@ -118,7 +118,7 @@ func TestParallelCreations(t *testing.T) {
 		t.Errorf("%d ids for %d guests, want %d", len(ids), len(p.guests), count)
 	}
 	if ids[20003] || ids[20004] {
-		t.Error("an id of somebody else's was adopted")
+		t.Error("the VMID of a hidden guest was adopted")
 	}
 	if p.calls["scan"] >= count {
 		t.Errorf("%d scans for %d creations: nothing was shared", p.calls["scan"], count)

@@ -114,8 +114,8 @@ func TestCreateCloneValidatesBeforeAnyRequest(t *testing.T) {
 		change func(*CloneSpec)
 		want   string
 	}{
-		"template in the range": {func(s *CloneSpec) { s.Template = 10005 }, "inside the range"},
-		"vmid outside":          {func(s *CloneSpec) { s.VMID = 9999 }, "outside the range"},
+		"template in the range": {func(s *CloneSpec) { s.Template = 10005 }, "inside the VMID range"},
+		"vmid outside":          {func(s *CloneSpec) { s.VMID = 9999 }, "outside the VMID range"},
 		"marker in the text":    {func(s *CloneSpec) { s.Description = pvetest.Creating.String() }, "ownership marker"},
 		"description too long":  {func(s *CloneSpec) { s.Description = strings.Repeat("x", codec.MaxDescription) }, "more than"},
 		"no uid":                {func(s *CloneSpec) { s.UID = "" }, "UUID"},
@@ -153,15 +153,15 @@ func TestCreateCloneSkipsTakenVMIDs(t *testing.T) {
 		"a container's id counts": {
 			pvetest.Steps(idleCluster(map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1", "name": "web"}), second), 10001,
 		},
-		"taken by a stranger meanwhile": {
+		"taken by an unmanaged guest meanwhile": {
 			pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(500, exists), pvetest.On(next).Data("10001"), second), 10001,
 		},
-		"taken unseen, as is the next": {
+		"taken by a hidden guest, as is the next": {
 			pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(500, exists), takenAt(10001),
 				pvetest.On("GET /cluster/nextid?vmid=10002").Data("10002"), cloneAccepted("10002"), pvetest.TaskSteps(cloneUPID, "OK"),
 				pvetest.On("GET /nodes/pve1/qemu/10002/pending").Data(pvetest.ConfigOf(markerOf(10002)))), 10002,
 		},
-		"taken on another node: the task tells": {
+		"taken on another node: the task reports it": {
 			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "unable to open file '/etc/pve/nodes/pve1/qemu-server/10000.conf': File exists"),
 				pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve2", "other")}),
 				pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})),
@@ -209,12 +209,12 @@ func TestCreateCloneFailureReportsLeftoverGuest(t *testing.T) {
 		left  bool
 		want  string
 	}{
-		"refused": {pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(403, "Permission check failed (/vms/9000, VM.Clone)")), false, "VM.Clone"},
+		"rejected": {pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(403, "Permission check failed (/vms/9000, VM.Clone)")), false, "VM.Clone"},
 		"no such template": {
 			pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "unable to find configuration file for VM 9000 on node 'pve1'")), false, "VM 9000",
 		},
 		"task failed": {pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), gone), false, full},
-		"task failed, its guest is still there": {
+		"task failed, its guest still exists": {
 			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), true, "left behind",
 		},
 		"task failed, a stub is left": {
@@ -222,7 +222,7 @@ func TestCreateCloneFailureReportsLeftoverGuest(t *testing.T) {
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil)), true, "unexpected status",
 		},
-		"task failed, a stranger has the id": {
+		"task failed, an unmanaged guest has the VMID": {
 			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), false, full,
 		},
 		"node went away": {
@@ -238,7 +238,7 @@ func TestCreateCloneFailureReportsLeftoverGuest(t *testing.T) {
 				t.Fatalf("got %v, want an error with %q", err, test.want)
 			}
 			if (created.Guest.VMID == 10000) != test.left || created.Own != nil {
-				t.Errorf("guest %+v, want it named: %v", created.Guest, test.left)
+				t.Errorf("guest %+v, want it returned: %v", created.Guest, test.left)
 			}
 			if test.left && (created.Guest.UID != pvetest.UIDA || created.Guest.Node != "pve1") {
 				t.Errorf("guest %+v is not enough to find it again", created.Guest)
@@ -280,7 +280,7 @@ func TestCreateCloneInterrupted(t *testing.T) {
 		"while the task runs": func(cancel func()) []pvetest.Step {
 			return pvetest.Steps(idleCluster(), cloneAccepted("10000"), running, running.And(cancel))
 		},
-		"during the clone call: its answer is not thrown away": func(cancel func()) []pvetest.Step {
+		"during the clone call: its response is not discarded": func(cancel func()) []pvetest.Step {
 			return pvetest.Steps(idleCluster(), cloneAccepted("10000").And(cancel))
 		},
 	}
@@ -309,6 +309,6 @@ func TestCreateCloneInterruptedBeforeTheCall(t *testing.T) {
 	list[2] = list[2].And(cancel)
 	created, err := CreateClone(ctx, script(t, list...), webSpec())
 	if !errors.Is(err, context.Canceled) || created.Guest != (proxmox.Guest{}) {
-		t.Errorf("got %+v, %v; want nothing made", created, err)
+		t.Errorf("got %+v, %v; want nothing created", created, err)
 	}
 }

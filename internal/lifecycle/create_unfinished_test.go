@@ -31,7 +31,7 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 		"its clone has written the marker": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
 			pvetest.On(read5).Data(begun)),
-		"a stub that becomes it": pvetest.Steps(poolOnlyPermissions(),
+		"a stub that becomes the unfinished guest": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
 			pvetest.On(read5).Data(stub),
 			pvetest.On(listTasks).Data(tasksOf(killed)), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
@@ -40,11 +40,11 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 		"a stub whose clone ends between the two lists": pvetest.Steps(
 			idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(stub),
 			idleRescan(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
-		"not to be read before it is in the pool": pvetest.Steps(poolOnlyPermissions(),
+		"unreadable until it is in the pool": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
 			pvetest.On(read5).Fail(403, "Permission check failed (/vms/10005, VM.Audit)"),
 			idleRescan(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
-		"its clone has only just begun": pvetest.Steps(poolOnlyPermissions(),
+		"its clone has just started": pvetest.Steps(poolOnlyPermissions(),
 			pvetest.On(listTasks).Data(tasksOf(killed)), pvetest.On("GET /nodes/pve1/tasks/"+killed+"/log?limit=10&start=0").Data(nil), pvetest.On(pvetest.ListGuests).Data(nil),
 			pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
 			pvetest.On(read5).Fail(500, strings.Replace(pvetest.NotHere, "10000", "10005", 1)),
@@ -94,10 +94,10 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 				pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true, Source: Reopened})), ends), 0,
 			`VM 10005 "web" on pve1 (uid ` + pvetest.UIDB + ")",
 		},
-		"a foreign guest of this name": {
+		"an unmanaged guest of this name": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{}, "description", "by hand")), ends), 0, "",
 		},
-		"a hand-made clone of an unfinished one": {
+		"a manual clone of an unfinished one": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10004, Creating: true})), ends), 0, "",
 		},
 		"an unfinished one of another name": {
@@ -110,7 +110,7 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 		"a clone to an id outside the range": {
 			pvetest.Steps(poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(other)), cloneLog(other, "200"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "x")}), nodeLists("pve1", 10005, "x"), ends), 0, "",
 		},
-		"a stub that nobody works on": {
+		"a stub without a running task": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.StubConfig()),
 				idleRescan(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.StubConfig()), ends), 0, "",
 		},
@@ -121,7 +121,7 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), notHere5, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve2", "")}),
 				pvetest.On("GET /nodes/pve2/qemu/10005/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
 		},
-		"on a dead node: warned of, and asked once": {
+		"on an offline node: one warning and one request": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10004, "pve3", "web"), pvetest.VMResource(10005, "pve3", "")),
 				pvetest.On("GET /nodes/pve3/qemu/10004/pending").Fail(595, "No route to host"), ends), 1, "",
 		},
@@ -131,7 +131,7 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 			t.Parallel()
 			created, err := CreateClone(t.Context(), script(t, test.steps...), webSpec())
 			if err != nil || created.Guest.VMID != 10006 || len(created.Warnings) != test.warnings || strings.Join(created.SameName, "; ") != test.namesakes {
-				t.Errorf("got %+v, %v with warnings %v and namesakes %v", created.Guest, err, created.Warnings, created.SameName)
+				t.Errorf("got %+v, %v with warnings %v and guests of the same name %v", created.Guest, err, created.Warnings, created.SameName)
 			}
 		})
 	}

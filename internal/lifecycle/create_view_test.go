@@ -27,22 +27,22 @@ func TestCreateCloneReusesListWhenTokenSeesAll(t *testing.T) {
 		steps      []pvetest.Step
 		unfinished bool
 	}{
-		"nothing in the way": {
+		"no unfinished guest": {
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "x")}), all, nodeLists("pve1", 10005, "x"), ends), false,
 		},
-		"an unfinished guest, listed under the name of the one that had its id before": {
+		"an unfinished guest, listed under the name of its VMID's previous guest": {
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "x")}), all, nodeLists("pve1", 10005, "web"), pvetest.On(read5).Data(unfinished)), true,
 		},
-		"a stub, listed so": {
+		"a stub, listed under the name of its VMID's previous guest": {
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "x")}), all, nodeLists("pve1", 10005, "VM 10005"), pvetest.On(read5).Data(unfinished)), true,
 		},
 		"an unfinished guest": {
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "web")}), all, pvetest.On(read5).Data(unfinished)), true,
 		},
-		"a stub that becomes it": {
+		"a stub that becomes the unfinished guest": {
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{stub}), all, pvetest.On(read5).Data(pvetest.StubConfig()), idleRescan(stub), pvetest.On(read5).Data(unfinished)), true,
 		},
-		"a stub that nobody works on": {
+		"a stub without a running task": {
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{stub}), all, pvetest.On(read5).Data(pvetest.StubConfig()), idleRescan(stub), pvetest.On(read5).Data(pvetest.StubConfig()), ends), false,
 		},
 	}

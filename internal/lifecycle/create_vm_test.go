@@ -38,15 +38,15 @@ func TestCreateVM(t *testing.T) {
 		pool  string
 		steps []pvetest.Step
 	}{
-		"alone": {"", pvetest.Steps(idleCluster(), made.With("tags", "a").With("pool", ""), ends)},
-		"in a pool, where PVE asks for the right to tags before the VM is in it": {
+		"without a pool": {"", pvetest.Steps(idleCluster(), made.With("tags", "a").With("pool", ""), ends)},
+		"in a pool, where PVE checks the privilege for tags before the VM joins": {
 			"lab", pvetest.Steps(idleCluster(), made.With("tags", "").With("pool", "lab"), ends),
 		},
-		"the answer is lost before PVE has accepted": {"", pvetest.Steps(idleCluster(), lost, gone, made, ends)},
-		"the answer is lost after that": {
+		"response lost before PVE accepted": {"", pvetest.Steps(idleCluster(), lost, gone, made, ends)},
+		"response lost after PVE accepted": {
 			"", pvetest.Steps(idleCluster(), lost, stub, pvetest.On(listTasks).Data(tasksOf(createUPID)), ours, ours),
 		},
-		"it arrives late": {
+		"the first request arrives late": {
 			"", pvetest.Steps(idleCluster(), lost, gone, pvetest.On(newVM).Fail(500, "unable to create VM 10000 - VM 10000 already exists on node 'pve1'"), ours, ours),
 		},
 	}
@@ -98,7 +98,7 @@ func TestCreateVMFailureLeavesNothing(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", version, created, err)
 		}
 		if volumes := volumesOf(t, lab); len(volumes) > 0 {
-			t.Errorf("%s: %v is left", version, volumes)
+			t.Errorf("%s: got the volumes %v, want none", version, volumes)
 		}
 		spec.Settings["scsi1"] = "local-lvm:0,import-from=local:import/debian-13-genericcloud-amd64.qcow2"
 		created, err = CreateVM(t.Context(), c, spec)
@@ -144,6 +144,6 @@ func TestConfigureImportsDisk(t *testing.T) {
 		}
 	}
 	if volumes := volumesOf(t, lab); len(volumes) != 2 {
-		t.Errorf("there are %v", volumes)
+		t.Errorf("got the volumes %v, want 2", volumes)
 	}
 }

@@ -47,24 +47,24 @@ func TestDestroy(t *testing.T) {
 			pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})),
 			ends("DELETE /nodes/pve2/qemu/10000", destroyUPID)),
 		"gone before": pvetest.GoneNow,
-		"gone before, rights through a pool": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil),
+		"gone before, privileges through a pool": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil),
 			pvetest.On(pvetest.ProveAbsence).Data("10000")),
-		"gone before the call":        pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, pvetest.NotHere), pvetest.GoneNow),
-		"gone before the task":        pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, pvetest.NotHere), pvetest.GoneNow),
-		"gone before the stop":        pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.GoneNow, pvetest.GoneNow),
-		"gone during the stop":        pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, pvetest.On(stopCall).Fail(500, pvetest.NotHere), pvetest.GoneNow),
-		"no worker":                   pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "got no worker upid - start worker failed"), deletes),
-		"lock file held, call":        pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "can't lock file '/var/lock/qemu-server/lock-10000.conf' - got timeout"), deletes),
-		"lock file held, task":        pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, "can't lock file '/x' - got timeout"), deletes),
-		"backup ends":                 pvetest.Steps(locked, locked, deletes),
-		"backup begins in between":    pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, "VM is locked (backup)"), locked, deletes),
-		"suspended to disk":           pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "suspended")), ends(destroy, destroyUPID)),
-		"not reached by the proxy":    pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(595, "No route to host"), deletes),
-		"answer lost before it began": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), deletes),
-		"answer lost, done":           pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.GoneNow),
-		"answer lost, going on": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), husk, husk, pvetest.On(listTasks).Data(tasksOf(destroyUPID)),
+		"gone before the call":                  pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, pvetest.NotHere), pvetest.GoneNow),
+		"gone before the task":                  pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, pvetest.NotHere), pvetest.GoneNow),
+		"gone before the stop":                  pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.GoneNow, pvetest.GoneNow),
+		"gone during the stop":                  pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, pvetest.On(stopCall).Fail(500, pvetest.NotHere), pvetest.GoneNow),
+		"no worker":                             pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "got no worker upid - start worker failed"), deletes),
+		"lock file held, call":                  pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "can't lock file '/var/lock/qemu-server/lock-10000.conf' - got timeout"), deletes),
+		"lock file held, task":                  pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, "can't lock file '/x' - got timeout"), deletes),
+		"backup ends":                           pvetest.Steps(locked, locked, deletes),
+		"backup begins in between":              pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, "VM is locked (backup)"), locked, deletes),
+		"suspended to disk":                     pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "suspended")), ends(destroy, destroyUPID)),
+		"not reached by the proxy":              pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(595, "No route to host"), deletes),
+		"response lost before the task started": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), deletes),
+		"response lost, task finished":          pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.GoneNow),
+		"response lost, task running": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), husk, husk, pvetest.On(listTasks).Data(tasksOf(destroyUPID)),
 			pvetest.GoneNow, pvetest.GoneNow),
-		"answer lost, rights through a pool end first": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(),
+		"response lost, privileges through a pool end first": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(),
 			pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.TakenStep(), pvetest.GoneNow),
 	}
 	for name, list := range tests {
@@ -85,10 +85,10 @@ func TestDestroyLeavesUnmanagedGuestsAlone(t *testing.T) {
 
 	tests := map[string][]pvetest.Step{
 		"from the start":                    pvetest.Steps(pvetest.OtherUIDHere),
-		"a clone of ours made by hand":      pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 7}, "smbios1", "uuid="+pvetest.UIDB))),
-		"a stub of somebody's":              pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())),
-		"after a refused call":              pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "got no worker upid"), pvetest.OtherUIDHere),
-		"after a lost answer":               pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.OtherUIDHere),
+		"a manual clone of a managed guest": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 7}, "smbios1", "uuid="+pvetest.UIDB))),
+		"an unmanaged guest's stub":         pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())),
+		"after a rejected call":             pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "got no worker upid"), pvetest.OtherUIDHere),
+		"after a lost response":             pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.OtherUIDHere),
 		"before the stop":                   pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OtherUIDHere, pvetest.OtherUIDHere),
 		"between the stop and the deletion": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, ends(stopCall, stopUPID), pvetest.OtherUIDHere),
 		"a container": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
@@ -99,7 +99,7 @@ func TestDestroyLeavesUnmanagedGuestsAlone(t *testing.T) {
 			t.Parallel()
 			destroyed, err := Destroy(t.Context(), script(t, list...), ourGuest(), DestroyOptions{})
 			if err != nil || destroyed.Unmanaged == nil || !strings.Contains(destroyed.Unmanaged.Error(), "left alone") {
-				t.Errorf("got %+v, %v; want success that names the stranger", destroyed, err)
+				t.Errorf("got %+v, %v; want success that names the unmanaged guest", destroyed, err)
 			}
 		})
 	}
@@ -137,7 +137,7 @@ func TestDestroyRejectsBeforeStopping(t *testing.T) {
 				return nil
 			}, want: "unknown disk",
 		},
-		"marker deleted": {steps: pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "x"))), want: "marker is gone"},
+		"marker deleted": {steps: pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "description", "x"))), want: "marker is missing"},
 		"unreadable":     {steps: pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.TakenStep()), want: "VM.Audit"},
 		"unreachable": {
 			steps: pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})), want: "cannot be reached",
@@ -212,7 +212,7 @@ func TestDestroyUnfinishedClone(t *testing.T) {
 			codec.UPID{}, pvetest.Steps(stub, stub, pvetest.On(listTasks).Data(tasksOf(cloneUPID)), cloneLog(cloneUPID, "10000"),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), made), false,
 		},
-		"still a stub, then a stranger's": {
+		"still a stub, then an unmanaged guest": {
 			codec.UPID{}, pvetest.Steps(stub, stub, pvetest.On(listTasks).Data(tasksOf(cloneUPID)), cloneLog(cloneUPID, "10000"), pvetest.OtherUIDHere, pvetest.OtherUIDHere), true,
 		},
 	}

@@ -30,7 +30,7 @@ func TestPowerWaitsForHA(t *testing.T) {
 		says  string
 	}{
 		"stops": {pvetest.Steps(asked, pvetest.OursHere, status("running", "started"), pvetest.OursHere, status("running", "request_stop"), pvetest.OursHere, status("stopped", "stopped")), ""},
-		"fails": {pvetest.Steps(asked, pvetest.OursHere, status("running", "started"), pvetest.OursHere, status("running", "error")), "HA's error state"},
+		"fails": {pvetest.Steps(asked, pvetest.OursHere, status("running", "started"), pvetest.OursHere, status("running", "error")), `HA state is now "error"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -85,11 +85,11 @@ func TestDestroyRemovesHAAndReplication(t *testing.T) {
 			power, err := SetHA(ctx, c, guest, sets(&had, "state", state), PowerOptions{})
 			pvetest.NoError(t, err)
 			if want := map[string]PowerState{proxmox.HAStarted: PowerRunning, proxmox.HAStopped: PowerStopped}[state]; power != want {
-				t.Errorf("%s makes it %q", state, power)
+				t.Errorf("the HA state %s gives the unexpected power state %q", state, power)
 			}
 		}
 		if had["state"] != proxmox.HAIgnored {
-			t.Errorf("HA had %v", had)
+			t.Errorf("got the previous HA settings %v, want the state ignored", had)
 		}
 		both := []string{"pve2", "pve3"}
 		for _, target := range both {
@@ -98,17 +98,17 @@ func TestDestroyRemovesHAAndReplication(t *testing.T) {
 			pvetest.NoError(t, Replicate(ctx, c, guest, target, both, sets(&had, "schedule", "*/6")))
 		}
 		if err := Replicate(ctx, c, guest, "pve1", []string{"pve1"}, sets(&had)); err == nil {
-			t.Error("it is replicated to where it is")
+			t.Error("replicating to the guest's own node succeeded, want an error")
 		}
 		// A job that is marked for removal must be gone before a new one is created.
 		pvetest.NoError(t, lab.admin.Call(ctx, http.MethodDelete, "/cluster/replication/20000-0", nil, nil))
 		pvetest.NoError(t, Replicate(ctx, c, guest, "pve2", both, sets(&had, "schedule", "*/7")))
 		if had != nil {
-			t.Errorf("the new job had %v", had)
+			t.Errorf("got the previous settings %v for a new job, want none", had)
 		}
 
 		if _, err := Destroy(ctx, c, guest, DestroyOptions{}); err == nil || !strings.Contains(err.Error(), "HA resources") {
-			t.Errorf("HA and jobs of others go: %v", err)
+			t.Errorf("destroying with unmanaged HA and replication settings: got %v, want an error about HA resources", err)
 		}
 		_, err := Destroy(ctx, c, guest, DestroyOptions{HA: true, Replicas: both})
 		pvetest.NoError(t, err)
@@ -117,7 +117,7 @@ func TestDestroyRemovesHAAndReplication(t *testing.T) {
 		status, err := c.HA.Status(ctx)
 		pvetest.NoError(t, err)
 		if len(left)+len(status.Services) > 0 {
-			t.Errorf("these are left: %v, %v", left, status.Services)
+			t.Errorf("got the jobs %v and the HA resources %v, want none", left, status.Services)
 		}
 	})
 }
@@ -140,6 +140,6 @@ func TestDestroyReplicatedToDeadNode(t *testing.T) {
 	pvetest.NoError(t, err)
 	var refused *proxmox.OwnershipError
 	if _, err := c.Gate.Own(t.Context(), guest); !errors.As(err, &refused) || refused.Ownership != proxmox.Gone {
-		t.Errorf("the guest is there: %v", err)
+		t.Errorf("got %v, want the guest to be gone", err)
 	}
 }

@@ -29,22 +29,22 @@ func TestRequestIsNotResentOnStalePermission(t *testing.T) {
 		steps func(wait func()) []pvetest.Step
 		call  func(*proxmox.Client) error
 	}{
-		"destruction": {3 * time.Second, func(wait func()) []pvetest.Step {
+		"destroy": {3 * time.Second, func(wait func()) []pvetest.Step {
 			return pvetest.Steps(pvetest.OursHere, refused(destroy).And(wait), pvetest.OtherUIDHere)
 		}, func(c *proxmox.Client) error {
 			destroyed, err := Destroy(t.Context(), c, ourGuest(), DestroyOptions{})
 			if err == nil && destroyed.Unmanaged == nil {
-				err = errors.New("nothing is said of the stranger")
+				err = errors.New("the unmanaged guest is not reported")
 			}
 			return err
 		}},
-		"destruction of what is still ours": {3 * time.Second, func(wait func()) []pvetest.Step {
+		"destroy a guest that is still managed": {3 * time.Second, func(wait func()) []pvetest.Step {
 			return pvetest.Steps(pvetest.OursHere, refused(destroy).And(wait), pvetest.OursHere, ends(destroy, destroyUPID))
 		}, func(c *proxmox.Client) error {
 			_, err := Destroy(t.Context(), c, ourGuest(), DestroyOptions{})
 			return err
 		}},
-		"destruction in time": {time.Second, func(wait func()) []pvetest.Step {
+		"destroy before the permission expires": {time.Second, func(wait func()) []pvetest.Step {
 			return pvetest.Steps(pvetest.OursHere, refused(destroy).And(wait), ends(destroy, destroyUPID))
 		}, func(c *proxmox.Client) error {
 			_, err := Destroy(t.Context(), c, ourGuest(), DestroyOptions{})
@@ -67,7 +67,7 @@ func TestRequestIsNotResentOnStalePermission(t *testing.T) {
 			}
 			scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: 10000}
 			if err := c.Firewall.Insert(t.Context(), own, scope, proxmox.FirewallRule{Type: "in", Action: "DROP"}); !apierrors.CanResendChange(err) || apierrors.IsLostResponse(err) {
-				return errors.Join(errors.New("the rule was not refused as late"), err)
+				return errors.Join(errors.New("the rule was not rejected for its expired permission"), err)
 			}
 			return nil
 		}},

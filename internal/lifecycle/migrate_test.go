@@ -30,16 +30,16 @@ func TestMigrate(t *testing.T) {
 		says  string
 	}{
 		"by HA":             {ourGuest(), pvetest.Steps(asks, slices.Repeat([]pvetest.Step{moving}, 60), pvetest.OursHere, arrived), ""},
-		"HA lets it be":     {ourGuest(), pvetest.Steps(asks, slices.Repeat([]pvetest.Step{pvetest.OursHere}, 46)), "has not begun"},
+		"HA does not start": {ourGuest(), pvetest.Steps(asks, slices.Repeat([]pvetest.Step{pvetest.OursHere}, 46)), "timed out waiting for the HA manager to start migrating"},
 		"stopped":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("stopped"), pvetest.On(vm).With("target", "pve2").With("with-local-disks", "1").With("online", "").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"running":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).With("online", "1").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
-		"there":             {ourGuest(), arrived, ""},
-		"answer lost":       {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).Cut(), arrived), ""},
+		"already on target": {ourGuest(), arrived, ""},
+		"response lost":     {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).Cut(), arrived), ""},
 		"running container": {ctGuest(), pvetest.Steps(ctOurs, ctNow("running"), pvetest.On(ct).With("restart", "1").With("timeout", "60").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"stopped container": {ctGuest(), pvetest.Steps(ctOurs, ctNow("stopped"), pvetest.On(ct).With("restart", "").With("timeout", "").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"the task fails":    {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).Data(upid), pvetest.TaskSteps(upid, "no route")), "migrate to pve2: "},
-		"no state":          {ourGuest(), pvetest.Steps(pvetest.OursHere, pvetest.On(statusCall).Fail(500, "no such qmp")), "no such qmp"},
-		"a stranger":        {ourGuest(), pvetest.Steps(pvetest.OtherUIDHere), "left alone"},
+		"status fails":      {ourGuest(), pvetest.Steps(pvetest.OursHere, pvetest.On(statusCall).Fail(500, "no such qmp")), "no such qmp"},
+		"unmanaged":         {ourGuest(), pvetest.Steps(pvetest.OtherUIDHere), "left alone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -63,12 +63,12 @@ func TestHoldsForNeedsKeepsLineAndMarker(t *testing.T) {
 		description string
 		want        int
 	}{
-		"it does":              {guestconfig.KindContainer, keepsLine(guest, false) + marker, 10000},
-		"of one that ran":      {guestconfig.KindContainer, "text\n " + keepsLine(guest, true) + marker, 10000},
+		"a holder":             {guestconfig.KindContainer, keepsLine(guest, false) + marker, 10000},
+		"for a running guest":  {guestconfig.KindContainer, "text\n " + keepsLine(guest, true) + marker, 10000},
 		"a copy of its text":   {guestconfig.KindContainer, keepsLine(guest, false), 0},
 		"a copy of its marker": {guestconfig.KindContainer, keepsLine(guest, false) + "\n" + codec.Marker{UID: pvetest.UIDB, VMID: 10006}.String(), 0},
-		"no id":                {guestconfig.KindContainer, keepsKey + pvetest.UIDA + "/x" + marker, 0},
-		"any other":            {guestconfig.KindContainer, "text" + marker, 0},
+		"invalid VMID":         {guestconfig.KindContainer, keepsKey + pvetest.UIDA + "/x" + marker, 0},
+		"not a holder":         {guestconfig.KindContainer, "text" + marker, 0},
 		"a VM":                 {guestconfig.KindVM, keepsLine(guest, false) + marker, 0},
 	} {
 		config := &guestconfig.Config{Kind: test.kind, Node: "pve1", VMID: 10005, Current: map[string]string{"description": test.description}}

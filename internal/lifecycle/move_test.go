@@ -24,15 +24,15 @@ func TestMoveDisk(t *testing.T) {
 		steps                 []pvetest.Step
 		want                  string
 	}{
-		"moves":                {"scsi0", "fast", "", moved, ""},
-		"is there":             {"scsi0", "fast", "", pvetest.Steps(there), ""},
-		"is there, and raw":    {"scsi0", "fast", "raw", pvetest.Steps(there), ""},
-		"another format":       {"scsi0", "", "raw", pvetest.Steps(here, call.With("storage", "local").With("format", "raw").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
-		"answer lost":          {"scsi0", "fast", "", pvetest.Steps(here, call.Cut(), there), ""},
-		"somebody was faster":  {"scsi0", "fast", "", pvetest.Steps(here, call.Fail(500, "detected modified configuration - file changed by other user? Try again."), there), ""},
-		"no such disk":         {"scsi1", "fast", "", pvetest.Steps(here), "no disk scsi1"},
-		"held by a snapshot":   {"scsi0", "fast", "", pvetest.Steps(here, call.Fail(500, "you can't move a disk with snapshots and delete the source")), "snapshots"},
-		"the copy is not made": {"scsi0", "fast", "", pvetest.Steps(here, call.Data(upid), pvetest.TaskSteps(upid, "storage migration failed: no space")), "no space"},
+		"moves":                 {"scsi0", "fast", "", moved, ""},
+		"already moved":         {"scsi0", "fast", "", pvetest.Steps(there), ""},
+		"already moved and raw": {"scsi0", "fast", "raw", pvetest.Steps(there), ""},
+		"another format":        {"scsi0", "", "raw", pvetest.Steps(here, call.With("storage", "local").With("format", "raw").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
+		"response lost":         {"scsi0", "fast", "", pvetest.Steps(here, call.Cut(), there), ""},
+		"concurrent change":     {"scsi0", "fast", "", pvetest.Steps(here, call.Fail(500, "detected modified configuration - file changed by other user? Try again."), there), ""},
+		"no such disk":          {"scsi1", "fast", "", pvetest.Steps(here), "no disk in slot scsi1"},
+		"used by a snapshot":    {"scsi0", "fast", "", pvetest.Steps(here, call.Fail(500, "you can't move a disk with snapshots and delete the source")), "snapshots"},
+		"the copy fails":        {"scsi0", "fast", "", pvetest.Steps(here, call.Data(upid), pvetest.TaskSteps(upid, "storage migration failed: no space")), "no space"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

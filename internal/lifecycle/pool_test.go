@@ -19,11 +19,11 @@ func TestJoinPool(t *testing.T) {
 		steps []pvetest.Step
 		fails bool
 	}{
-		"from another":    {steps: pvetest.Steps(in("old"), read, join)},
-		"already there":   {steps: pvetest.Steps(in("new"))},
-		"answer lost":     {steps: pvetest.Steps(in("old"), read, join.Cut(), read, in("new"))},
-		"refused":         {steps: pvetest.Steps(in("old"), read, join.Fail(500, "update pools failed: pool 'new' does not exist")), fails: true},
-		"somebody else's": {steps: pvetest.Steps(in("old"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), fails: true},
+		"from another pool": {steps: pvetest.Steps(in("old"), read, join)},
+		"already a member":  {steps: pvetest.Steps(in("new"))},
+		"response lost":     {steps: pvetest.Steps(in("old"), read, join.Cut(), read, in("new"))},
+		"rejected":          {steps: pvetest.Steps(in("old"), read, join.Fail(500, "update pools failed: pool 'new' does not exist")), fails: true},
+		"unmanaged guest":   {steps: pvetest.Steps(in("old"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -28,13 +28,13 @@ func TestRebootNeverRestartsTwice(t *testing.T) {
 	again := pvetest.Steps(pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, "OK"))
 	const stillRunning = "VM quit/powerdown failed - got timeout"
 	tests := map[string][]pvetest.Step{
-		"as it should be":                     pvetest.Steps(pvetest.OursHere, again, runs),
-		"lost, and it runs":                   pvetest.Steps(lost, pvetest.On(active).Data(tasksOf(running)), pvetest.TaskSteps(running, "OK"), runs),
-		"lost, and it is over":                pvetest.Steps(lost, idle, up(0), runs),
-		"lost, and it never began":            pvetest.Steps(lost, idle, up(3600), again, runs),
-		"its system was still booting":        pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), pvetest.OursHere, again, runs),
-		"it shut down a little late":          pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), pvetest.OursHere, pvetest.On(reboot).Fail(500, "VM 10000 not running"), runs),
-		"the lock was held: it has not begun": pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Fail(500, "can't lock file '/x' - got timeout"), pvetest.OursHere, again, runs),
+		"succeeds":                          pvetest.Steps(pvetest.OursHere, again, runs),
+		"response lost, task running":       pvetest.Steps(lost, pvetest.On(active).Data(tasksOf(running)), pvetest.TaskSteps(running, "OK"), runs),
+		"response lost, task finished":      pvetest.Steps(lost, idle, up(0), runs),
+		"response lost, task never started": pvetest.Steps(lost, idle, up(3600), again, runs),
+		"its system was still booting":      pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), pvetest.OursHere, again, runs),
+		"it shut down a little late":        pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), pvetest.OursHere, pvetest.On(reboot).Fail(500, "VM 10000 not running"), runs),
+		"lock file held, task not started":  pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Fail(500, "can't lock file '/x' - got timeout"), pvetest.OursHere, again, runs),
 	}
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -72,10 +72,10 @@ func TestRebootWaitsForTheStart(t *testing.T) {
 		steps []pvetest.Step
 		says  string
 	}{
-		"comes later":  {pvetest.Steps(rebooted, down, down, pvetest.OursHere, status("running", nil)), ""},
+		"starts late":  {pvetest.Steps(rebooted, down, down, pvetest.OursHere, status("running", nil)), ""},
 		"fails":        {pvetest.Steps(rebooted, forLong, pvetest.OursHere, pvetest.On(startCall).Data(begun), pvetest.TaskSteps(begun, tooMany)), tooMany},
 		"HA starts it": {pvetest.Steps(rebooted, pvetest.OursHere, status("stopped", managed("started")), pvetest.OursHere, status("stopped", managed("started")), pvetest.OursHere, status("running", managed("started"))), ""},
-		"HA fails":     {pvetest.Steps(rebooted, pvetest.OursHere, status("stopped", managed("started")), pvetest.OursHere, status("stopped", managed("error"))), "HA's error state"},
+		"HA fails":     {pvetest.Steps(rebooted, pvetest.OursHere, status("stopped", managed("started")), pvetest.OursHere, status("stopped", managed("error"))), `HA state is now "error"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -109,6 +109,6 @@ func TestMakeContainerTemplate(t *testing.T) {
 		pvetest.NoError(t, MakeContainerTemplate(t.Context(), c, guest, nil))
 	}
 	if calls := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/lxc/{vmid}/template"]; calls != 1 {
-		t.Errorf("it was converted %d times", calls)
+		t.Errorf("got %d conversions, want 1", calls)
 	}
 }

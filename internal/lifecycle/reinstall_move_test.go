@@ -58,10 +58,10 @@ func TestMoveVolume_acceptsConcurrentMove(t *testing.T) {
 	})
 	pvetest.NoError(t, moveVolume(t.Context(), late, from, to, "mp0"))
 	if got := lab.Contents(to.VMID)["mp0"]; got != content || content == "" {
-		t.Errorf("the other one holds %q, want %q", got, content)
+		t.Errorf("the target has %q, want %q", got, content)
 	}
 	if moves := movesOf(lab); moves != 1 {
-		t.Errorf("it was moved %d times", moves)
+		t.Errorf("got %d moves, want 1", moves)
 	}
 }
 
@@ -71,14 +71,14 @@ func TestMoveVolume_rejectsOccupiedSlot(t *testing.T) {
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
 	from, to := pair(t, c, map[string]string{"mp0": "local-lvm:1,mp=/other"})
-	if err := moveVolume(t.Context(), c, from, to, "mp0"); err == nil || !strings.Contains(err.Error(), "has another volume in its place") {
+	if err := moveVolume(t.Context(), c, from, to, "mp0"); err == nil || !strings.Contains(err.Error(), "already has another volume in that slot") {
 		t.Errorf("got %v", err)
 	}
 	if err := moveVolume(t.Context(), c, from, to, "mp7"); err == nil || !strings.Contains(err.Error(), "is in neither") {
 		t.Errorf("got %v", err)
 	}
 	if moves := movesOf(lab); moves != 0 {
-		t.Errorf("it was moved %d times", moves)
+		t.Errorf("got %d moves, want 0", moves)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestMoveVolume_rejectsProtectedContainer(t *testing.T) {
 		protect(guest, "0")
 	}
 	if moves := movesOf(lab); moves != 0 || lab.Contents(from.VMID)["mp0"] != content || content == "" {
-		t.Errorf("it was moved %d times, and the first one holds %v", moves, lab.Contents(from.VMID))
+		t.Errorf("got %d moves and %v in the source, want no move and mp0 unchanged", moves, lab.Contents(from.VMID))
 	}
 
 	// The digest catches protection that is enabled after the read.
@@ -112,7 +112,7 @@ func TestMoveVolume_rejectsProtectedContainer(t *testing.T) {
 		return &beforeRequest{next: next, when: isMove, do: func() { protect(to, "1") }}
 	})
 	if err := moveVolume(t.Context(), late, from, to, "mp0"); !errors.Is(err, errProtectedMove) || lab.Contents(from.VMID)["mp0"] != content {
-		t.Errorf("protected meanwhile: %v, the first one holds %v", err, lab.Contents(from.VMID))
+		t.Errorf("protected meanwhile: got %v and %v in the source, want errProtectedMove and mp0 unchanged", err, lab.Contents(from.VMID))
 	}
 }
 

@@ -52,15 +52,15 @@ func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 			},
 			is: func(err error) bool { return errors.Is(err, ErrProtected) },
 		},
-		"what is to be kept is not there": {keep: []string{"mp0", "mp7"}, says: "mp7 is in reinstall.keep, but neither"},
-		"it is gone": {
+		"a kept volume does not exist": {keep: []string{"mp0", "mp7"}, says: "mp7 is in reinstall.keep, but neither"},
+		"the container is gone": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
 				destroyed(t, c, guest)
 			},
 			is: func(err error) bool { return proxmox.HasOwnership(err, proxmox.Gone) },
 		},
-		"two hold its volumes": {
+		"two holders have its volumes": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
 				createTestHolder(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
@@ -68,7 +68,7 @@ func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 			},
 			says: "hold volumes of",
 		},
-		"gone, and its holder lacks what is to be kept": {
+		"gone, and its holder lacks a kept volume": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
 				createTestHolder(t, c, guest, map[string]string{"mp1": "local-lvm:1,mp=/a"})
@@ -105,7 +105,7 @@ func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 			if made := pvetest.Mutations(before, lab.Counters().Snapshot()); len(made) > 0 {
-				t.Errorf("it made %q", made)
+				t.Errorf("got the changes %q, want none", made)
 			}
 		})
 	}
@@ -120,24 +120,24 @@ func TestReinstallResumesWithExistingHolder(t *testing.T) {
 	c := labClient(t, lab)
 	guest := database(t, c)
 	if held, err := MayHaveHolder(t.Context(), c, guest); err != nil || held {
-		t.Errorf("nobody holds anything yet: %v, %v", held, err)
+		t.Errorf("without a holder: got %v, %v, want false", held, err)
 	}
 	createTestHolder(t, c, guest, nil)
 	full := createTestHolder(t, c, guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
 	if held, err := MayHaveHolder(t.Context(), labClient(t, lab), guest); err != nil || !held {
-		t.Errorf("two are there, named or not: %v, %v", held, err)
+		t.Errorf("with two holders, possibly listed without names: got %v, %v, want true", held, err)
 	}
 	awaitListedName(t, c, holderName(guest), 2)
 	kept := lab.Contents(full.VMID)["mp0"]
 	c.View.Drop("pve1")
 	if held, err := MayHaveHolder(t.Context(), labClient(t, lab), guest); err != nil || !held {
-		t.Errorf("two are there: %v, %v", held, err)
+		t.Errorf("with two holders: got %v, %v, want true", held, err)
 	}
 	destroyed(t, c, guest)
 	done, err := Reinstall(t.Context(), c, rebuilt(guest))
 	pvetest.NoError(t, err)
 	if got := lab.Contents(guest.VMID)["mp0"]; got != kept || kept == "" || done.Guest.VMID != guest.VMID {
-		t.Errorf("mp0 holds %q, not %q", got, kept)
+		t.Errorf("mp0 contains %q, want %q", got, kept)
 	}
 	if guests := remaining(t, c); len(guests) != 1 {
 		t.Errorf("there are other guests left: %+v", guests)
@@ -212,7 +212,7 @@ func awaitListedName(t *testing.T, c *proxmox.Client, name string, n int) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("no %d containers %s are listed", n, name)
+	t.Fatalf("timed out waiting for %d containers named %s to be listed", n, name)
 }
 
 // TestHolders_findsMigratedHolder finds a holder that migrates between being listed and being read.
@@ -268,7 +268,7 @@ func TestReinstallStopsRestartedContainer(t *testing.T) {
 			pvetest.NoError(t, err)
 			checkRebuilt(t, lab, c, guest, before, false)
 			if moves := movesOf(lab); moves != 3 || started != 1 {
-				t.Errorf("%d moves were asked for, of which one was refused; started %d times", moves, started)
+				t.Errorf("got %d move requests and %d starts, want 3 (one rejected) and 1", moves, started)
 			}
 		})
 	}
@@ -289,7 +289,7 @@ func TestReinstallKeepsHolderWithUnknownVolumes(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if after := lab.Contents(holder.VMID)["mp3"]; after != before || after == "" {
-		t.Errorf("mp3 holds %q, not %q", after, before)
+		t.Errorf("mp3 contains %q, want %q", after, before)
 	}
 }
 
@@ -305,7 +305,7 @@ func TestReinstallRunsCheckBeforeDestroy(t *testing.T) {
 	spec, refusal := rebuilt(guest), errors.New("mp1 has grown")
 	spec.Check = func(config *guestconfig.Config) error {
 		if left := slices.Sorted(maps.Keys(config.Mounts())); !slices.Equal(left, []string{"mp1", "rootfs"}) {
-			t.Errorf("it is asked about %v", left)
+			t.Errorf("the check got the mounts %v, want mp1 and rootfs", left)
 		}
 		return refusal
 	}
@@ -313,7 +313,7 @@ func TestReinstallRunsCheckBeforeDestroy(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if after := lab.Contents(guest.VMID); after["mp1"] != before["mp1"] || after["rootfs"] != before["rootfs"] {
-		t.Errorf("it was destroyed: %v", after)
+		t.Errorf("the container was destroyed despite the failed check: %v", after)
 	}
 	spec.Check = nil
 	_, err := Reinstall(t.Context(), c, spec)
@@ -341,7 +341,7 @@ func TestReinstallWithPendingChanges(t *testing.T) {
 			config, err := c.Containers.Pending(t.Context(), "pve1", guest.VMID)
 			pvetest.NoError(t, err)
 			if !slices.Equal(config.PendingKeys(), []string{"mp0"}) {
-				t.Fatalf("pending is %v", config.PendingKeys())
+				t.Fatalf("got the pending keys %v, want mp0", config.PendingKeys())
 			}
 			_, err = Reinstall(t.Context(), c, rebuilt(guest))
 			pvetest.NoError(t, err)
@@ -401,13 +401,13 @@ func TestReinstallReportsStaleStub(t *testing.T) {
 	}
 	c = script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), ctForeign)...)
 	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); !proxmox.HasOwnership(err, proxmox.Unmanaged) {
-		t.Errorf("a stranger: %v", err)
+		t.Errorf("an unmanaged container: got %v, want an ownership error", err)
 	}
 	bound := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{
 		"hostname": "db", "description": codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String(), "mp0": "/srv/data,mp=/data",
 	}))
 	c = script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), bound)...)
-	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); err == nil || !strings.Contains(err.Error(), "it is /srv/data, no volume") {
+	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); err == nil || !strings.Contains(err.Error(), "it mounts /srv/data, which is not a storage volume") {
 		t.Errorf("a bind mount: %v", err)
 	}
 }
@@ -429,7 +429,7 @@ func TestHolderIsFoundUnderStaleName(t *testing.T) {
 		t.Fatalf("it is listed as %+v, %v", listed, err)
 	}
 	if held, err := MayHaveHolder(t.Context(), c, guest); err != nil || !held {
-		t.Errorf("a refresh overlooks it: %v", err)
+		t.Errorf("MayHaveHolder misses the holder: %v", err)
 	}
 	if found, err := Holders(t.Context(), c, guest); err != nil || len(found) != 1 {
 		t.Errorf("found %v, %v", found, err)
@@ -438,7 +438,7 @@ func TestHolderIsFoundUnderStaleName(t *testing.T) {
 	_, err := lab.Faults().Add(pvelab.Fault{Path: "/nodes/pve1/lxc.*", Status: 500, Text: "hostname lookup 'pve1' failed", Times: -1})
 	pvetest.NoError(t, err)
 	if found, err := Holders(t.Context(), labClient(t, lab), guest); err == nil {
-		t.Errorf("its node is silent, and %v are taken for all", found)
+		t.Errorf("got the holders %v although the node does not respond, want an error", found)
 	}
 }
 
@@ -458,11 +458,11 @@ func TestUnnamedContainerIsNotTreatedAsHolder(t *testing.T) {
 	for _, node := range []string{"pve2", "pve1"} {
 		for vmid := 100; vmid < 110; vmid++ {
 			if held, err := MayHaveHolder(t.Context(), c, proxmox.Guest{VMID: vmid, Node: node}); err != nil || held != (vmid == 100) {
-				t.Errorf("it may hold volumes of %d on %s: %v, %v", vmid, node, held, err)
+				t.Errorf("MayHaveHolder for %d on %s: got %v, %v, want true only for 100", vmid, node, held, err)
 			}
 		}
 	}
 	if calls := lab.Counters().Snapshot().Total - before; calls != 2 {
-		t.Errorf("%d calls, and not one for the list of each node", calls)
+		t.Errorf("got %d requests, want 2, one for each node's list", calls)
 	}
 }

@@ -153,7 +153,7 @@ func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmo
 	t.Helper()
 	after := lab.Contents(guest.VMID)
 	if after["mp0"] != before["mp0"] || after["mp0"] == "" {
-		t.Errorf("mp0 holds %q, not what it held: %q", after["mp0"], before["mp0"])
+		t.Errorf("mp0 contains %q, want %q as before", after["mp0"], before["mp0"])
 	}
 	for _, slot := range []string{"rootfs", "mp1"} {
 		if after[slot] == before[slot] || after[slot] == "" {

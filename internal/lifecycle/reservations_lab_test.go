@@ -121,7 +121,7 @@ func TestVMIDIsReusedWithoutReservations(t *testing.T) {
 		guest := create(t, c, "web")
 		destroyed(t, c, guest)
 		if guest.VMID != 20000 {
-			t.Errorf("id %d", guest.VMID)
+			t.Errorf("got VMID %d, want 20000", guest.VMID)
 		}
 	}
 }
@@ -166,7 +166,7 @@ func TestReservationsAreUniqueUnderConcurrency(t *testing.T) {
 	left := entries(t, b.process(t, nil))
 	t.Logf("the highest id is %d, entries left: %v", last, left)
 	if slices.Max(left) < last {
-		t.Errorf("the mark %d is below %d", slices.Max(left), last)
+		t.Errorf("the highest reservation is %d, want at least %d", slices.Max(left), last)
 	}
 	if len(left) > 2*(keptEntries+processes*workers) {
 		t.Errorf("%d entries were left", len(left))
@@ -224,12 +224,12 @@ func TestConfiguredVMIDRaisesReservation(t *testing.T) {
 	}
 	named(20005)
 	if guest := create(t, b.process(t, nil), "web"); guest.VMID != 20006 {
-		t.Errorf("after 20005 came %d", guest.VMID)
+		t.Errorf("got VMID %d after 20005, want 20006", guest.VMID)
 	}
 	named(20005)
 	named(20003)
 	if left := entries(t, b.process(t, nil)); !slices.Equal(left, []int{20005, 20006}) {
-		t.Errorf("entries %v", left)
+		t.Errorf("got the reservations %v, want 20005 and 20006", left)
 	}
 }
 
@@ -245,12 +245,12 @@ func TestReservationLostResponseSkipsVMID(t *testing.T) {
 		pvetest.NoError(t, err)
 	}
 	if guest := create(t, b.process(t, nil), "lost"); guest.VMID != 20002 {
-		t.Errorf("after two lost answers came %d", guest.VMID)
+		t.Errorf("got VMID %d after two lost responses, want 20002", guest.VMID)
 	}
 	killed := b.process(t, nil)
 	pvetest.NoError(t, killed.Pools.Create(t.Context(), "terraform/id-20003", ""))
 	if guest := create(t, b.process(t, nil), "next"); guest.VMID != 20004 {
-		t.Errorf("after a killed run came %d", guest.VMID)
+		t.Errorf("got VMID %d after a killed run, want 20004", guest.VMID)
 	}
 }
 
@@ -285,18 +285,18 @@ func TestReservationPoolProblemsAreReported(t *testing.T) {
 	id, key := pvetest.User(t, b.admin, 901, granted("Pool.Allocate"))
 	blind := b.process(t, func(o *proxmox.Options) { o.TokenID, o.TokenSecret = id, key })
 	if _, err := CreateClone(t.Context(), blind, spec("terraform")); !errors.As(err, &trouble) || !trouble.Hidden || !strings.Contains(err.Error(), "Pool.Audit") {
-		t.Errorf("entries that are not seen: %v", err)
+		t.Errorf("hidden reservations: got %v, want an error that names Pool.Audit", err)
 	}
 	id, key = pvetest.User(t, b.admin, 902, granted())
 	powerless := b.process(t, func(o *proxmox.Options) { o.TokenID, o.TokenSecret = id, key })
 	if _, err := CreateClone(t.Context(), powerless, spec("terraform")); err != nil {
-		t.Errorf("a token that may not make entries makes guests without them: %v", err)
+		t.Errorf("a token that cannot reserve VMIDs: got %v, want the guest created without a reservation", err)
 	}
 	before := b.Counters().Snapshot()
 	_, err := CreateClone(t.Context(), powerless, spec("terraform"))
 	pvetest.NoError(t, err)
 	if tries := b.Counters().Snapshot().Sub(before).Requests["POST /pools"]; tries != 0 {
-		t.Errorf("it tried %d times more", tries)
+		t.Errorf("got %d more reservation attempts, want 0", tries)
 	}
 }
 

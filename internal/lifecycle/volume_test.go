@@ -64,10 +64,10 @@ func TestSecondUserOfAVolumeIsRefusedAfterARace(t *testing.T) {
 	asRoot(t, lab, "DELETE", "/nodes/pve1/qemu/20001")
 	pvetest.NoError(t, NoteVolumeUser(t.Context(), c, v.ID(), 20002))
 	asRoot(t, lab, "POST", "/nodes/pve1/qemu/20000/status/start")
-	wantInUse(t, CheckVolumeFree(t.Context(), labClient(t, lab), v, 20002), "its holder, which must not run")
+	wantInUse(t, CheckVolumeFree(t.Context(), labClient(t, lab), v, 20002), "the volume's holder, which must stay stopped")
 	for _, volid := range []string{"local:iso/a.iso", "local-lvm:vm-100-disk-0", "local-lvm:vm-20002-disk-0", "local-lvm:vm-20007-disk-0"} {
 		if _, err := LookUpVolume(t.Context(), c, volid); err == nil {
-			t.Errorf("%s passes for a managed volume", volid)
+			t.Errorf("%s is treated as a managed volume, want an error", volid)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestCreateVolumeTakesOverMatchingHolder(t *testing.T) {
 			data, c := lab.Contents(20000)["scsi0"], labClient(t, lab)
 			v := volumeIn(t, c, test.spec)
 			if same := lab.Contents(v.Holder.VMID)["scsi0"] == data; same != test.takenOver || len(remaining(t, c)) != test.holders {
-				t.Errorf("taken over: %t; there are %v", same, remaining(t, c))
+				t.Errorf("unexpected result: taken over %t, guests %v", same, remaining(t, c))
 			}
 		})
 	}
@@ -156,6 +156,6 @@ func TestHolderIsDestroyedWithItsLastVolume(t *testing.T) {
 	}
 	pvetest.NoError(t, DeleteVolume(t.Context(), c, volumes[1]))
 	if guests := remaining(t, c); len(guests) != 0 {
-		t.Errorf("left are %v", guests)
+		t.Errorf("got the guests %v, want none", guests)
 	}
 }

@@ -18,7 +18,7 @@ func TestDeniedNamesPathAndPrivilege(t *testing.T) {
 	for err, want := range map[error]string{named: "/vms/9001 [VM.Audit] true", found: "/vms/100 [VM.Allocate] true", bare: " [] false"} {
 		path, privileges, ok := Denied(fmt.Errorf("make the VM: %w", err))
 		if got := fmt.Sprintf("%s %v %t", path, privileges, ok); got != want || !apierrors.IsPermission(err) {
-			t.Errorf("%v: %q, want a refusal with %q", err, got, want)
+			t.Errorf("%v: %q, want a permission error with %q", err, got, want)
 		}
 	}
 }

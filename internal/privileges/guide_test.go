@@ -27,14 +27,14 @@ func TestPrivilegesGuide(t *testing.T) {
 	before, rest, begins := strings.Cut(string(content), tableBegin)
 	_, after, ends := strings.Cut(rest, tableEnd)
 	if !begins || !ends {
-		t.Fatalf("%s has no place for the table", guide)
+		t.Fatalf("%s lacks the comments that delimit the table", guide)
 	}
 	wanted := before + tableBegin + capabilityTable() + tableEnd + after
 	if wanted == string(content) {
 		return
 	}
 	if !*update {
-		t.Fatalf("%s is not what is generated: run `go test ./internal/privileges -run TestPrivilegesGuide -update` and `make docs`", guide)
+		t.Fatalf("%s is out of date: run `go test ./internal/privileges -run TestPrivilegesGuide -update` and `make docs`", guide)
 	}
 	if err := os.WriteFile(guide, []byte(wanted), 0o600); err != nil {
 		t.Fatal(err)

@@ -117,9 +117,9 @@ func (b *bench) test(t *testing.T, capability privileges.Capability) {
 			s := b.subject(t, capability, &capability.Needs[i])
 			s.lacks(t, capability, need)
 			if got := exercise(t.Context(), s); got == nil {
-				t.Error("it works without")
+				t.Error("it succeeded without the privilege, want an error")
 			} else if !strings.Contains(got.Error(), need.In(b.version)) {
-				t.Errorf("the refusal does not name it: %v", got)
+				t.Errorf("the error does not name the privilege: %v", got)
 			}
 		})
 	}
@@ -217,11 +217,11 @@ func (s *subject) lacks(t *testing.T, capability privileges.Capability, need pri
 	proof, lacks := s.check(t, capability)
 	paths := need.For(s.bench.version).Paths(s.scope)
 	if proof != privileges.Missing || len(lacks) != len(paths) {
-		t.Errorf("the check says %s, %v", proof, lacks)
+		t.Errorf("the check reports %s, %v, want only this privilege missing", proof, lacks)
 	}
 	for i, lack := range lacks {
 		if lack.Privilege != need.In(s.bench.version) || lack.Path != paths[i] {
-			t.Errorf("the check says %s, %v", proof, lacks)
+			t.Errorf("the check reports %s, %v, want only this privilege missing", proof, lacks)
 		}
 	}
 }
@@ -233,7 +233,7 @@ func talks(capability string) bool {
 // hidden returns the error for an entry that is missing from a list, which PVE filters by
 // privilege.
 func hidden(what, privilege string) error {
-	return fmt.Errorf("%s is not listed, which takes %s", what, privilege)
+	return fmt.Errorf("%s is not listed, which requires %s", what, privilege)
 }
 
 // createVM has the administrator create a managed VM.

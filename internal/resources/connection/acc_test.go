@@ -76,7 +76,7 @@ func TestAccConnection(t *testing.T) {
 	}
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodGet, "/pools", nil, &pools))
 	if !strings.Contains(fmt.Sprint(pools), "acc-connection") {
-		t.Errorf("the pool went with the connection: %v", pools)
+		t.Errorf("the pool was deleted with the connection: %v", pools)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestAccConnection_notReady(t *testing.T) {
 	write(t, workspace, target, "acc-unready", body)
 	output, err := workspace.Apply(ctx)
 	if err == nil {
-		t.Errorf("it is ready:\n%s", output)
+		t.Errorf("the apply succeeded, want the connection not to be ready:\n%s", output)
 	}
 	acctest.OutputContains(t, output, "The connection is not ready", "no-such-storage", "no-such-bridge", "template 999999: there is no such guest")
 
@@ -108,16 +108,16 @@ func TestAccConnection_notReady(t *testing.T) {
 
 	write(t, workspace, target, "acc-unready", body)
 	if output, err := workspace.Apply(ctx); err == nil {
-		t.Errorf("it is ready:\n%s", output)
+		t.Errorf("the apply succeeded, want the connection not to be ready:\n%s", output)
 	}
 	write(t, workspace, target, "acc-unready", "")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = true")
 	write(t, workspace, target, "acc-unready", `cluster = "another"`)
 	output, err = workspace.Apply(ctx)
 	if err == nil {
-		t.Errorf("another cluster is fine:\n%s", output)
+		t.Errorf("the apply succeeded with another cluster, want an error:\n%s", output)
 	}
-	acctest.OutputContains(t, output, "The endpoint belongs to another cluster than expected", `"another"`)
+	acctest.OutputContains(t, output, "The endpoint belongs to an unexpected cluster", `"another"`)
 }
 
 // TestAccConnection_drift checks that changes made outside Terraform show in the plan.
@@ -136,11 +136,11 @@ func TestAccConnection_drift(t *testing.T) {
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/storage/acc-drift", byhand.Params{"disable": 1}, nil))
 	changes, output, err := workspace.Plan(ctx)
 	if err != nil || !changes {
-		t.Errorf("nothing is seen of a disabled storage: %v\n%s", err, output)
+		t.Errorf("the plan shows no change for a disabled storage: %v\n%s", err, output)
 	}
 	output, err = workspace.Apply(ctx)
 	if err == nil {
-		t.Errorf("it is ready:\n%s", output)
+		t.Errorf("the apply succeeded, want the connection not to be ready:\n%s", output)
 	}
 	acctest.OutputContains(t, output, "storage a:", `"acc-drift" is disabled`)
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/storage/acc-drift", byhand.Params{"disable": 0}, nil))

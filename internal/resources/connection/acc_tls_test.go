@@ -80,12 +80,12 @@ func TestAccConnection_tls(t *testing.T) {
 	acctest.Must(t, workspace.Write(configuration.String()))
 	_, output, err := workspace.Plan(context.Background())
 	if err == nil {
-		t.Errorf("they are trusted:\n%s", output)
+		t.Errorf("the plan succeeded, want the certificates rejected:\n%s", output)
 	}
 	acctest.OutputContains(t, output,
 		"certificate is not the pinned one", fingerprint(t, target.Direct), "If the node's certificate was renewed, update tls_fingerprint",
-		"certificate was signed by an unknown authority", "Name the CA that signed it in ca_file or ca_pem",
-		"certificate is for another name", "192.0.2.1", "Use a name that the certificate holds as endpoint",
+		"certificate was signed by an unknown authority", "Set ca_file or ca_pem to the CA that signed the certificate",
+		"certificate does not match the endpoint's host name", "192.0.2.1", "Use a host name from the certificate in the endpoint",
 		"certificate is expired or not yet valid", "pvecm updatecerts",
 	)
 	if strings.Contains(output, target.TokenSecret) {

@@ -130,36 +130,36 @@ func testDeclarations(t *testing.T, l *lab, running string, lacks ...string) {
 		status      string
 		says        []string
 	}{
-		"a storage":            {"storage", "full", storageOf("shared-nfs", "images", "rootdir"), met, nil},
-		"no such storage":      {"storage", "full", storageOf("nope", "images"), unmet, []string{"pve1, pve2, pve3", `no storage "nope"`}},
-		"a disabled storage":   {"storage", "full", storageOf("off", "images"), unmet, []string{`pve1, pve2, pve3: storage "off" is disabled`}},
-		"on one node alone":    {"storage", "full", storageOf("one", "images"), unmet, []string{`pve2, pve3: storage "one" is limited to other nodes: pve1`}},
-		"wrong content":        {"storage", "full", storageOf("seeds", "iso", "images"), unmet, []string{"does not allow images, only iso"}},
-		"is not visible":       {"storage", "nothing", storageOf("seeds", "iso"), unknown, []string{"Datastore.Audit on /storage/seeds"}},
-		"a bridge":             {"network", "full", bridgeOf("vmbr1"), met, nil},
-		"no such bridge":       {"network", "full", bridgeOf("vmbr9"), unmet, []string{`pve1, pve2, pve3: there is no bridge "vmbr9"`}},
-		"a bridge on one":      {"network", "full", bridgeOf("vmbr7"), unmet, []string{`pve1, pve3: there is no bridge "vmbr7"`, `pve2: bridge "vmbr7" is not active`}},
-		"a bridge unseen":      {"network", "nothing", bridgeOf("vmbr0"), unknown, []string{"SDN.Use on /sdn/zones/localnetwork/vmbr0"}},
-		"a template":           {"template", "full", templateOf(9000), met, nil},
-		"not a template":       {"template", "full", templateOf(500), unmet, []string{"not a template", "qm template 500"}},
-		"a container":          {"template", "full", templateOf(501), unmet, []string{`"ct" is a container`}},
-		"no such guest":        {"template", "full", templateOf(9999), unmet, []string{"no such guest"}},
-		"in the range":         {"template", "full", templateOf(20001), unmet, []string{"inside the vmid_range 20000-20999"}},
-		"a template unseen":    {"template", "nothing", templateOf(9000), unknown, []string{"VM.Audit on /vms/9000"}},
-		"a capability":         {"capability", "full", able("vm.create"), met, nil},
-		"with least":           {"capability", "least", all(able("vm.create"), templateOf(9000), storageOf("local-lvm", "images"), pooled("terraform")), met, nil},
-		"seeds with least":     {"capability", "least", all(able("seed_iso"), storageOf("seeds", "iso"), pooled("terraform")), met, nil},
-		"missing":              {"capability", "least", all(able("firewall.cluster"), pooled("terraform")), unmet, []string{"Sys.Modify on /"}},
-		"an agent":             {"capability", "least", all(able("vm.addresses"), pooled("terraform")), met, nil},
-		"a command in it":      {"capability", "least", all(able("probe.service"), pooled("terraform")), running, lacks},
-		"on some guests":       {"capability", "least", able("vm.start"), met, []string{"some objects", "VM.PowerMgmt on /vms/{vmid}"}},
-		"of nothing":           {"capability", "nothing", able("vm.create"), unmet, []string{"has no privileges", "privilege separation"}},
-		"a pool":               {"pool", "full", pooled("terraform"), met, nil},
-		"a pool to be made":    {"pool", "full", pooled("fresh"), met, nil},
-		"a pool not to be":     {"pool", "nothing", pooled("other"), unmet, []string{"Pool.Allocate on /pool/other"}},
-		"the cluster":          {"cluster", "full", named("lab"), met, nil},
-		"a cluster unseen":     {"cluster", "nothing", named("lab"), unmet, []string{"Sys.Audit on /"}},
-		"a cluster undeclared": {"cluster", "nothing", nil, unknown, []string{"Sys.Audit on /"}},
+		"a storage":               {"storage", "full", storageOf("shared-nfs", "images", "rootdir"), met, nil},
+		"no such storage":         {"storage", "full", storageOf("nope", "images"), unmet, []string{"pve1, pve2, pve3", `no storage "nope"`}},
+		"a disabled storage":      {"storage", "full", storageOf("off", "images"), unmet, []string{`pve1, pve2, pve3: storage "off" is disabled`}},
+		"a storage on one node":   {"storage", "full", storageOf("one", "images"), unmet, []string{`pve2, pve3: storage "one" is limited to other nodes: pve1`}},
+		"wrong content":           {"storage", "full", storageOf("seeds", "iso", "images"), unmet, []string{"does not allow images, only iso"}},
+		"a hidden storage":        {"storage", "nothing", storageOf("seeds", "iso"), unknown, []string{"Datastore.Audit on /storage/seeds"}},
+		"a bridge":                {"network", "full", bridgeOf("vmbr1"), met, nil},
+		"no such bridge":          {"network", "full", bridgeOf("vmbr9"), unmet, []string{`pve1, pve2, pve3: there is no bridge "vmbr9"`}},
+		"a bridge on one node":    {"network", "full", bridgeOf("vmbr7"), unmet, []string{`pve1, pve3: there is no bridge "vmbr7"`, `pve2: bridge "vmbr7" is not active`}},
+		"a hidden bridge":         {"network", "nothing", bridgeOf("vmbr0"), unknown, []string{"SDN.Use on /sdn/zones/localnetwork/vmbr0"}},
+		"a template":              {"template", "full", templateOf(9000), met, nil},
+		"not a template":          {"template", "full", templateOf(500), unmet, []string{"not a template", "qm template 500"}},
+		"a container":             {"template", "full", templateOf(501), unmet, []string{`"ct" is a container`}},
+		"no such guest":           {"template", "full", templateOf(9999), unmet, []string{"no such guest"}},
+		"in the range":            {"template", "full", templateOf(20001), unmet, []string{"inside the vmid_range 20000-20999"}},
+		"a hidden template":       {"template", "nothing", templateOf(9000), unknown, []string{"VM.Audit on /vms/9000"}},
+		"a capability":            {"capability", "full", able("vm.create"), met, nil},
+		"least privileges":        {"capability", "least", all(able("vm.create"), templateOf(9000), storageOf("local-lvm", "images"), pooled("terraform")), met, nil},
+		"seeds, least privileges": {"capability", "least", all(able("seed_iso"), storageOf("seeds", "iso"), pooled("terraform")), met, nil},
+		"a missing privilege":     {"capability", "least", all(able("firewall.cluster"), pooled("terraform")), unmet, []string{"Sys.Modify on /"}},
+		"an agent":                {"capability", "least", all(able("vm.addresses"), pooled("terraform")), met, nil},
+		"a guest command":         {"capability", "least", all(able("probe.service"), pooled("terraform")), running, lacks},
+		"on some guests":          {"capability", "least", able("vm.start"), met, []string{"some objects", "VM.PowerMgmt on /vms/{vmid}"}},
+		"no privileges":           {"capability", "nothing", able("vm.create"), unmet, []string{"has no privileges", "privilege separation"}},
+		"a pool":                  {"pool", "full", pooled("terraform"), met, nil},
+		"a new pool":              {"pool", "full", pooled("fresh"), met, nil},
+		"a new pool, denied":      {"pool", "nothing", pooled("other"), unmet, []string{"Pool.Allocate on /pool/other"}},
+		"the cluster":             {"cluster", "full", named("lab"), met, nil},
+		"a hidden cluster":        {"cluster", "nothing", named("lab"), unmet, []string{"Sys.Audit on /"}},
+		"an undeclared cluster":   {"cluster", "nothing", nil, unknown, []string{"Sys.Audit on /"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -177,7 +177,7 @@ func testDeclarations(t *testing.T, l *lab, running string, lacks ...string) {
 			}
 			for _, text := range test.says {
 				if !strings.Contains(found.Reason, text) {
-					t.Errorf("%q does not say %q", found.Reason, text)
+					t.Errorf("%q does not contain %q", found.Reason, text)
 				}
 			}
 			if ready := len(a.unmet()) == 0; ready != (test.status != unmet) {
@@ -256,7 +256,7 @@ func TestOfflineNodesAndClockSkewAreReported(t *testing.T) {
 		t.Fatal(diags)
 	}
 	if !slices.Equal(a.online, []string{"pve1", "pve2"}) || a.answering != "pve1" || a.identity != "lab" {
-		t.Errorf("online %v, %s answers, %s", a.online, a.answering, a.identity)
+		t.Errorf("got online %v, responding node %s, identity %s; want [pve1 pve2], pve1, lab", a.online, a.answering, a.identity)
 	}
 	if got := a.condition(t, "node", "pve3"); got.Status != unknown || !strings.Contains(got.Reason, "offline") {
 		t.Errorf("%+v", got)
@@ -283,16 +283,16 @@ func TestClusterIdentityIsChecked(t *testing.T) {
 		declared, known string
 		fails, warns    bool
 	}{
-		"as declared":             {cluster, "lab", "", false, false},
-		"as known":                {cluster, "", "lab", false, false},
-		"another than declared":   {cluster, "dc1", "", true, false},
-		"another than known":      {cluster, "", "dc1", true, false},
-		"a node that joined":      {cluster, "", "standalone:pve2", false, true},
-		"declared before it did":  {cluster, "standalone:pve2", "standalone:pve2", false, true},
-		"a node of elsewhere":     {cluster, "", "standalone:other", true, false},
-		"a node alone":            {alone, "standalone:pve1", "standalone:pve1", false, false},
-		"another node":            {alone, "standalone:pve2", "", true, false},
-		"a node that was members": {alone, "", "lab", true, false},
+		"as declared":                  {cluster, "lab", "", false, false},
+		"as in the state":              {cluster, "", "lab", false, false},
+		"differs from the declared":    {cluster, "dc1", "", true, false},
+		"differs from the state":       {cluster, "", "dc1", true, false},
+		"a node that joined":           {cluster, "", "standalone:pve2", false, true},
+		"declared before it joined":    {cluster, "standalone:pve2", "standalone:pve2", false, true},
+		"a node outside the cluster":   {cluster, "", "standalone:other", true, false},
+		"a standalone node":            {alone, "standalone:pve1", "standalone:pve1", false, false},
+		"another node":                 {alone, "standalone:pve2", "", true, false},
+		"a node that left the cluster": {alone, "", "lab", true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -302,7 +302,7 @@ func TestClusterIdentityIsChecked(t *testing.T) {
 				t.Errorf("%v", diags)
 			}
 			if test.lab.Counters().Snapshot().Requests["POST /pools"] != before {
-				t.Error("a pool was made")
+				t.Error("a pool was created, want none")
 			}
 		})
 	}

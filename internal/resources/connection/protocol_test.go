@@ -74,11 +74,11 @@ func TestConnectionCreatesPoolAndDetectsDrift(t *testing.T) {
 		t.Errorf("a disabled storage: %v, %s", connection.State["conditions"], diagnostics)
 	}
 	if first := connection.State["conditions"].([]any)[0].(protocol.Object); first["status"] != "unmet" || first["type"] != "storage" {
-		t.Errorf("what is unmet is not the first: %v", first)
+		t.Errorf("the first condition is %v, want the unmet storage", first)
 	}
 	plan, diagnostics := connection.Plan(t, config)
 	if plan == nil || plan.After["ready"] != protocol.Unknown || plan.After["conditions"] != protocol.Unknown {
-		t.Fatalf("no other look is planned: %s", diagnostics)
+		t.Fatalf("the plan does not check the conditions again: %s", diagnostics)
 	}
 	plan.Apply(t).Single(t, "The connection is not ready", "- storage a: ", `"local-lvm" is disabled`, "All other conditions are met")
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/storage/local-lvm", byhand.Params{"disable": 0}, nil))
@@ -89,7 +89,7 @@ func TestConnectionCreatesPoolAndDetectsDrift(t *testing.T) {
 	connection.WantEmpty(t, config)
 
 	if diagnostics := connection.Apply(t, nil); len(diagnostics) != 0 || !strings.Contains(pools(t, lab), "fresh") {
-		t.Errorf("after the destruction the pools are %s: %s", pools(t, lab), diagnostics)
+		t.Errorf("after the destroy the pools are %s: %s", pools(t, lab), diagnostics)
 	}
 }
 
@@ -102,7 +102,7 @@ func TestUnmetConditionFailsUnlessOptional(t *testing.T) {
 	wrong := protocol.Object{"storage_classes": storageClass("nowhere"), "templates": []any{9999}}
 	connection.Apply(t, declared(wrong)).Single(t, "The connection is not ready", `no storage "nowhere"`, "template 9999: there is no such guest")
 	if connection.State != nil {
-		t.Errorf("it is there: %v", connection.State)
+		t.Errorf("got the state %v, want none", connection.State)
 	}
 	wrong["require_ready"] = false
 	if diagnostics := connection.Apply(t, declared(wrong)); len(diagnostics) != 0 || connection.State["ready"] != false {
@@ -126,12 +126,12 @@ func TestDifferentClusterIsRejected(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	connection.HandTo(alone.Server)
-	connection.Refresh(t).Single(t, "The endpoint belongs to another cluster than expected", `"lab"`, "standalone:pve1", "terraform state rm")
+	connection.Refresh(t).Single(t, "The endpoint belongs to an unexpected cluster", `"lab"`, "standalone:pve1", "terraform state rm")
 	plan, diagnostics := connection.Plan(t, declared(protocol.Object{"capabilities": []any{"vm.start"}}))
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	plan.Apply(t).Single(t, "The endpoint belongs to another cluster than expected")
+	plan.Apply(t).Single(t, "The endpoint belongs to an unexpected cluster")
 	if connection.State["identity"] != "lab" || strings.Contains(pools(t, alone), "fresh") {
 		t.Errorf("%v; the pools are %s", connection.State["identity"], pools(t, alone))
 	}
@@ -144,9 +144,9 @@ func TestDifferentClusterIsRejected(t *testing.T) {
 		t.Errorf("%v: %s", found.State, diagnostics)
 	}
 	diagnostics = alone.Manage(t, "proxmox_connection").Apply(t, declared(protocol.Object{"cluster": "lab"}))
-	diagnostics.Single(t, "The endpoint belongs to another cluster than expected", `expects "lab"`)
+	diagnostics.Single(t, "The endpoint belongs to an unexpected cluster", `expects "lab"`)
 	if at := protocol.Attribute(diagnostics[0]); at != "cluster" {
-		t.Errorf("it is said at %q", at)
+		t.Errorf("the error is at the attribute %q, want cluster", at)
 	}
 }
 
@@ -164,7 +164,7 @@ func TestUnusedPoolWarns(t *testing.T) {
 	plan.Apply(t)
 	_, diagnostics = connection.Plan(t, declared(protocol.Object{"pool": "other"}))
 	if len(diagnostics) != 0 {
-		t.Errorf("it is said again: %s", diagnostics)
+		t.Errorf("the warning is repeated: %s", diagnostics)
 	}
 }
 
@@ -186,7 +186,7 @@ func TestFailedReadsAreErrorsOrUnknown(t *testing.T) {
 			connection := lab.Manage(t, "proxmox_connection")
 			connection.Apply(t, declared(nil)).Errors().Single(t, says, "no answer")
 			if connection.State != nil {
-				t.Errorf("it is there: %v", connection.State)
+				t.Errorf("got the state %v, want none", connection.State)
 			}
 		})
 	}
@@ -214,7 +214,7 @@ func TestFailedReadsAreErrorsOrUnknown(t *testing.T) {
 				}
 			}
 			if !slices.Equal(unknown, []string{condition + " unknown"}) {
-				t.Errorf("not met is %v", unknown)
+				t.Errorf("got %v as not met, want only this condition unknown", unknown)
 			}
 		})
 	}

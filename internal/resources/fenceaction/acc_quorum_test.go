@@ -45,13 +45,13 @@ resource "proxmox_fence_action" "test" {
 	wantFence := func(want string) {
 		t.Helper()
 		if got := acctest.Resource(t, workspace, address).Values["state"]; got != want {
-			t.Errorf("the fence is %v, not %s", got, want)
+			t.Errorf("the fence is %v, want %s", got, want)
 		}
 	}
 
 	write(quorate, "", 1, "")
 	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(acctest.Unwrap(output), "A fence always requires a node with quorum") {
-		t.Errorf("nothing says that quorum is no option any more:\n%s", output)
+		t.Errorf("no warning that quorum is deprecated:\n%s", output)
 	}
 	wantFence("fenced")
 	acctest.Must(t, faults.NodeCut("pve3"))
@@ -65,14 +65,14 @@ resource "proxmox_fence_action" "test" {
 	write(cut, "", 2, "")
 	output := acctest.MustRun(t, workspace, "apply", "-refresh-only", "-auto-approve")
 	if n := strings.Count(acctest.Unwrap(output), "Refresh skipped"); n != 1 {
-		t.Errorf("that nothing is refreshed is said %d times:\n%s", n, output)
+		t.Errorf("got %d warnings about the skipped refresh, want 1:\n%s", n, output)
 	}
 	wantFence("unknown")
 	for _, vm := range []string{"proxmox_vm.web[0]", "proxmox_vm.web[1]"} {
 		acctest.Resource(t, workspace, vm)
 	}
 	if changes, output, err := workspace.Plan(ctx); err != nil || changes {
-		t.Errorf("a plan without a change: %v\n%s", err, output)
+		t.Errorf("the plan without quorum is not empty: %v\n%s", err, output)
 	}
 
 	// Any change is rejected at plan time.
@@ -85,7 +85,7 @@ resource "proxmox_fence_action" "test" {
 		}
 		write(cut, "", vms, more)
 		if _, output, err := workspace.Plan(ctx); err == nil || !strings.Contains(acctest.Unwrap(output), "has no quorum") {
-			t.Errorf("%s is planned: %v\n%s", what, err, output)
+			t.Errorf("planning %s: got %v, want a quorum error\n%s", what, err, output)
 		}
 	}
 
@@ -94,6 +94,6 @@ resource "proxmox_fence_action" "test" {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	wantFence("lapsed")
 	if changes, output, err := workspace.Plan(ctx); err != nil || changes {
-		t.Errorf("the plan afterwards: %v\n%s", err, output)
+		t.Errorf("the plan with a fallback endpoint is not empty: %v\n%s", err, output)
 	}
 }

@@ -44,7 +44,7 @@ func TestAccFence_twoSites(t *testing.T) {
 			status, err := site.target.Hand.Status(context.Background(), site.vmid)
 			acctest.Must(t, err)
 			if status != site.want {
-				t.Errorf("%s VM %d is %s, not %s", when, site.vmid, status, site.want)
+				t.Errorf("%s: VM %d is %s, want %s", when, site.vmid, status, site.want)
 			}
 		}
 	}
@@ -55,7 +55,7 @@ func TestAccFence_twoSites(t *testing.T) {
 
 	output, err := apply("dc2")
 	if err == nil || !strings.Contains(acctest.Unwrap(output), "The replica at dc2 is not ready") {
-		t.Fatalf("it moves without a replica: %v\n%s", err, output)
+		t.Fatalf("failover without a replica: got %v, want the replica error\n%s", err, output)
 	}
 	want("without a replica", "running", "stopped")
 
@@ -63,13 +63,13 @@ func TestAccFence_twoSites(t *testing.T) {
 	acctest.Must(t, dc1.Hand.Configure(context.Background(), unmanagedVMID, byhand.Params{"onboot": 1}))
 	output, err = apply("dc2")
 	if err == nil || !strings.Contains(acctest.Unwrap(output), "onboot-off") {
-		t.Fatalf("it moves though the fence is not durable: %v\n%s", err, output)
+		t.Fatalf("failover without a durable fence: got %v, want the check onboot-off to fail\n%s", err, output)
 	}
 	want("with onboot", "running", "stopped")
 
 	acctest.Must(t, dc1.Hand.Configure(context.Background(), unmanagedVMID, byhand.Params{"onboot": 0}))
 	mustApply("dc2")
-	want("moved", "stopped", "running")
+	want("after failover", "stopped", "running")
 
 	// On failback, dc1 waits for dc2 however long that takes to stop.
 	held, err := dc2.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmshutdown", Hold: true})
@@ -84,13 +84,13 @@ func TestAccFence_twoSites(t *testing.T) {
 	acctest.Must(t, dc2.Lab.Faults().Reached(ctx, held))
 	select {
 	case err := <-done:
-		t.Errorf("it goes back while dc2 still runs: %v", err)
+		t.Errorf("the failback ended while the VM at dc2 was still running: %v", err)
 	case <-time.After(2 * time.Second):
 	}
 	want("while dc2 stops", "stopped", "running")
 	dc2.Lab.Faults().Release(held)
 	acctest.Must(t, <-done)
-	want("back", "running", "stopped")
+	want("after failback", "running", "stopped")
 }
 
 // replicate replicates the standby's disks once.
@@ -109,5 +109,5 @@ func replicate(t *testing.T, target *acctest.Target) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("the job does not run")
+	t.Fatal("timed out waiting for the job to run")
 }

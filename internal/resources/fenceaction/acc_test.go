@@ -94,7 +94,7 @@ func power(t *testing.T, hand *byhand.Hand, vmid int, want string) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("VM %d does not become %s", vmid, want)
+	t.Fatalf("timed out waiting for VM %d to be %s", vmid, want)
 }
 
 func awaits(t *testing.T, target site, want string) func() {
@@ -217,7 +217,7 @@ func TestAccFence_node(t *testing.T) {
 func TestAccFence_rejectionLeavesVMRunning(t *testing.T) {
 	t.Parallel()
 
-	target := labSite(t, "a refusal that fails would stop all guests of a node", "9.2")
+	target := labSite(t, "a missed rejection would stop all guests of a node", "9.2")
 	step := func(config, says string) resource.TestStep {
 		return resource.TestStep{Config: config, ExpectError: regexp.MustCompile(says)}
 	}
@@ -227,10 +227,10 @@ func TestAccFence_rejectionLeavesVMRunning(t *testing.T) {
 	resource.Test(t, resource.TestCase{
 		ProtoV6ProviderFactories: acctest.Factories(),
 		Steps: []resource.TestStep{
-			step(target.fence(`action = "vm.stop"`), `vm.stop needs\s+vmid`),
-			step(target.fence("action = \"node.stop-guests\"\nvmid = 101"), `never takes\s+vmid`),
+			step(target.fence(`action = "vm.stop"`), `vm.stop requires\s+vmid`),
+			step(target.fence("action = \"node.stop-guests\"\nvmid = 101"), `does not accept\s+vmid`),
 			step(other("action = \"vm.stop\"\nvmid = 101\nnode = \"pve2\"\nforeign = true"), `fence_scope`),
-			step(other("action = \"vm.stop\"\nvmid = 101\nnode = \"pve2\""), `outside the\s+range`),
+			step(other("action = \"vm.stop\"\nvmid = 101\nnode = \"pve2\""), `outside\s+the\s+VMID\s+range`),
 			step(other("action = \"node.stop-guests\"\nnode = \"pve2\""), `foreign = true`),
 			step(target.Provider(`fence_scope = { nodes = ["pve1"] }`)+
 				"resource \"proxmox_fence_action\" \"test\" {\naction = \"node.stop-guests\"\nnode = \"pve1\"\nforeign = true\n}", `endpoint-not-on-node`),
@@ -254,11 +254,11 @@ func TestAccFence_resumesAfterTimeout(t *testing.T) {
 	held, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Hold: true})
 	acctest.Must(t, err)
 	output, err := workspace.Apply(ctx)
-	if err == nil || !strings.Contains(acctest.Unwrap(output), "Nothing is stopped by now") {
-		t.Fatalf("it does not fail, or not say what is stopped: %v\n%s", err, output)
+	if err == nil || !strings.Contains(acctest.Unwrap(output), "Nothing has been stopped so far") {
+		t.Fatalf("got %v, want an error that reports what was stopped\n%s", err, output)
 	}
 	if !acctest.Resource(t, workspace, address).Tainted {
-		t.Error("a fence that failed is relied on")
+		t.Error("the failed fence is not tainted")
 	}
 	target.Lab.Faults().Release(held)
 	power(t, target.Hand, target.vmid, "stopped")
@@ -274,7 +274,7 @@ func TestAccFence_resumesAfterTimeout(t *testing.T) {
 	for range 2 {
 		changes, output, err := workspace.Plan(ctx)
 		if err != nil || changes || !strings.Contains(acctest.Unwrap(output), "The fence has lapsed") {
-			t.Errorf("the plan does not show the lapse alone: %v\n%s", err, output)
+			t.Errorf("got %v, want an empty plan with a warning about the lapse\n%s", err, output)
 		}
 	}
 	acctest.Must(t, target.Hand.Power(ctx, unmanagedVMID, "stop"))

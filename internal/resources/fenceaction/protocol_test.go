@@ -57,7 +57,7 @@ func (b *bench) wantPower(t *testing.T, when string, vmid int, want string) {
 	status, err := b.Hand.Status(t.Context(), vmid)
 	protocol.Must(t, err)
 	if status != want {
-		t.Errorf("%s VM %d is %s, not %s", when, vmid, status, want)
+		t.Errorf("%s: VM %d is %s, want %s", when, vmid, status, want)
 	}
 }
 
@@ -65,7 +65,7 @@ func (b *bench) wantPower(t *testing.T, when string, vmid int, want string) {
 func (b *bench) wantStarts(t *testing.T, want int) {
 	t.Helper()
 	if n := b.Counters().Snapshot().Requests["POST /nodes/{node}/qemu/{vmid}/status/start"]; n != want {
-		t.Errorf("guests were started %d times, not %d", n, want)
+		t.Errorf("guests were started %d times, want %d", n, want)
 	}
 }
 
@@ -106,13 +106,13 @@ func TestFenceLapseIsReported(t *testing.T) {
 		fence := b.Manage(t, "proxmox_fence_action")
 		ok(t, fence.Apply(t, stopOf(nil)))
 		if diagnostics := fence.Refresh(t); len(diagnostics) != 0 {
-			t.Errorf("a fence that holds: %s", diagnostics)
+			t.Errorf("refreshing a fence that is in effect: got %s, want no diagnostics", diagnostics)
 		}
 		protocol.Must(t, b.Hand.Power(t.Context(), 101, "start"))
 		for range 2 {
-			fence.Refresh(t).Warnings().WantContains(t, "The fence has lapsed", "VM 101 runs on pve2", "refence = true")
+			fence.Refresh(t).Warnings().WantContains(t, "The fence has lapsed", "VM 101 is running on pve2", "refence = true")
 			if plan, _ := fence.Plan(t, stopOf(nil)); !plan.Empty() {
-				t.Errorf("it is performed again: %v", plan.Changes(t))
+				t.Errorf("got the changes %v for a lapsed fence, want an empty plan", plan.Changes(t))
 			}
 		}
 		b.wantPower(t, "left alone", 101, "running")
@@ -153,7 +153,7 @@ func (b *bench) release(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("the tasks do not end")
+	t.Fatal("timed out waiting for the tasks to end")
 }
 
 // TestPartialFenceIsResumed times a fence out partway. What it stopped stays in the state, the
@@ -170,10 +170,10 @@ func TestPartialFenceIsResumed(t *testing.T) {
 			b, fence := timedOutFence(t, "9.2", config, func(b *bench, _ *protocol.Resource) {
 				b.make(t, 102)
 				b.Hold(t, pvelab.TaskFault{Type: "qmshutdown", ID: "102"})
-			}, "the result could not be verified", "Stopped by now, and left so: VM 101")
+			}, "the result could not be verified", "Already stopped or disconnected, and not restored: VM 101")
 			fence.State.Want(t, protocol.Object{"state": "unknown", "fenced_at": nil})
 			if got := beforeOf(fence.State); got != "vm 101 , vm 102" {
-				t.Errorf("kept is %q", got)
+				t.Errorf("unexpected guests in before: %q", got)
 			}
 			b.release(t)
 
@@ -184,7 +184,7 @@ func TestPartialFenceIsResumed(t *testing.T) {
 			ok(t, diagnostics)
 			fence.State.Want(t, protocol.Object{"state": "fenced"})
 			if got := beforeOf(fence.State); got != remembered {
-				t.Errorf("the next one remembers %q", got)
+				t.Errorf("unexpected guests in the replacement's before: %q", got)
 			}
 			b.wantStarts(t, 2)
 			if createFirst {
@@ -194,8 +194,8 @@ func TestPartialFenceIsResumed(t *testing.T) {
 			diagnostics.Warnings().WantContains(t, "continues from here", "VM 101, VM 102", "If the apply ends before")
 			fence.HandTo(b.next(t))
 			ok(t, fence.Apply(t, nil))
-			b.wantPower(t, "brought back", 101, "running")
-			b.wantPower(t, "brought back", 102, "running")
+			b.wantPower(t, "restored", 101, "running")
+			b.wantPower(t, "restored", 102, "running")
 		})
 	}
 }
@@ -208,9 +208,9 @@ func TestPartialFenceIsUndoneOnDestroy(t *testing.T) {
 		b, fence := timedOutFence(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
 			protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 			b.Faults().HangHA(true)
-		}, "The fence changed the requested HA state of these guests", "VM 101 runs on pve2", "Nothing is stopped by now")
+		}, "The fence changed the requested HA state of these guests", "VM 101 is running on pve2", "Nothing has been stopped so far")
 		if got := beforeOf(fence.State); got != "vm 101 started" {
-			t.Errorf("kept is %q", got)
+			t.Errorf("unexpected guests in before: %q", got)
 		}
 		b.Faults().HangHA(false)
 		power(t, b.Hand, unmanagedVMID, "stopped")
@@ -231,7 +231,7 @@ func TestRejectedFenceLeavesNoState(t *testing.T) {
 	b, fence := timedOutFence(t, "9.2", stopOf(nil), func(b *bench, fence *protocol.Resource) {
 		fence.Apply(t, stopOf(refused)).WantContains(t, "no replication job 101-0")
 		if fence.State != nil {
-			t.Errorf("kept is %v", fence.State)
+			t.Errorf("got the state %v for a rejected fence, want none", fence.State)
 		}
 		b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
 	}, "may still be running")
@@ -239,7 +239,7 @@ func TestRejectedFenceLeavesNoState(t *testing.T) {
 	ok(t, fence.Refresh(t))
 	fence.Replace(t, stopOf(refused), false, b.next(t)).WantContains(t, "no replication job 101-0")
 	if got := beforeOf(fence.State); got != "vm 101" {
-		t.Errorf("kept is %q", got)
+		t.Errorf("unexpected guests in before: %q", got)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestFailedFenceUpdateIsRetried(t *testing.T) {
 		b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
 	}, "may still be running")
 	if got := beforeOf(fence.State); got != "vm 101" || fence.State["triggers"] != nil {
-		t.Errorf("kept is %q, triggers are %v", got, fence.State["triggers"])
+		t.Errorf("got %q in before and the triggers %v, want vm 101 and none", got, fence.State["triggers"])
 	}
 	b.release(t)
 	again["timeout"] = "1m"
