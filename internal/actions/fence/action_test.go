@@ -48,18 +48,18 @@ func TestFenceAction(t *testing.T) {
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", protocol.Object{"action": "vm.stop", "node": "pve2", "vmid": 101, "foreign": true})
-		if len(diagnostics) != 0 || !slices.Contains(progress, "stopping VM 101 on pve2") || progress[len(progress)-1] != "proven: fenced" {
-			t.Errorf("progress is %q (%s)", progress, diagnostics)
+		if len(diagnostics) != 0 || !slices.Contains(progress, "stopping VM 101 on pve2") || progress[len(progress)-1] != "fence state: fenced" {
+			t.Errorf("progress is %q, want the stop, then the fenced state, and no diagnostics: %s", progress, diagnostics)
 		}
 		if got := status(t, lab, 101); got != "stopped" {
-			t.Errorf("the VM is %s", got)
+			t.Errorf("the VM is %s, want stopped", got)
 		}
 		progress, diagnostics = lab.InvokeAction(t, "proxmox_fence", protocol.Object{"action": "node.stop-guests", "node": "pve2", "foreign": true, "guest_timeout": "20s"})
 		if warnings := diagnostics.Warnings(); len(diagnostics) != 1 || !strings.Contains(warnings.String(), "VM 102") {
-			t.Errorf("a guest that starts with its node: %s", diagnostics)
+			t.Errorf("want one warning about VM 102, which has onboot enabled, got: %s", diagnostics)
 		}
 		if !slices.ContainsFunc(progress, func(line string) bool { return strings.Contains(line, "VM 102") && strings.Contains(line, "(1 of 1)") }) {
-			t.Errorf("progress is %q", progress)
+			t.Errorf("progress is %q, want a line for VM 102 (1 of 1)", progress)
 		}
 	})
 }
@@ -70,8 +70,8 @@ func TestFenceActionRejectsBeforeStopping(t *testing.T) {
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		before := lab.Counters().Snapshot()
 		for says, config := range map[string]protocol.Object{
-			"needs vmid":                  {"action": "vm.stop", "node": "pve2", "foreign": true},
-			"never takes nics":            {"action": "vm.stop", "node": "pve2", "vmid": 101, "foreign": true, "nics": []any{"net0"}},
+			"requires vmid":               {"action": "vm.stop", "node": "pve2", "foreign": true},
+			"does not accept nics":        {"action": "vm.stop", "node": "pve2", "vmid": 101, "foreign": true, "nics": []any{"net0"}},
 			"not in the fence scope":      {"action": "vm.stop", "node": "pve2", "vmid": 102, "foreign": true},
 			"foreign = true":              {"action": "node.shutdown", "node": "pve2"},
 			"on node pve2, not on pve1":   {"action": "vm.stop", "node": "pve1", "vmid": 101, "foreign": true},
@@ -80,12 +80,12 @@ func TestFenceActionRejectsBeforeStopping(t *testing.T) {
 		} {
 			progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", config)
 			if len(progress) != 0 || !strings.Contains(diagnostics.Errors().String(), says) {
-				t.Errorf("%v: %q, %s", config, progress, diagnostics)
+				t.Errorf("%v: want the expected error and no progress, got %q, %s", config, progress, diagnostics)
 			}
 		}
 		for call, n := range lab.Counters().Snapshot().Sub(before).Requests {
 			if !strings.HasPrefix(call, "GET ") {
-				t.Errorf("%d × %s", n, call)
+				t.Errorf("got %d × %s, want only GET requests", n, call)
 			}
 		}
 	})
@@ -103,7 +103,7 @@ func has(t *testing.T, progress []string, wanted ...string) {
 
 	for _, want := range wanted {
 		if !slices.ContainsFunc(progress, func(line string) bool { return strings.Contains(line, want) }) {
-			t.Errorf("no progress says %q: %q", want, progress)
+			t.Errorf("no progress line contains %q: %q", want, progress)
 		}
 	}
 }
@@ -116,10 +116,10 @@ func TestFenceActionReportsHAStateChange(t *testing.T) {
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
-		has(t, progress, "HA wants VM 101 started", "proven: fenced")
+		has(t, progress, "VM 101 has the requested HA state started", "fence state: fenced")
 		diagnostics.Warnings().WantContains(t, "The fence changed the requested HA state of these guests", "VM 101")
 		if got := status(t, lab, 101); got != "stopped" {
-			t.Errorf("the VM is %s", got)
+			t.Errorf("the VM is %s, want stopped", got)
 		}
 	})
 }
@@ -134,7 +134,7 @@ func TestFenceActionInterrupted(t *testing.T) {
 		protocol.Must(t, err)
 		progress, diagnostics := lab.InterruptAction(t, "proxmox_fence", node, func(line string) bool { return strings.Contains(line, "VM 101") })
 		has(t, progress, "VM 101")
-		diagnostics.Errors().WantContains(t, "the result could not be verified", "VM 102 \"VM 102\" runs", "context canceled", "Stopped by now, and left so: VM 101")
+		diagnostics.Errors().WantContains(t, "the result could not be verified", "VM 102 \"VM 102\" is running", "context canceled", "Already stopped or disconnected, and not restored: VM 101")
 	})
 }
 
@@ -148,7 +148,7 @@ func TestFenceActionReportsFailedStop(t *testing.T) {
 		protocol.Must(t, err)
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
 		has(t, progress, "stopping VM 101 on pve2")
-		diagnostics.Errors().WantContains(t, "unable to read PID file", "trying to stop", "Nothing is stopped by now")
+		diagnostics.Errors().WantContains(t, "unable to read PID file", "trying to stop", "Nothing has been stopped so far")
 
 		protocol.Outlast(t, func(timeout string) bool {
 			lab = newLab(t, version)
@@ -158,9 +158,9 @@ func TestFenceActionReportsFailedStop(t *testing.T) {
 			_, diagnostics = lab.InvokeAction(t, "proxmox_fence", late)
 			return diagnostics.Contains("may still be running")
 		})
-		diagnostics.Errors().WantContains(t, "may still be running", "deadline", "Nothing is stopped by now")
+		diagnostics.Errors().WantContains(t, "may still be running", "deadline", "Nothing has been stopped so far")
 		if got := status(t, lab, 101); got != "running" {
-			t.Errorf("the VM is %s", got)
+			t.Errorf("the VM is %s, want running", got)
 		}
 	})
 }

@@ -56,17 +56,17 @@ action "proxmox_backup" "web" {
 	config, err := target.Hand.Config(ctx, target.One(t, "acc-actions").VMID)
 	acctest.Must(t, err)
 	if config["cores"] == "2" || !strings.Contains(config["description"], "terraform-proxmox-uid=") {
-		t.Errorf("after the rollback it is %v", config)
+		t.Errorf("configuration after the rollback is %v, want the old cores and the marker", config)
 	}
 
 	output := acctest.MustRun(t, workspace, "apply", "-auto-approve", "-invoke=action.proxmox_backup.web")
 	backup := backupID.FindString(output)
 	if backup == "" {
-		t.Fatalf("it does not tell of the backup:\n%s", output)
+		t.Fatalf("the output does not contain the backup's volume ID:\n%s", output)
 	}
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodDelete, "/nodes/"+target.Node+"/storage/local/content/"+backup, nil))
 	if output = acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which are deleted with it") {
-		t.Errorf("it does not tell of the snapshot:\n%s", output)
+		t.Errorf("the output does not warn about the snapshot:\n%s", output)
 	}
 }
 
@@ -96,7 +96,7 @@ action "proxmox_migrate" "web" {
 	before := target.One(t, "acc-migrate")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-invoke=action.proxmox_migrate.web")
 	if after := target.One(t, "acc-migrate"); after.Node == before.Node || after.Status != "running" {
-		t.Errorf("it was on %s, and is %s on %s", before.Node, after.Status, after.Node)
+		t.Errorf("the VM was on %s and is %s on %s, want it running on another node", before.Node, after.Status, after.Node)
 	}
 	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")

@@ -56,14 +56,14 @@ func TestBackup(t *testing.T) {
 			config := protocol.Object{"vmid": vmid, "uid": uid, "storage": "local", "notes": "of {{vmid}}\nby hand", "keep": protocol.Object{"last": 1}}
 			said := mustInvoke(t, lab, "proxmox_backup", config)
 			if !strings.Contains(said, "is backed up: local:backup/"+file) || !strings.HasSuffix(said, ".zst") {
-				t.Errorf("it says %q", said)
+				t.Errorf("last progress message is %q, want the volume ID of a .zst backup", said)
 			}
 		}
 		// A lost response does not cause a second backup.
 		lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/vzdump", Drop: pvelab.DropAfter})
 		mustInvoke(t, lab, "proxmox_backup", protocol.Object{"vmid": vm, "storage": "local", "protected": true})
 		if made := lab.Counters().Snapshot().Requests["POST /nodes/{node}/vzdump"]; made != 3 {
-			t.Errorf("PVE was asked for %d backups", made)
+			t.Errorf("got %d backup requests, want 3", made)
 		}
 	})
 }
@@ -83,11 +83,11 @@ func TestRollback(t *testing.T) {
 			protocol.Must(t, lab.Hand.Call(ctx, http.MethodGet, path+"/config", nil, &config))
 			protocol.Must(t, lab.Hand.Call(ctx, http.MethodGet, path+"/status/current", nil, &status))
 			if config.Cores == 2 || status.Status != "running" {
-				t.Errorf("guest %d has %d cores and is %s", vmid, config.Cores, status.Status)
+				t.Errorf("guest %d has %d cores and is %s, want the snapshot's cores and running", vmid, config.Cores, status.Status)
 			}
 		}
 		if _, d := lab.InvokeAction(t, "proxmox_rollback", protocol.Object{"vmid": vm, "snapshot": "none"}); len(d.Errors()) != 1 {
-			t.Errorf("to a snapshot that is not there: %s", d)
+			t.Errorf("rollback to a missing snapshot: want one error, got: %s", d)
 		}
 	})
 }
@@ -98,7 +98,7 @@ func TestMigrate(t *testing.T) {
 	for _, vmid := range []int{vm, container} {
 		mustInvoke(t, lab, "proxmox_migrate", protocol.Object{"vmid": vmid, "node": "pve2"})
 		if node, err := lab.Hand.Node(t.Context(), vmid); err != nil || node != "pve2" {
-			t.Errorf("guest %d is on %s: %v", vmid, node, err)
+			t.Errorf("guest %d is on %s, want pve2: %v", vmid, node, err)
 		}
 	}
 }
@@ -113,18 +113,18 @@ func TestInvalidActionsAreRejectedAtPlan(t *testing.T) {
 		config protocol.Object
 		says   string
 	}{
-		"out of the range":      {"proxmox_backup", protocol.Object{"vmid": 9000, "storage": "local"}, "outside the range"},
-		"a stranger":            {"proxmox_backup", protocol.Object{"vmid": 20002, "storage": "local"}, "is an unmanaged guest"},
-		"another uid":           {"proxmox_migrate", protocol.Object{"vmid": vm, "uid": "5f0c1f3e-6a7b-4c8d-9e0f-000000000000", "node": "pve2"}, "another guest's marker"},
-		"a storage for disks":   {"proxmox_backup", protocol.Object{"vmid": vm, "storage": "local-lvm"}, "local-lvm"},
-		"an unknown node":       {"proxmox_migrate", protocol.Object{"vmid": vm, "node": "nowhere"}, "nowhere"},
-		"a container's storage": {"proxmox_backup", protocol.Object{"vmid": container, "storage": "none"}, "none"},
+		"VMID out of range":       {"proxmox_backup", protocol.Object{"vmid": 9000, "storage": "local"}, "outside the range"},
+		"unmanaged guest":         {"proxmox_backup", protocol.Object{"vmid": 20002, "storage": "local"}, "is an unmanaged guest"},
+		"another uid":             {"proxmox_migrate", protocol.Object{"vmid": vm, "uid": "5f0c1f3e-6a7b-4c8d-9e0f-000000000000", "node": "pve2"}, "another guest's marker"},
+		"storage without backups": {"proxmox_backup", protocol.Object{"vmid": vm, "storage": "local-lvm"}, "local-lvm"},
+		"unknown node":            {"proxmox_migrate", protocol.Object{"vmid": vm, "node": "nowhere"}, "nowhere"},
+		"unknown storage":         {"proxmox_backup", protocol.Object{"vmid": container, "storage": "none"}, "none"},
 	} {
 		if d := lab.PlanAction(t, test.action, test.config); len(d) != 1 || !strings.Contains(d.String(), test.says) {
 			t.Errorf("%s: %s", name, d)
 		}
 	}
 	if d := lab.PlanAction(t, "proxmox_rollback", protocol.Object{"vmid": vm, "snapshot": "later"}); len(d.Errors()) != 0 || len(d.Warnings()) != 1 {
-		t.Errorf("a snapshot that may come: %s", d)
+		t.Errorf("snapshot that does not exist yet: want one warning and no error, got: %s", d)
 	}
 }

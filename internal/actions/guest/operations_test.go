@@ -62,7 +62,7 @@ func TestActionsDuringBackup(t *testing.T) {
 			progress, d := lab.InvokeAction(t, each.action, each.config)
 			backup.Finish(t)
 			if len(d) != 0 || !strings.Contains(strings.Join(progress, "\n"), "waiting: ") {
-				t.Fatalf("%q %s", progress, d)
+				t.Fatalf("want a progress line about waiting and no diagnostics, got %q %s", progress, d)
 			}
 			if got := powerOn(t, lab, each.node, each.vmid); got != each.want {
 				t.Errorf("the guest is %s, want %s", got, each.want)
@@ -78,7 +78,7 @@ func TestStopOfStoppedVMDuringBackup(t *testing.T) {
 	lab := newLab(t, "9.2")
 	backup := labtest.Backup{VMID: vm, Phase: pvelab.BackupCopying}.Hold(t, lab.Lab)
 	if said := mustInvoke(t, lab, "proxmox_vm_power", protocol.Object{"vmid": vm, "command": "stop", "timeout": "1m"}); said != "VM 20000 is stopped" {
-		t.Errorf("it says %q", said)
+		t.Errorf("last progress message is %q, want that VM 20000 is stopped", said)
 	}
 	backup.Finish(t)
 }
@@ -116,7 +116,7 @@ func TestMigrateHAGuestToStorage(t *testing.T) {
 	lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve2", "storage": "local-zfs"}).Errors().
 		Single(t, "ignores storage for a guest that HA manages", "local-lvm:vm-20001-disk-0")
 	if d := lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": vm, "node": "pve2", "storage": "local-zfs"}); len(d) != 0 {
-		t.Errorf("with shared volumes only: %s", d)
+		t.Errorf("with shared volumes only: want no diagnostics, got: %s", d)
 	}
 }
 
@@ -142,6 +142,6 @@ func TestStopDuringRestartMigration(t *testing.T) {
 	lab.Faults().Release(hold)
 	protocol.Must(t, lab.Hand.Wait(t.Context(), upid))
 	if got := powerOn(t, lab, "pve2", container); len(d) != 0 || !waited || got != "stopped" {
-		t.Errorf("the container is %s, waited: %t, %s", got, waited, d)
+		t.Errorf("the container is %s (waited: %t), want it stopped after a wait, and no diagnostics: %s", got, waited, d)
 	}
 }

@@ -46,10 +46,10 @@ func TestContainerPower(t *testing.T) {
 		})
 		told := []string{step.command + " container 20000 on pve2", "container 20000 is " + step.want}
 		if len(diagnostics) != 0 || !slices.Equal(progress, told) {
-			t.Fatalf("%s: %q, %s", step.command, progress, diagnostics)
+			t.Fatalf("%s: unexpected progress %q or diagnostics: %s", step.command, progress, diagnostics)
 		}
 		if got := containerStatus(t, lab); got != step.want {
-			t.Errorf("after %s the container is %s", step.command, got)
+			t.Errorf("after %s the container is %s, want %s", step.command, got, step.want)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestContainerPowerUnderHA(t *testing.T) {
 			t.Fatal(diagnostics)
 		}
 		if got := containerStatus(t, lab); got != step.want {
-			t.Errorf("after %s the container is %s", step.command, got)
+			t.Errorf("after %s the container is %s, want %s", step.command, got, step.want)
 		}
 	}
 }
@@ -75,22 +75,22 @@ func TestContainerPowerRejectsInvalidCommands(t *testing.T) {
 	lab := newContainerLab(t)
 	before := lab.Counters().Snapshot()
 	for says, config := range map[string]protocol.Object{
-		"Pause is not possible for this guest: PVE suspends containers by checkpointing them":  {"command": "pause", "vmid": 20000},
-		"Resume is not possible for this guest: PVE suspends containers by checkpointing them": {"command": "resume", "vmid": 20000},
-		"does not run":           {"command": "reboot", "vmid": 20000},
-		"no marker":              {"command": "start", "vmid": 20001},
-		"outside the range":      {"command": "start", "vmid": 101},
-		"another guest's marker": {"command": "start", "vmid": 20000, "uid": "00000000-0000-4000-8000-000000000000"},
-		"the id is a VM's now":   {"command": "start", "vmid": 20002},
-		"explode":                {"command": "explode", "vmid": 20000},
+		"Pause is not possible for this guest: containers cannot be paused or resumed, because Proxmox VE needs CRIU":  {"command": "pause", "vmid": 20000},
+		"Resume is not possible for this guest: containers cannot be paused or resumed, because Proxmox VE needs CRIU": {"command": "resume", "vmid": 20000},
+		"is not running":               {"command": "reboot", "vmid": 20000},
+		"no marker":                    {"command": "start", "vmid": 20001},
+		"outside the range":            {"command": "start", "vmid": 101},
+		"another guest's marker":       {"command": "start", "vmid": 20000, "uid": "00000000-0000-4000-8000-000000000000"},
+		"the VMID now belongs to a VM": {"command": "start", "vmid": 20002},
+		"explode":                      {"command": "explode", "vmid": 20000},
 	} {
 		if _, diagnostics := lab.InvokeAction(t, "proxmox_container_power", config); !strings.Contains(diagnostics.Errors().String(), says) {
-			t.Errorf("%s, %v: %s", says, config, diagnostics)
+			t.Errorf("want an error with %q for %v, got: %s", says, config, diagnostics)
 		}
 	}
 	for call, n := range lab.Counters().Snapshot().Sub(before).Requests {
 		if !strings.HasPrefix(call, "GET ") {
-			t.Errorf("%d × %s", n, call)
+			t.Errorf("got %d × %s, want only GET requests", n, call)
 		}
 	}
 }

@@ -54,10 +54,10 @@ func TestPower(t *testing.T) {
 				"command": step.command, "vmid": 20000, "uid": uid, "shutdown_timeout": "5s", "force_stop": true,
 			})
 			if len(diagnostics) != 0 || !slices.Contains(progress, step.command+" VM 20000 on pve2") || progress[len(progress)-1] != "VM 20000 is "+step.want {
-				t.Fatalf("%s: %q, %s", step.command, progress, diagnostics)
+				t.Fatalf("%s: unexpected progress %q or diagnostics: %s", step.command, progress, diagnostics)
 			}
 			if got := qmpStatus(t, lab, "20000"); got != step.want {
-				t.Errorf("after %s the VM is %s", step.command, got)
+				t.Errorf("after %s the VM is %s, want %s", step.command, got, step.want)
 			}
 		}
 		for _, step := range []struct{ command, want string }{{"start", "running"}, {"stop", "stopped"}} {
@@ -65,7 +65,7 @@ func TestPower(t *testing.T) {
 				t.Fatal(diagnostics)
 			}
 			if got := qmpStatus(t, lab, "101"); got != step.want {
-				t.Errorf("after %s the stranger is %s", step.command, got)
+				t.Errorf("after %s the unmanaged VM is %s, want %s", step.command, got, step.want)
 			}
 		}
 	})
@@ -85,7 +85,7 @@ func TestPowerUnderHA(t *testing.T) {
 				t.Fatal(diagnostics)
 			}
 			if got := qmpStatus(t, lab, "20000"); got != step.want {
-				t.Errorf("after %s the VM is %s", step.command, got)
+				t.Errorf("after %s the VM is %s, want %s", step.command, got, step.want)
 			}
 		}
 	})
@@ -98,7 +98,7 @@ func TestPowerRejectsInvalidCommands(t *testing.T) {
 		before := lab.Counters().Snapshot()
 		for says, config := range map[string]protocol.Object{
 			"is not possible for this guest": {"command": "pause", "vmid": 101, "foreign": true},
-			"does not run":                   {"command": "reboot", "vmid": 20000},
+			"is not running":                 {"command": "reboot", "vmid": 20000},
 			"is not possible in this state":  {"command": "pause", "vmid": 20000},
 			"is not paused":                  {"command": "resume", "vmid": 20000},
 			"not in the fence scope":         {"command": "start", "vmid": 20000, "foreign": true},
@@ -107,12 +107,12 @@ func TestPowerRejectsInvalidCommands(t *testing.T) {
 			"explode":                        {"command": "explode", "vmid": 20000},
 		} {
 			if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", config); !strings.Contains(diagnostics.Errors().String(), says) {
-				t.Errorf("%v: %s", config, diagnostics)
+				t.Errorf("%v: want an error with %q, got: %s", config, says, diagnostics)
 			}
 		}
 		for call, n := range lab.Counters().Snapshot().Sub(before).Requests {
 			if !strings.HasPrefix(call, "GET ") {
-				t.Errorf("%d × %s", n, call)
+				t.Errorf("got %d × %s, want only GET requests", n, call)
 			}
 		}
 	})
@@ -134,11 +134,11 @@ func TestPowerPlanChecksRangeAndScope(t *testing.T) {
 		{"outside the range", "proxmox_container_power", protocol.Object{"command": "start", "vmid": 101}},
 	} {
 		if diagnostics := lab.PlanAction(t, test.action, test.config); !strings.Contains(diagnostics.Errors().String(), test.says) {
-			t.Errorf("%v: %s", test.config, diagnostics)
+			t.Errorf("%v: want an error with %q, got: %s", test.config, test.says, diagnostics)
 		}
 	}
 	if requests := lab.Counters().Snapshot().Sub(before).Requests; len(requests) != 0 {
-		t.Errorf("calls were made: %v", requests)
+		t.Errorf("got requests %v, want none", requests)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestPowerReportsFailures(t *testing.T) {
 		failed := func(wanted ...string) {
 			t.Helper()
 			if !slices.Contains(progress, "start VM 20000 on pve2") {
-				t.Errorf("progress is %q", progress)
+				t.Errorf("progress is %q, want a line for the start", progress)
 			}
 			diagnostics.Errors().WantContains(t, wanted...)
 		}
@@ -177,7 +177,7 @@ func TestPowerReportsFailures(t *testing.T) {
 	protocol.Must(t, err)
 	start := protocol.Object{"command": "start", "vmid": 20000}
 	if _, diagnostics := lab.InterruptAction(t, "proxmox_vm_power", start, func(string) bool { return true }); !strings.Contains(diagnostics.Errors().String(), "context canceled") {
-		t.Errorf("it is not interrupted: %s", diagnostics)
+		t.Errorf("want an error about the interrupt, got: %s", diagnostics)
 	}
 }
 
@@ -189,14 +189,14 @@ func TestPowerMinimumPrivileges(t *testing.T) {
 		start := protocol.Object{"command": "start", "vmid": 101, "foreign": true}
 		lab.Restrict(t, map[string]string{"/vms/101": "VM.Audit"})
 		if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", start); !strings.Contains(diagnostics.Errors().String(), "VM.PowerMgmt") {
-			t.Errorf("nothing names what the token lacks: %s", diagnostics)
+			t.Errorf("want an error that names VM.PowerMgmt, got: %s", diagnostics)
 		}
 		lab.Restrict(t, map[string]string{"/vms/101": "VM.Audit VM.PowerMgmt"})
 		if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", start); len(diagnostics) != 0 {
 			t.Error(diagnostics)
 		}
 		if got := qmpStatus(t, lab, "101"); got != "running" {
-			t.Errorf("the VM is %s", got)
+			t.Errorf("the VM is %s, want running", got)
 		}
 	})
 }

@@ -36,17 +36,17 @@ func TestApplyOutcomes(t *testing.T) {
 		fails     bool
 		warns     string
 	}{
-		"well":                               {guest: known, first: true, finished: true},
-		"with a failed task":                 {guest: known, first: true, err: failed, fails: true},
-		"cancelled in a clone":               {guest: known, first: true, cancelled: true, err: context.Canceled, warns: "interrupted"},
-		"cancelled before there is an id":    {first: true, cancelled: true, err: context.Canceled, fails: true},
-		"cancelled in an update":             {guest: known, cancelled: true, err: context.Canceled, fails: true},
-		"after the deadline":                 {guest: known, first: true, err: fmt.Errorf("clone: %w", context.DeadlineExceeded), warns: "timed out after"},
-		"too late for an id":                 {first: true, err: context.DeadlineExceeded, fails: true},
-		"too late in an update":              {guest: known, err: context.DeadlineExceeded, fails: true},
-		"a wait that times out":              {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
-		"the last write fails":               {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{guestconfig.KindVM, failed}, warns: "marker"},
-		"a wait that times out, not allowed": {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
+		"success":                              {guest: known, first: true, finished: true},
+		"task fails":                           {guest: known, first: true, err: failed, fails: true},
+		"cancelled in a clone":                 {guest: known, first: true, cancelled: true, err: context.Canceled, warns: "interrupted"},
+		"cancelled before a VMID is allocated": {first: true, cancelled: true, err: context.Canceled, fails: true},
+		"cancelled in an update":               {guest: known, cancelled: true, err: context.Canceled, fails: true},
+		"timeout in a clone":                   {guest: known, first: true, err: fmt.Errorf("clone: %w", context.DeadlineExceeded), warns: "timed out after"},
+		"timeout before a VMID is allocated":   {first: true, err: context.DeadlineExceeded, fails: true},
+		"timeout in an update":                 {guest: known, err: context.DeadlineExceeded, fails: true},
+		"wait timeout is a warning":            {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
+		"the last write fails":                 {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{guestconfig.KindVM, failed}, warns: "marker"},
+		"wait timeout is an error":             {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -63,10 +63,10 @@ func TestApplyOutcomes(t *testing.T) {
 				return test.err
 			})
 			if finished != test.finished || diags.HasError() != test.fails {
-				t.Errorf("finished %t, %v", finished, diags)
+				t.Errorf("got finished %t and %v, want finished %t, error %t", finished, diags, test.finished, test.fails)
 			}
 			if test.warns != "" && (diags.WarningsCount() != 1 || !strings.Contains(diags[0].Summary(), test.warns)) {
-				t.Errorf("want a warning of %q, got %v", test.warns, diags)
+				t.Errorf("want one warning with %q, got %v", test.warns, diags)
 			}
 		})
 	}
@@ -83,10 +83,10 @@ func TestVolumesToGrow(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := []string{"mp0", "scsi0"}; !slices.Equal(found, want) {
-		t.Errorf("too small are %v", found)
+		t.Errorf("volumes to grow are %v, want %v", found, want)
 	}
 	if _, err = tooSmall(config, map[string]attr.Value{"scsi0": gib(3)}); err == nil || !strings.Contains(err.Error(), "shrink") {
-		t.Errorf("shrinking gives %v", err)
+		t.Errorf("got %v, want an error about shrinking", err)
 	}
 }
 
@@ -110,12 +110,12 @@ func TestAddressOrderAndStaleFallback(t *testing.T) {
 		found      FoundAddresses
 		last, want attr.Value
 	}{
-		"what is told, in its order, those that wander last": {
+		"reported addresses in order, floating ones last": {
 			told, nic("", []string{"10.0.0.1"}, nil), nic("AA", []string{"10.0.0.10", "10.0.0.9", "10.0.0.2"}, []string{"2001:db8::5"}),
 		},
-		"the configured one first": {configured, nil, nic("AA", []string{"10.0.0.9", "10.0.0.10", "10.0.0.2"}, []string{"2001:db8::5"})},
-		"else the last known ones": {stale, nic("AA", []string{"10.0.0.5"}, nil), nic("AA", []string{"10.0.0.5"}, nil)},
-		"else the configured ones": {stale, nic("AA", nil, nil), nic("AA", []string{"10.0.0.7"}, nil)},
+		"configured address first":                {configured, nil, nic("AA", []string{"10.0.0.9", "10.0.0.10", "10.0.0.2"}, []string{"2001:db8::5"})},
+		"stale: last known addresses":             {stale, nic("AA", []string{"10.0.0.5"}, nil), nic("AA", []string{"10.0.0.5"}, nil)},
+		"stale, none known: configured addresses": {stale, nic("AA", nil, nil), nic("AA", []string{"10.0.0.7"}, nil)},
 	} {
 		if got := test.found.device("net0", "AA", test.last); !got.Equal(test.want) {
 			t.Errorf("%s: %s, want %s", name, got, test.want)
@@ -132,13 +132,13 @@ func TestSettleAddressesFillsOnlyUnknowns(t *testing.T) {
 		"mac": types.StringValue("AA"), "ipv4": types.ListNull(types.StringType), "ipv6": types.ListNull(types.StringType),
 	})
 	for name, test := range map[string]struct{ planned, real, want map[string]attr.Value }{
-		"what the plan knew stands": {
+		"planned values are kept": {
 			map[string]attr.Value{"net0": before}, map[string]attr.Value{"net0": now}, map[string]attr.Value{"net0": before},
 		},
-		"the rest is found out": {
+		"unknown values are filled in": {
 			map[string]attr.Value{"net0": partly}, map[string]attr.Value{"net0": now}, map[string]attr.Value{"net0": nic("AA", []string{"10.0.0.6"}, []string{"2001:db8::6"})},
 		},
-		"a device that went meanwhile has none, one that came shows later": {
+		"a removed device has no addresses, an added one is left out": {
 			map[string]attr.Value{"net0": partly}, map[string]attr.Value{"net1": now}, map[string]attr.Value{"net0": nothing},
 		},
 	} {
@@ -164,23 +164,23 @@ func TestAddressesAreComplete(t *testing.T) {
 		told       string
 		want       bool
 	}{
-		"nothing configured, nothing told": {"", "", "fe80::1/64", false},
-		"nothing configured":               {"", "", "10.0.0.5/24", true},
-		"no lease yet":                     {"dhcp", "", "2001:db8::5/64", false},
-		"leased":                           {"dhcp", "", "10.0.0.5/24", true},
-		"one family is missing":            {"dhcp", "auto", "10.0.0.5/24", false},
-		"SLAAC, and none from a router":    {"", "auto", "fe80::1/64", false},
-		"SLAAC, and a lease alone":         {"", "auto", "10.0.0.5/24", false},
-		"SLAAC":                            {"", "auto", "2001:db8::5/64", true},
-		"another address":                  {"10.0.0.6/24", "", "10.0.0.5/24", false},
-		"the static one":                   {"10.0.0.5/24", "", "10.0.0.5/24", true},
+		"nothing configured or reported": {"", "", "fe80::1/64", false},
+		"nothing configured":             {"", "", "10.0.0.5/24", true},
+		"no lease yet":                   {"dhcp", "", "2001:db8::5/64", false},
+		"leased":                         {"dhcp", "", "10.0.0.5/24", true},
+		"one family is missing":          {"dhcp", "auto", "10.0.0.5/24", false},
+		"SLAAC, link-local only":         {"", "auto", "fe80::1/64", false},
+		"SLAAC, IPv4 only":               {"", "auto", "10.0.0.5/24", false},
+		"SLAAC":                          {"", "auto", "2001:db8::5/64", true},
+		"another address":                {"10.0.0.6/24", "", "10.0.0.5/24", false},
+		"the static address":             {"10.0.0.5/24", "", "10.0.0.5/24", true},
 	} {
 		found := FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes(test.told)}}
 		if test.ipv4 != "" || test.ipv6 != "" {
 			found.Given = map[string]Addressing{"net0": ParseAddressing(test.ipv4, test.ipv6)}
 		}
 		if got := found.Complete(); got != test.want {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
 	}
 }
@@ -195,13 +195,13 @@ func TestStopOptionsAndDefaults(t *testing.T) {
 		timeout time.Duration
 		force   bool
 	}{
-		"nothing":    {nil, time.Minute, true},
+		"defaults":   {nil, time.Minute, true},
 		"configured": {stop("5m", types.BoolValue(false)), 5 * time.Minute, false},
 		"at once":    {stop("0s", types.BoolNull()), 0, true},
 	} {
 		timeout, force := StopOptions(settings.Document{Values: map[string]attr.Value{"stop": test.stop}})
 		if timeout != test.timeout || force != test.force {
-			t.Errorf("%s: %s, %t", name, timeout, force)
+			t.Errorf("%s: got %s, %t, want %s, %t", name, timeout, force, test.timeout, test.force)
 		}
 	}
 }

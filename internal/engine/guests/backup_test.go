@@ -140,7 +140,7 @@ func TestPowerChangeTimesOutDuringBackup(t *testing.T) {
 		g.Refresh(t)
 		d := g.Apply(t, g.config(protocol.Object{"power": "stopped", "timeouts": protocol.Object{"update": timeout}})).Errors()
 		if len(d) == 0 {
-			t.Fatal("the container is reported stopped")
+			t.Fatal("the apply succeeded, want a timeout")
 		}
 		g.State.Want(t, protocol.Object{"power": "running", "status": "running"})
 		return d.Contains("waiting for the backup to end") && d.Contains("Sys.Audit on /nodes/pve1")
@@ -168,7 +168,7 @@ func TestFirstHAStateDuringBackup(t *testing.T) {
 			}
 			protocol.Must(t, g.lab.Hand.Call(t.Context(), http.MethodGet, "/cluster/ha/resources/"+want.sid, nil, &resource))
 			if resource.State != want.state {
-				t.Errorf("HA is asked for %q, want %q", resource.State, want.state)
+				t.Errorf("the requested HA state is %q, want %q", resource.State, want.state)
 			}
 			g.wantStatus(t, want.power)
 		})

@@ -28,7 +28,7 @@ func TestMissingPrivilegeIsReportedOnce(t *testing.T) {
 		{privileges.Need{Path: "/", Privilege: "Sys.Audit"}, []string{"seeds"}, false},
 	} {
 		if got := c.firstCheck(test.need, privileges.Scope{"iso": test.isos}); got != test.fresh {
-			t.Errorf("%d: %v is told: %v, want %v", i, test.need, got, test.fresh)
+			t.Errorf("%d: %v is reported: %v, want %v", i, test.need, got, test.fresh)
 		}
 	}
 }

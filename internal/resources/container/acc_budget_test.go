@@ -15,7 +15,7 @@ const fast = 1000
 // TestAccContainer_refreshBudget refreshes a hundred containers on three nodes. It allows one call
 // per container, one cluster list, and one list per node.
 func TestAccContainer_refreshBudget(t *testing.T) {
-	acctest.Long(t, "makes a hundred containers")
+	acctest.Long(t, "creates a hundred containers")
 	target := newTarget(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)

@@ -32,7 +32,7 @@ func createSource(t *testing.T, target *acctest.Target, source int) {
 		t.Log(err)
 		acctest.Must(t, target.Hand.Destroy(ctx, source))
 	}
-	t.Fatalf("PVE does not clone %d", source)
+	t.Fatalf("PVE failed to clone container %d in every attempt", source)
 }
 
 // TestAccContainer_clone clones an unmanaged container and leaves it unchanged.
@@ -66,12 +66,12 @@ resource "proxmox_container" "test" {
 		}
 	}
 	if made.Values["status"] != "running" {
-		t.Errorf("it is %v", made.Values["status"])
+		t.Errorf("status is %v, want running", made.Values["status"])
 	}
 	acctest.EmptyPlan(t, workspace)
 	checkImport(t, target, configuration, int(vmid))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if after := config(t, target, source); after["digest"] != before["digest"] {
-		t.Errorf("the source was %v and is %v", before, after)
+		t.Errorf("the source changed from %v to %v", before, after)
 	}
 }

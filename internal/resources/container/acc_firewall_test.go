@@ -50,7 +50,7 @@ resource "proxmox_acl" "app" {
 		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, fmt.Sprintf("/nodes/%s/lxc/%d/firewall/rules", target.Node, only(t, target)), nil, &rules))
 		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/access/acl", nil, &entries))
 		if len(rules) != 1 || strings.Count(fmt.Sprint(entries), "acc-appteam") != 1 {
-			t.Errorf("killed at %q: the rules are %v, the ACL %v", killedAt, rules, entries)
+			t.Errorf("killed at %q: the rules are %v, the ACL %v, want one rule and one entry for acc-appteam", killedAt, rules, entries)
 		}
 		acctest.EmptyPlan(t, workspace)
 	}

@@ -33,7 +33,7 @@ func wantHAAndReplication(t *testing.T, target *acctest.Target, vmid int, want s
 		}
 	}
 	if got != want {
-		t.Errorf("around container %d is %q, not %q", vmid, got, want)
+		t.Errorf("HA and replication of container %d are %q, want %q", vmid, got, want)
 	}
 }
 
@@ -60,7 +60,7 @@ func wantEmptyPlan(t *testing.T, workspace *cli.Workspace) {
 // survive a reinstall.
 func TestAccContainer_ha(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "it takes ZFS")
+	acctest.NeedLab(t, "it requires ZFS")
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
 		workspace := target.Workspace(t)
 		apply := func(template, body string) string {
@@ -93,7 +93,7 @@ func TestAccContainer_ha(t *testing.T) {
 // TestAccContainer_haKilled kills the provider at each HA and replication call of a reinstall.
 func TestAccContainer_haKilled(t *testing.T) {
 	acctest.Long(t, "reinstalls a container for every call")
-	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: 1000})
+	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: 1000})
 	const around = "reinstall = {}\nha = { max_restart = 3 }\nreplication = { pve2 = { schedule = \"*/5\" } }"
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(onZFS(target, oldTemplate, around)))

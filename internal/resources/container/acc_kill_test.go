@@ -20,10 +20,10 @@ import (
 func TestAccContainer_killed(t *testing.T) {
 	t.Parallel()
 	for name, task := range map[string]string{
-		"while the holder is made":         "vzcreate:SECOND",
+		"while the holder is created":      "vzcreate:SECOND",
 		"while the volume moves out":       "move_volume:FIRST-mp0>SECOND-mp0",
 		"while the container is destroyed": "vzdestroy:FIRST",
-		"while the container is made anew": "vzcreate:FIRST",
+		"while the container is recreated": "vzcreate:FIRST",
 		"while the volume moves back":      "move_volume:SECOND-mp0>FIRST-mp0",
 		"while the holder is destroyed":    "vzdestroy:SECOND",
 	} {
@@ -55,7 +55,7 @@ func killReinstall(t *testing.T, target *acctest.Target, workspace *cli.Workspac
 func stopAt(t *testing.T, target *acctest.Target, workspace *cli.Workspace, task string, stop func(*cli.Process) error) {
 	t.Helper()
 	if _, stopped := target.StopAt(t, workspace, proxy.Fault{Path: proxy.Polls(task)}, stop, "apply", "-auto-approve"); !stopped {
-		t.Fatalf("nobody asked after the task %s", task)
+		t.Fatalf("the provider never polled the task %s", task)
 	}
 	target.Settle(t)
 }
@@ -71,11 +71,11 @@ func TestAccContainer_interrupted(t *testing.T) {
 
 	begun := acctest.Resource(t, workspace, address)
 	if begun.Tainted || begun.Values["provisioned"] != false {
-		t.Errorf("it is in the state as %v, tainted: %v", begun.Values, begun.Tainted)
+		t.Errorf("state is %v (tainted: %v), want provisioned = false and not tainted", begun.Values, begun.Tainted)
 	}
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if got := acctest.Resource(t, workspace, address); got.Values["provisioned"] != true || got.Values["uid"] != begun.Values["uid"] {
-		t.Errorf("the next apply left %v", got.Values)
+		t.Errorf("state after the next apply is %v, want provisioned = true and the same uid", got.Values)
 	}
 	only(t, target)
 	acctest.EmptyPlan(t, workspace)
@@ -104,8 +104,8 @@ func TestAccContainer_killedCreating(t *testing.T) {
 // TestAccContainer_killedCloning kills the provider after every change of a create that clones and
 // migrates a container. Exactly one container exists in the end.
 func TestAccContainer_killedCloning(t *testing.T) {
-	acctest.Long(t, "clones a container for every change that a create makes")
-	target := acctest.OnlyLab(t, "it takes two nodes, each with a storage of its own for containers", pvelab.Options{Speed: fast})
+	acctest.Long(t, "clones a container once for every mutating call of a create")
+	target := acctest.OnlyLab(t, "it requires two nodes, each with local storage for containers", pvelab.Options{Speed: fast})
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 		"vmid": 9100, "hostname": "original", "ostemplate": oldTemplate, "unprivileged": 1, "rootfs": "local-lvm:1",
 	}))
@@ -137,8 +137,8 @@ func killDuringCreate(t *testing.T, target *acctest.Target, node, configuration 
 // TestAccContainer_killedMoving kills the provider after every change of an update that stops a
 // running container to move a volume. The next apply leaves it running.
 func TestAccContainer_killedMoving(t *testing.T) {
-	acctest.Long(t, "moves a volume for every change that this makes")
-	target := acctest.OnlyLab(t, "it takes two storages for containers", pvelab.Options{Speed: fast})
+	acctest.Long(t, "moves a volume once for every mutating call of a move")
+	target := acctest.OnlyLab(t, "it requires two storages for containers", pvelab.Options{Speed: fast})
 	on := func(storage string) string {
 		return block(target, oldTemplate, fmt.Sprintf(`
   reboot       = "auto"
@@ -160,10 +160,10 @@ func TestAccContainer_killedMoving(t *testing.T) {
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		real := config(t, target, target.First)
 		if !strings.HasPrefix(real["mp0"], storage+":") || strings.Contains(real["description"], "creating") || contents(target, target.First)["mp0"] != before {
-			t.Errorf("killed after call %d: mp0 is %s, the description %q", calls, real["mp0"], real["description"])
+			t.Errorf("killed after call %d: mp0 is %s, the description %q; want the same data on the new storage and a finished marker", calls, real["mp0"], real["description"])
 		}
 		if status := acctest.Resource(t, workspace, address).Values["status"]; status != "running" {
-			t.Errorf("killed after call %d it is %v", calls, status)
+			t.Errorf("killed after call %d: status is %v, want running", calls, status)
 		}
 		acctest.EmptyPlan(t, workspace)
 	}
@@ -187,10 +187,10 @@ func finishCreate(t *testing.T, target *acctest.Target, workspace *cli.Workspace
 	acctest.Must(t, err)
 	made = slices.DeleteFunc(made, func(guest byhand.Guest) bool { return !target.InRange(guest.VMID) })
 	if node, err := target.Hand.Node(context.Background(), vmidIn(t, workspace)); err != nil || node != want {
-		t.Errorf("it is on %s (%v)", node, err)
+		t.Errorf("the container is on %s (%v), want %s", node, err, want)
 	}
-	if len(made) != 1 && !strings.Contains(output, "has the name of") {
-		t.Errorf("there are %v, not one container", made)
+	if len(made) != 1 && !strings.Contains(output, "has the same name as") {
+		t.Errorf("got guests %v, want one container", made)
 	}
 	for _, guest := range made {
 		if guest.VMID != vmidIn(t, workspace) { // It was finished, but the run was killed before saving the state.
@@ -228,7 +228,7 @@ func TestAccContainer_killedKeepsPowerState(t *testing.T) {
 			for range 2 {
 				acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 				if got := acctest.Resource(t, workspace, address).Values["status"]; got != status {
-					t.Errorf("it was %s and is %v", status, got)
+					t.Errorf("status changed from %s to %v", status, got)
 				}
 			}
 			checkReinstalled(t, target, target.First, before)

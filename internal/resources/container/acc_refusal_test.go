@@ -20,7 +20,7 @@ func TestAccContainer_backupWarning(t *testing.T) {
 			`mount_points = { mp0 = { storage = "local-lvm", size_gib = 1, path = "/x", `+backup+` } }`)))
 		output := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
 		if strings.Contains(output, warning) != warned {
-			t.Errorf("%q: warned is not %v:\n%s", backup, warned, output)
+			t.Errorf("%q: want a warning: %v, got:\n%s", backup, warned, output)
 		}
 	}
 }
@@ -34,7 +34,7 @@ func TestAccContainer_privileged(t *testing.T) {
 	acctest.Must(t, workspace.Write(block(target, oldTemplate, `unprivileged = false`)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if _, present := config(t, target, only(t, target))["unprivileged"]; present {
-		t.Error("it is unprivileged")
+		t.Error("the container is unprivileged, want privileged")
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if target.Lab == nil {
@@ -56,7 +56,7 @@ func TestAccContainer_privileged(t *testing.T) {
 // TestAccContainer_version checks that the plan rejects settings that PVE 8 does not support.
 func TestAccContainer_version(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "it is about two versions of PVE")
+	acctest.NeedLab(t, "it compares two versions of PVE")
 	for version, refused := range map[string]bool{"8.4": true, "9.2": false} {
 		target := newTarget(t, pvelab.Options{Version: version})
 		workspace := target.Workspace(t)

@@ -41,7 +41,7 @@ func only(t *testing.T, target *acctest.Target) int {
 	t.Helper()
 	ids := containers(t, target)
 	if len(ids) != 1 {
-		t.Fatalf("there are containers %v, not one", ids)
+		t.Fatalf("got containers %v, want exactly one", ids)
 	}
 	return ids[0]
 }
@@ -71,19 +71,19 @@ func TestAccContainer_reinstall(t *testing.T) {
 				plan := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
 				for _, part := range []string{"0 to add, 1 to change, 0 to destroy", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt", fmt.Sprintf("Container %d is reinstalled", vmid)} {
 					if !strings.Contains(plan, part) {
-						t.Errorf("the plan does not say %q:\n%s", part, plan)
+						t.Errorf("the plan does not contain %q:\n%s", part, plan)
 					}
 				}
 				acctest.MustRun(t, workspace, "apply", "-auto-approve")
 				checkReinstalled(t, target, vmid, before)
 				before = contents(target, vmid)
 				if got := acctest.Resource(t, workspace, address).Values; got["uid"] != uid || got["status"] != "running" {
-					t.Errorf("its uid is %v, not %v; it is %v", got["uid"], uid, got["status"])
+					t.Errorf("uid is %v, want %v; status is %v, want running", got["uid"], uid, got["status"])
 				}
 			}
 			acctest.EmptyPlan(t, workspace)
 			if got := acctest.Resource(t, workspace, address).Values["protection"]; got != true {
-				t.Errorf("protection is %v", got)
+				t.Errorf("protection is %v, want true", got)
 			}
 			acctest.Must(t, workspace.Write(databaseConfig(target, newTemplate, "2")))
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -118,7 +118,7 @@ func checkReinstalled(t *testing.T, target *acctest.Target, vmid int, before map
 	t.Helper()
 	if after := contents(target, vmid); after != nil {
 		if after["mp0"] != before["mp0"] || after["mp0"] == "" {
-			t.Errorf("mp0 holds %q, not what it held: %q", after["mp0"], before["mp0"])
+			t.Errorf("mp0 contains %q, want its previous data %q", after["mp0"], before["mp0"])
 		}
 		for _, slot := range []string{"rootfs", "mp1"} {
 			if after[slot] == before[slot] || after[slot] == "" {
@@ -127,11 +127,11 @@ func checkReinstalled(t *testing.T, target *acctest.Target, vmid int, before map
 		}
 	}
 	if got := only(t, target); got != vmid {
-		t.Errorf("it is %d, not %d", got, vmid)
+		t.Errorf("the VMID is %d, want %d", got, vmid)
 	}
 	values := config(t, target, vmid)
 	if strings.Contains(values["description"], "creating") || !strings.Contains(values["mp0"], "mp=/data,backup=1,size=10G") {
-		t.Errorf("its configuration is %v", values)
+		t.Errorf("configuration is %v, want a finished marker and the same mp0 options", values)
 	}
 }
 
@@ -140,11 +140,11 @@ var broken = []struct {
 	name, method, path string
 	skip               int
 }{
-	{"making the holder", http.MethodPost, "", 0},
+	{"creating the holder", http.MethodPost, "", 0},
 	{"stopping", http.MethodPost, "/FIRST/status/shutdown", 0},
 	{"moving out", http.MethodPost, "/FIRST/move_volume", 0},
 	{"destroying", http.MethodDelete, "/FIRST", 0},
-	{"making it anew", http.MethodPost, "", 1},
+	{"recreating", http.MethodPost, "", 1},
 	{"moving back", http.MethodPost, "/SECOND/move_volume", 0},
 	{"destroying the holder", http.MethodDelete, "/SECOND", 0},
 	{"finishing", http.MethodPut, "/FIRST/config", 0},
@@ -178,7 +178,7 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 				t.Fatalf("the apply ended with %v:\n%s", err, output)
 			}
 			if fault.Hits() == 0 {
-				t.Fatal("the fault was never met")
+				t.Fatal("the fault never fired")
 			}
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
 			checkReinstalled(t, target, target.First, before)
@@ -198,10 +198,10 @@ func TestAccContainer_reinstallAbandoned(t *testing.T) {
 	target.Proxy.Inject(proxy.Fault{Method: http.MethodPost, Path: "/nodes/[^/]+/lxc", Skip: 1, Status: 500, Text: "no"})
 	acctest.Must(t, workspace.Write(renewed(target)))
 	if _, err := workspace.Run(context.Background(), "apply", "-auto-approve"); err == nil {
-		t.Fatal("the apply succeeded")
+		t.Fatal("the apply succeeded, want an error")
 	}
 	if got := only(t, target); got != target.First+1 {
-		t.Fatalf("what is left is %d, not the holder", got)
+		t.Fatalf("the remaining container is %d, want the holder", got)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if left := containers(t, target); len(left) > 0 {

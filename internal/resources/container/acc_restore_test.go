@@ -27,7 +27,7 @@ func backedUp(t *testing.T, target *acctest.Target) (inner *acctest.Target, back
 	content := "/nodes/" + target.Node + "/storage/local/content"
 	acctest.Must(t, target.Hand.List(ctx, content, byhand.Params{"content": "backup", "vmid": source}, &found))
 	if len(found) != 1 {
-		t.Fatalf("the container has the backups %v", found)
+		t.Fatalf("got backups %v, want exactly one", found)
 	}
 	t.Cleanup(func() {
 		acctest.Must(t, target.Hand.Task(ctx, http.MethodDelete, content+"/"+found[0].VolID, nil))
@@ -68,7 +68,7 @@ func TestAccContainer_restore(t *testing.T) {
 		}
 	}
 	if before["net0"] == after["net0"] {
-		t.Errorf("both have %s", after["net0"])
+		t.Errorf("the source and the restored container both have net0 %s, want different MAC addresses", after["net0"])
 	}
 
 	checkImport(t, target, restored(inner, "acc-copy", backup), made)
@@ -92,7 +92,7 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 // TestAccContainer_restoreKilled kills the provider after every change of a restore. Exactly one
 // container exists in the end.
 func TestAccContainer_restoreKilled(t *testing.T) {
-	acctest.Long(t, "creates a container for every change that a create makes")
+	acctest.Long(t, "restores a container once for every mutating call of a create")
 	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}))
 	killDuringCreate(t, target, target.Node, restored(target, "acc-restored", backup))
 }

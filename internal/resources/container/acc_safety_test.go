@@ -34,9 +34,9 @@ func TestAccContainer_becameVM(t *testing.T) {
 	acctest.Must(t, err)
 
 	plan := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
-	for _, part := range []string{"the id is a VM's now", "1 to add"} {
+	for _, part := range []string{"the VMID now belongs to a VM", "1 to add"} {
 		if !strings.Contains(plan, part) {
-			t.Errorf("the plan does not say %q:\n%s", part, plan)
+			t.Errorf("the plan does not contain %q:\n%s", part, plan)
 		}
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -67,8 +67,8 @@ resource "proxmox_vm" "test" {
 	before := config(t, target, target.First)
 
 	plan := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
-	if !strings.Contains(plan, "the id is a container's now") {
-		t.Errorf("the plan does not say so:\n%s", plan)
+	if !strings.Contains(plan, "the VMID now belongs to a container") {
+		t.Errorf("the plan does not report that a container has the VMID:\n%s", plan)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if after := config(t, target, target.First); fmt.Sprint(before) != fmt.Sprint(after) {
@@ -93,10 +93,10 @@ func TestAccContainer_markerLost(t *testing.T) {
 	acctest.Must(t, workspace.Write(block(target, oldTemplate, fmt.Sprintf(network, 2))))
 	output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
 	if err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), "it has lost its marker") {
-		t.Errorf("got %v\n%s", err, output)
+		t.Errorf("got %v, want an error about the lost marker\n%s", err, output)
 	}
 	if got := config(t, target, vmid)["cores"]; got != "1" {
-		t.Errorf("cores is %s", got)
+		t.Errorf("cores is %s, want 1", got)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestAccContainer_import(t *testing.T) {
 	}
 	third := target.Workspace(t)
 	acctest.Must(t, third.Write(block(target, oldTemplate, "")))
-	for id, want := range map[string]string{"adopt:" + vmid: "marker", fmt.Sprint(target.Template): "range", "x/y/z": "no import id"} {
+	for id, want := range map[string]string{"adopt:" + vmid: "marker", fmt.Sprint(target.Template): "range", "x/y/z": "not a valid import ID"} {
 		if output, err := third.Run(ctx, "import", address, id); err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), want) {
 			t.Errorf("import of %q: %v, want %q", id, err, want)
 		}
@@ -160,7 +160,7 @@ func TestAccContainer_unknownVolumes(t *testing.T) {
 
 	output, err := workspace.Run(ctx, "destroy", "-auto-approve")
 	if err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), target.Translate("mp7=local-lvm:")) {
-		t.Errorf("the destruction is not refused: %v\n%s", err, output)
+		t.Errorf("want the destroy to fail and name mp7, got: %v\n%s", err, output)
 	}
 	if got := only(t, target); got != vmid {
 		t.Fatalf("container %d is gone", vmid)

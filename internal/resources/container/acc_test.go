@@ -29,7 +29,7 @@ const (
 func newTarget(t *testing.T, lab ...pvelab.Options) *acctest.Target {
 	t.Helper()
 	if os.Getenv("PROXMOX_ENDPOINT") != "" && os.Getenv("PROXMOX_CONTAINER_TEMPLATE") == "" {
-		t.Skip("PROXMOX_CONTAINER_TEMPLATE names no template of containers, such as " + oldTemplate)
+		t.Skip("PROXMOX_CONTAINER_TEMPLATE must name a container template, such as " + oldTemplate)
 	}
 	return acctest.New(t, lab...)
 }

@@ -42,10 +42,10 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 	wantEmpty(t, lab, template, golden("local-zfs", nil))
 
 	wantRefused(t, clone, linked(object{"node": "pve2"}), "linked_clone", "is local")
-	wantRefused(t, clone, linked(object{"root_volume": object{"storage": "local-lvm"}}), "linked_clone", "stays on the template's storage")
+	wantRefused(t, clone, linked(object{"root_volume": object{"storage": "local-lvm"}}), "linked_clone", "must stay on the template's storage")
 	apply(t, clone, linked(nil))
 	if root := configOf(t, lab, 20000)["rootfs"]; !strings.HasPrefix(root, "local-zfs:basevol-8000-disk-0/") {
-		t.Errorf("the clone has %s", root)
+		t.Errorf("the clone's rootfs is %s, want a linked clone of the template's volume", root)
 	}
 	wantEmpty(t, lab, clone, linked(nil))
 
@@ -64,11 +64,11 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 		lab.NextRun(t)
 		plan, diagnostics := template.Plan(t, config)
 		if plan == nil || len(plan.Replace) == 0 || !diagnostics.Contains("has linked clones") {
-			t.Errorf("%v is no replacement that names the clone: %s", config, diagnostics)
+			t.Errorf("%v: want a replacement and a warning about linked clones, got: %s", config, diagnostics)
 		}
 	}
 	if plan, _ := clone.Plan(t, linked(object{"linked_clone": false})); plan == nil || len(plan.Replace) != 1 {
-		t.Errorf("a full clone in place of a linked one plans %v", plan)
+		t.Errorf("changing a linked clone to a full one plans %v, want a replacement", plan)
 	}
 
 	do(t, lab, "POST", "/nodes/pve1/lxc/8000/clone", "newid", "100")
@@ -83,7 +83,7 @@ func TestTemplateRefusals(t *testing.T) {
 	guest := lab.Manage(t, "proxmox_container")
 	wantRefused(t, guest, golden("local-lvm", object{"power": "running"}), "power", "cannot have power")
 	wantRefused(t, guest, golden("local-lvm", object{"ha": object{}}), "ha", "cannot have ha")
-	wantRefused(t, guest, golden("local-lvm", object{"vmid": 20000}), "vmid", "outside the range")
+	wantRefused(t, guest, golden("local-lvm", object{"vmid": 20000}), "vmid", "outside the provider's VMID range")
 	wantRefused(t, guest, golden("local-lvm", object{"mount_points": object{"mp0": object{"volume": "local-lvm:vm-100-disk-0", "path": "/a"}}}), "mount_points.mp0.volume", "cannot mount")
 	wantRefused(t, guest, placed(object{"linked_clone": true}), "linked_clone", "needs clone_from")
 	thick := lab.DiskStorage("lvm")
@@ -94,7 +94,7 @@ func TestTemplateRefusals(t *testing.T) {
 	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", oldTemplate, "rootfs", "local-lvm:1")
 	lab.NextRun(t)
 	wantRefused(t, lab.Manage(t, "proxmox_container"), linked(nil), "linked_clone", "of type nfs")
-	wantRefused(t, lab.Manage(t, "proxmox_container"), linked(object{"clone_from": 100}), "linked_clone", "It is not a template")
+	wantRefused(t, lab.Manage(t, "proxmox_container"), linked(object{"clone_from": 100}), "linked_clone", "The source is not a template")
 }
 
 func TestTemplateConversionFaults(t *testing.T) {
@@ -104,7 +104,7 @@ func TestTemplateConversionFaults(t *testing.T) {
 	protocol.Must(t, err)
 	apply(t, lab.Manage(t, "proxmox_container"), golden("local-lvm", nil))
 	if lab.Faults().Hits(lost) != 1 || configOf(t, lab, 8000)["template"] != "1" {
-		t.Errorf("after a lost response it has %v", configOf(t, lab, 8000))
+		t.Errorf("configuration is %v, want a template after exactly one lost response", configOf(t, lab, 8000))
 	}
 
 	_, err = lab.Faults().AddTask(pvelab.TaskFault{Type: "vztemplate", Exit: "lvrename failed"})
@@ -131,7 +131,7 @@ func TestOSTypeAndArchitecture(t *testing.T) {
 		apply(t, guest, keeping(step.config))
 		wantEmpty(t, lab, guest, keeping(step.config))
 		if real := configOf(t, lab, 20000); real["ostype"] != step.os || real["arch"] != step.system {
-			t.Errorf("with %v it is %s on %s", step.config, real["ostype"], real["arch"])
+			t.Errorf("with %v: got %s on %s, want %s on %s", step.config, real["ostype"], real["arch"], step.os, step.system)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func TestOSTypeAndArchitecture(t *testing.T) {
 // TestAccContainer_newTemplate checks that one apply replaces a template and its linked clone.
 func TestAccContainer_newTemplate(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it takes a range of ids for templates, and ZFS", pvelab.Options{Speed: fast})
+	target := acctest.OnlyLab(t, "it requires a template_range and ZFS", pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
 	var sources []any
 	for _, template := range []string{oldTemplate, newTemplate} {
@@ -164,7 +164,7 @@ resource "proxmox_container" "test" {
 		sources = append(sources, acctest.Resource(t, workspace, address).Values["clone_from"])
 	}
 	if sources[0] == sources[1] {
-		t.Errorf("the clone is still of template %v", sources[1])
+		t.Errorf("clone_from is still %v, want the new template", sources[1])
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }

@@ -47,24 +47,24 @@ func TestCloneInheritsFromSource(t *testing.T) {
 			"hostname": "db", "memory": "256", "cores": "2", "net0": "bridge=vmbr1", "rootfs": "shared-nfs:", "mp0": "local-lvm:", "mp1": "mp=/more", "description": "as it was\n\nterraform-proxmox-uid=",
 		} {
 			if !strings.Contains(real[key], part) {
-				t.Errorf("%s is %q, without %q", key, real[key], part)
+				t.Errorf("%s is %q, want it to contain %q", key, real[key], part)
 			}
 		}
 		if !strings.Contains(real["net0"], "tag=7") || !strings.Contains(real["rootfs"], "size=2G") || strings.Contains(real["description"], "creating") {
-			t.Errorf("it is %v", real)
+			t.Errorf("configuration is %v, want tag=7, size=2G and a finished marker", real)
 		}
 		if after := lab.Contents(20000); after["rootfs"] != held["rootfs"] || after["mp0"] != held["mp0"] {
-			t.Errorf("it holds %v, its source %v", after, held)
+			t.Errorf("the clone contains %v, want the source's data %v", after, held)
 		}
 		wantEmpty(t, lab, guest, config)
 		if now := configOf(t, lab, 9100); !maps.Equal(now, source) {
-			t.Errorf("the source was %v and is %v", source, now)
+			t.Errorf("the source changed from %v to %v", source, now)
 		}
 		if plan, diagnostics := guest.Plan(t, cloned(object{"clone_from": 9101})); plan == nil || len(plan.Replace) != 1 {
-			t.Errorf("another source makes no other container: %s", diagnostics)
+			t.Errorf("changing clone_from does not force replacement: %s", diagnostics)
 		}
 		if plan, diagnostics := guest.Plan(t, placed(object{"node": "pve1"})); plan == nil || len(plan.Replace) != 1 {
-			t.Errorf("a template makes no other container: %s", diagnostics)
+			t.Errorf("changing from clone_from to template does not force replacement: %s", diagnostics)
 		}
 	})
 }
@@ -83,13 +83,13 @@ func TestReinstallOfCloneRequiresTemplate(t *testing.T) {
 	wantRefused(t, guest, with("2", nil), "template", "There is no template to reinstall the container from")
 	plan, diagnostics := guest.Plan(t, with("1", oldTemplate))
 	if plan == nil || len(plan.Replace) != 0 {
-		t.Fatalf("a template does not reinstall it: %s", diagnostics)
+		t.Fatalf("setting template does not plan an in-place reinstall: %s", diagnostics)
 	}
 	if diagnostics := plan.Apply(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
 	if guest.State["template"] != oldTemplate || guest.State["clone_from"] != nil || configOf(t, lab, 20000)["mp0"] != "" {
-		t.Errorf("it is %v", configOf(t, lab, 20000))
+		t.Errorf("configuration is %v, want a container reinstalled from the template, without mp0", configOf(t, lab, 20000))
 	}
 }
 
@@ -109,7 +109,7 @@ func TestCloneOnAnotherNode(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	if node, err := lab.Hand.Node(t.Context(), 20000); err != nil || node != "pve2" || guest.State["status"] != "running" {
-		t.Errorf("it is %v on %s (%v)", guest.State["status"], node, err)
+		t.Errorf("the container is %v on %s (%v), want running on pve2", guest.State["status"], node, err)
 	}
 	wantEmpty(t, lab, guest, cloned(object{"node": "pve2"}))
 }
@@ -125,19 +125,19 @@ func TestWaitWithoutAddressWarns(t *testing.T) {
 		given object
 		warns bool
 	}{
-		"none":            {object{}, true},
-		"of a template":   {object{"clone_from": nil, "template": oldTemplate, "network": object{"net0": object{"bridge": "vmbr0"}}}, true},
-		"one":             {object{"network": leased}, false},
-		"the original's":  {object{"clone_from": 9101}, false},
-		"not started":     {object{"power": "stopped"}, false},
-		"not waited for":  {object{"wait_for": nil}, false},
-		"one to be known": {object{"network": protocol.Unknown}, false},
+		"no address":                  {object{}, true},
+		"no address, from a template": {object{"clone_from": nil, "template": oldTemplate, "network": object{"net0": object{"bridge": "vmbr0"}}}, true},
+		"DHCP":                        {object{"network": leased}, false},
+		"DHCP from the source":        {object{"clone_from": 9101}, false},
+		"not started":                 {object{"power": "stopped"}, false},
+		"not waited for":              {object{"wait_for": nil}, false},
+		"unknown network":             {object{"network": protocol.Unknown}, false},
 	} {
 		given := cloned(object{"node": "pve1", "wait_for": "addresses", "root_volume": object{"storage": "local-lvm"}})
 		maps.Copy(given, test.given)
 		plan, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, given)
 		if plan == nil || strings.Contains(diagnostics.String(), "Cannot wait for an address") != test.warns {
-			t.Errorf("%s: %s", name, diagnostics)
+			t.Errorf("%s: want a warning: %t, got: %s", name, test.warns, diagnostics)
 		}
 	}
 }
@@ -154,17 +154,17 @@ func TestInvalidCloneIsRejected(t *testing.T) {
 		config   object
 		at, says string
 	}{
-		"nobody":          {object{"clone_from": 9109}, "clone_from", "there is no guest 9109"},
-		"a VM":            {object{"clone_from": 9000}, "clone_from", "guest 9000 is a VM"},
-		"one that runs":   {object{"clone_from": 9101}, "clone_from", "cannot clone a running container"},
-		"one of ours":     {object{"clone_from": 20050}, "clone_from", "is inside vmid_range"},
-		"a template, too": {object{"template": oldTemplate}, "clone_from", "template and clone_from are mutually exclusive"},
-		"keys":            {object{"ssh_keys": []any{sshKey(1)}}, "ssh_keys", "cannot set ssh_keys"},
-		"a reinstallation": {
+		"missing source":           {object{"clone_from": 9109}, "clone_from", "there is no guest 9109"},
+		"source is a VM":           {object{"clone_from": 9000}, "clone_from", "guest 9000 is a VM"},
+		"running source":           {object{"clone_from": 9101}, "clone_from", "cannot clone a running container"},
+		"source inside vmid_range": {object{"clone_from": 20050}, "clone_from", "is inside vmid_range"},
+		"with template":            {object{"template": oldTemplate}, "clone_from", "template and clone_from are mutually exclusive"},
+		"with ssh_keys":            {object{"ssh_keys": []any{sshKey(1)}}, "ssh_keys", "cannot set ssh_keys"},
+		"with reinstall": {
 			object{"reinstall": object{"keep": []any{"mp0"}}}, "reinstall", "Cannot use reinstall with clone_from",
 		},
-		"more privileges": {object{"unprivileged": false}, "unprivileged", "Cannot change unprivileged when cloning container 9100"},
-		"a smaller one":   {object{"root_volume": object{"size_gib": 0.5}}, "root_volume.size_gib", "rootfs cannot shrink"},
+		"privileged clone":    {object{"unprivileged": false}, "unprivileged", "Cannot change unprivileged when cloning container 9100"},
+		"smaller root volume": {object{"root_volume": object{"size_gib": 0.5}}, "root_volume.size_gib", "rootfs cannot shrink"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			lab.NextRun(t)

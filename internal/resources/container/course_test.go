@@ -59,7 +59,7 @@ func TestChangesInPlace(t *testing.T) {
 	apply(t, guest, config)
 	values := configOf(t, lab, 20000)
 	if !strings.HasSuffix(values["rootfs"], ",size=4G") || !strings.HasPrefix(values["mp0"], "local-lvm:") || values["timezone"] != "host" {
-		t.Errorf("it is made as %v", values)
+		t.Errorf("configuration is %v, want a 4G rootfs, mp0 on local-lvm and the host's timezone", values)
 	}
 	wantEmpty(t, lab, guest, config)
 	old, _, _ := strings.Cut(values["mp2"], ",")
@@ -75,14 +75,14 @@ func TestChangesInPlace(t *testing.T) {
 	values = configOf(t, lab, 20000)
 	for key, part := range map[string]string{"rootfs": "size=5G", "mp0": "size=2G", "mp3": "mp=/new,backup=1,size=1536M", "net1": "name=eth1,bridge=vmbr0"} {
 		if !strings.Contains(values[key], part) {
-			t.Errorf("%s is %q, not %q", key, values[key], part)
+			t.Errorf("%s is %q, want it to contain %q", key, values[key], part)
 		}
 	}
 	if values["memory"] != "512" {
-		t.Errorf("the memory is %s, not PVE's default", values["memory"])
+		t.Errorf("memory is %s, want PVE's default of 512", values["memory"])
 	}
 	if values["cores"] != "" || values["timezone"] != "" || values["mp1"] != "" || values["mp2"] != "" {
-		t.Errorf("what is no longer configured is there: %v", values)
+		t.Errorf("settings that were removed from the configuration still exist: %v", values)
 	}
 	var unused []string
 	for key, value := range values {
@@ -91,7 +91,7 @@ func TestChangesInPlace(t *testing.T) {
 		}
 	}
 	if len(unused) != 1 || unused[0] != old {
-		t.Errorf("detached is %v, not %s alone", unused, old)
+		t.Errorf("detached volumes are %v, want only %s", unused, old)
 	}
 }
 
@@ -110,13 +110,13 @@ func wantRebuilt(t *testing.T, lab *protocol.Lab, before map[string]string) {
 	t.Helper()
 	after := lab.Contents(20000)
 	if after["mp0"] != before["mp0"] || after["rootfs"] == before["rootfs"] || after["mp1"] == before["mp1"] {
-		t.Errorf("it holds %v, before %v", after, before)
+		t.Errorf("volumes contain %v, before %v; want only mp0 unchanged", after, before)
 	}
 	if ids := vmids(t, lab); ids != "[{20000}]" {
-		t.Errorf("there are %s", ids)
+		t.Errorf("got containers %s, want only 20000", ids)
 	}
 	if description := configOf(t, lab, 20000)["description"]; strings.Contains(description, "creating") {
-		t.Errorf("it is unfinished: %s", description)
+		t.Errorf("the marker is still unfinished: %s", description)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestReinstallUpdatesInPlace(t *testing.T) {
 	before, uid := lab.Contents(20000), guest.State["uid"]
 	plan, diagnostics := guest.Plan(t, changed)
 	if plan == nil || len(plan.Replace) != 0 {
-		t.Fatalf("%v: %s", plan, diagnostics)
+		t.Fatalf("got plan %v, want an in-place update: %s", plan, diagnostics)
 	}
 	plan.After.At(t, "reinstallation").Want(t, object{"rootfs": "rebuilt", "mp0": "kept", "mp1": "rebuilt"})
 	diagnostics.Warnings().WantContains(t, "Container 20000 is reinstalled", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt")
@@ -138,7 +138,7 @@ func TestReinstallUpdatesInPlace(t *testing.T) {
 	}
 	wantRebuilt(t, lab, before)
 	if guest.State["uid"] != uid || guest.State["provisioned"] != true {
-		t.Errorf("it is %v", guest.State)
+		t.Errorf("state is %v, want the same uid and provisioned = true", guest.State)
 	}
 	wantEmpty(t, lab, guest, changed)
 
@@ -158,11 +158,11 @@ func TestReinstallUpdatesInPlace(t *testing.T) {
 func TestFailedReinstallIsResumed(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{
-		"moving out":         {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/move_volume"},
-		"destroying":         {Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20000"},
-		"making it anew":     {Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1},
-		"moving back":        {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20001/move_volume"},
-		"destroying another": {Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20001"},
+		"moving out":            {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/move_volume"},
+		"destroying":            {Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20000"},
+		"recreating":            {Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1},
+		"moving back":           {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20001/move_volume"},
+		"destroying the holder": {Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20001"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -173,17 +173,17 @@ func TestFailedReinstallIsResumed(t *testing.T) {
 			lab.InjectFault(t, fault)
 			diagnostics := guest.Apply(t, changed)
 			if len(diagnostics.Errors()) == 0 {
-				t.Fatal("nothing is said")
+				t.Fatal("the apply succeeded, want an error")
 			}
 			diagnostics.WantContains(t, "not now")
 
 			lab.NextRun(t)
 			diagnostics = guest.Refresh(t)
 			if len(diagnostics.Errors()) != 0 || guest.State == nil || guest.State["provisioned"] != false {
-				t.Fatalf("it is %v: %s", guest.State, diagnostics)
+				t.Fatalf("state is %v, want provisioned = false and no error: %s", guest.State, diagnostics)
 			}
-			if name == "making it anew" {
-				diagnostics.WantContains(t, `container 20000 "db" is being reinstalled`, "container 20001", "The next apply resumes it")
+			if name == "recreating" {
+				diagnostics.WantContains(t, `container 20000 "db" is being reinstalled`, "container 20001", "The next apply resumes the reinstall")
 			}
 			apply(t, guest, changed)
 			wantRebuilt(t, lab, before)
@@ -204,9 +204,9 @@ func TestAbandonedReinstallDestroysHolder(t *testing.T) {
 	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20001/.*", Status: http.StatusInternalServerError, Text: "no look", Times: -1})
 	diagnostics := guest.Refresh(t)
 	if len(diagnostics.Errors()) != 1 || guest.State == nil {
-		t.Errorf("it is %v", guest.State)
+		t.Errorf("state is %v, want it kept, and exactly one error", guest.State)
 	}
-	diagnostics.WantContains(t, "find out whether volumes of", "no look")
+	diagnostics.WantContains(t, "check whether an unfinished reinstall left volumes of", "no look")
 	mend()
 
 	lab.NextRun(t)
@@ -216,10 +216,10 @@ func TestAbandonedReinstallDestroysHolder(t *testing.T) {
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20001", Status: http.StatusInternalServerError, Text: "not now"})
 	guest.Apply(t, nil).WantContains(t, "destroy the temporary container that holds volumes of", "not now")
 	if guest.State == nil {
-		t.Fatal("it is forgotten")
+		t.Fatal("the container was removed from the state, want it kept")
 	}
 	if diagnostics := guest.Apply(t, nil); len(diagnostics.Errors()) != 0 || vmids(t, lab) != "[]" {
-		t.Errorf("there are %s: %s", vmids(t, lab), diagnostics)
+		t.Errorf("got containers %s, want none and no error: %s", vmids(t, lab), diagnostics)
 	}
 }
 
@@ -237,14 +237,14 @@ func TestMissingKeptVolumeStopsReinstall(t *testing.T) {
 	guest.Refresh(t)
 	guest.Apply(t, changed).WantContains(t, "a volume in reinstall.keep is missing", "remove mp0 from reinstall.keep")
 	if guest.State == nil || vmids(t, lab) != "[{20001}]" {
-		t.Fatalf("there are %s, and in the state %v", vmids(t, lab), guest.State)
+		t.Fatalf("got containers %s and state %v, want only the holder, and the state kept", vmids(t, lab), guest.State)
 	}
 
 	lab.NextRun(t)
 	changed["reinstall"] = object{"keep": []any{}}
 	apply(t, guest, changed)
 	if vmids(t, lab) != "[{20000}]" || lab.Contents(20000)["mp0"] == "" {
-		t.Errorf("there are %s, the new one with %v", vmids(t, lab), lab.Contents(20000))
+		t.Errorf("got containers %s with volumes %v, want only 20000, with an mp0", vmids(t, lab), lab.Contents(20000))
 	}
 	wantEmpty(t, lab, guest, changed)
 }
@@ -259,7 +259,7 @@ func TestDeletedContainerLeavesState(t *testing.T) {
 	lab.NextRun(t)
 	guest.Refresh(t).Warnings().WantContains(t, "is gone")
 	if guest.State != nil {
-		t.Errorf("it is %v", guest.State)
+		t.Errorf("state is %v, want the container removed from it", guest.State)
 	}
 }
 
@@ -281,17 +281,17 @@ func TestLeasedAddresses(t *testing.T) {
 	addresses := func(slot string) string { return fmt.Sprint(guest.State.At(t, "addresses", slot)["ipv4"]) }
 	leased := addresses("net0")
 	if addresses("net1") != "[10.0.0.5]" || !strings.Contains(leased, ".") {
-		t.Fatalf("it has %s and %s", leased, addresses("net1"))
+		t.Fatalf("addresses are %s and %s, want a lease and 10.0.0.5", leased, addresses("net1"))
 	}
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20000/interfaces", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	wantEmpty(t, lab, guest, config)
 	if addresses("net0") != leased {
-		t.Errorf("it has %s, and had %s", addresses("net0"), leased)
+		t.Errorf("net0 has %s, want the last known %s", addresses("net0"), leased)
 	}
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/lxc/20000/status/stop", byhand.Params{}))
 	wantEmpty(t, lab, guest, config)
 	if addresses("net1") != "[10.0.0.5]" {
-		t.Errorf("stopped it has %s", addresses("net1"))
+		t.Errorf("net1 of the stopped container has %s, want 10.0.0.5", addresses("net1"))
 	}
 }
 
@@ -311,7 +311,7 @@ func TestAddressesAreAwaited(t *testing.T) {
 		apply(t, guest, given(static))
 		leased, configured := guest.State.At(t, "addresses", "net0")["ipv4"], guest.State.At(t, "addresses", "net1")["ipv4"]
 		if text := fmt.Sprint(leased); !strings.Contains(text, ".") || fmt.Sprint(configured) != "["+static+"]" || guest.State["addresses_stale"] != false {
-			t.Errorf("after the apply it has %v and %v", leased, configured)
+			t.Errorf("addresses after the apply are %v and %v, want a lease and the configured one, not stale", leased, configured)
 		}
 	}
 }
@@ -325,6 +325,6 @@ func TestFirstTriggerDoesNotReinstall(t *testing.T) {
 	before := lab.Contents(20000)
 	guest.Apply(t, placed(object{"node": "pve1", "power": "stopped", "reinstall": object{"trigger": "1"}})).Warnings().WantContains(t, "is not reinstalled by this apply")
 	if after := lab.Contents(20000); !maps.Equal(after, before) {
-		t.Errorf("it was rebuilt: %v, before %v", after, before)
+		t.Errorf("the container was reinstalled: %v, before %v", after, before)
 	}
 }

@@ -18,13 +18,13 @@ func TestFinalPlanIsConsistent(t *testing.T) {
 		return object{"reinstall": object{"keep": []any{"mp0"}, "trigger": trigger}}
 	}
 	for name, each := range map[string][2]object{
-		"a trigger":               {reinstall(unknown), reinstall("1")},
-		"a trigger that is null":  {reinstall(unknown), reinstall(nil)},
-		"a place of a volume":     {{"mount_points": object{"mp0": data(object{"storage": unknown})}}, {"mount_points": object{"mp0": data(object{"storage": "local-zfs"})}}},
-		"all interfaces":          {{"network": unknown}, {"network": object{"net0": object{"bridge": "vmbr0"}}}},
-		"the root volume":         {{"root_volume": unknown}, {"root_volume": object{"size_gib": 9.0}}},
-		"the root volume's place": {{"root_volume": object{"storage": unknown}}, {"root_volume": object{"storage": "local-zfs"}}},
-		"the power":               {{"power": unknown}, {"power": "running"}},
+		"trigger":             {reinstall(unknown), reinstall("1")},
+		"null trigger":        {reinstall(unknown), reinstall(nil)},
+		"mount point storage": {{"mount_points": object{"mp0": data(object{"storage": unknown})}}, {"mount_points": object{"mp0": data(object{"storage": "local-zfs"})}}},
+		"all interfaces":      {{"network": unknown}, {"network": object{"net0": object{"bridge": "vmbr0"}}}},
+		"root volume":         {{"root_volume": unknown}, {"root_volume": object{"size_gib": 9.0}}},
+		"root volume storage": {{"root_volume": object{"storage": unknown}}, {"root_volume": object{"storage": "local-zfs"}}},
+		"power":               {{"power": unknown}, {"power": "running"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			guest.WantConsistentFinalPlan(t, keeping(each[0]), keeping(each[1]))

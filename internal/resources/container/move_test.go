@@ -26,7 +26,7 @@ func TestVolumeMoves(t *testing.T) {
 
 	plan, diagnostics := guest.Plan(t, with("stopped", "shared-nfs", "shared-nfs"))
 	if plan == nil || strings.Contains(diagnostics.String(), "restarted") {
-		t.Fatalf("a restart is announced: %s", diagnostics)
+		t.Fatalf("want a plan without a restart, got: %s", diagnostics)
 	}
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
@@ -34,14 +34,14 @@ func TestVolumeMoves(t *testing.T) {
 	real := configOf(t, lab, 20000)
 	for _, slot := range []string{"rootfs", "mp0"} {
 		if !strings.HasPrefix(real[slot], "shared-nfs:") || lab.Contents(20000)[slot] != before[slot] {
-			t.Errorf("%s is %s with %s, before with %s", slot, real[slot], lab.Contents(20000)[slot], before[slot])
+			t.Errorf("%s is %s with data %s, want it on shared-nfs with data %s", slot, real[slot], lab.Contents(20000)[slot], before[slot])
 		}
 	}
 	if real["unused0"] != "" {
-		t.Errorf("the source stays: %s", real["unused0"])
+		t.Errorf("the source volume was not deleted: %s", real["unused0"])
 	}
 	if volume := guest.State.At(t, "mount_points", "mp0")["volume"]; !strings.HasPrefix(real["mp0"], volume.(string)+",") {
-		t.Errorf("the state names %s", volume)
+		t.Errorf("the state has volume %s, want the moved volume", volume)
 	}
 	wantEmpty(t, lab, guest, with("stopped", "shared-nfs", "shared-nfs"))
 }
@@ -61,20 +61,20 @@ func TestVolumeMoveRestartsRunningContainer(t *testing.T) {
 		t.Helper()
 		real := configOf(t, lab, 20000)
 		if !strings.HasPrefix(real["mp0"], storage+":") || lab.Contents(20000)["mp0"] != before || strings.Contains(real["description"], "creating") {
-			t.Errorf("mp0 is %s, the description %q", real["mp0"], real["description"])
+			t.Errorf("mp0 is %s, the description %q; want the same data on the expected storage and a finished marker", real["mp0"], real["description"])
 		}
 		var now struct {
 			Status string `json:"status"`
 		}
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/lxc/20000/status/current", nil, &now))
 		if now.Status != "running" || guest.State["status"] != now.Status {
-			t.Errorf("it is %s, in state %v", now.Status, guest.State["status"])
+			t.Errorf("status is %s, and %v in the state, want running", now.Status, guest.State["status"])
 		}
 	}
 
 	lab.Faults().FillStorage("shared-nfs", true)
 	if diagnostics := guest.Apply(t, with("shared-nfs")).Errors(); len(diagnostics) == 0 {
-		t.Error("it has moved to a full storage")
+		t.Error("the move to a full storage succeeded, want an error")
 	}
 	finished("local-lvm")
 	lab.Faults().FillStorage("shared-nfs", false)
@@ -119,7 +119,7 @@ func TestMountPointInAnotherSlot(t *testing.T) {
 		return placed(object{"node": "pve1", "power": "stopped", "mount_points": object{slot: data(object{"on_removal": removal})}})
 	}
 	apply(t, guest, with("mp0", "destroy"))
-	wantRefused(t, guest, with("mp1", "destroy"), "mount_points.mp1", "mp1 would be a new volume, and mp0 destroyed")
+	wantRefused(t, guest, with("mp1", "destroy"), "mount_points.mp1", "mp1 would be a new, empty volume, and mp0 would be destroyed")
 	apply(t, guest, with("mp0", "detach"))
 	_, diagnostics := guest.Plan(t, with("mp1", "detach"))
 	diagnostics.Warnings().WantContains(t, "mp1 will be new", "mp0 (local-lvm:vm-20000-disk-1) is detached and keeps its data")
@@ -135,7 +135,7 @@ func TestRootVolumeStays(t *testing.T) {
 	without := placed(object{"node": "pve1", "power": "stopped", "root_volume": nil, "tags": []any{"a"}})
 	apply(t, guest, without)
 	if after := configOf(t, lab, 20000)["rootfs"]; after != before {
-		t.Errorf("it is %s, before %s", after, before)
+		t.Errorf("rootfs is %s, want %s", after, before)
 	}
 	wantEmpty(t, lab, guest, without)
 }

@@ -50,18 +50,18 @@ func TestMoveToAnotherNode(t *testing.T) {
 		apply(t, guest, placed(protocol.Object{"node": "pve1"}))
 		uid, content := guest.State["uid"], lab.Contents(20000)["rootfs"]
 		plan, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve2"}))
-		if plan == nil || !strings.Contains(diagnostics.String(), "is migrated from pve1 to pve2") || !strings.Contains(diagnostics.String(), "it is shut down, migrated, and started there") {
-			t.Fatalf("the plan does not tell of the move: %s", diagnostics)
+		if plan == nil || !strings.Contains(diagnostics.String(), "is migrated from pve1 to pve2") || !strings.Contains(diagnostics.String(), "it is shut down, migrated, and started on the target node") {
+			t.Fatalf("the plan does not announce the migration: %s", diagnostics)
 		}
 		if diagnostics := plan.Apply(t); len(diagnostics.Errors()) != 0 {
 			t.Fatal(diagnostics)
 		}
 		if guest.State["node"] != "pve2" || guest.State["uid"] != uid || lab.Contents(20000)["rootfs"] != content {
-			t.Errorf("it is %v", guest.State)
+			t.Errorf("state is %v, want node pve2 with the same uid and data", guest.State)
 		}
 		var status struct{ Status string }
 		if err := lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve2/lxc/20000/status/current", nil, &status); err != nil || status.Status != "running" {
-			t.Errorf("it is %s: %v", status.Status, err)
+			t.Errorf("status is %s, want running: %v", status.Status, err)
 		}
 		empty, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve1", "allowed_nodes": []any{"pve1", "pve2"}}))
 		if empty == nil || guest.State["node"] != "pve2" || strings.Contains(diagnostics.String(), "is migrated") {
@@ -84,15 +84,15 @@ func TestAdoptWritesOnlyMarker(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, diagnostics := lab.Import(t, "proxmox_container", "adopt:20006", nil); !strings.Contains(diagnostics.String(), "network interfaces' addresses") {
-		t.Errorf("one that could not be known is adopted: %s", diagnostics)
+	if _, diagnostics := lab.Import(t, "proxmox_container", "adopt:20006", nil); !strings.Contains(diagnostics.String(), "network interfaces' MAC addresses") {
+		t.Errorf("adopting a container without MAC addresses: want an error, got: %s", diagnostics)
 	}
 	guest, diagnostics := lab.Import(t, "proxmox_container", "adopt:20005", nil)
 	if guest == nil || len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
 	if diagnostics := guest.Refresh(t); len(diagnostics.Errors()) != 0 || guest.State["uid"] != nil || guest.State["marked"] != false {
-		t.Fatalf("it is %v: %s", guest.State, diagnostics)
+		t.Fatalf("state is %v, want no uid, marked = false and no error: %s", guest.State, diagnostics)
 	}
 	apply(t, guest, placed(protocol.Object{"node": "pve1", "description": "theirs"}))
 	var config struct{ Description string }
@@ -117,12 +117,12 @@ func TestHolderCannotBeImported(t *testing.T) {
 	}
 	for _, id := range []string{"20001", uid} {
 		if _, diagnostics := lab.Import(t, "proxmox_container", id, nil); !strings.Contains(diagnostics.String(), "holds volumes of container 20000") {
-			t.Errorf("%s: it is imported: %s", id, diagnostics)
+			t.Errorf("import of %s: want an error that it is a holder, got: %s", id, diagnostics)
 		}
 	}
 	state, diagnostics := lab.ReadDataSource(t, "proxmox_guests", protocol.Object{"marked": true})
 	if found := state["guests"].([]any); len(found) != 0 || len(diagnostics) != 0 {
-		t.Errorf("it is listed as marked: %v, %s", found, diagnostics)
+		t.Errorf("the holder is listed as marked: %v, %s", found, diagnostics)
 	}
 }
 
@@ -140,10 +140,10 @@ func TestReinstallRefusesSnapshots(t *testing.T) {
 	config["reinstall"] = protocol.Object{"trigger": "2"}
 	_, diagnostics := guest.Plan(t, placed(config))
 	if !strings.Contains(diagnostics.String(), "Cannot reinstall the container: it has snapshots") || !strings.Contains(diagnostics.String(), "monday") {
-		t.Errorf("the plan does not refuse it: %s", diagnostics)
+		t.Errorf("want an error that names the snapshot, got: %s", diagnostics)
 	}
 	if lab.Contents(20000)["rootfs"] != before {
-		t.Error("it was touched")
+		t.Error("the root volume was changed")
 	}
 }
 

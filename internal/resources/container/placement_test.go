@@ -18,7 +18,7 @@ func TestSpread(t *testing.T) {
 		nodes = append(nodes, guest.State["node"])
 	}
 	if fmt.Sprint(nodes) != "[pve2 pve3 pve3 pve3]" {
-		t.Errorf("the containers are on %v", nodes)
+		t.Errorf("the containers are on %v, want [pve2 pve3 pve3 pve3]", nodes)
 	}
 }
 

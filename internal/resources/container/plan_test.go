@@ -19,7 +19,7 @@ func wantRefused(t *testing.T, guest *protocol.Resource, config object, at, says
 	t.Helper()
 	plan, diagnostics := guest.Plan(t, config)
 	if plan != nil {
-		t.Errorf("it is planned, not refused with %q", says)
+		t.Errorf("the plan succeeded, want an error with %q", says)
 		return
 	}
 	for _, each := range diagnostics.Errors() {
@@ -27,7 +27,7 @@ func wantRefused(t *testing.T, guest *protocol.Resource, config object, at, says
 			return
 		}
 	}
-	t.Errorf("%s does not say %q", at, says)
+	t.Errorf("no error at %s contains %q", at, says)
 	for _, each := range diagnostics {
 		t.Errorf("at %q: %s: %s", protocol.Path(each), each.Summary, each.Detail)
 	}
@@ -52,39 +52,39 @@ func TestInvalidConfigIsRejectedAtPlan(t *testing.T) {
 		config   object
 		at, says string
 	}{
-		"a boot order":            {object{"boot_order": "net0"}, "boot_order", "Containers do not support boot_order"},
-		"firmware":                {object{"bios": "ovmf"}, "bios", "it shares the node's kernel"},
-		"cloud-init":              {object{"cloud_init": "x"}, "cloud_init", "Containers do not support cloud_init"},
-		"a pause":                 {object{"power": "paused"}, "power", "Containers cannot be paused"},
-		"no power":                {object{"power": "on"}, "power", "running"},
-		"a bind mount":            {object{"mount_points": object{"mp0": object{"volume": "/srv", "path": "/srv"}}}, "mount_points.mp0.volume", "Only root@pam can set mount_points"},
-		"a bind mount's backup":   {object{"mount_points": object{"mp0": object{"volume": "/srv", "path": "/srv", "backup": true}}}, "mount_points.mp0.backup", "mp0 cannot be backed up"},
-		"a device":                {object{"passthrough": object{"dev0": object{"path": "/dev/null"}}}, "passthrough.dev0.path", "Only root@pam can set passthrough"},
-		"a feature":               {object{"features": object{"keyctl": true}}, "features.keyctl", "Only root@pam can set features.keyctl"},
-		"a hook script":           {object{"hook_script": "local:snippets/x.pl"}, "hook_script", "Only root@pam can set hook_script"},
-		"no template":             {object{"template": nil}, "template", "No template is configured"},
-		"an unknown template":     {object{"template": "local:vztmpl/none.tar.zst"}, "template", "There is no template local:vztmpl/none.tar.zst"},
-		"an ISO as a template":    {object{"template": "local:iso/debian-13.1.0-amd64-netinst.iso"}, "template", "is not a container template"},
-		"a template of nowhere":   {object{"template": "nowhere:vztmpl/none.tar.zst"}, "template", `There is no storage "nowhere"`},
-		"a storage for ISOs":      {mounted(object{"storage": "seeds"}), "mount_points.mp0", "rootdir"},
-		"a key behind a path":     {mounted(object{"path": "/data,backup=1,ro=1"}), "mount_points.mp0.path", "cannot store this text"},
-		"a key behind a volume":   {mounted(object{"volume": "local-lvm:x,ro=1", "storage": nil, "size_gib": nil}), "mount_points.mp0.volume", "cannot store this text"},
-		"a key as a volume":       {mounted(object{"volume": "backup=1", "storage": nil, "size_gib": nil}), "mount_points.mp0.volume", "cannot store this text"},
-		"a key behind an id map":  {mounted(object{"id_map": "passthrough,quota=1"}), "mount_points.mp0.id_map", "cannot store this text"},
-		"a key behind an option":  {mounted(object{"mount_options": []any{"nodev,ro=1"}}), "mount_points.mp0.mount_options", "cannot store this text"},
-		"a key behind a feature":  {object{"features": object{"mount": []any{"nfs,nesting=1"}}}, "features.mount", "cannot store this text"},
-		"a key behind a device":   {object{"passthrough": object{"dev0": object{"path": "/dev/null,mode=0666"}}}, "passthrough.dev0.path", "cannot store this text"},
-		"a line in a path":        {mounted(object{"path": "/data\nlxc.x"}), "mount_points.mp0.path", "cannot store this text"},
-		"a key behind a bridge":   {object{"network": object{"net0": object{"bridge": "vmbr0,tag=1"}}}, "network.net0.bridge", "cannot store this text"},
-		"no such bridge":          {object{"network": object{"net0": object{"bridge": "vmbr99"}}}, "network.net0.bridge", `There is no bridge "vmbr99"`},
-		"a gateway by itself":     {object{"network": object{"net0": object{"bridge": "vmbr0", "ipv4": object{"gateway": "10.0.0.1"}}}}, "network.net0.ipv4.gateway", "A gateway needs an address"},
-		"quota in unprivileged":   {mounted(object{"quota": true}), "mount_points.mp0.quota", "cannot use quotas"},
-		"a volume without size":   {mounted(object{"size_gib": nil}), "mount_points.mp0.size_gib", "needs a size"},
-		"a volume of no storage":  {mounted(object{"storage": nil}), "mount_points.mp0.storage", "needs a storage"},
-		"no storage for the root": {object{"root_volume": nil}, "root_volume", "No storage is configured for the root volume"},
-		"no node":                 {object{"node": nil}, "node", "No node is configured"},
-		"no such node":            {object{"node": "pve9"}, "node", "There is no node pve9"},
-		"a vmid out of the range": {object{"vmid": 100}, "vmid", "vmid 100 is outside the range"},
+		"a boot order":             {object{"boot_order": "net0"}, "boot_order", "Containers do not support boot_order"},
+		"firmware":                 {object{"bios": "ovmf"}, "bios", "it shares the node's kernel"},
+		"cloud-init":               {object{"cloud_init": "x"}, "cloud_init", "Containers do not support cloud_init"},
+		"paused":                   {object{"power": "paused"}, "power", "Containers cannot be paused"},
+		"invalid power":            {object{"power": "on"}, "power", "running"},
+		"a bind mount":             {object{"mount_points": object{"mp0": object{"volume": "/srv", "path": "/srv"}}}, "mount_points.mp0.volume", "Only root@pam can set mount_points"},
+		"a bind mount's backup":    {object{"mount_points": object{"mp0": object{"volume": "/srv", "path": "/srv", "backup": true}}}, "mount_points.mp0.backup", "mp0 cannot be backed up"},
+		"a device":                 {object{"passthrough": object{"dev0": object{"path": "/dev/null"}}}, "passthrough.dev0.path", "Only root@pam can set passthrough"},
+		"a feature":                {object{"features": object{"keyctl": true}}, "features.keyctl", "Only root@pam can set features.keyctl"},
+		"a hook script":            {object{"hook_script": "local:snippets/x.pl"}, "hook_script", "Only root@pam can set hook_script"},
+		"no template":              {object{"template": nil}, "template", "No template is configured"},
+		"an unknown template":      {object{"template": "local:vztmpl/none.tar.zst"}, "template", "There is no template local:vztmpl/none.tar.zst"},
+		"an ISO as a template":     {object{"template": "local:iso/debian-13.1.0-amd64-netinst.iso"}, "template", "is not a container template"},
+		"unknown template storage": {object{"template": "nowhere:vztmpl/none.tar.zst"}, "template", `There is no storage "nowhere"`},
+		"storage without rootdir":  {mounted(object{"storage": "seeds"}), "mount_points.mp0", "rootdir"},
+		"option in a path":         {mounted(object{"path": "/data,backup=1,ro=1"}), "mount_points.mp0.path", "cannot store this text"},
+		"option in a volume":       {mounted(object{"volume": "local-lvm:x,ro=1", "storage": nil, "size_gib": nil}), "mount_points.mp0.volume", "cannot store this text"},
+		"option as a volume":       {mounted(object{"volume": "backup=1", "storage": nil, "size_gib": nil}), "mount_points.mp0.volume", "cannot store this text"},
+		"option in an id map":      {mounted(object{"id_map": "passthrough,quota=1"}), "mount_points.mp0.id_map", "cannot store this text"},
+		"option in a mount option": {mounted(object{"mount_options": []any{"nodev,ro=1"}}), "mount_points.mp0.mount_options", "cannot store this text"},
+		"option in a feature":      {object{"features": object{"mount": []any{"nfs,nesting=1"}}}, "features.mount", "cannot store this text"},
+		"option in a device":       {object{"passthrough": object{"dev0": object{"path": "/dev/null,mode=0666"}}}, "passthrough.dev0.path", "cannot store this text"},
+		"line break in a path":     {mounted(object{"path": "/data\nlxc.x"}), "mount_points.mp0.path", "cannot store this text"},
+		"option in a bridge":       {object{"network": object{"net0": object{"bridge": "vmbr0,tag=1"}}}, "network.net0.bridge", "cannot store this text"},
+		"no such bridge":           {object{"network": object{"net0": object{"bridge": "vmbr99"}}}, "network.net0.bridge", `There is no bridge "vmbr99"`},
+		"gateway without address":  {object{"network": object{"net0": object{"bridge": "vmbr0", "ipv4": object{"gateway": "10.0.0.1"}}}}, "network.net0.ipv4.gateway", "A gateway needs an address"},
+		"quota in unprivileged":    {mounted(object{"quota": true}), "mount_points.mp0.quota", "cannot use quotas"},
+		"a volume without size":    {mounted(object{"size_gib": nil}), "mount_points.mp0.size_gib", "needs a size"},
+		"a volume without storage": {mounted(object{"storage": nil}), "mount_points.mp0.storage", "needs a storage"},
+		"rootfs without storage":   {object{"root_volume": nil}, "root_volume", "No storage is configured for the root volume"},
+		"no node":                  {object{"node": nil}, "node", "No node is configured"},
+		"no such node":             {object{"node": "pve9"}, "node", "There is no node pve9"},
+		"vmid out of range":        {object{"vmid": 100}, "vmid", "vmid 100 is outside the provider's VMID range"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := placed(object{"node": "pve1"})
@@ -103,14 +103,14 @@ func TestInvalidConfigIsRejectedAtPlan(t *testing.T) {
 func TestTemplateLookupErrorFailsPlan(t *testing.T) {
 	t.Parallel()
 	for path, says := range map[string]string{
-		"/nodes/pve1/storage/local/content.*": "look for the template",
+		"/nodes/pve1/storage/local/content.*": "look up the template",
 		"/nodes/pve1/storage":                 "no answer",
 	} {
 		lab := labWithVersion(t, "9.2")
 		lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 		plan, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, placed(object{"node": "pve1"}))
 		if plan != nil {
-			t.Error("it is planned")
+			t.Error("the plan succeeded, want an error")
 		}
 		diagnostics.WantContains(t, says, "no answer")
 	}
@@ -121,7 +121,7 @@ func TestAllowedNodeIsPlanned(t *testing.T) {
 	t.Parallel()
 	plan, diagnostics := labWithVersion(t, "9.2").Manage(t, "proxmox_container").Plan(t, placed(object{"allowed_nodes": []any{"pve3", "pve2"}}))
 	if plan == nil || plan.After["node"] != "pve2" {
-		t.Errorf("it is not planned on pve2: %v, %s", plan, diagnostics)
+		t.Errorf("got plan %v, want node pve2: %s", plan, diagnostics)
 	}
 }
 
@@ -145,16 +145,16 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 		rest     object
 		at, says string
 	}{
-		"an unlisted volume":  {false, byhand.Params{"mp7": "local-lvm:1,mp=/by-hand"}, nil, "reinstall", "mp7=local-lvm:vm-20000-disk-3"},
-		"protection":          {false, byhand.Params{"protection": 1}, nil, "protection", "Cannot reinstall the container: it is protected"},
-		"a bind mount":        {true, byhand.Params{"mp8": "/srv,mp=/srv"}, nil, "reinstall", "mp8 (bind mount or device)"},
-		"features":            {true, byhand.Params{"features": "nesting=1,keyctl=1"}, nil, "reinstall", "would lack them: features"},
-		"the root volume":     {false, nil, object{"reinstall": object{"keep": []any{"rootfs"}}}, "reinstall.keep", "Cannot keep the root volume"},
-		"no mount point":      {false, nil, object{"reinstall": object{"keep": []any{"net0"}}}, "reinstall.keep", "net0 in reinstall.keep is not a mount point"},
-		"one not configured":  {false, nil, object{"reinstall": object{"keep": []any{"mp5"}}}, "reinstall.keep", "mp5 is not in mount_points"},
-		"one not there":       {false, nil, object{"reinstall": object{"keep": []any{"mp4"}}, "mount_points": object{"mp4": data(nil)}}, "reinstall.keep", "mp4 does not exist"},
-		"one known by its id": {false, nil, mounted(object{"volume": "local-lvm:vm-20000-disk-1", "storage": nil, "size_gib": nil}), "reinstall.keep", "mp0 cannot be in reinstall.keep while its volume is set"},
-		"a kept one smaller":  {false, nil, mounted(object{"size_gib": 0.5}), "mount_points.mp0.size_gib", "mp0 cannot shrink"},
+		"an unlisted volume":      {false, byhand.Params{"mp7": "local-lvm:1,mp=/by-hand"}, nil, "reinstall", "mp7=local-lvm:vm-20000-disk-3"},
+		"protection":              {false, byhand.Params{"protection": 1}, nil, "protection", "Cannot reinstall the container: it is protected"},
+		"a bind mount":            {true, byhand.Params{"mp8": "/srv,mp=/srv"}, nil, "reinstall", "mp8 (bind mount or device)"},
+		"features":                {true, byhand.Params{"features": "nesting=1,keyctl=1"}, nil, "reinstall", "would lack them: features"},
+		"keep rootfs":             {false, nil, object{"reinstall": object{"keep": []any{"rootfs"}}}, "reinstall.keep", "Cannot keep the root volume"},
+		"keep a network slot":     {false, nil, object{"reinstall": object{"keep": []any{"net0"}}}, "reinstall.keep", "net0 in reinstall.keep is not a mount point"},
+		"keep unconfigured slot":  {false, nil, object{"reinstall": object{"keep": []any{"mp5"}}}, "reinstall.keep", "mp5 is not in mount_points"},
+		"keep a missing volume":   {false, nil, object{"reinstall": object{"keep": []any{"mp4"}}, "mount_points": object{"mp4": data(nil)}}, "reinstall.keep", "mp4 in reinstall.keep does not exist"},
+		"keep a volume set by id": {false, nil, mounted(object{"volume": "local-lvm:vm-20000-disk-1", "storage": nil, "size_gib": nil}), "reinstall.keep", "mp0 cannot be in reinstall.keep while its volume is set"},
+		"shrink a kept volume":    {false, nil, mounted(object{"size_gib": 0.5}), "mount_points.mp0.size_gib", "mp0 cannot shrink"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -180,7 +180,7 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 			wantRefused(t, guest, changed, test.at, test.says)
 			for slot, content := range before {
 				if lab.Contents(20000)[slot] != content {
-					t.Errorf("%s was touched", slot)
+					t.Errorf("%s was changed", slot)
 				}
 			}
 		})
@@ -204,7 +204,7 @@ func TestLimitsOfInPlaceUpdate(t *testing.T) {
 	diagnostics.Warnings().WantContains(t, "does not update the keys inside the container")
 	plan, diagnostics = guest.Plan(t, keeping(object{"reinstall": nil, "template": newTemplate}))
 	if plan == nil || len(plan.Replace) != 1 || !strings.Contains(plan.Replace[0], "template") {
-		t.Errorf("it is not replaced: %v, %s", plan, diagnostics)
+		t.Errorf("got plan %v, want template to force replacement: %s", plan, diagnostics)
 	}
 	plan, diagnostics = guest.Plan(t, keeping(object{"reinstall": nil, "mount_points": object{"mp0": data(nil), "mp2": data(object{"path": "/x", "backup": nil})}}))
 	if plan == nil {
@@ -230,11 +230,11 @@ func TestMoveRefused(t *testing.T) {
 	lab.NextRun(t)
 	plan, diagnostics := guest.Plan(t, placed(object{"node": "pve2", "power": "stopped"}))
 	if plan != nil {
-		t.Error("it is planned to move")
+		t.Error("the migration was planned, want an error")
 	}
-	diagnostics.WantContains(t, "that node has no storage local-lvm for container volumes")
+	diagnostics.WantContains(t, "the target node has no storage local-lvm for container volumes")
 	plan, diagnostics = guest.Plan(t, placed(object{"node": "pve1", "power": "stopped"}))
 	if plan == nil || !plan.Empty() {
-		t.Errorf("staying is no empty plan: %s", diagnostics)
+		t.Errorf("the plan for the current node is not empty: %s", diagnostics)
 	}
 }

@@ -89,12 +89,12 @@ func TestReinstallHasFirewallAndACLBeforeTheStart(t *testing.T) {
 func TestReinstallKeepsFirewallAfterEachFailure(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{
-		"a rule to the holder":   {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20001/firewall/rules", Skip: 1},
-		"finishing the holder":   {Method: http.MethodPut, Path: "/nodes/pve1/lxc/20001/config"},
-		"creating the container": {Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1},
-		"a member back":          {Method: http.MethodPost, Path: guestPath + "/firewall/ipset/admins"},
-		"a rule back":            {Method: http.MethodPost, Path: guestPath + "/firewall/rules", Skip: 1},
-		"the ACL back":           {Method: http.MethodPut, Path: "/access/acl", Skip: 1},
+		"copying a rule to the holder": {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20001/firewall/rules", Skip: 1},
+		"finishing the holder":         {Method: http.MethodPut, Path: "/nodes/pve1/lxc/20001/config"},
+		"creating the container":       {Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1},
+		"restoring an IP set member":   {Method: http.MethodPost, Path: guestPath + "/firewall/ipset/admins"},
+		"restoring a rule":             {Method: http.MethodPost, Path: guestPath + "/firewall/rules", Skip: 1},
+		"restoring the ACL":            {Method: http.MethodPut, Path: "/access/acl", Skip: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -136,7 +136,7 @@ func TestReinstallCopiesAFirewallChangedAfterAFailure(t *testing.T) {
 	after := attachments(t, lab)
 	for _, gone := range []string{"admins", "192.0.2.0", "policy_in", "appteam"} {
 		if strings.Contains(after, gone) || !strings.Contains(after, "198.51.100.0") {
-			t.Errorf("the stale copy came back with %s:\n%s", gone, after)
+			t.Errorf("want the current firewall and ACL, without %s, got:\n%s", gone, after)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func TestReinstallNamesACLEntriesThatTheTokenCannotGrant(t *testing.T) {
 	if len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.WantContains(t, "A reinstall may lose ACL entries", "the ACL entry PVEVMUser for group appteam was not kept")
+	diagnostics.WantContains(t, "A reinstall may lose ACL entries", "the ACL entry PVEVMUser for group appteam was lost")
 }
 
 func TestReinstallKeepsHARulesAndJobs(t *testing.T) {
@@ -215,7 +215,7 @@ func TestReinstallRefusesRawLines(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	protocol.Must(t, lab.SetLXCLines(20000, "lxc.cgroup2.devices.allow: c 10:200 rwm", "lxc.mount.entry: /dev/net dev/net none bind,create=dir", "lxc.init.cwd: /"))
-	plan.Apply(t).Errors().WantContains(t, "its raw lines would be lost: lxc.cgroup2.devices.allow, lxc.mount.entry.")
+	plan.Apply(t).Errors().WantContains(t, "its raw lxc.* lines would be lost: lxc.cgroup2.devices.allow, lxc.mount.entry.")
 	wantRefused(t, guest, changed, "reinstall", "It has lxc.cgroup2.devices.allow, lxc.mount.entry.")
 	if !maps.Equal(lab.Contents(20000), before) {
 		t.Fatal("the container was changed")

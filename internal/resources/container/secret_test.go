@@ -26,7 +26,7 @@ func TestPasswordIsKeptNowhere(t *testing.T) {
 		guest.Refresh(t)
 		for when, held := range map[string]protocol.Object{"planned": plan.After, "applied": applied, "refreshed": guest.State} {
 			if held == nil || strings.Contains(fmt.Sprint(held), password) {
-				t.Errorf("%s is %v", when, held)
+				t.Errorf("the %s state is %v, want one without the password", when, held)
 			}
 		}
 	}

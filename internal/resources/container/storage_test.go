@@ -69,7 +69,7 @@ func TestForeignVolumeIsNeitherResizedNorMovedNorLost(t *testing.T) {
 			refresh(t, lab, guest)
 			apply(t, guest, changed)
 			if real := configOf(t, lab, 20000); !strings.HasPrefix(real["mp0"], volids[0]+",") || !strings.HasPrefix(real["mp1"], volids[1]+",") {
-				t.Errorf("after the reinstall it has %v", real)
+				t.Errorf("configuration after the reinstall is %v, want the other guest's volumes in mp0 and mp1", real)
 			}
 			wantEmpty(t, lab, guest, changed)
 
@@ -77,7 +77,7 @@ func TestForeignVolumeIsNeitherResizedNorMovedNorLost(t *testing.T) {
 			refresh(t, lab, guest)
 			apply(t, guest, nil)
 			if !maps.Equal(lab.Contents(100), owned) || !maps.Equal(configOf(t, lab, 100), lines) {
-				t.Errorf("the owner has %v, and had %v", lab.Contents(100), owned)
+				t.Errorf("the owner was changed: its volumes contain %v, before %v", lab.Contents(100), owned)
 			}
 		})
 	}
@@ -96,7 +96,7 @@ func TestGrowthSurvivesAPendingOption(t *testing.T) {
 	wantEmpty(t, lab, guest, with(2, []any{"noatime"}))
 	do(t, lab, "POST", guestPath+"/status/reboot")
 	if root := configOf(t, lab, 20000)["rootfs"]; !strings.Contains(root, "size=2G") || !strings.Contains(root, "noatime") {
-		t.Errorf("after the reboot it has %s", root)
+		t.Errorf("rootfs after the reboot is %s, want size=2G and noatime", root)
 	}
 	wantEmpty(t, lab, guest, with(2, []any{"noatime"}))
 }
@@ -130,7 +130,7 @@ func TestSizeRoundedByLVM(t *testing.T) {
 		wantEmpty(t, lab, guest, with(path))
 	}
 	if line := configOf(t, lab, 20000)["mp0"]; !strings.Contains(line, "size=2252M") {
-		t.Errorf("LVM has not rounded %s", line)
+		t.Errorf("mp0 is %s, want the size rounded to 2252M", line)
 	}
 }
 
@@ -226,7 +226,7 @@ func TestFailedMigrationRestartsTheContainer(t *testing.T) {
 	guest.Apply(t, placed(object{"node": "pve2"})).Errors().WantContains(t, "unexpected status")
 	protocol.Must(t, <-stopped)
 	if status := statusOf(t, lab); status != "running" {
-		t.Errorf("it is %v", status)
+		t.Errorf("status is %v, want running", status)
 	}
 }
 
@@ -260,7 +260,7 @@ func TestRestoringAPrivilegedContainerNeedsSysModify(t *testing.T) {
 		})
 		_, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, object{"hostname": "db", "node": "pve1", "restore_from": backup["volid"]})
 		if refused := diagnostics.Errors().Contains("Sys.Modify"); refused != (version == "9.2") || len(diagnostics.Errors()) > 0 != refused {
-			t.Errorf("the plan says: %s", diagnostics)
+			t.Errorf("want an error about Sys.Modify on 9.2 and none on other versions, got: %s", diagnostics)
 		}
 	})
 }
@@ -283,11 +283,11 @@ func TestNonASCIIPathsAndVariables(t *testing.T) {
 		apply(t, guest, config)
 		wantEmpty(t, lab, guest, config)
 		if reboots := fmt.Sprint(do(t, lab, "GET", "/nodes/pve1/tasks", "typefilter", "vzreboot")); reboots != "[]" {
-			t.Errorf("it was rebooted: %s", reboots)
+			t.Errorf("got reboot tasks %s, want none", reboots)
 		}
 	}
 	wantRefused(t, guest, with(object{"entrypoint": "/bin/start\n-v"}), "entrypoint", "line break")
 	if _, diagnostics := guest.Plan(t, with(object{"environment": []any{"no value"}})); !diagnostics.Errors().Contains("must be NAME=value") {
-		t.Errorf("the plan says: %s", diagnostics)
+		t.Errorf("want an error about the NAME=value format, got: %s", diagnostics)
 	}
 }

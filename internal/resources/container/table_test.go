@@ -53,11 +53,11 @@ func TestSettingsRoundTrip(t *testing.T) {
 			written := w.Update().Set
 			for key, want := range values {
 				if !sameProps(t, written[key], want) {
-					t.Errorf("%s is %q, not %q", key, written[key], want)
+					t.Errorf("%s is %q, want %q", key, written[key], want)
 				}
 			}
 			if len(written) != len(values) {
-				t.Errorf("wrote %v, not %v", written, values)
+				t.Errorf("wrote %v, want %v", written, values)
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestInBackup(t *testing.T) {
 		"/dev/sdb,mp=/srv,backup=1":            false,
 	} {
 		if got, _ := (inBackup{}).Get(value); (got == "1") != want {
-			t.Errorf("%s: %s", value, got)
+			t.Errorf("%s: got %q, want %t", value, got, want)
 		}
 	}
 }
@@ -106,10 +106,10 @@ func TestSourceChangesWithTemplateAndTrigger(t *testing.T) {
 	}
 	source, again := of("a", "1"), of("a", "1")
 	if source != again {
-		t.Error("the same template and trigger make another source")
+		t.Error("the same template and trigger give different sources")
 	}
 	if source == of("b", "1") || source == of("a", "2") {
-		t.Error("a source does not tell template and trigger apart")
+		t.Error("a different template or trigger gives the same source")
 	}
 }
 
@@ -123,14 +123,14 @@ func TestUnknownVolumes(t *testing.T) {
 	err := kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"vmid": types.Int64Value(1)}}, values, []string{"mp0", "unused0"})
 	var unknown *guests.UnknownDisksError
 	if !errors.As(err, &unknown) {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want an UnknownDisksError", err)
 	}
 	if want := []string{"mp1=l:vm-1-disk-2,mp=/b", "unused0=l:vm-1-disk-3"}; !slices.Equal(unknown.Disks, want) {
 		t.Errorf("got %v, want %v", unknown.Disks, want)
 	}
 	for _, want := range []string{"it still owns: unused0=", "nor the configuration: mp1=", "detaching it is not enough"} {
 		if !strings.Contains(err.Error(), want) {
-			t.Errorf("%q is not said: %v", want, err)
+			t.Errorf("the error does not contain %q: %v", want, err)
 		}
 	}
 	allowed := destroyGroup.Object(map[string]attr.Value{

@@ -29,7 +29,7 @@ func TestTagsWithPoolPrivilegesOnly(t *testing.T) {
 		}
 		apply(t, guest, tagged("db", "test"))
 		if got := configOf(t, lab, 20000)["tags"]; got != "db;test" {
-			t.Errorf("the tags are %q", got)
+			t.Errorf("the tags are %q, want db;test", got)
 		}
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/options", byhand.Params{"registered-tags": "prod"}, nil))
 		plan, diagnostics := guest.Plan(t, tagged("db", "prod"))
@@ -37,7 +37,7 @@ func TestTagsWithPoolPrivilegesOnly(t *testing.T) {
 			t.Fatal(diagnostics)
 		}
 		if said := plan.Apply(t).String(); !strings.Contains(said, "lacks Sys.Modify on /") || !strings.Contains(said, "tag 'prod'") {
-			t.Errorf("the refusal reads %s", said)
+			t.Errorf("want an error that names Sys.Modify and the tag, got: %s", said)
 		}
 	})
 }

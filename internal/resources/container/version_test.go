@@ -48,15 +48,15 @@ func TestPVE9SettingsAreRejectedOnPVE8(t *testing.T) {
 	for name, row := range newer {
 		config := placed(protocol.Object{"node": "pve1"})
 		maps.Copy(config, row.configured)
-		for what, each := range map[string]*protocol.Resource{"a new one": lab.Manage(t, "proxmox_container"), "one that there is": guest} {
+		for what, each := range map[string]*protocol.Resource{"a new container": lab.Manage(t, "proxmox_container"), "an existing container": guest} {
 			plan, diagnostics := each.Plan(t, config)
 			if plan != nil || !strings.Contains(diagnostics.String(), "PVE 8.4 does not support "+name) {
-				t.Errorf("%s of %s is planned: %s", name, what, diagnostics)
+				t.Errorf("%s of %s: want it rejected as unsupported, got: %s", name, what, diagnostics)
 			}
 		}
 		err := lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve1/lxc/20000/config", byhand.Params{row.key: row.value}, nil)
 		if err == nil || !strings.Contains(err.Error(), "not defined in schema") {
-			t.Errorf("PVE 8 takes %s=%s: %v", row.key, row.value, err)
+			t.Errorf("setting %s=%s on PVE 8: got %v, want a schema error", row.key, row.value, err)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestPVE9SettingsAreAcceptedOnPVE9(t *testing.T) {
 	for name, row := range newer {
 		want := row.value[strings.LastIndex(row.value, ",")+1:]
 		if text, _ := real[row.key].(string); !strings.Contains(text, want) {
-			t.Errorf("%s: %s is %q, without %q", name, row.key, text, want)
+			t.Errorf("%s: %s is %q, want it to contain %q", name, row.key, text, want)
 		}
 	}
 }

@@ -19,6 +19,6 @@ func TestAccSnapshot(t *testing.T) {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.EmptyPlan(t, workspace)
 	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which are deleted with it") {
-		t.Errorf("it does not tell of the snapshot:\n%s", output)
+		t.Errorf("the output does not warn about the snapshot:\n%s", output)
 	}
 }

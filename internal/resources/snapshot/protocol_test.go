@@ -79,7 +79,7 @@ func TestCreateUpdateImportDelete(t *testing.T) {
 				t.Fatal(d)
 			}
 			if d := snapshot.Apply(t, nil); len(d) != 0 {
-				t.Errorf("one that is gone: %s", d)
+				t.Errorf("deleting a snapshot that no longer exists: want no diagnostics, got: %s", d)
 			}
 		}
 	})
@@ -98,7 +98,7 @@ func TestIncludeRAMSavesMemory(t *testing.T) {
 	}
 	protocol.Must(t, lab.Hand.List(t.Context(), path, nil, &all))
 	if len(all) != 2 || all[0].VMState != 1 {
-		t.Errorf("PVE has %v", all)
+		t.Errorf("snapshots are %v, want one with vmstate, and current", all)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestUnmanagedSnapshotIsLeftAlone(t *testing.T) {
 	lab := newLab(t, "9.2")
 	ctx := t.Context()
 	protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, path, byhand.Params{"snapname": "before"}))
-	lab.Manage(t, kind).Apply(t, named(nil)).WantContains(t, "has a snapshot \"before\" already", "terraform import")
+	lab.Manage(t, kind).Apply(t, named(nil)).WantContains(t, "already has a snapshot named \"before\"", "terraform import")
 
 	snapshot := lab.Manage(t, kind)
 	apply(t, lab, snapshot, named(protocol.Object{"name": "mine"}))
@@ -116,12 +116,12 @@ func TestUnmanagedSnapshotIsLeftAlone(t *testing.T) {
 	lab.Clock().Skew(1e12)
 	protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, path, byhand.Params{"snapname": "mine"}))
 	if d := snapshot.Apply(t, nil); len(d.Errors()) != 0 || len(d.Warnings()) != 1 {
-		t.Errorf("its namesake: %s", d)
+		t.Errorf("another snapshot has the name: want one warning and no error, got: %s", d)
 	}
 	var all []struct{ Name string }
 	protocol.Must(t, lab.Hand.List(ctx, path, nil, &all))
 	if len(all) != 3 {
-		t.Errorf("left are %v", all)
+		t.Errorf("remaining snapshots are %v, want before, mine and current", all)
 	}
 }
 
@@ -151,12 +151,12 @@ func TestImpossibleSnapshotIsRejectedInPlan(t *testing.T) {
 	}{
 		"a container's memory": {protocol.Object{"vmid": 20001, "include_ram": true}, "Cannot include RAM in the snapshot of a container"},
 		"a raw file":           {protocol.Object{"vmid": 20002}, "its storage does not support snapshots"},
-		"a stranger":           {protocol.Object{"vmid": 20003}, "is an unmanaged guest"},
+		"an unmanaged guest":   {protocol.Object{"vmid": 20003}, "is an unmanaged guest"},
 		"a reserved name":      {protocol.Object{"name": "current"}, "none of"},
-		"a short name":         {protocol.Object{"name": "x"}, "at least two letters"},
+		"a short name":         {protocol.Object{"name": "x"}, "at least two characters"},
 	} {
 		if _, d := lab.Manage(t, kind).Plan(t, named(test.config)); len(d.Errors()) == 0 || !strings.Contains(d.String(), test.says) {
-			t.Errorf("%s: %s", name, d)
+			t.Errorf("%s: want an error with %q, got: %s", name, test.says, d)
 		}
 	}
 }
@@ -189,7 +189,7 @@ func TestRefreshDropsOnlyDeletedSnapshots(t *testing.T) {
 		t.Helper()
 		lab.NextRun(t)
 		if d := snapshots[name].Refresh(t); !d.Contains(says) || (snapshots[name].State != nil) != kept {
-			t.Errorf("%s is %v in state: %s", name, snapshots[name].State, d)
+			t.Errorf("%s: state is %v, want kept: %t and a diagnostic with %q, got: %s", name, snapshots[name].State, kept, says, d)
 		}
 	}
 

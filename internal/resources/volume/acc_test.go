@@ -81,7 +81,7 @@ func TestAccVolume_replacedVM(t *testing.T) {
 		t.Helper()
 		vmid, _ := acctest.Resource(t, workspace, "proxmox_vm.db").Values["vmid"].(float64)
 		if guests, _ := inventory(t, target); guests != 2 || target.Lab.Contents(int(vmid))["scsi1"] != data || data == "" {
-			t.Errorf("%s: there are %d guests, and the VM has %v", step, guests, target.Lab.Contents(int(vmid)))
+			t.Errorf("%s: got %d guests and VM disks %v, want 2 guests and the volume's data in scsi1", step, guests, target.Lab.Contents(int(vmid)))
 		}
 	}
 
@@ -101,14 +101,14 @@ func TestAccVolume_replacedVM(t *testing.T) {
 	write(volumeBlock(2) + vmBlock(attached))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if guests, volids := inventory(t, target); guests != 0 || len(volids) != 0 {
-		t.Errorf("left are %d guests and %v", guests, volids)
+		t.Errorf("%d guests and the volumes %v remain, want none", guests, volids)
 	}
 }
 
 // TestAccVolume_killed kills the provider after each mutating call in a volume's lifecycle. The
 // next apply finishes the step, and there is never a second volume.
 func TestAccVolume_killed(t *testing.T) {
-	acctest.Long(t, "applies twice for every change in a volume's life")
+	acctest.Long(t, "applies twice for every mutating call in a volume's lifecycle")
 	target := acctest.OnlyLab(t, "it compares the data in volumes", pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
 	run := func(blocks string) {
@@ -127,7 +127,7 @@ func TestAccVolume_killed(t *testing.T) {
 			_, killed := target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: calls}, (*cli.Process).KillProvider, "apply", "step.plan")
 			if !killed {
 				if calls < least {
-					t.Errorf("%s: killed after %d calls only", step, calls)
+					t.Errorf("%s: killed after only %d calls, want at least %d", step, calls, least)
 				}
 				return
 			}
@@ -136,7 +136,7 @@ func TestAccVolume_killed(t *testing.T) {
 			acctest.EmptyPlan(t, workspace)
 			gotGuests, volids := inventory(t, target)
 			if now := target.Lab.Contents(holderOf(t, target))["scsi0"]; gotGuests != guests || len(volids) != volumes || volumes > 0 && data != "" && now != data {
-				t.Errorf("%s, killed after call %d: there are %d guests and %v with %q, before %q", step, calls, gotGuests, volids, now, data)
+				t.Errorf("%s, killed after call %d: got %d guests and volumes %v with data %q, want %d guests and %d volumes with data %q", step, calls, gotGuests, volids, now, guests, volumes, data)
 			}
 		}
 	}

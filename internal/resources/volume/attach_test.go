@@ -19,10 +19,10 @@ func TestVMPlanRejectsInvalidAttachments(t *testing.T) {
 		"local storage with replication": vmWith(volid, object{"storage": "local-zfs", "replication": object{"pve2": object{}}}),
 		"local storage with node pve2":   vmWith(volid, object{"node": "pve2"}),
 		"Cannot attach a volume twice":   disks(object{"scsi1": object{"volume": volid}, "scsi2": object{"volume": volid}}),
-		"a drive of its own":             disks(object{"scsi0": object{"volume": volid}}),
+		"one of the VM's own drives":     disks(object{"scsi0": object{"volume": volid}}),
 		"Cannot set size_gib":            disks(object{"scsi1": object{"volume": volid, "size_gib": 2.0}}),
 		"outside vmid_range":             vmWith("local-lvm:vm-100-disk-0", nil),
-		"is no proxmox_volume":           vmWith("local-zfs:vm-20000-disk-5", nil),
+		"is not a proxmox_volume":        vmWith("local-zfs:vm-20000-disk-5", nil),
 		"must be the volume_id":          vmWith("local-zfs:10", nil),
 	} {
 		lab.NextRun(t)
@@ -70,7 +70,7 @@ func TestDeletionIsRefusedWhicheverIsPlannedFirst(t *testing.T) {
 	refresh(t, lab, vm, volume)
 	vm.Plan(t, nil)
 	if _, diagnostics := volume.Plan(t, nil); len(diagnostics) != 0 {
-		t.Errorf("destroying both: %s", diagnostics)
+		t.Errorf("destroying both: want no diagnostics, got: %s", diagnostics)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestAttachSwapAndDetachOnARunningVM(t *testing.T) {
 	do(t, lab, "PUT", "/nodes/pve1/qemu/20002/config", "scsi1", fmt.Sprint(other.State["volume_id"]))
 	apply(t, lab, vm, vmWith(first, nil))
 	if real := configOf(t, lab, 20002); !strings.HasPrefix(real["scsi1"], first+",") || real["unused0"] != "" || lab.Contents(20000)["scsi0"] == "" || lab.Contents(20001)["scsi0"] == "" {
-		t.Errorf("the VM has %v", real)
+		t.Errorf("the VM has %v, want the first volume in scsi1, no unused disk, and both volumes intact", real)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestSnapshotsOfADestroyedVMLeaveTheVolume(t *testing.T) {
 	before := lab.Counters().Snapshot()
 	apply(t, lab, vm, nil)
 	if calls := lab.Counters().Snapshot().Sub(before).Requests; calls["DELETE /nodes/{node}/qemu/{vmid}/snapshot/{snapname}"] != 1 {
-		t.Errorf("the destroy made %v", calls)
+		t.Errorf("the destroy sent %v, want one snapshot deletion", calls)
 	}
 }
 
@@ -139,7 +139,7 @@ func TestVolumeIsInOneBackupAndIsNotRestored(t *testing.T) {
 		}
 	}
 	if len(holding) != 1 || !strings.Contains(holding[0], "-20001-") {
-		t.Fatalf("it is in %v", holding)
+		t.Fatalf("the volume is in the backups %v, want only that of VM 20001", holding)
 	}
 
 	apply(t, lab, vm, nil)
@@ -147,6 +147,6 @@ func TestVolumeIsInOneBackupAndIsNotRestored(t *testing.T) {
 	apply(t, lab, vm, restored).WantContains(t, "A proxmox_volume is not restored")
 	wantEmpty(t, lab, vm, restored)
 	if real := configOf(t, lab, 20001); !strings.HasPrefix(real["scsi1"], volid+",") || real["unused0"] == "" {
-		t.Errorf("the restored VM has %v", real)
+		t.Errorf("the restored VM has %v, want the volume in scsi1 and the restored copy in unused0", real)
 	}
 }

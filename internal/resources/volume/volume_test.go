@@ -141,7 +141,7 @@ func TestVolumeOutlivesItsVMs(t *testing.T) {
 			holder, user := configOf(t, lab, 20000), configOf(t, lab, 20001)
 			if !strings.Contains(user["scsi1"], "size=2250M") || strings.Contains(user["scsi1"], "backup") || !strings.Contains(holder["scsi0"], "backup=0") ||
 				holder["protection"] != "1" || holder["name"] != "volume-renamed" {
-				t.Errorf("the VM has %s, the holder %v", user["scsi1"], holder)
+				t.Errorf("the VM has %s, the holder %v; want a grown disk that only the VM backs up, and a protected, renamed holder", user["scsi1"], holder)
 			}
 
 			apply(t, lab, vm, nil)
@@ -149,12 +149,12 @@ func TestVolumeOutlivesItsVMs(t *testing.T) {
 			apply(t, lab, vm, built)
 			wantEmpty(t, lab, vm, built)
 			if got := lab.Contents(20001)["scsi1"]; got != data || data == "" {
-				t.Errorf("the second VM has %q, the volume had %q", got, data)
+				t.Errorf("the second VM's disk contains %q, want the volume's data %q", got, data)
 			}
 			apply(t, lab, vm, nil)
 			apply(t, lab, volume, nil)
 			if node, err := lab.Hand.Node(t.Context(), 20000); node != "" || err != nil || len(volumesOn(t, lab, storage)) != 0 {
-				t.Errorf("left are the holder on %q (%v) and %v", node, err, volumesOn(t, lab, storage))
+				t.Errorf("got a holder on %q (%v) and volumes %v, want neither", node, err, volumesOn(t, lab, storage))
 			}
 		})
 	}
@@ -168,7 +168,7 @@ func TestRefreshIsOneCall(t *testing.T) {
 	before := lab.Counters().Snapshot()
 	volume.WantEmpty(t, volumeOn("local-lvm", nil))
 	if calls := lab.Counters().Snapshot().Sub(before); calls.Total != 1 {
-		t.Errorf("refresh and plan made %v", calls.Requests)
+		t.Errorf("refresh and plan sent %v, want one request", calls.Requests)
 	}
 }
 
@@ -191,7 +191,7 @@ func TestVolumePlanRejectsInvalidConfig(t *testing.T) {
 	plan, diagnostics := volume.Plan(t, volumeOn("local-zfs", nil))
 	diagnostics.Warnings().WantContains(t, "Replacing a volume destroys its data")
 	if plan == nil || len(plan.Replace) != 1 {
-		t.Errorf("another storage plans %v", plan)
+		t.Errorf("changing storage plans %v, want a replacement", plan)
 	}
 
 	do(t, lab, "POST", "/nodes/pve1/qemu", "vmid", "100", "scsi3", volid)
@@ -199,7 +199,7 @@ func TestVolumePlanRejectsInvalidConfig(t *testing.T) {
 	do(t, lab, "POST", "/nodes/pve1/qemu/100/status/start")
 	refresh(t, lab, volume)
 	wantRefused(t, volume, nil, "it is in use", "VM 100")
-	wantRefused(t, volume, volumeOn("local-lvm", object{"size_gib": 2.0}), "stop it first")
+	wantRefused(t, volume, volumeOn("local-lvm", object{"size_gib": 2.0}), "stop that guest first")
 	wantRefused(t, lab.Manage(t, "proxmox_vm"), vmWith(volid, nil), "Cannot attach a volume that is in use")
 
 	do(t, lab, "POST", "/nodes/pve1/qemu/100/status/stop")
@@ -263,7 +263,7 @@ func TestAnotherVMUnderTheHoldersIDIsLeftAlone(t *testing.T) {
 	do(t, lab, "POST", "/nodes/pve1/qemu", "vmid", "20000", "scsi0", "local-lvm:1")
 	before := lab.Contents(20000)
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 || !maps.Equal(lab.Contents(20000), before) {
-		t.Errorf("the other VM has %v: %s", lab.Contents(20000), diagnostics)
+		t.Errorf("the other VM contains %v, want it unchanged and no diagnostics: %s", lab.Contents(20000), diagnostics)
 	}
 	forgetful.LosePrivate()
 	forgetful.Refresh(t).Errors().WantContains(t, "but no marker")
@@ -306,13 +306,13 @@ func TestImportAndList(t *testing.T) {
 
 	found, diagnostics := lab.List(t, "proxmox_volume", object{"storage": "local-lvm"}, 0, true)
 	if len(found) != 1 || found[0].Resource["name"] != "data" {
-		t.Fatalf("listed are %v: %s", found, diagnostics)
+		t.Fatalf("listed %v, want only the volume data: %s", found, diagnostics)
 	}
 	if found, _ := lab.List(t, "proxmox_volume", object{"storage": "local-zfs"}, 0, false); len(found) != 0 {
-		t.Errorf("listed on another storage: %v", found)
+		t.Errorf("listed %v on another storage, want none", found)
 	}
 	if vms, _ := lab.List(t, "proxmox_vm", object{}, 0, false); len(vms) != 1 || !strings.HasPrefix(vms[0].Name, "db") {
-		t.Errorf("listed as VMs: %v", vms)
+		t.Errorf("listed the VMs %v, want only db", vms)
 	}
 	imported, _ := lab.Import(t, "proxmox_volume", "", found[0].Identity)
 	imported.State.Want(t, volume.State)
@@ -324,13 +324,13 @@ func TestImportAndList(t *testing.T) {
 
 	own, _, _ := strings.Cut(configOf(t, lab, 20001)["scsi0"], ",")
 	for id, words := range map[string]string{
-		"20000": "Invalid import id", own: "is destroyed with it", "local-lvm:vm-20000-disk-7": "it is not a disk of", "adopt:local-lvm:vm-100-disk-0": "outside",
+		"20000": "Invalid import id", own: "is destroyed with that VM", "local-lvm:vm-20000-disk-7": "it is not a disk of", "adopt:local-lvm:vm-100-disk-0": "outside",
 	} {
 		_, diagnostics := lab.Import(t, "proxmox_volume", id, nil)
 		diagnostics.Errors().WantContains(t, words)
 	}
 	_, diagnostics = lab.Import(t, "proxmox_vm", "20000", nil)
-	diagnostics.Errors().WantContains(t, "is the holder of a volume")
+	diagnostics.Errors().WantContains(t, "is a holder VM")
 }
 
 func TestAdoptADataVMWithTwoDisks(t *testing.T) {
@@ -346,7 +346,7 @@ func TestAdoptADataVMWithTwoDisks(t *testing.T) {
 	named := func(i int) object { return volumeOn("local-lvm", object{"name": fmt.Sprint("data-", i)}) }
 	for i := range 2 {
 		volume, _ := lab.Import(t, "proxmox_volume", fmt.Sprint("adopt:local-lvm:vm-20000-disk-", i), nil)
-		wantRefused(t, volume, nil, "its holder has no marker")
+		wantRefused(t, volume, nil, "its holder VM has no marker")
 		plan, diagnostics := volume.Plan(t, named(i))
 		diagnostics.Warnings().WantContains(t, "becomes the protected holder")
 		volumes, plans = append(volumes, volume), append(plans, plan)
@@ -361,10 +361,10 @@ func TestAdoptADataVMWithTwoDisks(t *testing.T) {
 	apply(t, lab, volumes[0], nil)
 	wantEmpty(t, lab, volumes[1], named(1))
 	if holder := configOf(t, lab, 20000); lab.Contents(20000)["scsi1"] != data["scsi1"] || len(volumesOn(t, lab, "local-lvm")) != 1 || !strings.HasPrefix(holder["description"], "Managed by") {
-		t.Errorf("the holder has %v", holder)
+		t.Errorf("the holder has %v, want only the second volume, and its description kept", holder)
 	}
 	apply(t, lab, volumes[1], nil)
 	if left := volumesOn(t, lab, "local-lvm"); len(left) != 0 {
-		t.Errorf("left are %v", left)
+		t.Errorf("volumes %v remain, want none", left)
 	}
 }
