@@ -17,29 +17,29 @@ func TestChecksRejectInvalidFiles(t *testing.T) {
 		line    int
 		says    string // "" if the content is valid.
 	}{
-		"nothing":                 {seed.CheckUserData, "", 0, ""},
+		"empty":                   {seed.CheckUserData, "", 0, ""},
 		"cloud-config":            {seed.CheckUserData, "#cloud-config\npackages: [nginx]\n", 0, ""},
 		"with CRLF":               {seed.CheckUserData, "#cloud-config\r\na: b\r\n", 0, ""},
 		"with CR alone":           {seed.CheckUserData, "#cloud-config\ra: b\r", 1, "carriage return alone"},
-		"an empty one":            {seed.CheckUserData, "#cloud-config\n", 0, ""},
+		"empty cloud-config":      {seed.CheckUserData, "#cloud-config\n", 0, ""},
 		"a script":                {seed.CheckUserData, "#!/bin/sh\n: [\n", 0, ""},
 		"a template":              {seed.CheckUserData, "## template: jinja\n#cloud-config\n{% if x %}: [\n", 0, ""},
 		"an include":              {seed.CheckUserData, "#include\nhttps://example.com/x\n", 0, ""},
 		"an archive":              {seed.CheckUserData, "#cloud-config-archive\n- type: text/x-shellscript\n  content: echo\n", 0, ""},
-		"an archive of no YAML":   {seed.CheckUserData, "#cloud-config-archive\n- a: b\n c: d\n", 3, "not YAML"},
+		"archive, invalid YAML":   {seed.CheckUserData, "#cloud-config-archive\n- a: b\n c: d\n", 3, "not YAML"},
 		"multipart":               {seed.CheckUserData, "Content-Type: multipart/mixed; boundary=\"x\"\nMIME-Version: 1.0\n\n--x--\n", 0, ""},
 		"Talos":                   {seed.CheckUserData, "version: v1alpha1\nmachine: {type: worker}\n---\nkind: X\n", 0, ""},
 		"Ignition":                {seed.CheckUserData, `{"ignition": {"version": "3.4.0"}}`, 0, ""},
 		"a PowerShell script":     {seed.CheckUserData, "#ps1_sysnative\n: [\n", 0, ""},
 		"a batch file":            {seed.CheckUserData, "rem cmd\necho off\n", 0, ""},
-		"no text":                 {seed.CheckUserData, "\x1f\x8b\x08\x00\xff", 0, ""},
+		"binary data":             {seed.CheckUserData, "\x1f\x8b\x08\x00\xff", 0, ""},
 		"a header with a comment": {seed.CheckUserData, "#cloud-config for web\na: b\n", 1, "not exactly #cloud-config"},
-		"a header with a blank":   {seed.CheckUserData, "# cloud-config\na: b\n", 1, "not exactly #cloud-config"},
-		"no YAML":                 {seed.CheckUserData, "#cloud-config\na: b\n c: " + secret + "\n", 3, "it is not YAML: mapping values are not allowed"},
+		"a header with a space":   {seed.CheckUserData, "# cloud-config\na: b\n", 1, "not exactly #cloud-config"},
+		"invalid YAML":            {seed.CheckUserData, "#cloud-config\na: b\n c: " + secret + "\n", 3, "it is not YAML: mapping values are not allowed"},
 		"an unclosed list":        {seed.CheckUserData, "#cloud-config\npackages: [nginx\nruncmd: []\n", 3, "not YAML"},
 		"a wrong indent":          {seed.CheckUserData, "#cloud-config\nusers:\n  - name: x\n foo: y\n", 4, "did not find expected key"},
 		"a tab":                   {seed.CheckUserData, "#cloud-config\na:\n\t- b\n", 3, "not YAML"},
-		"an alias of nothing":     {seed.CheckUserData, "#cloud-config\na: *" + secret + "\n", 2, "unknown anchor"},
+		"an undefined alias":      {seed.CheckUserData, "#cloud-config\na: *" + secret + "\n", 2, "unknown anchor"},
 		"a list":                  {seed.CheckUserData, "#cloud-config\n- a\n", 2, "not a mapping"},
 		"vendor data":             {seed.CheckVendorData, "#cloud-config\na: b\n", 0, ""},
 		"vendor data, no header":  {seed.CheckVendorData, "\n\npackages: [nginx]\n", 3, "no header that cloud-init knows"},
@@ -48,21 +48,21 @@ func TestChecksRejectInvalidFiles(t *testing.T) {
 		"a network":               {seed.CheckNetworkConfig, "version: 2\nethernets: {}\n", 0, ""},
 		"a nested network":        {seed.CheckNetworkConfig, "network:\n  version: 1\n", 0, ""},
 		"JSON is YAML":            {seed.CheckNetworkConfig, `{"version": 2}`, 0, ""},
-		"a network of no version": {seed.CheckNetworkConfig, "ethernets: {}\n", 0, "no version"},
+		"network without version": {seed.CheckNetworkConfig, "ethernets: {}\n", 0, "no version"},
 		"a network of version 3":  {seed.CheckNetworkConfig, "a: 1\nversion: 3\n", 2, "neither 1 nor 2"},
 	} {
 		err := test.check(test.content)
 		var input *seed.InputError
 		switch {
 		case test.says == "" && err != nil:
-			t.Errorf("%s is refused: %v", name, err)
+			t.Errorf("%s: got %v, want no error", name, err)
 		case test.says == "":
 		case err == nil:
-			t.Errorf("%s passes", name)
+			t.Errorf("%s: got no error, want %q", name, test.says)
 		case !errors.As(err, &input) || !strings.Contains(err.Error(), test.says) || input.Line != test.line:
 			t.Errorf("%s: %v, want %q in line %d", name, err, test.says, test.line)
 		case strings.Contains(err.Error(), secret):
-			t.Errorf("%s repeats the content: %v", name, err)
+			t.Errorf("%s: the error leaks the content: %v", name, err)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func TestInstanceID(t *testing.T) {
 		"another scope":       {seed.InstanceID("1", seed.Files{UserData: "a", VendorData: "b"}), false},
 	} {
 		if (test.id == base) != test.same {
-			t.Errorf("%s: %s and %s", name, base, test.id)
+			t.Errorf("%s: got %s and %s, want equal = %t", name, base, test.id, test.same)
 		}
 	}
 }
@@ -151,7 +151,7 @@ func TestLacksHeader(t *testing.T) {
 		"version: v1alpha1\nmachine: {type: worker}\n": false, "#!/bin/sh\npackages: x\n": false, "": false,
 	} {
 		if got := seed.LacksHeader(content); got != want {
-			t.Errorf("%q: %t", content, got)
+			t.Errorf("%q: got %t, want %t", content, got, want)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func TestYAMLIsReadAsWritten(t *testing.T) {
 	cmd.Stdin = strings.NewReader(written)
 	output, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("it is not read: %v\n%s", err, written)
+		t.Fatalf("Python cannot parse the YAML: %v\n%s", err, written)
 	}
 	var got map[string]any
 	if err := json.Unmarshal(output, &got); err != nil {
@@ -55,7 +55,7 @@ func TestYAMLIsReadAsWritten(t *testing.T) {
 	}
 	value["number"] = 1500.0
 	if !reflect.DeepEqual(got, value) {
-		t.Errorf("it is read as %q, written was\n%s", got, written)
+		t.Errorf("Python parsed %q, want the values of\n%s", got, written)
 	}
 }
 
@@ -176,6 +176,6 @@ func TestCloudInitLogin(t *testing.T) {
 	const want = `{"default": "ops", "users": ["bob", "ops"], "password": "$6$salt$hash", "expire": false, ` +
 		`"keys": ["ssh-ed25519 A", "ssh-ed25519 B"], "packages": ["nginx"], "commands": [["echo", "\u00e4"]]}`
 	if err != nil || string(output) != want {
-		t.Errorf("cloud-init finds, %v:\n%s\nwant:\n%s", err, output, want)
+		t.Errorf("cloud-init returned (error: %v):\n%s\nwant:\n%s", err, output, want)
 	}
 }

@@ -38,7 +38,7 @@ func read(t *testing.T, f seed.Files) []byte {
 		t.Fatal(err)
 	}
 	if int64(len(content)) != image.Size() {
-		t.Errorf("the image has %d bytes and says %d", len(content), image.Size())
+		t.Errorf("the image has %d bytes, but Size returns %d", len(content), image.Size())
 	}
 	return content
 }
@@ -79,7 +79,7 @@ func TestImageConformsToECMA119(t *testing.T) {
 		t.Fatalf("no primary volume descriptor: %q", descriptor[:7])
 	}
 	if label := strings.TrimRight(string(descriptor[40:72]), " "); label != "cidata" {
-		t.Errorf("the label is %q", label)
+		t.Errorf("the label is %q, want cidata", label)
 	}
 	if sectors := binary.LittleEndian.Uint32(descriptor[80:]); int(sectors)*2048 != len(image) {
 		t.Errorf("the volume has %d sectors, the image %d bytes", sectors, len(image))
@@ -118,7 +118,7 @@ func TestImageIsReadByStandardTools(t *testing.T) {
 	t.Run("isoinfo", func(t *testing.T) {
 		t.Parallel()
 		if description := run(t, "isoinfo", "-d", "-i", path); !strings.Contains(description, "Volume id: cidata") {
-			t.Errorf("isoinfo says:\n%s", description)
+			t.Errorf("want the volume id cidata, got from isoinfo:\n%s", description)
 		}
 		for name, content := range exampleFiles {
 			if got := run(t, "isoinfo", "-i", path, "-x", "/"+name+";1"); got != content {
@@ -131,7 +131,7 @@ func TestImageIsReadByStandardTools(t *testing.T) {
 		target := filepath.Join(t.TempDir(), "out")
 		said := run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+path, "-extract", "/", target)
 		if !strings.Contains(said, "Volume id    : 'cidata'") {
-			t.Errorf("xorriso says:\n%s", said)
+			t.Errorf("want the volume id cidata, got from xorriso:\n%s", said)
 		}
 		for name, content := range exampleFiles {
 			got, err := os.ReadFile(filepath.Join(target, name))
@@ -167,11 +167,11 @@ func TestImageLimits(t *testing.T) {
 	}
 	full := seed.Files{UserData: strings.Repeat("#", seed.MaxContent-3), MetaData: "1", NetworkConfig: "2", VendorData: "3"}
 	if err := full.CheckSize(); err != nil {
-		t.Errorf("as much as is allowed: %v", err)
+		t.Errorf("at the size limit: got %v, want no error", err)
 	}
 	full.NetworkConfig = "22"
 	if err := full.CheckSize(); err == nil || !strings.Contains(err.Error(), "33554433 bytes") {
-		t.Errorf("one byte too many: %v", err)
+		t.Errorf("one byte over the limit: got %v, want an error with the size", err)
 	}
 	empty := read(t, seed.Files{})
 	if len(empty) != 19*2048 {

@@ -88,15 +88,15 @@ var userData = map[string]struct{ content, warns string }{
 	"no shebang":           {"apt-get install nginx\n", "line 1: it begins with no header"},
 	"indented script":      {"  " + script, "line 1: the script does not begin with #!"},
 	"gzip twice":           {gzipped(gzipped(config)), "inside the gzip: it is compressed twice"},
-	"gzip, cut off":        {gzipped(config)[:20], "the gzip data are cut off"},
-	"gzip of no YAML":      {gzipped(config + " a: b\n"), "inside the gzip: line 3: it is not YAML"},
+	"gzip, truncated":      {gzipped(config)[:20], "the gzip data is truncated"},
+	"gzip, invalid YAML":   {gzipped(config + " a: b\n"), "inside the gzip: line 3: it is not YAML"},
 	"two documents":        {config + "---\nruncmd: [ls]\n", "line 3: a second YAML document"},
 	"dashes last":          {config + "---\n", "line 3: a second YAML document"},
 	"tab after colon":      {config + "hostname:\tweb\na: b\n", "line 3: there is a tab"},
 	"tab at the end":       {config + "hostname: web\t\n", "line 3: there is a tab"},
 	"tab before comment":   {config + "a: 'b'\t# c\n", "line 3: there is a tab"},
 	"tab in a command":     {config + "a: \"\t\"\nruncmd:\n  - a\tb\n", "line 5: there is a tab"},
-	"key twice":            {config + "packages: [git]\n", "line 3: a key is given twice, so its value of line 2"},
+	"key twice":            {config + "packages: [git]\n", "line 3: a key appears twice, so its value on line 2"},
 	"tag":                  {config + "password: !secret\n", "line 3: a value begins with !"},
 	"unrendered template":  {config + "hostname: {{ name }}\n", "line 3: a key is a mapping"},
 	"equals sign":          {config + "runcmd: [[test, a, =, b]]\n", "line 3: a bare ="},
@@ -115,7 +115,7 @@ var userData = map[string]struct{ content, warns string }{
 	"MIME, tab":            {message(part("text/plain", header), part("text/cloud-config", probe+"a:\tb\n")), "part 2: line 2: there is a tab"},
 	"MIME, not ASCII":      {message(part("text/cloud-config", probe+"a: café\n")), "part 1: line 2: it has a character that is not ASCII"},
 	"MIME, key replaced":   {message(part("text/plain", config), part("text/cloud-config", "packages: [git]\n")), "part 2: line 1: this key replaces the same key of part 1"},
-	"MIME, one file name":  {message(part("text/plain", script, named), part("text/plain", "#!/bin/sh\n", named)), "part 2: it has the file name of part 1"},
+	"MIME, same file name": {message(part("text/plain", script, named), part("text/plain", "#!/bin/sh\n", named)), "part 2: it has the same file name as part 1"},
 	"archive, no list":     {"#cloud-config-archive\ncontent: 'packages: [nginx]'\n", "line 2: the archive is not a list"},
 	"template, no header":  {"## template: jinja\n" + probe, "line 2: no header follows"},
 }
@@ -135,7 +135,7 @@ func TestInspectUserData(t *testing.T) {
 	for name, test := range userData {
 		wantWarning(t, name, seed.InspectUserData(test.content), test.warns)
 	}
-	wantWarning(t, "network", seed.InspectUserData(config+"network: {version: 2}\n"), "line 3: cloud-init does not take the network")
+	wantWarning(t, "network", seed.InspectUserData(config+"network: {version: 2}\n"), "line 3: cloud-init does not read the network")
 	wantWarning(t, "gzip bomb", seed.InspectUserData(gzipped(strings.Repeat("\n", seed.MaxContent+1))), "it unpacks to more than")
 }
 
@@ -220,12 +220,12 @@ func TestInspectMetaDataAndNetworkConfig(t *testing.T) {
 		written:                                "",
 		"network: {version: 1, config: []}":    "",
 		"version: 2\n---\nversion: 2\n":        "line 2: a second YAML document",
-		"version: '2'\n":                       "line 1: the version is a text",
-		"version: 1\nethernets: {}\n":          "line 1: version 1 has its interfaces in the list config",
-		"version: 2\nconfig: []\n":             "line 1: version 2 has no key config",
+		"version: '2'\n":                       "line 1: the version is a string",
+		"version: 1\nethernets: {}\n":          "line 1: version 1 requires its interfaces in a config list",
+		"version: 2\nconfig: []\n":             "line 1: version 2 does not use the config key",
 		"version: 2\nethernet: {}\n":           "line 2: cloud-init does not know the key ethernet",
-		"network:\n  version: 2\nethernets:\n": "line 1: there are keys beside network",
-		strings.ReplaceAll(written, `"12:34:56:01:02:03"`, "12:34:56:01:02:03"): "line 5: an unquoted address",
+		"network:\n  version: 2\nethernets:\n": "line 1: cloud-init ignores the keys at the same level as network",
+		strings.ReplaceAll(written, `"12:34:56:01:02:03"`, "12:34:56:01:02:03"): "line 5: an unquoted MAC address",
 	} {
 		wantWarning(t, content, seed.InspectNetworkConfig(content), want)
 	}
@@ -238,15 +238,15 @@ func TestLoginWithCompressedUserData(t *testing.T) {
 		t.Errorf("gzip: %v", err)
 	}
 	for want, err := range map[string]error{
-		"have user themselves": seed.CheckLogin(gzipped(header+"user: bob\n"), user, true),
-		"byte order mark":      seed.CheckLogin(bom+config, user, true),
-		"(BOM)":                seed.CheckVendorData(bom + config),
+		"also sets user":  seed.CheckLogin(gzipped(header+"user: bob\n"), user, true),
+		"byte order mark": seed.CheckLogin(bom+config, user, true),
+		"(BOM)":           seed.CheckVendorData(bom + config),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
 	if seed.InspectLogin(message(part("text/plain", config), part("text/cloud-config", "user: bob\n")), user, true) == nil {
-		t.Error("a user in a MIME part overrules the login without a warning")
+		t.Error("a user in a MIME part overrides the login without a warning")
 	}
 }

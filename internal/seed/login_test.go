@@ -16,27 +16,27 @@ func TestCheckLogin(t *testing.T) {
 		named    bool
 		says     string // "" if there is no conflict.
 	}{
-		"no user data":                     {"", user, true, ""},
-		"a cloud-config":                   {"#cloud-config\npackages: [nginx]\n", password, false, ""},
-		"a script":                         {"#!/bin/sh\n", keys, false, ""},
-		"Talos":                            {"version: v1alpha1\n", keys, false, "not cloud-init's"},
-		"Ignition":                         {`{"ignition": {}}`, user, true, "not cloud-init's"},
-		"a PowerShell script":              {"#ps1\n", password, false, "not cloud-init's"},
-		"compressed":                       {"\x1f\x8b\x08", keys, false, "not cloud-init's"},
-		"a user of its own":                {"#cloud-config\nuser: bob\n", user, true, "have user themselves"},
-		"a user of its own, for keys":      {"#cloud-config\nuser: bob\n", keys, false, ""},
-		"a password of its own":            {"#cloud-config\npassword: x\n", password, false, "have password themselves"},
-		"passwords of its own":             {"#cloud-config\nchpasswd: {users: [{name: bob, type: RANDOM}]}\n", password, false, "have chpasswd with users"},
-		"passwords do not expire":          {"#cloud-config\nchpasswd: {expire: false}\n", password, false, ""},
-		"users beside the default one":     {"#cloud-config\nusers: [default, {name: bob}]\n", keys, false, ""},
-		"users without the default one":    {"#cloud-config\nusers: [{name: bob}]\n", keys, false, "lack default"},
-		"such users, and one who is named": {"#cloud-config\nusers: [{name: bob}]\n", keys, true, ""},
-		"vendor data are off":              {"#cloud-config\nvendor_data: {enabled: false}\n", user, true, "disable vendor_data"},
-		"vendor data are off, for keys":    {"#cloud-config\nvendor_data: {enabled: false}\n", keys, false, ""},
+		"no user data":                    {"", user, true, ""},
+		"a cloud-config":                  {"#cloud-config\npackages: [nginx]\n", password, false, ""},
+		"a script":                        {"#!/bin/sh\n", keys, false, ""},
+		"Talos":                           {"version: v1alpha1\n", keys, false, "not in a cloud-init format"},
+		"Ignition":                        {`{"ignition": {}}`, user, true, "not in a cloud-init format"},
+		"a PowerShell script":             {"#ps1\n", password, false, "not in a cloud-init format"},
+		"compressed":                      {"\x1f\x8b\x08", keys, false, "not in a cloud-init format"},
+		"user in both":                    {"#cloud-config\nuser: bob\n", user, true, "also sets user"},
+		"user in user data, keys only":    {"#cloud-config\nuser: bob\n", keys, false, ""},
+		"password in both":                {"#cloud-config\npassword: x\n", password, false, "also sets password"},
+		"chpasswd with users":             {"#cloud-config\nchpasswd: {users: [{name: bob, type: RANDOM}]}\n", password, false, "also sets chpasswd with users"},
+		"passwords do not expire":         {"#cloud-config\nchpasswd: {expire: false}\n", password, false, ""},
+		"users with the default one":      {"#cloud-config\nusers: [default, {name: bob}]\n", keys, false, ""},
+		"users without the default one":   {"#cloud-config\nusers: [{name: bob}]\n", keys, false, "does not include default"},
+		"users without default, user set": {"#cloud-config\nusers: [{name: bob}]\n", keys, true, ""},
+		"vendor data disabled":            {"#cloud-config\nvendor_data: {enabled: false}\n", user, true, "disables vendor_data"},
+		"vendor data disabled, keys only": {"#cloud-config\nvendor_data: {enabled: false}\n", keys, false, ""},
 	} {
 		switch err := seed.CheckLogin(test.userData, test.login, test.named); {
 		case test.says == "" && err != nil:
-			t.Errorf("%s is refused: %v", name, err)
+			t.Errorf("%s: got %v, want no error", name, err)
 		case test.says != "" && (err == nil || !strings.Contains(err.Error(), test.says)):
 			t.Errorf("%s: %v, want %q", name, err, test.says)
 		}
@@ -55,12 +55,12 @@ func TestPasswordHashesMatchOpenSSL(t *testing.T) {
 	} {
 		got, err := seed.Login{Password: password, Owner: "3f0c1f0e-6a4e-4d7e-9a53-0f6c2b1d9a77"}.VendorData("")
 		if err != nil || !strings.Contains(got, "\npassword: "+want+"\n") {
-			t.Errorf("%s becomes, %v:\n%s", password, err, got)
+			t.Errorf("%s: want the hash %s, got (error: %v):\n%s", password, want, err, got)
 		}
 	}
 	one, _ := seed.Login{Password: "a", Owner: "one"}.VendorData("")
 	other, _ := seed.Login{Password: "a", Owner: "other"}.VendorData("")
 	if one == other {
-		t.Error("two owners have one salt")
+		t.Error("two owners have the same salt")
 	}
 }

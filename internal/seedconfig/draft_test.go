@@ -62,22 +62,22 @@ func TestDraftPlansImageAndInstanceID(t *testing.T) {
 	}{
 		"nothing changed":          {config: given(script), state: placed(t, given(script)), sameContext: true, image: same, instance: "old"},
 		"other user data":          {config: given(other), state: placed(t, given(script)), sameContext: true, image: fresh},
-		"not known yet":            {config: unknown, state: placed(t, given(script)), sameContext: true, image: fresh, instance: "unknown"},
+		"unknown user data":        {config: unknown, state: placed(t, given(script)), sameContext: true, image: fresh, instance: "unknown"},
 		"imported":                 {config: given(script), state: imported, sameContext: true, image: same},
-		"imported, nothing said":   {config: silent, state: imported, image: same, instance: "old"},
-		"nothing said of one made": {config: silent, state: placed(t, given(script)), image: fresh},
-		"an empty one":             {config: silent, state: placed(t, silent), image: same},
+		"imported, no user data":   {config: silent, state: imported, image: same, instance: "old"},
+		"user data removed":        {config: silent, state: placed(t, given(script)), image: fresh},
+		"empty seed":               {config: silent, state: placed(t, silent), image: same},
 		"gone":                     {config: given(script), state: placed(t, given(script)), gone: true, sameContext: true, image: fresh},
 		"to another storage":       {config: given(script), state: placed(t, given(script)), moved: true, sameContext: true, image: fresh, instance: "old"},
-		"an id of one's own":       {config: named(given(script), "mine"), state: placed(t, given(script)), sameContext: true, image: fresh, instance: "mine"},
-		"an id that is kept":       {config: named(given(other), "mine"), state: placed(t, named(given(script), "mine")), wasGiven: true, sameContext: true, image: fresh, instance: "mine"},
-		"an id that is given up":   {config: given(script), state: placed(t, named(given(script), "mine")), wasGiven: true, sameContext: true, image: fresh},
-		"a context not known":      {config: given(script), state: placed(t, given(script)), noContext: true, image: fresh, instance: "unknown"},
-		"the same in another way":  {config: given(script), state: placed(t, given(script)), image: same},
+		"custom id added":          {config: named(given(script), "mine"), state: placed(t, given(script)), sameContext: true, image: fresh, instance: "mine"},
+		"custom id kept":           {config: named(given(other), "mine"), state: placed(t, named(given(script), "mine")), wasGiven: true, sameContext: true, image: fresh, instance: "mine"},
+		"custom id removed":        {config: given(script), state: placed(t, named(given(script), "mine")), wasGiven: true, sameContext: true, image: fresh},
+		"unknown context":          {config: given(script), state: placed(t, given(script)), noContext: true, image: fresh, instance: "unknown"},
+		"new context, same image":  {config: given(script), state: placed(t, given(script)), image: same},
 		"the same secret":          {config: secret(script, 1), state: placed(t, secret(script, 1)), sameContext: true, image: same, instance: "old"},
-		"an unannounced secret":    {config: secret(other, 1), state: placed(t, secret(script, 1)), sameContext: true, image: same, instance: "old"},
-		"a secret's next version":  {config: secret(other, 2), state: placed(t, secret(script, 1)), sameContext: true, image: fresh, instance: "unknown"},
-		"a version, the same data": {config: secret(script, 2), state: placed(t, secret(script, 1)), sameContext: true, image: same},
+		"new secret, same version": {config: secret(other, 1), state: placed(t, secret(script, 1)), sameContext: true, image: same, instance: "old"},
+		"new secret, new version":  {config: secret(other, 2), state: placed(t, secret(script, 1)), sameContext: true, image: fresh, instance: "unknown"},
+		"same secret, new version": {config: secret(script, 2), state: placed(t, secret(script, 1)), sameContext: true, image: same},
 	} {
 		d := Draft{Config: test.config, State: test.state, Exists: !test.gone, Moved: test.moved, HadInstanceID: test.wasGiven, Context: &Context{}, SameContext: test.sameContext}
 		if test.noContext {
@@ -89,30 +89,30 @@ func TestDraftPlansImageAndInstanceID(t *testing.T) {
 			continue
 		}
 		if stays := planned.VolumeID.Equal(test.state.VolumeID); stays != (test.image == same) || !stays && !planned.VolumeID.IsUnknown() {
-			t.Errorf("%s: the image is %s", name, planned.VolumeID)
+			t.Errorf("%s: the image is %s, want unchanged = %t, otherwise unknown", name, planned.VolumeID, test.image == same)
 		}
 		if planned.VolumeID.IsUnknown() != planned.SHA256.IsUnknown() || planned.VolumeID.IsUnknown() != planned.Size.IsUnknown() {
-			t.Errorf("%s: digest %s and size %s do not go with the image", name, planned.SHA256, planned.Size)
+			t.Errorf("%s: got digest %s and size %s, want them unknown exactly when the volume id is", name, planned.SHA256, planned.Size)
 		}
 		if !planned.UserDataWO.IsNull() {
-			t.Errorf("%s: the plan holds write-only data", name)
+			t.Errorf("%s: the plan contains write-only data", name)
 		}
 		switch id := planned.InstanceID; test.instance {
 		case "unknown":
 			if !id.IsUnknown() {
-				t.Errorf("%s: the instance id is %s", name, id)
+				t.Errorf("%s: the instance id is %s, want unknown", name, id)
 			}
 		case "old":
 			if !id.Equal(test.state.InstanceID) {
-				t.Errorf("%s: the instance id is %s, and was %s", name, id, test.state.InstanceID)
+				t.Errorf("%s: the instance id is %s, want %s", name, id, test.state.InstanceID)
 			}
 		case "":
 			if id.IsUnknown() || id.IsNull() {
-				t.Errorf("%s: the instance id is %s", name, id)
+				t.Errorf("%s: the instance id is %s, want a known one", name, id)
 			}
 		default:
 			if id.ValueString() != test.instance {
-				t.Errorf("%s: the instance id is %s", name, id)
+				t.Errorf("%s: the instance id is %s, want %q", name, id, test.instance)
 			}
 		}
 	}
@@ -155,7 +155,7 @@ func TestParseName(t *testing.T) {
 	}
 	for _, volid := range []string{"", "seeds:iso/debian.iso", "seeds:iso/" + name.UID + "-" + sum[1:] + ".iso", name.String() + "x", "local-lvm:vm-100-disk-0"} {
 		if _, ok := ParseName(volid); ok {
-			t.Errorf("%q is a seed", volid)
+			t.Errorf("%q was parsed as the name of a seed", volid)
 		}
 	}
 }
@@ -175,9 +175,9 @@ func TestNetworkOfGuest(t *testing.T) {
 	const want = "version: 2\nethernets:\n    eth1:\n        match:\n            macaddress: bc:24:11:00:00:01\n        set-name: eth1\n" +
 		"        dhcp4: false\n        dhcp6: false\n        addresses:\n            - 10.0.0.11/24\n"
 	if err != nil || got != want {
-		t.Errorf("the network is, %v:\n%s", err, got)
+		t.Errorf("got (error: %v):\n%s\nwant:\n%s", err, got, want)
 	}
 	if _, err := m.network(map[string]string{"net0": "BC:24:11:00:00:01"}); err == nil {
-		t.Error("a device that is not there has an address")
+		t.Error("an address for a nonexistent device was accepted")
 	}
 }

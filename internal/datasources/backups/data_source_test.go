@@ -37,17 +37,17 @@ func TestBackups(t *testing.T) {
 	latest, _ := state["latest"].(protocol.Object)
 	first, _ := all[0].(protocol.Object)
 	if len(all) != 3 || first["vmid"] != 110.0 || first["kind"] != "vm" || first["notes"] != "110" || latest["110"] != first["volume_id"] {
-		t.Errorf("backups are %v, the latest %v", all, latest)
+		t.Errorf("got backups %v and latest %v, want 3 backups, beginning with the latest of VM 110", all, latest)
 	}
 	if volume, _ := latest["111"].(string); !strings.HasPrefix(volume, "local:backup/vzdump-qemu-111-") {
-		t.Errorf("the latest of 111 is %q", volume)
+		t.Errorf("latest of VM 111 is %q, want its backup on local", volume)
 	}
 	if without, _ := state["without_job"].([]any); slices.Contains(without, any(110.0)) || !slices.Contains(without, any(111.0)) {
-		t.Errorf("without a job are %v", without)
+		t.Errorf("without_job is %v, want 111 but not 110", without)
 	}
 	state, d = lab.ReadDataSource(t, "proxmox_backups", protocol.Object{"vmid": 111, "storage": "local"})
 	if all, _ := state["backups"].([]any); len(d) != 0 || len(all) != 1 {
-		t.Errorf("of one guest: %v %s", all, d)
+		t.Errorf("filtered by VMID: got %v, want 1 backup: %s", all, d)
 	}
 }
 
@@ -57,6 +57,6 @@ func TestBackupsAreEmptyWithoutPrivileges(t *testing.T) {
 	lab := protocol.NewLab(t, provider.New("test")(), "nothing", nil)
 	state, d := lab.ReadDataSource(t, "proxmox_backups", protocol.Object{})
 	if all, _ := state["backups"].([]any); len(d) != 0 || len(all) != 0 || state["without_job"] != nil {
-		t.Errorf("%v %s", state, d)
+		t.Errorf("got %v, want an empty result: %s", state, d)
 	}
 }

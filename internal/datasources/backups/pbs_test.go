@@ -48,12 +48,12 @@ func TestLatestSkipsUnfinishedBackup(t *testing.T) {
 	finished, _ := latestOf(t, lab, protocol.Object{})
 	backup := labtest.Backup{VMID: 110, Phase: pvelab.BackupCopying, Params: map[string]string{"storage": "pbs"}}.Hold(t, lab.Lab)
 	if during, d := latestOf(t, lab, protocol.Object{}); during != finished || !strings.HasPrefix(during, "pbs:backup/vm/110/") || len(d) != 0 {
-		t.Errorf("latest is %q during the backup, and was %q: %s", during, finished, d)
+		t.Errorf("latest is %q during the backup, want the finished %q on pbs: %s", during, finished, d)
 	}
 	backup.Finish(t)
 	after, _ := latestOf(t, lab, protocol.Object{"vmid": 110})
 	if after <= finished {
-		t.Errorf("latest is %q after the backup, and was %q", after, finished)
+		t.Errorf("latest is %q after the backup, want one newer than %q", after, finished)
 	}
 
 	restored, config := lab.Manage(t, "proxmox_vm"), protocol.Object{"name": "copy", "node": "pve1", "restore_from": after, "power": "stopped"}
@@ -71,11 +71,11 @@ func TestStorageThatIsDownIsReported(t *testing.T) {
 	latest, d := latestOf(t, lab, protocol.Object{})
 	d.Warnings().Single(t, "storage pbs: it is not active", "older backup")
 	if !strings.HasPrefix(latest, "local:") {
-		t.Errorf("latest is %q", latest)
+		t.Errorf("latest is %q, want a backup on local", latest)
 	}
 	_, d = latestOf(t, lab, protocol.Object{"storage": "pbs"})
 	d.Errors().Single(t, "storage pbs: it is not active")
 	if _, d = latestOf(t, lab, protocol.Object{"storage": "local"}); len(d) != 0 {
-		t.Errorf("another storage is asked for: %s", d)
+		t.Errorf("filtered by an active storage: got %s, want no diagnostics", d)
 	}
 }

@@ -30,15 +30,15 @@ func TestFirewallLog(t *testing.T) {
 		count       int
 		first, last string
 	}{
-		"of a guest":           {protocol.Object{"vmid": float64(template)}, 35, "policy DROP: DPT=0", "policy DROP: DPT=68"},
-		"of a node, the usual": {protocol.Object{"node": "pve1"}, 50, "policy DROP: DPT=20", "policy REJECT: DPT=69"},
-		"the last three":       {protocol.Object{"node": "pve1", "last": float64(3)}, 3, "policy REJECT: DPT=67", "policy REJECT: DPT=69"},
+		"guest":               {protocol.Object{"vmid": float64(template)}, 35, "policy DROP: DPT=0", "policy DROP: DPT=68"},
+		"node, default limit": {protocol.Object{"node": "pve1"}, 50, "policy DROP: DPT=20", "policy REJECT: DPT=69"},
+		"the last three":      {protocol.Object{"node": "pve1", "last": float64(3)}, 3, "policy REJECT: DPT=67", "policy REJECT: DPT=69"},
 		"a filter": {
 			protocol.Object{"node": "pve1", "last": float64(2), "contains": "DROP"}, 2, "policy DROP: DPT=66", "policy DROP: DPT=68",
 		},
-		"of the last hour": {protocol.Object{"vmid": float64(template), "since": stamp(-time.Hour), "last": float64(40)}, 35, "policy DROP: DPT=0", "policy DROP: DPT=68"},
-		"of the future":    {protocol.Object{"vmid": float64(template), "since": stamp(time.Hour)}, 0, "", ""},
-		"of a silent node": {protocol.Object{"node": "pve2"}, 0, "", ""},
+		"since an hour ago":   {protocol.Object{"vmid": float64(template), "since": stamp(-time.Hour), "last": float64(40)}, 35, "policy DROP: DPT=0", "policy DROP: DPT=68"},
+		"since a future time": {protocol.Object{"vmid": float64(template), "since": stamp(time.Hour)}, 0, "", ""},
+		"node with empty log": {protocol.Object{"node": "pve2"}, 0, "", ""},
 	} {
 		state, diagnostics := lab.ReadDataSource(t, "proxmox_firewall_log", tc.config)
 		if len(diagnostics) != 0 {
@@ -46,18 +46,18 @@ func TestFirewallLog(t *testing.T) {
 		}
 		lines := state["lines"].([]any)
 		if len(lines) != tc.count {
-			t.Fatalf("%s: %d lines, not %d: %v", name, len(lines), tc.count, lines)
+			t.Fatalf("%s: got %d lines, want %d: %v", name, len(lines), tc.count, lines)
 		}
 		if tc.count == 0 {
 			continue
 		}
 		head, tail := lines[0].(protocol.Object), lines[len(lines)-1].(protocol.Object)
 		if head["text"] != tc.first || tail["text"] != tc.last {
-			t.Errorf("%s: from %q to %q", name, head["text"], tail["text"])
+			t.Errorf("%s: got lines from %q to %q, want from %q to %q", name, head["text"], tail["text"], tc.first, tc.last)
 		}
 		tail.Want(t, protocol.Object{"chain": "some-IN"})
 		if at, err := time.Parse(time.RFC3339, tail["time"].(string)); err != nil || time.Since(at) > time.Hour {
-			t.Errorf("%s: the time is %v", name, tail["time"])
+			t.Errorf("%s: time is %v, want one within the last hour", name, tail["time"])
 		}
 	}
 }
@@ -68,16 +68,16 @@ func TestFirewallLogReportsErrors(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "full")
 	for says, config := range map[string]protocol.Object{
-		"there is no guest 4711":  {"vmid": float64(4711)},
-		"is not an RFC 3339 time": {"node": "pve1", "since": "yesterday"},
-		"Attribute Combination":   {"node": "pve1", "vmid": float64(template)},
+		"guest 4711 does not exist": {"vmid": float64(4711)},
+		"is not an RFC 3339 time":   {"node": "pve1", "since": "yesterday"},
+		"Attribute Combination":     {"node": "pve1", "vmid": float64(template)},
 	} {
 		if _, diagnostics := lab.ReadDataSource(t, "proxmox_firewall_log", config); !strings.Contains(diagnostics.String(), says) {
-			t.Errorf("%v: %s", config, diagnostics)
+			t.Errorf("%v: got %s, want %q", config, diagnostics, says)
 		}
 	}
 	if _, diagnostics := newLab(t, "nothing").ReadDataSource(t, "proxmox_firewall_log", protocol.Object{"node": "pve1"}); !strings.Contains(diagnostics.String(), "Sys.Syslog") {
-		t.Errorf("without privileges: %s", diagnostics)
+		t.Errorf("without privileges: got %s, want Sys.Syslog to be named", diagnostics)
 	}
 }
 

@@ -49,7 +49,7 @@ func probe(t *testing.T, lab *protocol.Lab, config protocol.Object, answers bool
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("the agent of %v does not become %t", config["vmid"], answers)
+	t.Fatalf("timed out waiting for agent_answers of VM %v to become %t", config["vmid"], answers)
 	return nil
 }
 
@@ -74,18 +74,18 @@ func TestProbeRejectsInvalidTargets(t *testing.T) {
 		lab := newLab(t, version)
 		before := lab.Counters().Snapshot()
 		for says, config := range map[string]protocol.Object{
-			"there is no VM":    {"vmid": 20050},
-			"outside the range": {"vmid": 102},
-			"not the name":      {"vmid": 101, "service": "nginx; reboot"},
-			"name of a unit":    {"vmid": 101, "service": "--help"},
+			"there is no VM":         {"vmid": 20050},
+			"outside the VMID range": {"vmid": 102},
+			"not the name":           {"vmid": 101, "service": "nginx; reboot"},
+			"name of a systemd unit": {"vmid": 101, "service": "--help"},
 		} {
 			_, diagnostics := lab.ReadDataSource(t, "proxmox_guest_probe", config)
 			if !strings.Contains(diagnostics.String(), says) {
-				t.Errorf("%v: %s", config, diagnostics)
+				t.Errorf("%v: got %s, want %q", config, diagnostics, says)
 			}
 		}
 		if n := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/qemu/{vmid}/agent/exec"]; n != 0 {
-			t.Errorf("%d commands were run", n)
+			t.Errorf("%d commands were run, want none", n)
 		}
 	})
 }
@@ -106,7 +106,7 @@ func TestProbeRequiresAgentPrivileges(t *testing.T) {
 		denied := func(config protocol.Object, privilege string) {
 			t.Helper()
 			if _, d := lab.ReadDataSource(t, "proxmox_guest_probe", config); !strings.Contains(d.Errors().String(), privilege) {
-				t.Errorf("it is not refused for want of %s: %s", privilege, d)
+				t.Errorf("want an error about the missing privilege %s, got: %s", privilege, d)
 			}
 		}
 		lab.Restrict(t, map[string]string{"/vms/101": "VM.Audit"})

@@ -44,7 +44,7 @@ func awaitStatus(t *testing.T, lab *protocol.Lab) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("pvestatd does not tell of every guest")
+	t.Fatal("timed out waiting for pvestatd to report every guest")
 }
 
 func ids(t *testing.T, lab *protocol.Lab, config protocol.Object) (vmids []int, all []protocol.Object) {
@@ -105,7 +105,7 @@ func details(t *testing.T, lab *protocol.Lab) {
 	before := lab.Counters().Snapshot()
 	_, all := ids(t, lab, protocol.Object{"details": true})
 	if calls := lab.Counters().Snapshot().Sub(before).Requests; calls["GET /nodes/{node}/qemu/{vmid}/pending"] != 2 || calls["GET /nodes/{node}/lxc/{vmid}/pending"] != 1 {
-		t.Errorf("calls are %v", calls)
+		t.Errorf("got calls %v, want one configuration read per guest", calls)
 	}
 	all[0].Want(t, protocol.Object{"marked": true, "uid": uid, "onboot": true})
 	all[0].At(t, "nics", "net0").Want(t, protocol.Object{"mac": "BC:24:11:00:00:01", "bridge": "vmbr0", "link_up": false})
@@ -131,12 +131,12 @@ func TestGuestsHA(t *testing.T) {
 		all[1].Want(t, protocol.Object{"ha_requested": "", "ha_state": ""})
 		all[2].Want(t, protocol.Object{"ha_requested": "ignored"})
 		if calls := lab.Counters().Snapshot().Sub(before).Requests; calls["GET /cluster/ha/status/current"] != 1 {
-			t.Errorf("calls are %v", calls)
+			t.Errorf("got calls %v, want one read of the HA status", calls)
 		}
 
 		lab.Restrict(t, map[string]string{"/vms": "VM.Audit"})
 		if vmids, all := ids(t, lab, protocol.Object{}); len(vmids) != 3 || all[0]["ha_requested"] != nil {
-			t.Errorf("with few rights: %v", all)
+			t.Errorf("with only VM.Audit: got %v, want 3 guests and a null ha_requested", all)
 		}
 	})
 }

@@ -53,7 +53,7 @@ func TestManagerStartsWithFirstGuest(t *testing.T) {
 	}
 	nodes.Want(t, protocol.Object{"pve1": "idle", "pve2": "active", "pve3": "idle"})
 	if master, _ := state["master"].(string); nodes[master] == nil {
-		t.Errorf("the master %q is no node", master)
+		t.Errorf("master is %q, want one of the nodes", master)
 	}
 }
 

@@ -22,13 +22,13 @@ func TestNode(t *testing.T) {
 			t.Errorf("version %v, want %s", state["version"], version)
 		}
 		if cpus, _ := state["cpus"].(float64); cpus < 1 {
-			t.Errorf("cpus %v", state["cpus"])
+			t.Errorf("cpus %v, want at least 1", state["cpus"])
 		}
 		state.At(t, "bridges", "vmbr0").Want(t, protocol.Object{"type": "bridge", "active": true})
 		local := state.At(t, "storages", "local")
 		local.Want(t, protocol.Object{"type": "dir", "shared": false, "enabled": true, "active": true})
 		if kinds := local["content_types"].([]any); !slices.Contains(kinds, any("iso")) {
-			t.Errorf("local may hold %v, want iso among them", kinds)
+			t.Errorf("local allows %v, want iso among them", kinds)
 		}
 		state.At(t, "storages", "shared-nfs").Want(t, protocol.Object{"shared": true})
 
@@ -43,7 +43,7 @@ func TestUnknownNodeIsAnError(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		_, diagnostics := newLab(t, version, "full").ReadDataSource(t, "proxmox_node", protocol.Object{"name": "pve9"})
 		if text := diagnostics.String(); !strings.Contains(text, "pve9") || !strings.Contains(text, "pve1, pve2, pve3") {
-			t.Errorf("got %s", text)
+			t.Errorf("got %s, want an error that names pve9 and the existing nodes", text)
 		}
 	})
 }
@@ -55,7 +55,7 @@ func TestNodeValuesAreNullWithoutPrivileges(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		state := read(t, newLab(t, version, "nothing"), "proxmox_node", protocol.Object{"name": "pve1"})
 		if state["status"] != "online" || state["version"] == nil {
-			t.Errorf("status %v, version %v: they need no privilege", state["status"], state["version"])
+			t.Errorf("status %v, version %v, want online and a version: they need no privilege", state["status"], state["version"])
 		}
 		state.Want(t, protocol.Object{
 			"answers_api": nil, "cpus": nil, "memory_bytes": nil, "memory_used_bytes": nil,

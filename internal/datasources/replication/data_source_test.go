@@ -44,14 +44,14 @@ func read(t *testing.T, lab *protocol.Lab, config protocol.Object, is func(state
 		}
 		jobs, _ := state["jobs"].([]any)
 		if len(jobs) != 1 {
-			t.Fatalf("jobs are %v", jobs)
+			t.Fatalf("got jobs %v, want exactly one", jobs)
 		}
 		if first, _ := jobs[0].(protocol.Object); is(state, first) {
 			return state, first
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("the jobs do not become as wanted")
+	t.Fatal("timed out waiting for the job to reach the wanted state")
 	return nil, nil
 }
 
@@ -73,7 +73,7 @@ func TestReplicationReady(t *testing.T) {
 		state, first = read(t, lab, protocol.Object{"job": job, "max_lag": "5m"}, func(_, job protocol.Object) bool { return job["lag_seconds"].(float64) >= 3600 })
 		state.Want(t, protocol.Object{"ready": false})
 		if problems := first["problems"].([]any); !strings.Contains(problems[len(problems)-1].(string), "more than 5m0s") {
-			t.Errorf("problems are %v", problems)
+			t.Errorf("got problems %v, want the lag as the last", problems)
 		}
 	})
 }
@@ -106,7 +106,7 @@ func TestReplicationOfANodeThatIsDown(t *testing.T) {
 		_, first := read(t, lab, protocol.Object{}, func(_, _ protocol.Object) bool { return true })
 		first.Want(t, protocol.Object{"ready": false, "lag_seconds": nil, "last_sync": nil})
 		if problems := first["problems"].([]any); !strings.Contains(problems[0].(string), "cannot be reached") {
-			t.Errorf("problems are %v", problems)
+			t.Errorf("got problems %v, want the unreachable node as the first", problems)
 		}
 	})
 }

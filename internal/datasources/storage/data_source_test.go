@@ -16,7 +16,7 @@ func TestStorage(t *testing.T) {
 	state := read(t, lab, protocol.Object{"name": "local", "node": "pve1"})
 	state.Want(t, protocol.Object{"type": "dir", "enabled": true, "active": true, "shared": false})
 	if kinds := state["content_types"].([]any); !slices.Contains(kinds, any("iso")) || slices.Contains(kinds, any("images")) {
-		t.Errorf("it may hold %v", kinds)
+		t.Errorf("content_types is %v, want iso but not images", kinds)
 	}
 	total, used, available := number(t, state["total_bytes"]), number(t, state["used_bytes"]), number(t, state["available_bytes"])
 	if total <= 0 || used > total || available > total {
@@ -44,10 +44,10 @@ func TestStorageVolumes(t *testing.T) {
 		each := v.(protocol.Object)
 		ids = append(ids, each["id"].(string))
 		if each["content"] != "images" {
-			t.Errorf("%v is %v", each["id"], each["content"])
+			t.Errorf("%v has content %v, want images", each["id"], each["content"])
 		}
 		if each["id"] == volume && (each["vmid"] != float64(9000) || number(t, each["size_bytes"]) <= 0) {
-			t.Errorf("the template's disk reads %v", each)
+			t.Errorf("the template's disk is %v, want VMID 9000 and a size", each)
 		}
 	}
 	if !slices.Contains(ids, volume) || !slices.IsSorted(ids) {
@@ -95,7 +95,7 @@ func number(t *testing.T, value any) float64 {
 
 	n, ok := value.(float64)
 	if !ok {
-		t.Fatalf("%v is no number", value)
+		t.Fatalf("%v is not a number", value)
 	}
 	return n
 }

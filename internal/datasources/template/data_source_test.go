@@ -39,7 +39,7 @@ func TestTemplate(t *testing.T) {
 	}
 	for slot := range byID.At(t, "disks") {
 		if strings.Contains(config[slot], "media=cdrom") {
-			t.Errorf("%s is a CD-ROM drive and among the disks", slot)
+			t.Errorf("the CD-ROM drive %s is listed as a disk", slot)
 		}
 	}
 	byID.Want(t, protocol.Object{"cloud_init": true, "shared": true})
@@ -82,12 +82,12 @@ func TestTemplateReportsErrors(t *testing.T) {
 		"both id and name":       {protocol.Object{"vmid": 9000, "name": "debian"}, []string{"vmid", "name"}},
 		"no such id":             {protocol.Object{"vmid": 8999}, []string{"No guest in the cluster has the id 8999"}},
 		"no such name":           {protocol.Object{"name": "nobody"}, []string{"nobody", "VM.Audit"}},
-		"no template, by id":     {protocol.Object{"vmid": 20000}, []string{"VM 20000", "not a template", "qm template"}},
-		"no template, by name":   {protocol.Object{"name": "plain"}, []string{"VM 20000", "not a template"}},
-		"two of one name":        {protocol.Object{"name": "twin"}, []string{"2 templates", "VM 20001", "VM 20002"}},
+		"regular VM, by id":      {protocol.Object{"vmid": 20000}, []string{"VM 20000", "not a template", "qm template"}},
+		"regular VM, by name":    {protocol.Object{"name": "plain"}, []string{"VM 20000", "not a template"}},
+		"duplicate name":         {protocol.Object{"name": "twin"}, []string{"2 templates", "VM 20001", "VM 20002"}},
 		"on another node":        {protocol.Object{"vmid": 20001, "node": "pve2"}, []string{`is on node "pve1"`}},
-		"an id that PVE bars":    {protocol.Object{"vmid": 99}, []string{"100"}},
-		"a name that PVE bars":   {protocol.Object{"name": "no_name"}, []string{"DNS name"}},
+		"invalid id":             {protocol.Object{"vmid": 99}, []string{"100"}},
+		"invalid name":           {protocol.Object{"name": "no_name"}, []string{"DNS name"}},
 		"a name on another node": {protocol.Object{"name": "plain", "node": "pve2"}, []string{"plain"}},
 	} {
 		t.Run(name, func(t *testing.T) {

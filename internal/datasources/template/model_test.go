@@ -40,7 +40,7 @@ func TestFromConfig(t *testing.T) {
 		t.Errorf("net0 %v", nic)
 	}
 	if !m.CloudInit {
-		t.Error("the cloud-init drive is not seen")
+		t.Error("the cloud-init drive was not detected")
 	}
 }
 
@@ -63,9 +63,9 @@ func TestAllShared(t *testing.T) {
 		known []proxmox.NodeStorage
 		want  string
 	}{
-		"all shared":               {map[string]diskModel{"scsi0": onNFS}, []proxmox.NodeStorage{local, nfs}, "yes"},
-		"one not":                  {map[string]diskModel{"scsi0": onNFS, "scsi1": onLocal}, []proxmox.NodeStorage{local, nfs}, "no"},
-		"a storage nobody may see": {map[string]diskModel{"scsi0": onNFS}, []proxmox.NodeStorage{local}, "unknown"},
+		"all shared":     {map[string]diskModel{"scsi0": onNFS}, []proxmox.NodeStorage{local, nfs}, "yes"},
+		"one local":      {map[string]diskModel{"scsi0": onNFS, "scsi1": onLocal}, []proxmox.NodeStorage{local, nfs}, "no"},
+		"hidden storage": {map[string]diskModel{"scsi0": onNFS}, []proxmox.NodeStorage{local}, "unknown"},
 	} {
 		got := "unknown"
 		if shared := allShared(test.disks, test.known); shared != nil {

@@ -24,7 +24,7 @@ const inForce = "options = { enabled = true, policy_in = \"DROP\" }\n"
 
 // TestAccFirewall_budget counts the calls for a list of 200 rules.
 func TestAccFirewall_budget(t *testing.T) {
-	acctest.Long(t, "makes 200 rules")
+	acctest.Long(t, "creates 200 rules")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(200)
 	vmid := guest(t, target, filtered)
@@ -33,7 +33,7 @@ func TestAccFirewall_budget(t *testing.T) {
 	count := counted(t, target, workspace, "apply", "-auto-approve")
 	// One call for each rule, and one for the options.
 	if n := mutations(count.Requests); n != number+1 {
-		t.Errorf("making %d rules took %d mutating calls: %v", number, n, count.Requests)
+		t.Errorf("creating %d rules took %d mutating calls, want one per rule and one for the options: %v", number, n, count.Requests)
 	}
 
 	// A security group is always active, but that costs nothing extra if all rules have the same
@@ -46,26 +46,26 @@ func TestAccFirewall_budget(t *testing.T) {
 	acctest.MustRun(t, group, "plan", "-out", "group.plan")
 	count = counted(t, target, group, "apply", "group.plan")
 	if n := mutations(count.Requests); n != number+1 || count.Total > number+7 {
-		t.Errorf("making a group of %d rules took %d calls, %d of them mutating: %v", number, count.Total, n, count.Requests)
+		t.Errorf("creating a group of %d rules took %d calls, %d of them mutating: %v", number, count.Total, n, count.Requests)
 	}
 
 	acctest.MustRun(t, group, "destroy", "-auto-approve")
 
 	count = counted(t, target, workspace, "plan", "-detailed-exitcode")
 	if count.Total > 3 {
-		t.Errorf("the refresh took %d calls: %v", count.Total, count.Requests)
+		t.Errorf("the refresh took %d calls, want at most 3: %v", count.Total, count.Requests)
 	}
 
 	for what, extra := range map[string]string{
-		"one in the middle":     `{ direction = "in", action = "DROP", protocol = "udp" }`,
-		"another one instead":   `{ direction = "in", action = "ACCEPT", source = "10.0.0.0/8" }`,
-		"a changed one instead": `{ direction = "in", action = "ACCEPT", source = "10.7.0.0/16" }`,
+		"inserting a rule": `{ direction = "in", action = "DROP", protocol = "udp" }`,
+		"replacing a rule": `{ direction = "in", action = "ACCEPT", source = "10.0.0.0/8" }`,
+		"changing a rule":  `{ direction = "in", action = "ACCEPT", source = "10.7.0.0/16" }`,
 	} {
 		acctest.Must(t, workspace.Write(firewall(target, vmid, inForce+manyRules(number, number/2, extra))))
 		acctest.MustRun(t, workspace, "plan", "-out", "change.plan")
 		count = counted(t, target, workspace, "apply", "change.plan")
 		if n := mutations(count.Requests); n == 0 || n > 3 {
-			t.Errorf("%s took %d mutating calls: %v", what, n, count.Requests)
+			t.Errorf("%s took %d mutating calls, want 1 to 3: %v", what, n, count.Requests)
 		}
 		if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
 			t.Errorf("the plan after %s is not empty: %v\n%s", what, err, output)
@@ -105,7 +105,7 @@ func TestAccFirewall_tagged(t *testing.T) {
 	// Moving an unmanaged rule before the managed ones is not drift.
 	byHand(t, target.Hand, "PUT", at+"/rules/2", map[string]any{"moveto": 0})
 	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("a foreign rule that moved makes a plan: %v\n%s", err, output)
+		t.Errorf("the plan after moving an unmanaged rule is not empty: %v\n%s", err, output)
 	}
 	acctest.Must(t, workspace.Write(config(ssh+https)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

@@ -29,14 +29,14 @@ func TestAccFirewall_comments(t *testing.T) {
 			got = append(got, namesOf(t, target.Hand, at+list, "comment")...)
 		}
 		if fmt.Sprint(got) != want {
-			t.Errorf("the comments are %s, not %s", got, want)
+			t.Errorf("the comments are %s, want %s", got, want)
 		}
 	}
 
 	const all = `{ Monitor = "Zürich #1", "+admins" = "staff", "+admins/10.0.9.66" = "printer" }`
 	apply("10.0.8.1", all, "[Zürich #1 staff <nil> printer]")
 	if made := mutations(target.Proxy.Count().Requests); made != 5 {
-		t.Errorf("%d changes, where only the set's comment takes one of its own", made)
+		t.Errorf("got %d mutating calls, want 5: only the set's comment needs its own call", made)
 	}
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprintf("vm/%d", vmid))

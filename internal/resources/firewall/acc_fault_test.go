@@ -89,13 +89,13 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 	}
 	for comment, want := range map[string]int{"[terraform:one]": 12, "[terraform:two]": 12, "by hand": 10, "first by hand": 1} {
 		if counts[comment] != want {
-			t.Errorf("%d rules %q, not %d", counts[comment], comment, want)
+			t.Errorf("got %d rules with the comment %q, want %d", counts[comment], comment, want)
 		}
 	}
 	acctest.MustRun(t, one, "destroy", "-auto-approve")
 	acctest.MustRun(t, two, "destroy", "-auto-approve")
 	if left := rulesOf(t, target.Hand, at); len(left) != 11 {
-		t.Errorf("what was made by hand is %v", left)
+		t.Errorf("the remaining rules are %v, want the 11 unmanaged ones", left)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 // the file is cluster-wide. The plan is empty and nothing is changed.
 func TestAccFirewall_nodeOffline(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "a node has to be away")
+	target := acctest.OnlyLab(t, "a node must be offline")
 	elsewhere := *target
 	elsewhere.Node = "pve2"
 	vmid := guest(t, &elsewhere, filtered)
@@ -114,7 +114,7 @@ func TestAccFirewall_nodeOffline(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 	acctest.Must(t, workspace.Write(firewall(target, vmid, second)))
 	if output, err := workspace.Apply(context.Background()); err == nil {
-		t.Errorf("a guest that cannot be seen was changed:\n%s", output)
+		t.Errorf("the firewall of an unreachable guest was changed:\n%s", output)
 	}
 	acctest.Must(t, target.Lab.Faults().NodeOnline("pve2"))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

@@ -55,7 +55,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 			wantOptions(t, target.Hand, at, map[string]string{})
 			for _, path := range []string{"/ipset", "/aliases"} {
 				if left := namesOf(t, target.Hand, at+path, "name"); len(left) > 0 {
-					t.Errorf("%s is left: %v", path, left)
+					t.Errorf("%s has %v after the destroy, want none", path, left)
 				}
 			}
 		}),

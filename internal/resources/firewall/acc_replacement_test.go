@@ -110,7 +110,7 @@ type fleet struct {
 
 func newFleet(t *testing.T, guests ...replacement) *fleet {
 	t.Helper()
-	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: 1000})
+	target := acctest.OnlyLab(t, "it needs ZFS", pvelab.Options{Speed: 1000})
 	byHand(t, target.Hand, http.MethodPost, "/access/groups", byhand.Params{"groupid": "ops"})
 	// Automatic VMIDs are allocated above the highest one in use, and so above the fixed ones.
 	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 20020, byhand.Params{"name": "unmanaged"}))
@@ -176,10 +176,10 @@ func (f *fleet) replace(t *testing.T, savedPlan bool) {
 		who := fmt.Sprintf("%s %q has ", vmids[name], name)
 		for _, warning := range []string{
 			who + "data disks", who + "snapshots", "firewall " + guest.kind + "/" + vmids[name] + " (rules: 1,",
-			"ACL line @ops:PVEVMUser:/vms/" + vmids[name], "HA rule " + name + " (deleted", "backup job " + name + " (deleted",
+			"ACL entry @ops:PVEVMUser:/vms/" + vmids[name], "HA rule " + name + " (deleted", "backup job " + name + " (deleted",
 		} {
 			if !strings.Contains(plan, warning) {
-				t.Errorf("the plan does not say %q", warning)
+				t.Errorf("the plan does not contain %q", warning)
 			}
 		}
 		f.wantDependants(t, guest, newVMIDs[name])
@@ -258,17 +258,17 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 	before := f.identities(t, "vmid")
 	f.replace(t, false)
 	if after := f.identities(t, "vmid"); !maps.Equal(before, after) {
-		t.Errorf("the id was not used again: %v, then %v", before, after)
+		t.Errorf("the VMID was not reused: %v, then %v", before, after)
 	}
 
 	// A destroy plan warns only about objects that the configuration does not destroy itself.
 	vmid := before[f.guests[0].name()]
 	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": "ops", "roles": "PVEAuditor"})
 	plan := acctest.Unwrap(acctest.MustRun(t, f.workspace, "plan", "-destroy"))
-	acctest.OutputContains(t, plan, "has data disks", "scsi1: local-zfs:vm-"+vmid, "ACL line @ops:PVEAuditor:/vms/"+vmid)
-	for _, managed := range []string{"- firewall vm/", "ACL line @ops:PVEVMUser", "- HA rule", "- backup job", "scsi0: local-zfs"} {
+	acctest.OutputContains(t, plan, "has data disks", "scsi1: local-zfs:vm-"+vmid, "ACL entry @ops:PVEAuditor:/vms/"+vmid)
+	for _, managed := range []string{"- firewall vm/", "ACL entry @ops:PVEVMUser", "- HA rule", "- backup job", "scsi0: local-zfs"} {
 		if strings.Contains(plan, managed) {
-			t.Errorf("the plan warns of %q", managed)
+			t.Errorf("the plan warns about %q, want no such warning", managed)
 		}
 	}
 }

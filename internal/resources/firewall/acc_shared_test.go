@@ -29,17 +29,17 @@ func refused(t *testing.T, target *acctest.Target, workspace *cli.Workspace, con
 	before := target.Proxy.Count()
 	output, err := workspace.Apply(context.Background())
 	if err == nil {
-		t.Errorf("it is applied:\n%s", output)
+		t.Errorf("the apply succeeded, want an error:\n%s", output)
 	}
 	acctest.OutputContains(t, output, want...)
 	if n := mutations(target.Proxy.Count().Since(before).Requests); n > 0 {
-		t.Errorf("%d calls changed a firewall", n)
+		t.Errorf("%d calls changed a firewall, want none", n)
 	}
 }
 
 func TestAccFirewall_cluster(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the cluster's firewall would be in force for others")
+	target := acctest.OnlyLab(t, "enabling the cluster's firewall would affect other users")
 	const at, on = "/cluster/firewall", "options = { enabled = true, policy_in = \"DROP\", log_rate_limit = \"enable=1,rate=2/second,burst=5\" }\n"
 	const web = `{ direction = "in", action = "ACCEPT", macro = "HTTPS" },`
 	const ssh = `{ direction = "in", action = "ACCEPT", macro = "SSH", source = "127.0.0.0/8" },`
@@ -92,7 +92,7 @@ resource "proxmox_firewall" "guest" {
 			got = append(got, rule.String())
 		}
 		if fmt.Sprint(got) != fmt.Sprint(want) {
-			t.Errorf("the group's rules are %v, not %v", got, want)
+			t.Errorf("the group's rules are %v, want %v", got, want)
 		}
 	}
 	workspace := target.Workspace(t)
@@ -106,7 +106,7 @@ resource "proxmox_firewall" "guest" {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	group("out REJECT SMTP", "in ACCEPT HTTP")
 	if got := namesOf(t, target.Hand, "/cluster/firewall/groups", "comment"); !slices.Contains(got, "two") {
-		t.Errorf("the comment is %v", got)
+		t.Errorf("the groups' comments are %v, want two among them", got)
 	}
 	acctest.EmptyPlan(t, workspace)
 
@@ -123,6 +123,6 @@ resource "proxmox_firewall" "guest" {
 	group("out REJECT SMTP", "in ACCEPT HTTP")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if left := namesOf(t, target.Hand, "/cluster/firewall/groups", "group"); slices.Contains(left, "acc-web") {
-		t.Errorf("groups are left: %v", left)
+		t.Errorf("the groups after the destroy are %v, want no acc-web", left)
 	}
 }

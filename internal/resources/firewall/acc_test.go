@@ -107,14 +107,14 @@ func namesOf(t *testing.T, hand *byhand.Hand, path, key string) []string {
 func wantRules(t *testing.T, hand *byhand.Hand, firewall string, want ...string) {
 	t.Helper()
 	if got := rulesOf(t, hand, firewall); !slices.Equal(got, want) {
-		t.Errorf("the rules of %s are\n  %s\nnot\n  %s", firewall, strings.Join(got, "\n  "), strings.Join(want, "\n  "))
+		t.Errorf("the rules of %s are\n  %s\nwant\n  %s", firewall, strings.Join(got, "\n  "), strings.Join(want, "\n  "))
 	}
 }
 
 func wantOptions(t *testing.T, hand *byhand.Hand, firewall string, want map[string]string) {
 	t.Helper()
 	if got := optionsOf(t, hand, firewall); fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("the options of %s are %v, not %v", firewall, got, want)
+		t.Errorf("the options of %s are %v, want %v", firewall, got, want)
 	}
 }
 

@@ -44,7 +44,7 @@ func TestClusterLayout(t *testing.T) {
 	}{{sets, office("127.0.0.0/8")}, {group, adminGroup("admin", "22,8006")}, {rules, enabledWithGroup}}
 	for _, step := range steps {
 		if said := planned(t, step.resource, step.config); len(said) > 0 {
-			t.Errorf("before anything exists: %s", said)
+			t.Errorf("the first plan has diagnostics, want none: %s", said)
 		}
 	}
 	lab.NextRun(t)

@@ -72,7 +72,7 @@ func (b *bench) createGuest() error {
 		Template: 9000, TemplateNode: "pve1", Node: "pve1", Name: "bench", UID: codec.NewUID(), VMID: benchVMID,
 	})
 	if err == nil && created.Guest.VMID != benchVMID {
-		err = fmt.Errorf("the guest is %d", created.Guest.VMID)
+		err = fmt.Errorf("the guest has VMID %d, want %d", created.Guest.VMID, benchVMID)
 	}
 	return err
 }
@@ -195,7 +195,7 @@ func neverMoreOpen(t *testing.T, name string, before, after, now traffic.Firewal
 	t.Helper()
 	for _, p := range jobPackets {
 		if now.Allows(p) && !before.Allows(p) && !after.Allows(p) {
-			t.Fatalf("%s: %+v is allowed by neither end\nold %+v\nnew %+v\nnow %+v", name, p, before, after, now)
+			t.Fatalf("%s: %+v is allowed, but the old and the new firewall both block it\nold %+v\nnew %+v\nnow %+v", name, p, before, after, now)
 		}
 	}
 }
@@ -221,13 +221,13 @@ func TestJobIsNeverMoreOpen(t *testing.T) {
 		j := b.job(was, want)
 		must(t, j.read(t.Context()))
 		if !j.found().equal(want) {
-			t.Fatalf("firewall %d is %+v, not %+v", i, j.found(), want)
+			t.Fatalf("firewall %d is %+v, want %+v", i, j.found(), want)
 		}
 		calls = 0
 		b.observed = func(context.Context) { calls++ }
 		must(t, b.job(want, want).run(t.Context()))
 		if b.observed = nil; calls > 0 {
-			t.Fatalf("firewall %d: a second run makes %d calls", i, calls)
+			t.Fatalf("firewall %d: a second run made %d calls, want none", i, calls)
 		}
 		was, before = want, after
 	}
@@ -260,17 +260,17 @@ func TestJobKilled(t *testing.T) {
 		if calls < last {
 			must(t, err)
 			if last < 5 {
-				t.Fatalf("the change takes %d calls only: it shows nothing", calls)
+				t.Fatalf("the change took only %d calls, want at least 4 for a meaningful test", calls)
 			}
 			return
 		}
-		b.observed = func(ctx context.Context) { neverMoreOpen(t, "anew", before, after, b.state(ctx)) }
+		b.observed = func(ctx context.Context) { neverMoreOpen(t, "rerun", before, after, b.state(ctx)) }
 		must(t, b.job(was, want).run(t.Context()))
 		b.observed = nil
 		j := b.job(was, want)
 		must(t, j.read(t.Context()))
 		if !j.found().equal(want) {
-			t.Fatalf("killed after %d: the firewall is %+v, not %+v", last, j.found(), want)
+			t.Fatalf("killed after %d: the firewall is %+v, want %+v", last, j.found(), want)
 		}
 	}
 }
@@ -293,7 +293,7 @@ func TestJobSurvivesDroppedResponses(t *testing.T) {
 				j := b.job(was, want)
 				must(t, j.read(t.Context()))
 				if !j.found().equal(want) {
-					t.Fatalf("%s %d lost %s: the firewall is %+v, not %+v", method, skip, drop, j.found(), want)
+					t.Fatalf("%s %d, drop %s: the firewall is %+v, want %+v", method, skip, drop, j.found(), want)
 				}
 				if hits == 0 {
 					break
@@ -341,10 +341,10 @@ func TestJobSurvivesConcurrentChanges(t *testing.T) {
 	j := b.job(was, want)
 	must(t, j.read(t.Context()))
 	if !j.found().equal(want) {
-		t.Errorf("the rules are %+v, not %+v", j.found().rules, want.rules)
+		t.Errorf("the rules are %+v, want %+v", j.found().rules, want.rules)
 	}
 	if calls < 8 {
-		t.Errorf("only %d calls: nobody was in the way", calls)
+		t.Errorf("got %d calls, want at least 8 so that both concurrent changes happen", calls)
 	}
 }
 
@@ -360,7 +360,7 @@ func TestConcurrentJobsConverge(t *testing.T) {
 		j := b.job(want, want)
 		must(t, j.read(t.Context()))
 		if !j.found().equal(want) {
-			t.Fatalf("the firewall is %+v, not %+v", j.found(), want)
+			t.Fatalf("the firewall is %+v, want %+v", j.found(), want)
 		}
 	}
 	must(t, b.job(ruleset{}, ruleset{managed: true}).run(t.Context()))
@@ -379,7 +379,7 @@ func TestConcurrentJobsConverge(t *testing.T) {
 	for _, j := range jobs {
 		must(t, j.read(t.Context()))
 		if got := j.owned(j.cur.rules.Rules); !slices.Equal(got, j.want.rules) || len(j.cur.rules.Rules) != 6 {
-			t.Errorf("the rules of %s are %+v among %d", j.own, got, len(j.cur.rules.Rules))
+			t.Errorf("the rules of %s are %+v among %d, want %+v among 6", j.own, got, len(j.cur.rules.Rules), j.want.rules)
 		}
 	}
 }

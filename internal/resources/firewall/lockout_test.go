@@ -47,7 +47,7 @@ func TestLockout(t *testing.T) {
 		"group web":                             false,
 	} {
 		if got := a.allowedBy([]proxmox.FirewallRule{traffic.Rule(text)}, "DROP"); got != want {
-			t.Errorf("%s: %t", text, got)
+			t.Errorf("%s: allowed is %t, want %t", text, got, want)
 		}
 	}
 	for text, want := range map[string]bool{
@@ -69,7 +69,7 @@ func TestLockout(t *testing.T) {
 				rules = append(rules, traffic.Rule("in ACCEPT"))
 			}
 			if got := a.allowedBy(rules, policy); got != want {
-				t.Errorf("%s, then %s: %t", text, policy, got)
+				t.Errorf("%s, policy %s: allowed is %t, want %t", text, policy, got, want)
 			}
 		}
 	}
@@ -85,15 +85,15 @@ func TestLockoutOfTaggedPlans(t *testing.T) {
 		has, want    []string
 		open, unruly bool
 	}{
-		{name: "its 8006 rule goes", has: []string{"in SSH(ACCEPT)", "in ACCEPT tcp 8006" + mine}},
-		{name: "its 8006 rule stays", has: []string{"in SSH(ACCEPT)", "in ACCEPT tcp 8006" + mine}, want: []string{"in ACCEPT tcp 8006"}, open: true},
+		{name: "managed 8006 rule removed", has: []string{"in SSH(ACCEPT)", "in ACCEPT tcp 8006" + mine}},
+		{name: "managed 8006 rule kept", has: []string{"in SSH(ACCEPT)", "in ACCEPT tcp 8006" + mine}, want: []string{"in ACCEPT tcp 8006"}, open: true},
 		{name: "no rules are planned", has: []string{"in SSH(ACCEPT)", "in ACCEPT tcp 8006" + mine}, unruly: true, open: true},
-		{name: "a DROP lands before what is accepted by hand", has: []string{"in ACCEPT"}, want: []string{"in DROP tcp 8006"}},
+		{name: "DROP inserted before an unmanaged ACCEPT", has: []string{"in ACCEPT"}, want: []string{"in DROP tcp 8006"}},
 		{name: "a DROP of another port", has: []string{"in ACCEPT"}, want: []string{"in DROP tcp 80"}, open: true},
-		{name: "an ACCEPT lands before what is dropped by hand", has: []string{"in DROP"}, want: []string{"in ACCEPT"}, open: true},
-		{name: "an ACCEPT follows its own rule behind a DROP", has: []string{"in DROP", "in ACCEPT tcp 80" + mine}, want: []string{"in ACCEPT tcp 80", "in ACCEPT"}},
-		{name: "the rules of another tag go", state: "before", has: []string{"in ACCEPT" + before}, want: []string{"in ACCEPT tcp 8006"}},
-		{name: "the DROP of another tag goes", state: "before", has: []string{"in DROP" + before}, want: []string{"in ACCEPT"}, open: true},
+		{name: "ACCEPT inserted before an unmanaged DROP", has: []string{"in DROP"}, want: []string{"in ACCEPT"}, open: true},
+		{name: "ACCEPT added to managed rules after a DROP", has: []string{"in DROP", "in ACCEPT tcp 80" + mine}, want: []string{"in ACCEPT tcp 80", "in ACCEPT"}},
+		{name: "rules of the previous tag removed", state: "before", has: []string{"in ACCEPT" + before}, want: []string{"in ACCEPT tcp 8006"}},
+		{name: "DROP of the previous tag removed", state: "before", has: []string{"in DROP" + before}, want: []string{"in ACCEPT"}, open: true},
 	} {
 		c := check{planned: tagged("mine"), want: ruleset{managed: !tc.unruly}}
 		if tc.state != "" {
@@ -111,7 +111,7 @@ func TestLockoutOfTaggedPlans(t *testing.T) {
 			open = open && c.rulesBlockReason(netip.MustParseAddr("10.0.0.5"), list) == ""
 		}
 		if open != tc.open {
-			t.Errorf("%s: open is %t", tc.name, open)
+			t.Errorf("%s: open is %t, want %t", tc.name, open, tc.open)
 		}
 	}
 }
@@ -135,10 +135,10 @@ func TestLockoutOfManagement(t *testing.T) {
 		c := check{want: ruleset{sets: map[string]members{managementSet: {"10.0.0.0/24": false}}}}
 		rules := []proxmox.FirewallRule{traffic.Rule(text)}
 		if why := c.rulesBlockReason(netip.MustParseAddr("10.0.0.5"), rules); (why == "") != open {
-			t.Errorf("%s: a member is told %q", text, why)
+			t.Errorf("%s: the block reason for a member is %q, want open = %t", text, why, open)
 		}
 		if why := c.rulesBlockReason(netip.MustParseAddr("10.0.1.5"), rules); why == "" {
-			t.Errorf("%s: who is no member is let in", text)
+			t.Errorf("%s: a non-member is allowed, want it blocked", text)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func TestParseID(t *testing.T) {
 	}
 	for _, id := range []string{"", "vm", "vm/", "vm/x", "20001", "cluster/x", "node/", "vm/1:Bad Tag", "group/web"} {
 		if scope, _, err := parseID(id); err == nil {
-			t.Errorf("%q is %+v", id, scope)
+			t.Errorf("%q is parsed as %+v, want an error", id, scope)
 		}
 	}
 }
@@ -184,7 +184,7 @@ func TestMarker(t *testing.T) {
 		}
 	}
 	if marker("eb").has(own.put(proxmox.FirewallRule{Comment: "w"})) || own.has(marker("web2").put(proxmox.FirewallRule{})) {
-		t.Error("a marker is taken for another one")
+		t.Error("a marker matches the rule of another marker")
 	}
 }
 
@@ -209,7 +209,7 @@ func TestOptionPhases(t *testing.T) {
 		{"nf_conntrack_allow_invalid", "1", late},
 	} {
 		if got := optionOf(tc.key).phase(tc.value); got != tc.want {
-			t.Errorf("%s = %q is due at %d, not %d", tc.key, tc.value, got, tc.want)
+			t.Errorf("%s = %q has phase %d, want %d", tc.key, tc.value, got, tc.want)
 		}
 	}
 }

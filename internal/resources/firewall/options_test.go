@@ -49,13 +49,13 @@ func compare(t *testing.T, name string, o option, kind proxmox.FirewallKind, p p
 	}
 	isText := p.Type == "string"
 	if isText != (o.kind == text) || p.Type == "boolean" && o.kind != boolean {
-		t.Errorf("%s is a %s", name, p.Type)
+		t.Errorf("%s has type %s in the API, but another in the table", name, p.Type)
 	}
 	if p.Enum != nil && !slices.Equal(slices.Sorted(slices.Values(p.Enum)), slices.Sorted(slices.Values(o.values))) {
-		t.Errorf("%s is one of %v, not of %v", name, p.Enum, o.values)
+		t.Errorf("%s is one of %v in the API, but of %v in the table", name, p.Enum, o.values)
 	}
 	if o.kind == number && (bound(p.Minimum) != strconv.FormatInt(o.minimum, 10) || bound(p.Maximum) != strconv.FormatInt(o.maximum, 10)) {
-		t.Errorf("%s is from %s to %s", name, bound(p.Minimum), bound(p.Maximum))
+		t.Errorf("%s is from %s to %s in the API, but from %d to %d in the table", name, bound(p.Minimum), bound(p.Maximum), o.minimum, o.maximum)
 	}
 }
 

@@ -42,7 +42,7 @@ func TestNodeFirewall(t *testing.T) {
 	diagnostics.Warnings().WantContains(t, "may lock the provider out", "port 8006 for 127.0.0.1")
 	shut["accept_lockout_risk"] = true
 	if _, diagnostics := firewall.Plan(t, shares(object{"node": "pve2"}, shut)); len(diagnostics) != 0 {
-		t.Errorf("an accepted risk is warned of: %s", diagnostics)
+		t.Errorf("with accept_lockout_risk: got %s, want no diagnostics", diagnostics)
 	}
 	imported, diagnostics := lab.Import(t, "proxmox_firewall", "node/pve2", nil)
 	if imported == nil {
@@ -74,7 +74,7 @@ func TestClusterFirewallPreventsLockout(t *testing.T) {
 	mend()
 	plan, diagnostics := firewall.Plan(t, on(object{"rules": []any{port("22", object{"source": protocol.Unknown})}}))
 	if plan == nil {
-		t.Errorf("what is not known yet is refused: %s", diagnostics)
+		t.Errorf("a rule with an unknown source was rejected: %s", diagnostics)
 	}
 
 	byHand(t, lab.Hand, http.MethodPost, at+"/rules", byhand.Params{"type": "in", "action": "ACCEPT", "macro": "SSH", "enable": "1"})
@@ -84,7 +84,7 @@ func TestClusterFirewallPreventsLockout(t *testing.T) {
 	wantRules(t, lab.Hand, at, "in ACCEPT tcp 8006 # [terraform:mine]", "in ACCEPT SSH")
 	wantEmpty(t, lab, firewall, tagged(api))
 	if firewall.State["id"] != "cluster:mine" {
-		t.Errorf("its id is %v", firewall.State["id"])
+		t.Errorf("id is %v, want cluster:mine", firewall.State["id"])
 	}
 	wantRefused(t, lab, firewall, tagged(), lockout, "8006 from 127.0.0.1")
 	wantRefused(t, lab, firewall, tagged(api, object{"direction": "in", "action": "DROP", "protocol": "tcp", "destination_port": "22"}), lockout, "22 from 127.0.0.1")
@@ -115,7 +115,7 @@ func TestSecurityGroupOwnership(t *testing.T) {
 	wantEmpty(t, lab, firewall, config("one", "80"))
 	apply(t, firewall, config("two", "81"))
 	if comments() != "[two]" || rules() != "[[terraform:mine]]" {
-		t.Errorf("the comment is %s, the rules' are %s", comments(), rules())
+		t.Errorf("got group comments %s and rule comments %s, want [two] and [[terraform:mine]]", comments(), rules())
 	}
 	wantEmpty(t, lab, firewall, config("two", "81"))
 	byHand(t, lab.Hand, http.MethodDelete, at+"/0", nil)
@@ -132,7 +132,7 @@ func TestSecurityGroupOwnership(t *testing.T) {
 	byHand(t, lab.Hand, http.MethodPost, at, byhand.Params{"type": "in", "action": "DROP", "comment": "theirs"})
 	firewall.Apply(t, nil).WantContains(t, "The security group web was not deleted", "rules that this resource does not manage")
 	if rules() != "[theirs]" {
-		t.Errorf("the rules' comments are %s", rules())
+		t.Errorf("got rule comments %s, want [theirs]", rules())
 	}
 	byHand(t, lab.Hand, http.MethodDelete, at+"/0", nil)
 
@@ -140,15 +140,15 @@ func TestSecurityGroupOwnership(t *testing.T) {
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/groups", byhand.Params{"group": "web", "rename": "web", "comment": "two"})
 	apply(t, firewall, config(nil, "80"))
 	if comments() != "[two]" {
-		t.Errorf("the comment is %s", comments())
+		t.Errorf("got group comments %s, want [two]", comments())
 	}
 	apply(t, firewall, nil)
 	if comments() != "[two]" || rules() != "[]" {
-		t.Errorf("the comment is %s, the rules' are %s", comments(), rules())
+		t.Errorf("got group comments %s and rule comments %s, want [two] and []", comments(), rules())
 	}
 	for id, says := range map[string]string{"security_group/nope": `there is no security group "nope"`, "what/ever": "Cannot import"} {
 		if found, diagnostics := lab.Import(t, "proxmox_firewall", id, nil); found != nil || !strings.Contains(diagnostics.String(), says) {
-			t.Errorf("%s is imported: %s", id, diagnostics)
+			t.Errorf("import of %s: got %s, want the error %q", id, diagnostics, says)
 		}
 	}
 	imported, diagnostics := lab.Import(t, "proxmox_firewall", "security_group/web", nil)
@@ -168,11 +168,11 @@ func TestBrokenGroupIsRolledBack(t *testing.T) {
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/cluster/firewall/groups/web", Status: http.StatusInternalServerError, Text: "no, and no"})
 	firewall.Apply(t, config).WantContains(t, "create the firewall of security_group/web", "no, and no")
 	if groups := namesOf(t, lab.Hand, "/cluster/firewall/groups", "group"); len(groups) > 0 || firewall.State != nil {
-		t.Errorf("left is %v; the state is %v", groups, firewall.State)
+		t.Errorf("got groups %v and state %v, want neither", groups, firewall.State)
 	}
 	apply(t, firewall, config)
 	apply(t, firewall, nil)
 	if groups := namesOf(t, lab.Hand, "/cluster/firewall/groups", "group"); len(groups) > 0 {
-		t.Errorf("groups are left: %v", groups)
+		t.Errorf("got groups %v after the destroy, want none", groups)
 	}
 }

@@ -79,11 +79,11 @@ func wantRefused(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config o
 	before, state := lab.Counters().Snapshot(), fmt.Sprint(r.State)
 	diagnostics := r.Apply(t, config)
 	if len(diagnostics.Errors()) == 0 || fmt.Sprint(r.State) != state {
-		t.Errorf("it is not refused: %v", r.State)
+		t.Errorf("want an error and an unchanged state, got state %v", r.State)
 	}
 	diagnostics.WantContains(t, words...)
 	if n := mutations(lab.Counters().Snapshot().Sub(before).Requests); n > 0 {
-		t.Errorf("%d calls changed a firewall", n)
+		t.Errorf("%d calls changed a firewall, want none", n)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestVMFirewall(t *testing.T) {
 	wantRules(t, lab.Hand, at(20000))
 	wantOptions(t, lab.Hand, at(20000), map[string]string{})
 	if left := append(namesOf(t, lab.Hand, at(20000)+"/ipset", "name"), namesOf(t, lab.Hand, at(20000)+"/aliases", "name")...); len(left) > 0 {
-		t.Errorf("left are %v", left)
+		t.Errorf("got sets and aliases %v after the destroy, want none", left)
 	}
 }
 
@@ -198,7 +198,7 @@ func TestUnmanagedGuestsAreLeftAlone(t *testing.T) {
 	wantRefused(t, lab, firewall, of(9000, empty), "The guest is outside vmid_range", "Guest 9000 is not in 20000-20099")
 	for id, says := range map[string]string{"vm/20001": "not managed by this provider", "vm/20002": "does not exist"} {
 		if found, diagnostics := lab.Import(t, "proxmox_firewall", id, nil); found != nil || !strings.Contains(diagnostics.String(), says) {
-			t.Errorf("%s is imported: %s", id, diagnostics)
+			t.Errorf("import of %s: got %s, want the error %q", id, diagnostics, says)
 		}
 	}
 
@@ -220,11 +220,11 @@ func TestUnmanagedGuestsAreLeftAlone(t *testing.T) {
 	wantRefused(t, lab, firewall, of(20000, object{"options": object{"enabled": false}}), "update the firewall of vm/20000", "is not managed by this provider")
 	lost.Apply(t, nil).WantContains(t, "The firewall of vm/20000 was not reset")
 	if lost.State != nil {
-		t.Errorf("it is kept: %v", lost.State)
+		t.Errorf("the state is %v, want the resource removed", lost.State)
 	}
 	firewall.Refresh(t).WantContains(t, "The firewall of vm/20000 is gone: another guest has its VMID")
 	if firewall.State != nil {
-		t.Errorf("it is kept: %v", firewall.State)
+		t.Errorf("the state is %v, want the resource removed", firewall.State)
 	}
 	wantOptions(t, lab.Hand, at(20000), theirs)
 }
@@ -266,7 +266,7 @@ func TestReadWithNodeOffline(t *testing.T) {
 	lab.NextRun(t)
 	firewall.Refresh(t).WantContains(t, "no reachable node has quorum")
 	if firewall.State == nil {
-		t.Error("it is forgotten")
+		t.Error("the resource was removed from the state")
 	}
 }
 
@@ -288,25 +288,25 @@ func TestPlanDiagnostics(t *testing.T) {
 		{"options": enabled},
 	} {
 		plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, owned))
-		if plan == nil || strings.Contains(diagnostics.String(), "are removed") {
-			t.Errorf("with %v it tells of rules that stay: %s", owned, diagnostics)
+		if plan == nil || strings.Contains(diagnostics.String(), "will be removed") {
+			t.Errorf("with %v: got %s, want a plan without a warning about removed rules", owned, diagnostics)
 		}
 	}
-	for macro, says := range map[string]string{"Nope": `has no firewall macro "Nope"`, "https": `is written "HTTPS"`} {
+	for macro, says := range map[string]string{"Nope": `has no firewall macro "Nope"`, "https": `case-sensitive: use "HTTPS"`} {
 		plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"rules": []any{allow(nil), allow(object{"macro": macro})}}))
 		if plan != nil {
-			t.Fatalf("%s is planned", macro)
+			t.Fatalf("macro %s was accepted, want an error", macro)
 		}
 		diagnostics.Errors().WantContains(t, says)
 		if where := protocol.Path(diagnostics.Errors()[0]); where != "rules.1.macro" {
-			t.Errorf("%s is refused at %s", macro, where)
+			t.Errorf("macro %s was rejected at %s, want rules.1.macro", macro, where)
 		}
 	}
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/cluster/firewall/macros", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	lab.NextRun(t)
 	plan, diagnostics = lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"rules": []any{allow(object{"macro": "Nope"})}}))
 	if plan == nil {
-		t.Error("macros that cannot be read refuse a plan")
+		t.Error("the plan failed because the macros cannot be read, want only a warning")
 	}
 	diagnostics.Warnings().WantContains(t, "check the macros of the rules", "no answer")
 }
@@ -321,7 +321,7 @@ func TestBrokenFirewall(t *testing.T) {
 		"a member":  {Method: http.MethodPost, Path: "/nodes/pve2/qemu/20000/firewall/ipset/admins"},
 		"an alias":  {Method: http.MethodPost, Path: "/nodes/pve2/qemu/20000/firewall/aliases"},
 		"an option": {Method: http.MethodPut, Path: "/nodes/pve2/qemu/20000/firewall/options"},
-		"a look":    {Method: http.MethodGet, Path: "/nodes/pve2/qemu/20000/firewall/options"},
+		"a read":    {Method: http.MethodGet, Path: "/nodes/pve2/qemu/20000/firewall/options"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -335,11 +335,11 @@ func TestBrokenFirewall(t *testing.T) {
 			fault.Status, fault.Text = http.StatusInternalServerError, "no, and no"
 			lab.InjectFault(t, fault)
 			firewall.Apply(t, config).Errors().WantContains(t, "create the firewall of vm/20000", "no, and no")
-			if options := optionsOf(t, lab.Hand, at(20000)); options["enable"] == "1" && name != "a look" {
-				t.Error("a firewall without its rules is in force")
+			if options := optionsOf(t, lab.Hand, at(20000)); options["enable"] == "1" && name != "a read" {
+				t.Error("the firewall was enabled without its rules")
 			}
 			if firewall.State != nil {
-				t.Errorf("it is in the state: %v", firewall.State)
+				t.Errorf("the state is %v, want none", firewall.State)
 			}
 			apply(t, firewall, config)
 			wantEmpty(t, lab, firewall, config)

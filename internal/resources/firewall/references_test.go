@@ -33,7 +33,7 @@ func TestMissingNamesAreRejected(t *testing.T) {
 	}
 	plan, diagnostics := firewall.Plan(t, of(20000, object{"rules": []any{drops("+blocked")}}))
 	if plan != nil && len(diagnostics.Errors()) == 0 {
-		t.Error("a plan that removes a set which its rule names is not refused")
+		t.Error("a plan that removes a set still used by its rule was accepted")
 	}
 	diagnostics.Errors().WantContains(t, "rules still refer to it", "the IP set blocked")
 
@@ -69,7 +69,7 @@ func TestNamesInUseAreKept(t *testing.T) {
 	told := shared.Apply(t, none)
 	told.Warnings().WantContains(t, "The IP set blocked of cluster was not deleted", "used by vm/20000", "The alias lan of cluster was not deleted")
 	if len(told) != 2 || !slices.Equal(names(), []string{"blocked", "lan"}) {
-		t.Fatalf("left are %v: %s", names(), told)
+		t.Fatalf("got sets and aliases %v, want blocked and lan, with 2 warnings: %s", names(), told)
 	}
 	lab.NextRun(t)
 	if told := shared.Refresh(t); len(told) != 0 {
@@ -77,13 +77,13 @@ func TestNamesInUseAreKept(t *testing.T) {
 	}
 	plan, _ := shared.Plan(t, none)
 	if changes := plan.Changes(t); !slices.Equal(sorted(changes), []string{"aliases", "ip_sets"}) {
-		t.Errorf("the next plan changes %v", changes)
+		t.Errorf("the next plan changes %v, want aliases and ip_sets", changes)
 	}
 	byHand(t, lab.Hand, http.MethodDelete, rules+"/0", nil)
 	byHand(t, lab.Hand, http.MethodDelete, at(20000)+"/ipset/mine/lan", nil)
 	apply(t, shared, none)
 	if left := names(); len(left) > 0 {
-		t.Errorf("left are %v", left)
+		t.Errorf("%v still exist, want none", left)
 	}
 	wantEmpty(t, lab, shared, none)
 }
@@ -98,7 +98,7 @@ func TestGroupInUseIsKept(t *testing.T) {
 	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "group", "action": "web", "enable": 1})
 	group.Apply(t, nil).Warnings().WantContains(t, "The security group web of security_group/web was not deleted", "vm/20000", "delete it in Proxmox VE")
 	if ports := namesOf(t, lab.Hand, "/cluster/firewall/groups/web", "dport"); !slices.Equal(ports, []string{"80"}) {
-		t.Errorf("the group's rules are for %v", ports)
+		t.Errorf("the group's rules have the ports %v, want 80", ports)
 	}
 }
 
@@ -112,6 +112,6 @@ func TestAliasIsDeletedWithItsSet(t *testing.T) {
 	apply(t, firewall, of(20000, object{"aliases": object{"lan": "10.0.0.0/8"}, "ip_sets": object{"admins": []any{"lan"}}}))
 	apply(t, firewall, nil)
 	if left := namesOf(t, lab.Hand, at(20000)+"/aliases", "name"); len(left) > 0 {
-		t.Errorf("left are %v", left)
+		t.Errorf("%v still exist, want none", left)
 	}
 }

@@ -54,14 +54,14 @@ func TestReplacementRestoresImports(t *testing.T) {
 
 	job, _ := lab.Import(t, "proxmox_replication_job", "20000-0", nil)
 	_, said := job.Plan(t, object{"id": protocol.Unknown, "target": "pve2"})
-	said.Errors().WantContains(t, "has its own replication") // With an automatic VMID, this fails before anything is destroyed.
+	said.Errors().WantContains(t, "use the replication attribute of the guest's resource") // With an automatic VMID, this fails before anything is destroyed.
 
 	lab.NextRun(t)
 	vm.Refresh(t)
 	planned(t, lab.Manage(t, "proxmox_vm"), fixedVM(nil)).WantContains(t, "firewall vm/20000 (rules: 1)")
 	for dependant, config := range dependants {
 		if plan, said := dependant.Plan(t, config); plan == nil || !slices.Equal(plan.Changes(t), []string{"reapply"}) {
-			t.Fatalf("no update is planned of %v: %s", config, said)
+			t.Fatalf("want a plan that changes only reapply for %v: %s", config, said)
 		}
 	}
 	lab.NextRun(t)

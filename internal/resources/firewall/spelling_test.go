@@ -33,7 +33,7 @@ func TestEquivalentNotationsHaveNoDiff(t *testing.T) {
 				}
 				wantEmpty(t, lab, firewall, config)
 				if t.Failed() {
-					t.Fatalf("configured is %v", config)
+					t.Fatalf("configuration: %v", config)
 				}
 			}
 			apply(t, firewall, nil)
@@ -89,11 +89,11 @@ func (r odd) config() object {
 func TestHostAddresses(t *testing.T) {
 	t.Parallel()
 	for name, with := range map[string]func(address string) object{
-		"an alias":         func(address string) object { return object{"aliases": object{"monitor": address}} },
-		"an IP set":        func(address string) object { return object{"ip_sets": object{"admins": []any{address}}} },
-		"spoof protection": func(address string) object { return object{"spoof_protection": object{"net0": []any{address}}} },
-		"a rule's source":  func(address string) object { return object{"rules": []any{allow(object{"source": address})}} },
-		"its destination":  func(address string) object { return object{"rules": []any{allow(object{"destination": address})}} },
+		"an alias":             func(address string) object { return object{"aliases": object{"monitor": address}} },
+		"an IP set":            func(address string) object { return object{"ip_sets": object{"admins": []any{address}}} },
+		"spoof protection":     func(address string) object { return object{"spoof_protection": object{"net0": []any{address}}} },
+		"a rule's source":      func(address string) object { return object{"rules": []any{allow(object{"source": address})}} },
+		"a rule's destination": func(address string) object { return object{"rules": []any{allow(object{"destination": address})}} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -123,7 +123,7 @@ func TestOldStateWithStoredDefaults(t *testing.T) {
 	firewall.State["ownership"] = "exclusive"
 	for _, rule := range firewall.State["rules"].([]any) {
 		if rule.(object)["enabled"] != nil {
-			t.Error("the state holds what is not configured")
+			t.Error("the state has a value for the unconfigured enabled, want null")
 		}
 		rule.(object)["enabled"] = true
 	}
@@ -136,6 +136,6 @@ func TestOldStateWithStoredDefaults(t *testing.T) {
 	}
 	rules := plan.After["rules"].([]any)
 	if rules[0].(object)["enabled"] != true || rules[1].(object)["enabled"] != nil || plan.After["ownership"] != "exclusive" {
-		t.Errorf("planned is %v", plan.After)
+		t.Errorf("the plan is %v, want stored defaults kept except in the changed rule", plan.After)
 	}
 }

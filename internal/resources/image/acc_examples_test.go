@@ -11,7 +11,7 @@ import (
 // apply.
 func TestAccImage_examples(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the examples load from servers that there are not")
+	target := acctest.OnlyLab(t, "the examples download from servers that do not exist")
 	for name, want := range map[string]string{"resource.tf": "5 added", "nodes.tf": "3 added"} {
 		example, err := os.ReadFile("../../../examples/resources/proxmox_image/" + name)
 		acctest.Must(t, err)

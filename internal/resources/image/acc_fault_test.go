@@ -38,7 +38,7 @@ func TestAccImage_timeout(t *testing.T) {
 	b.write(b.image("", one, `timeouts = { create = "20s" }`)) // Long enough for a busy machine to reach the download.
 	output, err := b.Apply(context.Background())
 	if err == nil {
-		t.Errorf("it is there:\n%s", output)
+		t.Errorf("the apply succeeded, want a timeout:\n%s", output)
 	}
 	acctest.OutputContains(t, output, "timed out", "timeouts")
 	b.wantFiles()
@@ -48,7 +48,7 @@ func TestAccImage_timeout(t *testing.T) {
 
 // TestAccImage_faults checks recovery from a lost response to each mutating call.
 func TestAccImage_faults(t *testing.T) {
-	acctest.Long(t, "not in a short round")
+	acctest.Long(t, "runs an apply and a destroy for each fault")
 	b := newBench(t, acctest.New(t))
 	local := filepath.Join(t.TempDir(), "a.raw")
 	acctest.Must(t, os.WriteFile(local, []byte(disk(two)), 0o600))
@@ -75,7 +75,7 @@ resource "proxmox_image" "test" {
 			acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 			b.wantFiles()
 			if broken.Hits() != 1 {
-				t.Errorf("%+v happens %d times", fault, broken.Hits())
+				t.Errorf("%+v fired %d times, want once", fault, broken.Hits())
 			}
 		}
 	}
@@ -91,13 +91,13 @@ func TestAccImage_budget(t *testing.T) {
 	count := b.Proxy.During(func() { acctest.MustRun(t, b.Workspace, "apply", "create.plan") })
 	const permissions = "GET /access/permissions"
 	if n := count.ExcludingPolls() - count.Requests[permissions]; n > 5 {
-		t.Errorf("loading takes %d calls: %v", n, count.Requests)
+		t.Errorf("the download took %d calls, want at most 5: %v", n, count.Requests)
 	}
 	if n := planned.ExcludingPolls() - 1; n > 2 {
-		t.Errorf("the plan takes %d calls: %v", n, planned.Requests)
+		t.Errorf("the plan took %d calls, want at most 2: %v", n, planned.Requests)
 	}
 	if count := b.Proxy.During(b.unchanged); count.ExcludingPolls() > 2 {
-		t.Errorf("the refresh takes %v", count.Requests)
+		t.Errorf("the refresh took %v, want at most 2 calls", count.Requests)
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }

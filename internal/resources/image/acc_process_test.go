@@ -71,7 +71,7 @@ resource "proxmox_image" "test" {
 	acctest.Must(t, err)
 	for _, file := range left {
 		if strings.HasPrefix(file.Name(), "proxmox-image-") {
-			t.Errorf("%s is left", file.Name())
+			t.Errorf("the temporary file %s was left behind", file.Name())
 		}
 	}
 }

@@ -51,13 +51,13 @@ resource "proxmox_vm" "test" {
 	b.wantFiles("-two.raw")
 	second := uid()
 	if second == first {
-		t.Error("the VM of the old image is still there")
+		t.Error("the VM created from the old image was not replaced")
 	}
 
 	acctest.Must(t, os.WriteFile(filepath.Join(dir, "two.raw"), []byte(disk(two)), 0o600))
 	acctest.OutputContains(t, acctest.MustRun(t, b.Workspace, "apply", "-auto-approve"), "guests that were created from it are not")
 	b.unchanged()
 	if uid() != second {
-		t.Error("other contents under the same volume id replaced the VM")
+		t.Error("new content under the same volume id replaced the VM")
 	}
 }

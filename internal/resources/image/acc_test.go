@@ -114,7 +114,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	// A new file of the same name replaces it, even if only -replace requests that.
 	second := b.apply(b.image("", two))
 	if second.Values["sha256"] == first.Values["sha256"] {
-		t.Errorf("the file is %v", second.Values)
+		t.Errorf("sha256 is unchanged, want that of the new file: %v", second.Values)
 	}
 	acctest.MustRun(t, b.Workspace, "apply", "-auto-approve", "-replace="+address)
 	b.unchanged()
@@ -125,9 +125,9 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	b.apply(b.image("", two, early))
 	output, err := b.Workspace.Run(context.Background(), "apply", "-auto-approve", "-replace="+address)
 	if err == nil {
-		t.Errorf("a file is loaded over another:\n%s", output)
+		t.Errorf("an existing file was overwritten, want an error:\n%s", output)
 	}
-	acctest.OutputContains(t, output, "exists already", "create_before_destroy")
+	acctest.OutputContains(t, output, "already exists", "create_before_destroy")
 	b.apply(b.image("-b", one, early))
 	b.wantFiles("-b.raw")
 
@@ -135,14 +135,14 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	acctest.MustRun(t, b.Workspace, "state", "rm", address)
 	output, err = b.Apply(context.Background())
 	if err == nil {
-		t.Errorf("what exists is taken over:\n%s", output)
+		t.Errorf("an existing file was adopted, want an error:\n%s", output)
 	}
-	acctest.OutputContains(t, output, "exists already", "terraform import <address> "+b.Node+"/local:import/"+b.name+"-b.raw")
+	acctest.OutputContains(t, output, "already exists", "terraform import <address> "+b.Node+"/local:import/"+b.name+"-b.raw")
 	acctest.MustRun(t, b.Workspace, "import", address, b.Node+"/local:import/"+b.name+"-b.raw")
 	before := b.Proxy.Count()
 	b.apply(b.image("-b", one))
 	if n := b.Proxy.Count().Since(before).Requests["DELETE /nodes/{node}/storage/{storage}/content/{volume}"]; n != 0 {
-		t.Errorf("%d files were deleted", n)
+		t.Errorf("%d files were deleted, want none", n)
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 	b.wantFiles()
@@ -196,7 +196,7 @@ func TestAccImage_killed(t *testing.T) {
 		b.settle()
 		output, err := b.Workspace.Run(ctx, "apply", "-auto-approve", "-lock=false")
 		if err != nil {
-			acctest.OutputContains(t, output, "exists already", "terraform import")
+			acctest.OutputContains(t, output, "already exists", "terraform import")
 			acctest.MustRun(t, b.Workspace, "import", "-lock=false", address, b.Node+"/local:import/"+b.name+".raw")
 			acctest.MustRun(t, b.Workspace, "apply", "-auto-approve", "-lock=false")
 			imported++
@@ -207,7 +207,7 @@ func TestAccImage_killed(t *testing.T) {
 		b.wantFiles()
 	}
 	if imported == 0 {
-		t.Error("no kill left a file")
+		t.Error("no kill left a file to import, want at least one")
 	}
 }
 
@@ -221,7 +221,7 @@ func (b *bench) settle() {
 			return
 		}
 		if time.Now().After(end) {
-			b.Fatalf("the tasks do not end: %v", tasks)
+			b.Fatalf("timed out waiting for the tasks to end: %v", tasks)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func TestChangedCompressedFileForcesReplacement(t *testing.T) {
 	apply(t, image, config)
 	protocol.Must(t, os.WriteFile(local, []byte(gzipped("another")), 0o600))
 	if plan, _ := mustPlan(t, image, config); len(plan.Replace) != 1 {
-		t.Errorf("replaced for %v", plan.Replace)
+		t.Errorf("replacement is forced by %v, want exactly one attribute", plan.Replace)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestBadArchivesLeaveNothing(t *testing.T) {
 		"/cut": xz[:len(xz)-20], "/damaged": xz[:80] + "!" + xz[81:], "/xz": xz, "/qcow2": gzipped(qcow2Disk), "/page": "<html>Please log in</html>",
 	})
 	for says, config := range map[string]protocol.Object{
-		"cut off":                    {"url": server + "/cut"},
+		"truncated":                  {"url": server + "/cut"},
 		"it is damaged":              {"url": server + "/damaged"},
 		"or not compressed":          {"url": server + "/page"},
 		"404":                        {"url": server + "/none"},
@@ -102,7 +102,7 @@ func TestBadArchivesLeaveNothing(t *testing.T) {
 		`set compression = "xz"`:     {"url": server + "/xz", "compression": "gz"},
 		"ends in .qcow2":             {"url": server + "/qcow2", "compression": "gz"},
 		"still compressed with xz":   {"url": server + "/xz", "compression": nil, "download_by": "provider"},
-		"Leave download_by out":      {"url": server + "/xz", "download_by": "node"},
+		"Omit download_by":           {"url": server + "/xz", "download_by": "node"},
 		"Only the node unpacks lzo":  {"url": server + "/xz", "compression": "lzo"},
 		"To unpack it, set compress": {"url": server + "/a.raw.xz", "compression": nil, "file_name": nil},
 	} {
@@ -111,11 +111,11 @@ func TestBadArchivesLeaveNothing(t *testing.T) {
 		image := lab.Manage(t, kind)
 		image.Apply(t, all).Single(t, says)
 		if image.State != nil {
-			t.Errorf("%s: in the state", says)
+			t.Errorf("%s: the image is in the state, want no state", says)
 		}
 	}
 	if n := lab.Counters().Snapshot().Requests["POST /nodes/{node}/storage/{storage}/upload"]; n != 0 {
-		t.Errorf("%d uploads", n)
+		t.Errorf("got %d uploads, want none", n)
 	}
 	wantFiles(t, lab, "import/bad")
 }

@@ -17,13 +17,13 @@ func TestListOfImages(t *testing.T) {
 		filter protocol.Object
 		want   int
 	}{
-		"all":          {protocol.Object{}, 12},
-		"of a node":    {protocol.Object{"node": "pve1"}, 4},
-		"of a content": {protocol.Object{"content": "vztmpl", "node": "pve1"}, 2},
-		"of a storage": {protocol.Object{"storage": "seeds"}, 0},
+		"all":        {protocol.Object{}, 12},
+		"by node":    {protocol.Object{"node": "pve1"}, 4},
+		"by content": {protocol.Object{"content": "vztmpl", "node": "pve1"}, 2},
+		"by storage": {protocol.Object{"storage": "seeds"}, 0},
 	} {
 		if found, diagnostics := lab.List(t, kind, test.filter, 50, true); len(found) != test.want || len(diagnostics) != 0 {
-			t.Errorf("%s: %v, %s", name, found, diagnostics)
+			t.Errorf("%s: got %v, want %d images: %s", name, found, test.want, diagnostics)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func TestDiskSmallerThanAPlannedImageIsRefused(t *testing.T) {
 	mustPlan(t, lab.Manage(t, kind), protocol.Object{"storage": "local", "content": "import", "source_file": local})
 	mustPlan(t, lab.Manage(t, "proxmox_vm"), vmFrom("local:import/a.qcow2", 3))
 	if plan, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, vmFrom("local:import/a.qcow2", 2)); plan != nil || !diagnostics.Contains("size_gib = 3") {
-		t.Errorf("2 GiB for an image of 3: %s", diagnostics)
+		t.Errorf("2 GiB disk for a 3 GiB image: got %s, want an error that suggests size_gib = 3", diagnostics)
 	}
 }
 
@@ -126,10 +126,10 @@ func TestSourceFileWrittenDuringTheApply(t *testing.T) {
 	plan, diagnostics = mustPlan(t, image, from("two.iso"))
 	diagnostics.Single(t, "The source file does not exist yet", "destroyed before the upload")
 	if !slices.Equal(plan.Replace, []string{`AttributeName("source_file")`}) {
-		t.Errorf("another file that is still to be written replaces for %v", plan.Replace)
+		t.Errorf("a different, missing file: replacement is forced by %v, want source_file", plan.Replace)
 	}
 	if plan, _ = mustPlan(t, image, from("elsewhere", "one.iso")); len(plan.Replace) != 0 {
-		t.Errorf("the same file in another directory replaces for %v", plan.Replace)
+		t.Errorf("the same file in another directory: replacement is forced by %v, want none", plan.Replace)
 	}
 }
 

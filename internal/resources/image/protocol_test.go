@@ -107,14 +107,14 @@ func TestEachSourceCreatesAFile(t *testing.T) {
 		sha256 any
 	}{
 		"a URL": {iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("an image")}), "local:iso/a.iso", 8, sha256of("an image")[7:]},
-		"a URL that nobody vouches for": {
+		"a URL without a checksum": {
 			iso(protocol.Object{"url": server + "/a.iso", "file_name": "c.iso"}), "local:iso/c.iso", 8, nil,
 		},
 		"a local file": {iso(protocol.Object{"source_file": local}), "local:iso/b.iso", 13, sha256of("a local image")[7:]},
 		"an appliance": {
 			protocol.Object{"storage": "local", "content": "vztmpl", "appliance": appliance}, "local:vztmpl/" + appliance, 64 << 20, nil,
 		},
-		"a server of the world's": {
+		"a URL of an external server": {
 			protocol.Object{
 				"storage": "local", "content": "import", "url": "https://images.example.com/debian.img", "file_name": "d.qcow2", "checksum": "sha512:" + strings.Repeat("0a", 64),
 			},
@@ -127,10 +127,10 @@ func TestEachSourceCreatesAFile(t *testing.T) {
 			t.Errorf("%s: %v", name, image.State)
 		}
 		if written, err := time.Parse(time.RFC3339, fmt.Sprint(image.State["created_at"])); err != nil || time.Since(written) > time.Hour {
-			t.Errorf("%s is written at %v", name, image.State["created_at"])
+			t.Errorf("%s: created_at is %v, want a time within the last hour", name, image.State["created_at"])
 		}
 		if identity := image.Identity(t); identity["volume_id"] != test.volid || identity["node"] != "pve1" {
-			t.Errorf("%s is identified by %v", name, identity)
+			t.Errorf("%s: the identity is %v, want %s on pve1", name, identity, test.volid)
 		}
 		prefix := strings.TrimPrefix(test.volid, "local:")
 		wantFiles(t, lab, prefix, test.volid)
@@ -164,7 +164,7 @@ func TestWhichSourceChangesReplaceTheFile(t *testing.T) {
 		"a mirror":                   {from("/a.iso", sha256of("one")), from("/mirror/a.iso", sha256of("one")), nil},
 		"another checksum":           {from("/a.iso", sha256of("one")), from("/a.iso", sha256of("two")), []string{"checksum"}},
 		"another kind of checksum":   {from("/a.iso", sha256of("one")), from("/a.iso", md5one), nil},
-		"a checksum at last":         {from("/a.iso", ""), from("/a.iso", sha256of("one")), nil},
+		"a checksum added":           {from("/a.iso", ""), from("/a.iso", sha256of("one")), nil},
 		"a URL without a checksum":   {from("/a.iso", ""), from("/b.iso", ""), []string{"url"}},
 		"a URL, now with checksum":   {from("/a.iso", ""), from("/b.iso", sha256of("two")), []string{"url"}},
 		"another name":               {from("/a.iso", ""), iso(protocol.Object{"url": server + "/a.iso", "file_name": "c.iso"}), []string{"file_name"}},
@@ -179,7 +179,7 @@ func TestWhichSourceChangesReplaceTheFile(t *testing.T) {
 			t.Fatalf("%s: %s", name, diagnostics)
 		}
 		if found := strings.Join(plan.Replace, " "); len(plan.Replace) != len(test.replaces) || len(test.replaces) > 0 && !strings.Contains(found, test.replaces[0]) {
-			t.Errorf("%s: replaced for %v, want %v", name, plan.Replace, test.replaces)
+			t.Errorf("%s: replacement is forced by %v, want %v", name, plan.Replace, test.replaces)
 		}
 		if len(test.replaces) == 0 {
 			apply(t, image, test.after)
@@ -194,13 +194,13 @@ func TestWhichSourceChangesReplaceTheFile(t *testing.T) {
 	apply(t, image, config)
 	write("two")
 	if plan, _ := image.Plan(t, config); plan == nil || len(plan.Replace) != 1 || !strings.Contains(plan.Replace[0], "sha256") {
-		t.Errorf("another content of a local file: %+v", plan)
+		t.Errorf("changed local file: got %+v, want a replacement forced by sha256", plan)
 	}
 	protocol.Must(t, os.Remove(local))
 	plan, diagnostics := image.Plan(t, config)
 	diagnostics.Single(t, "cannot be compared with its source")
 	if plan == nil || !plan.Empty() {
-		t.Error("without its source the file changes")
+		t.Error("the plan is not empty after the source file was deleted")
 	}
 }
 
@@ -216,7 +216,7 @@ func TestMismatchedSourceIsRejected(t *testing.T) {
 	image.Apply(t, config).Single(t, "local:iso/a.iso differs from the configured source", "-replace")
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 	if image.State["checksum"] != nil {
-		t.Errorf("it is taken for right: %v", image.State)
+		t.Errorf("the mismatched checksum was saved in the state: %v", image.State)
 	}
 }
 
@@ -231,20 +231,20 @@ func TestInvalidPlansAreRejected(t *testing.T) {
 	}{
 		"no source":                     {iso(nil), "No source is configured"},
 		"two sources":                   {iso(protocol.Object{"url": url, "source_file": "a.iso"}), "cannot be specified"},
-		"no URL":                        {iso(protocol.Object{"url": "ftp://x/a.iso"}), "http or https"},
+		"an FTP URL":                    {iso(protocol.Object{"url": "ftp://x/a.iso"}), "http or https"},
 		"a bare checksum":               {iso(protocol.Object{"url": url, "checksum": strings.Repeat("0", 64)}), "an algorithm and its checksum"},
 		"a short checksum":              {iso(protocol.Object{"url": url, "checksum": "sha512:" + strings.Repeat("0", 64)}), "an algorithm and its checksum"},
 		"a checksum without a URL":      {iso(protocol.Object{"source_file": "a.iso", "checksum": "md5:" + strings.Repeat("0", 32)}), "url"},
 		"a name for another content":    {iso(protocol.Object{"url": url, "file_name": "a.qcow2"}), "a.qcow2 is not a valid file name for the content iso"},
 		"an image that is called .img":  {protocol.Object{"storage": "local", "content": "import", "url": "https://x/a.img"}, "a.img is not a valid file name for the content import"},
 		"a name that PVE would change":  {iso(protocol.Object{"url": "https://x/a%20b.iso"}), `"a b.iso" is not a valid file name`},
-		"packed, and no ISO image":      {protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://x/a.tar", "compression": "gz"}, "stay compressed"},
+		"compression of a template":     {protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://x/a.tar", "compression": "gz"}, "stay compressed"},
 		"no such node":                  {iso(protocol.Object{"url": url, "node": "pve9"}), "There is no node pve9"},
 		"no such storage":               {iso(protocol.Object{"url": url, "storage": "nowhere"}), `There is no storage "nowhere"`},
-		"a storage for other things":    {iso(protocol.Object{"url": url, "storage": "local-lvm"}), `does not allow ISO images`},
+		"a storage without ISO content": {iso(protocol.Object{"url": url, "storage": "local-lvm"}), `does not allow ISO images`},
 		"no such appliance":             {protocol.Object{"storage": "local", "content": "vztmpl", "appliance": "alpine-3.22-default_2020_amd64.tar.xz"}, "has no alpine-3.22-default_2020"},
 		"an appliance as an ISO image":  {iso(protocol.Object{"appliance": "a.tar.xz"}), "An appliance is a container template"},
-		"a file that is there":          {iso(protocol.Object{"url": "https://x/debian-13.1.0-amd64-netinst.iso"}), "terraform import <address> pve1/local:iso/debian-13.1.0-amd64-netinst.iso"},
+		"a file that already exists":    {iso(protocol.Object{"url": "https://x/debian-13.1.0-amd64-netinst.iso"}), "terraform import <address> pve1/local:iso/debian-13.1.0-amd64-netinst.iso"},
 		"a directory as the local file": {iso(protocol.Object{"source_file": t.TempDir(), "file_name": "a.iso"}), "is not a regular file"},
 	} {
 		plan, diagnostics := lab.Manage(t, kind).Plan(t, test.config)
@@ -280,14 +280,14 @@ func TestFailedDownloadLeavesNothing(t *testing.T) {
 		config protocol.Object
 		says   []string
 	}{
-		"not there":        {iso(protocol.Object{"url": server + "/b.iso"}), []string{"create the image local:iso/b.iso", "404 Not Found"}},
-		"another checksum": {iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("two")}), []string{"Cannot create the image: checksum mismatch"}},
-		"no image":         {protocol.Object{"storage": "local", "content": "import", "url": server + "/a.iso", "file_name": "b.qcow2"}, []string{"failed to verify file"}},
+		"not found":      {iso(protocol.Object{"url": server + "/b.iso"}), []string{"create the image local:iso/b.iso", "404 Not Found"}},
+		"wrong checksum": {iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("two")}), []string{"Cannot create the image: checksum mismatch"}},
+		"invalid image":  {protocol.Object{"storage": "local", "content": "import", "url": server + "/a.iso", "file_name": "b.qcow2"}, []string{"failed to verify file"}},
 	} {
 		image := lab.Manage(t, kind)
 		image.Apply(t, test.config).Single(t, test.says...)
 		if image.State != nil {
-			t.Errorf("%s: it is there: %v", name, image.State)
+			t.Errorf("%s: the state is %v, want none", name, image.State)
 		}
 	}
 	wantFiles(t, lab, "iso/a")
@@ -305,9 +305,9 @@ func TestUnmanagedFileIsLeftAlone(t *testing.T) {
 	plan, _ := image.Plan(t, config)
 	protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/a.iso", []byte("one")))
 	lab.NextRun(t)
-	plan.Apply(t).Single(t, "local:iso/a.iso exists already on node pve1", "terraform import")
+	plan.Apply(t).Single(t, "local:iso/a.iso already exists on node pve1", "terraform import")
 	if image.State != nil {
-		t.Errorf("it is taken over: %v", image.State)
+		t.Errorf("the unmanaged file was adopted: %v", image.State)
 	}
 	// The managed file is replaced by a different one.
 	config["file_name"] = "b.iso"
@@ -317,15 +317,15 @@ func TestUnmanagedFileIsLeftAlone(t *testing.T) {
 	lab.NextRun(t)
 	image.Refresh(t).Single(t, "local:iso/b.iso was changed outside Terraform")
 	if plan, _ := image.Plan(t, config); plan == nil || !plan.Empty() {
-		t.Error("something is planned with it")
+		t.Error("the plan for a file replaced outside Terraform is not empty")
 	}
 	image.Apply(t, nil).Single(t, "the file was replaced outside Terraform")
 	wantFiles(t, lab, "iso/b", "local:iso/b.iso")
 	protocol.Must(t, lab.Hand.DeleteImage(t.Context(), "pve1", "local:iso/b.iso"))
 	lab.NextRun(t)
-	image.Refresh(t).Single(t, "local:iso/b.iso is gone")
+	image.Refresh(t).Single(t, "local:iso/b.iso no longer exists")
 	if image.State != nil {
-		t.Error("it is not loaded again")
+		t.Error("the deleted file is still in the state, so it would not be downloaded again")
 	}
 }
 
@@ -350,11 +350,11 @@ func TestUnmanagedDownloadIsAwaited(t *testing.T) {
 	protocol.Must(t, lab.Faults().Reached(t.Context(), asked))
 	lab.Faults().Release(held)
 	lab.Faults().Release(asked)
-	(<-applied).Single(t, "local:iso/a.iso exists already on node pve1", "terraform import")
+	(<-applied).Single(t, "local:iso/a.iso already exists on node pve1", "terraform import")
 	var ended struct{ ExitStatus string }
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/tasks/"+upid+"/status", nil, &ended))
 	if ended.ExitStatus != "OK" {
-		t.Errorf("their download ends with %q", ended.ExitStatus)
+		t.Errorf("the other client's download ended with %q, want OK", ended.ExitStatus)
 	}
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 }
@@ -389,7 +389,7 @@ func TestSharedImage(t *testing.T) {
 	}
 	apply(t, image, config)
 	if found := files(t, lab, "shared-nfs", "iso/"); len(found) != 1 {
-		t.Errorf("it is there as %v", found)
+		t.Errorf("the files are %v, want exactly one", found)
 	}
 	if diagnostics := image.Apply(t, nil); len(diagnostics) != 0 {
 		t.Error(diagnostics)

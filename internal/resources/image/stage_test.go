@@ -37,7 +37,7 @@ func TestArchiveCutAnywhereIsRefused(t *testing.T) {
 			}
 			must(t, os.WriteFile(cut, whole[:size], 0o600))
 			if image, err := localOrigin(cut, compression, 1<<30).stage(t.Context(), proxmox.File{}); err == nil {
-				t.Errorf("%s: %d of %d bytes unpack to %d", compression, size, len(whole), image.size)
+				t.Errorf("%s: %d of %d bytes unpack to %d, want an error", compression, size, len(whole), image.size)
 				image.close()
 			}
 		}
@@ -48,14 +48,14 @@ func TestStagingHasALimitAndLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	if _, err := localOrigin("testdata/disk.raw.gz", "gz", 1<<20).stage(t.Context(), proxmox.File{}); err == nil || !strings.Contains(err.Error(), "max_size_gib") {
-		t.Errorf("above the limit: %v", err)
+		t.Errorf("above the limit: got %v, want an error that names max_size_gib", err)
 	}
 	image, err := localOrigin("testdata/disk.raw.gz", "gz", 2<<20).stage(t.Context(), proxmox.File{})
 	must(t, err)
 	defer image.close()
 	// The file is unlinked even while in use, so that a kill leaves nothing behind.
 	if left, _ := os.ReadDir(dir); len(left) != 0 && runtime.GOOS != "windows" {
-		t.Errorf("left: %v", left)
+		t.Errorf("got temporary files %v, want none", left)
 	}
 }
 

@@ -21,16 +21,16 @@ func TestUnlistableImageStaysInState(t *testing.T) {
 	image.Apply(t, config).Single(t, "read the size of local:iso/a.iso", "no list")
 	mend()
 	if image.State["volume_id"] != "local:iso/a.iso" || image.State["size_bytes"] != nil {
-		t.Fatalf("it is %v", image.State)
+		t.Fatalf("the state is %v, want a volume id and no size", image.State)
 	}
 	lab.NextRun(t)
 	image.Apply(t, nil).Single(t, "Cannot delete local:iso/a.iso", "cannot verify that this resource created the file", "-refresh-only")
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 	if diagnostics := image.Refresh(t); len(diagnostics) != 0 || image.State["size_bytes"] != float64(3) {
-		t.Errorf("after the refresh it is %v: %s", image.State, diagnostics)
+		t.Errorf("the state after the refresh is %v, want size_bytes 3: %s", image.State, diagnostics)
 	}
 	for name, fault := range map[string]pvelab.Fault{
-		"nobody answers":          {Status: 596, Text: "no answer"},
+		"no response":             {Status: 596, Text: "no answer"},
 		"the storage is disabled": {Status: http.StatusInternalServerError, Text: "storage 'local' is disabled"},
 	} {
 		fault.Method, fault.Path, fault.Times = http.MethodGet, contents, -1
@@ -38,7 +38,7 @@ func TestUnlistableImageStaysInState(t *testing.T) {
 		lab.NextRun(t)
 		image.Refresh(t).Single(t, "its last known state is kept")
 		if image.State == nil {
-			t.Fatalf("%s: it is forgotten", name)
+			t.Fatalf("%s: the image was removed from the state", name)
 		}
 		mend()
 	}
@@ -51,8 +51,8 @@ func TestUnverifiedImageIsNotAdopted(t *testing.T) {
 		content string
 		later   time.Duration
 	}{
-		"at once, of another size":    {"three", 0},
-		"of the same size, but later": {"two", time.Minute},
+		"different size, same time": {"three", 0},
+		"same size, later":          {"two", time.Minute},
 	} {
 		lab := newLab(t)
 		image := lab.Manage(t, kind)
@@ -67,7 +67,7 @@ func TestUnverifiedImageIsNotAdopted(t *testing.T) {
 		lab.NextRun(t)
 		image.Refresh(t).Single(t, "Cannot verify that local:iso/a.iso is the file that this resource created", "terraform state rm")
 		if plan, _ := image.Plan(t, config); plan == nil || !plan.Empty() {
-			t.Errorf("%s: something is planned with it", name)
+			t.Errorf("%s: the plan is not empty", name)
 		}
 		image.Apply(t, nil).Single(t, "Cannot delete local:iso/a.iso")
 		wantFiles(t, lab, "iso/a", "local:iso/a.iso")

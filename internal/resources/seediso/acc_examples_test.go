@@ -26,7 +26,7 @@ func TestAccSeedISO_examples(t *testing.T) {
 			acctest.Must(t, workspace.Write(target.Provider()+string(example)))
 			_, output, err := workspace.Plan(context.Background())
 			if err != nil || !strings.Contains(output, want) {
-				t.Errorf("the plan is not %q: %v\n%s", want, err, output)
+				t.Errorf("the plan does not contain %q: %v\n%s", want, err, output)
 			}
 			if name != "resource.tf" {
 				return
@@ -37,7 +37,7 @@ func TestAccSeedISO_examples(t *testing.T) {
 			}
 			acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 			if left := target.Images(t, "seeds"); target.Lab != nil && len(left) != 0 {
-				t.Errorf("left: %v", left)
+				t.Errorf("got images %v after the destroy, want none", left)
 			}
 		})
 	}

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not in a short round")
+		t.Skip("skipped with -short")
 	}
 }
 
@@ -76,11 +76,11 @@ func (b *bench) refused(words ...string) {
 	_, output, err := b.Plan(context.Background())
 	var exit *cli.ExitError
 	if !errors.As(err, &exit) {
-		b.Fatalf("the plan is not refused: %v\n%s", err, output)
+		b.Fatalf("the plan did not fail: %v\n%s", err, output)
 	}
 	for _, word := range words {
 		if !strings.Contains(acctest.Unwrap(output), word) {
-			b.Errorf("the refusal does not say %q:\n%s", word, output)
+			b.Errorf("the error does not contain %q:\n%s", word, output)
 		}
 	}
 }
@@ -141,32 +141,32 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	network := `interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { address = "10.0.0.11/24", gateway = "10.0.0.1" } } }`
 	second := b.apply(userData, `host_name = "web-1"`, network)
 	if text(second, "instance_id") != text(first, "instance_id") || text(second, "sha256") == text(first, "sha256") {
-		t.Errorf("another network: %v after %v", second.Values, first.Values)
+		t.Errorf("after a network change: got %v, was %v, want the same instance id and a new sha256", second.Values, first.Values)
 	}
 	// The first image stays until the next update: a VM may still use it.
 	b.wantVolumes(uid, text(first, "volume_id"), text(second, "volume_id"))
 
 	third := b.apply(`user_data = "#!/bin/sh\ntrue\n"`, `host_name = "web-1"`, network)
 	if text(third, "instance_id") == text(first, "instance_id") {
-		t.Error("other user data keep the instance id")
+		t.Error("changed user data kept the instance id, want a new one")
 	}
 	b.wantVolumes(uid, text(second, "volume_id"), text(third, "volume_id"))
 
 	// Reverting gives the same image and the same name.
 	fourth := b.apply(userData, `host_name = "web-1"`, network)
 	if text(fourth, "volume_id") != text(second, "volume_id") {
-		t.Errorf("the same inputs have the image %s, and had %s", text(fourth, "volume_id"), text(second, "volume_id"))
+		t.Errorf("the same inputs give the image %s, want %s", text(fourth, "volume_id"), text(second, "volume_id"))
 	}
 	b.wantVolumes(uid, text(third, "volume_id"), text(fourth, "volume_id"))
 
 	// Set a custom instance ID, then remove it.
 	given := b.apply(userData, `host_name = "web-1"`, network, `instance_id = "mine"`)
 	if text(given, "instance_id") != "mine" {
-		t.Errorf("the instance id is %q", text(given, "instance_id"))
+		t.Errorf("the instance id is %q, want mine", text(given, "instance_id"))
 	}
 	back := b.apply(userData, `host_name = "web-1"`, network)
 	if text(back, "instance_id") != text(first, "instance_id") {
-		t.Errorf("without an id of its own it is %q", text(back, "instance_id"))
+		t.Errorf("without instance_id, the instance id is %q, want %q", text(back, "instance_id"), text(first, "instance_id"))
 	}
 
 	// Import: an unchanged configuration uploads nothing.
@@ -174,11 +174,11 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	acctest.MustRun(t, b.Workspace, "import", address, text(back, "volume_id"))
 	imported := b.apply(userData, `host_name = "web-1"`, network)
 	if text(imported, "volume_id") != text(back, "volume_id") || text(imported, "instance_id") != text(back, "instance_id") {
-		t.Errorf("imported: %v", imported.Values)
+		t.Errorf("after the import: got %v, want the same image as before", imported.Values)
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 	if left := b.volumes(text(back, "volume_id")); len(left) > 0 {
-		t.Errorf("left: %v", left)
+		t.Errorf("got images %v after the destroy, want none", left)
 	}
 	for _, each := range b.volumes(uid) { // These were only recorded in the removed state.
 		acctest.Must(t, b.Hand.DeleteImage(context.Background(), b.Node, each))
@@ -194,7 +194,7 @@ func TestAccSeedISO_planShowsInPlaceUpdate(t *testing.T) {
 	_, output, err := b.Plan(context.Background())
 	acctest.Must(t, err)
 	if said := acctest.Unwrap(output); !strings.Contains(said, "volume_id") || !strings.Contains(said, "(known after apply)") || !strings.Contains(said, "updated in-place") {
-		t.Errorf("the plan is:\n%s", output)
+		t.Errorf("want an in-place update with an unknown volume_id, got:\n%s", output)
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
@@ -206,17 +206,17 @@ func TestAccSeedISO_invalidConfig(t *testing.T) {
 		line string
 		says []string
 	}{
-		"no YAML":                 {`user_data = "#cloud-config\na: b\n c: d\n"`, []string{"user_data", "line 3", "not YAML"}},
+		"invalid YAML":            {`user_data = "#cloud-config\na: b\n c: d\n"`, []string{"user_data", "line 3", "not YAML"}},
 		"no header":               {`vendor_data = "packages: [nginx]\n"`, []string{"line 1", "no header that cloud-init knows"}},
-		"a user beside Talos":     {`user_data = "version: v1alpha1\n"` + "\nuser = \"ops\"", []string{"conflict with user", "not cloud-init's"}},
-		"a network of no version": {`network_config = "ethernets: {}\n"`, []string{"there is no version"}},
+		"user with Talos data":    {`user_data = "version: v1alpha1\n"` + "\nuser = \"ops\"", []string{"conflicts with user", "not in a cloud-init format"}},
+		"network without version": {`network_config = "ethernets: {}\n"`, []string{"there is no version"}},
 		"two kinds of user data":  {userData + "\n" + `user_data_wo = "#!/bin/sh\n"` + "\nuser_data_wo_version = 1", []string{"user_data_wo"}},
-		"no version beside":       {`user_data_wo = "#!/bin/sh\n"`, []string{"user_data_wo_version"}},
-		"meta data beside a name": {"host_name = \"x\"\nmeta_data = \"instance-id: i\\n\"", []string{"host_name"}},
+		"write-only, no version":  {`user_data_wo = "#!/bin/sh\n"`, []string{"user_data_wo_version"}},
+		"meta data and host name": {"host_name = \"x\"\nmeta_data = \"instance-id: i\\n\"", []string{"host_name"}},
 		"meta data without an id": {`meta_data = "a: b\n"`, []string{"no instance-id"}},
 		"a gateway alone":         {`interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { gateway = "10.0.0.1" } } }`, []string{"address"}},
-		"an address by DHCP":      {`interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { address = "10.0.0.2/24", method = "dhcp" } } }`, []string{"The address conflicts with the method"}},
-		"too much":                {`user_data = "#!${join("", [for i in range(1024) : join("", [for j in range(1024) : "0123456789abcdef0123456789abcdef"])])}"`, []string{"too large", "33554432"}},
+		"address with DHCP":       {`interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { address = "10.0.0.2/24", method = "dhcp" } } }`, []string{"The address conflicts with the method"}},
+		"oversized user data":     {`user_data = "#!${join("", [for i in range(1024) : join("", [for j in range(1024) : "0123456789abcdef0123456789abcdef"])])}"`, []string{"too large", "33554432"}},
 		"no such node":            {userData + "\n" + `node = "pve9"`, []string{"There is no node pve9"}},
 	} {
 		b.write(test.line)
@@ -230,7 +230,7 @@ func TestAccSeedISO_invalidConfig(t *testing.T) {
 		b.refused(says)
 	}
 	if images := b.Images(t, b.storage); b.Lab != nil && len(images) > 0 {
-		t.Errorf("refused plans left %v", images)
+		t.Errorf("failed plans left the images %v, want none", images)
 	}
 }
 
@@ -238,7 +238,7 @@ func TestAccSeedISO_invalidConfig(t *testing.T) {
 func TestAccSeedISO_storageUnavailable(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	b := newBench(t, acctest.OnlyLab(t, "a storage has to be away"))
+	b := newBench(t, acctest.OnlyLab(t, "a storage must be offline"))
 	ctx := context.Background()
 	b.write(userData)
 	acctest.Must(t, b.Hand.Call(ctx, http.MethodPut, "/storage/seeds", byhand.Params{"disable": 1}, nil))
@@ -252,7 +252,7 @@ func TestAccSeedISO_storageUnavailable(t *testing.T) {
 	acctest.Must(t, b.Write(b.Provider()+block("seeds", userData, `node = "pve2"`)))
 	acctest.MustRun(t, b.Workspace, "apply", "-auto-approve")
 	if images := b.ImagesOn(t, "pve2", "seeds"); len(images) != 1 {
-		t.Errorf("pve2 has %v", images)
+		t.Errorf("pve2 has the images %v, want one", images)
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
@@ -266,14 +266,14 @@ func TestAccSeedISO_drift(t *testing.T) {
 	acctest.Must(t, b.Hand.DeleteImage(ctx, b.Node, text(first, "volume_id")))
 	second := b.apply(userData)
 	if text(second, "uid") == text(first, "uid") || text(second, "sha256") != text(first, "sha256") {
-		t.Errorf("after the loss: %v", second.Values)
+		t.Errorf("after the image was deleted: got %v, want a new uid and the same sha256", second.Values)
 	}
 	b.wantVolumes(text(second, "uid"), text(second, "volume_id"))
 
 	acctest.Must(t, b.Hand.UploadImage(ctx, b.Node, text(second, "volume_id"), []byte("something else")))
 	third := b.apply(userData)
 	if text(third, "volume_id") == text(second, "volume_id") {
-		t.Error("an image of another size is kept")
+		t.Error("an image with a different size was kept, want it replaced")
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 	for _, each := range []cli.Resource{first, second, third} {
@@ -309,24 +309,24 @@ func TestAccSeedISO_secret(t *testing.T) {
 	// New data is not written unless the version changes.
 	same := b.apply(config(1, secret+"-too")...)
 	if text(same, "sha256") != text(first, "sha256") {
-		t.Error("the image changes without another version")
+		t.Error("the image changed without a new version")
 	}
 	second := b.apply(config(2, secret+"-too")...)
 	if text(second, "sha256") == text(first, "sha256") || text(second, "instance_id") == text(first, "instance_id") {
-		t.Error("another version leaves the image as it was")
+		t.Error("a new version left the image or the instance id unchanged")
 	}
 	// After an import the versions are new, but the image is the same.
 	acctest.MustRun(t, b.Workspace, "state", "rm", address)
 	acctest.MustRun(t, b.Workspace, "import", address, b.Node+"/"+text(second, "volume_id"))
 	if imported := b.apply(config(2, secret+"-too")...); text(imported, "volume_id") != text(second, "volume_id") {
-		t.Errorf("imported: %v", imported.Values)
+		t.Errorf("after the import: got %v, want the same image as before", imported.Values)
 	}
 	for _, path := range []string{filepath.Join(b.Dir(), "terraform.tfstate"), filepath.Join(b.Dir(), "terraform.tfstate.backup"), log} {
 		content, err := os.ReadFile(path)
 		acctest.Must(t, err)
 		// The CLI's own log shows the configuration that it sends to providers.
 		if strings.Contains(string(content), secret) && path != log {
-			t.Errorf("%s holds the user data", filepath.Base(path))
+			t.Errorf("%s contains the user data", filepath.Base(path))
 		}
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -340,11 +340,11 @@ func TestAccSeedISO_faults(t *testing.T) {
 	t.Parallel()
 	const upload, remove = "/nodes/[^/]+/storage/[^/]+/upload", "/nodes/[^/]+/storage/[^/]+/content/.+"
 	for name, fault := range map[string]proxy.Fault{
-		"an upload's answer lost before": {Method: http.MethodPost, Path: upload, Drop: pvelab.DropBefore},
-		"an upload's answer lost after":  {Method: http.MethodPost, Path: upload, Drop: pvelab.DropAfter},
-		"an upload's answer cut off":     {Method: http.MethodPost, Path: upload, Drop: pvelab.DropBody},
-		"a deletion's answer lost":       {Method: http.MethodDelete, Path: remove, Drop: pvelab.DropAfter},
-		"596 while polling":              {Path: "/nodes/[^/]+/tasks/[^/]+/status", Status: 596, Text: "Connection timed out", Times: 2},
+		"upload request dropped":    {Method: http.MethodPost, Path: upload, Drop: pvelab.DropBefore},
+		"upload response dropped":   {Method: http.MethodPost, Path: upload, Drop: pvelab.DropAfter},
+		"upload response truncated": {Method: http.MethodPost, Path: upload, Drop: pvelab.DropBody},
+		"delete response dropped":   {Method: http.MethodDelete, Path: remove, Drop: pvelab.DropAfter},
+		"596 while polling":         {Path: "/nodes/[^/]+/tasks/[^/]+/status", Status: 596, Text: "Connection timed out", Times: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -364,7 +364,7 @@ func TestAccSeedISO_faults(t *testing.T) {
 		b.write(userData)
 		output, err := b.Apply(context.Background())
 		if err == nil || !strings.Contains(output, "checksum mismatch") {
-			t.Errorf("the apply says: %v\n%s", err, output)
+			t.Errorf("want a checksum mismatch, got: %v\n%s", err, output)
 		}
 		b.apply(userData) // The incomplete seed is replaced.
 		acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -383,7 +383,7 @@ func TestAccSeedISO_notListed(t *testing.T) {
 	b.write(userData)
 	output, err := b.Apply(context.Background())
 	if err == nil || !strings.Contains(acctest.Unwrap(output), "the list failed") {
-		t.Errorf("the apply says: %v\n%s", err, output)
+		t.Errorf("want the listing error, got: %v\n%s", err, output)
 	}
 	fault.Remove()
 	seed := acctest.Resource(t, b.Workspace, address)
@@ -397,7 +397,7 @@ func TestAccSeedISO_notListed(t *testing.T) {
 func TestAccSeedISO_nodeOffline(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	b := newBench(t, acctest.OnlyLab(t, "a node has to be away"))
+	b := newBench(t, acctest.OnlyLab(t, "a node must be offline"))
 	b.storage = "shared-nfs"
 	seed := b.apply(userData)
 	const vmid = 300
@@ -405,7 +405,7 @@ func TestAccSeedISO_nodeOffline(t *testing.T) {
 	acctest.Must(t, b.Lab.Faults().NodeOffline("pve2"))
 	output, err := b.Workspace.Run(context.Background(), "destroy", "-auto-approve")
 	if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, "on pve2 may use "+b.storage) {
-		t.Errorf("a destroy with the node away says: %v\n%s", err, output)
+		t.Errorf("destroy with the node offline: want an error that a VM may use the seed, got: %v\n%s", err, output)
 	}
 	b.wantVolumes(text(seed, "uid"), text(seed, "volume_id"))
 	acctest.Must(t, b.Lab.Faults().NodeOnline("pve2"))
@@ -451,7 +451,7 @@ func TestAccSeedISO_leastPrivilege(t *testing.T) {
 	output, err := b.Destroy(ctx)
 	for _, words := range []string{"lacks Datastore.Allocate on /storage/shared-nfs", "dedicated storage"} {
 		if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, words) {
-			t.Errorf("a deletion elsewhere does not say %q: %v\n%s", words, err, output)
+			t.Errorf("the error of a deletion on another storage does not contain %q: %v\n%s", words, err, output)
 		}
 	}
 	grant("PVEDatastoreAdmin", "tokens", target.TokenID)

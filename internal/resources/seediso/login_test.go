@@ -28,9 +28,9 @@ func TestUnchangedPasswordKeepsInstanceID(t *testing.T) {
 		t.Errorf("the new image is %s, instance %v; it was %s, %v", again, seed.State["instance_id"], first, instance)
 	}
 	if next := apply(t, seed, login(2)); next == again || seed.State["instance_id"] == instance {
-		t.Errorf("a new version is not taken over: %s after %s, instance %v after %v", next, again, seed.State["instance_id"], instance)
+		t.Errorf("a new version was not applied: %s after %s, instance %v after %v", next, again, seed.State["instance_id"], instance)
 	}
 	if strings.Contains(fmt.Sprint(seed.State), password) {
-		t.Errorf("the state holds the password: %v", seed.State)
+		t.Errorf("the state contains the password: %v", seed.State)
 	}
 }

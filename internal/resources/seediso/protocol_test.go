@@ -83,7 +83,7 @@ func TestOldImageIsDeletedAtNextUpdate(t *testing.T) {
 	second := apply(t, seed, wanted("two", nil))
 	wantImages(t, lab, first, second)
 	if seed.Identity(t)["volume_id"] != second {
-		t.Errorf("the identity is %v", seed.Identity(t))
+		t.Errorf("the identity is %v, want the volume id %s", seed.Identity(t), second)
 	}
 	third := apply(t, seed, wanted("three", nil))
 	wantImages(t, lab, second, third)
@@ -105,10 +105,10 @@ func TestManuallyReplacedImageIsDetected(t *testing.T) {
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 		lab.NextRun(t)
 		if said := seed.Refresh(t).Warnings(); len(said) != 1 || !strings.Contains(said[0].Summary, "was changed outside Terraform") {
-			t.Fatalf("after the refresh: %v", said)
+			t.Fatalf("the refresh warns %v, want one warning about the changed image", said)
 		}
 		if apply(t, seed, wanted(text, nil)) == volid {
-			t.Error("the image of somebody else is kept")
+			t.Error("the manually replaced image was kept")
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestDriftOfASeed(t *testing.T) {
 	seed.Refresh(t).Single(t, "The seed "+first+" is gone")
 	second := apply(t, seed, wanted("one", nil))
 	if second == first {
-		t.Error("a name is used twice")
+		t.Error("the new image has the name of the deleted one")
 	}
 	wantImages(t, lab, second)
 
@@ -163,8 +163,8 @@ func TestUnreadableSeedKeepsState(t *testing.T) {
 		fails  bool
 		says   string
 	}{
-		"nobody answers": {596, false, "its last known state is kept"},
-		"it fails":       {http.StatusInternalServerError, true, "read the seed"},
+		"no response":  {596, false, "its last known state is kept"},
+		"server error": {http.StatusInternalServerError, true, "read the seed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -190,17 +190,17 @@ func TestUploadFails(t *testing.T) {
 	t.Parallel()
 	refuse := pvelab.Fault{Method: http.MethodPost, Path: uploads, Status: http.StatusForbidden, Text: "not now", Times: -1}
 	unlisted := pvelab.Fault{Method: http.MethodGet, Path: contents, Status: http.StatusInternalServerError, Text: "no list", Times: -1}
-	t.Run("the first, refused", func(t *testing.T) {
+	t.Run("create, rejected", func(t *testing.T) {
 		t.Parallel()
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
 		lab.InjectFault(t, refuse)
 		seed.Apply(t, wanted("one", nil)).Single(t, "upload the seed", "not now")
 		if seed.State != nil {
-			t.Errorf("it is there: %v", seed.State)
+			t.Errorf("the state is %v, want none", seed.State)
 		}
 	})
-	t.Run("the first, begun", func(t *testing.T) {
+	t.Run("create, started", func(t *testing.T) {
 		t.Parallel()
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
@@ -208,7 +208,7 @@ func TestUploadFails(t *testing.T) {
 		seed.Apply(t, wanted("one", nil)).Single(t, "upload the seed", "no list")
 		mend()
 		if volume(seed) == "" {
-			t.Fatalf("its name is not known: %v", seed.State)
+			t.Fatalf("the state has no volume id: %v", seed.State)
 		}
 		wantImages(t, lab, volume(seed))
 		if diagnostics := seed.Apply(t, nil); len(diagnostics) != 0 {
@@ -216,7 +216,7 @@ func TestUploadFails(t *testing.T) {
 		}
 		wantImages(t, lab)
 	})
-	t.Run("another, refused", func(t *testing.T) {
+	t.Run("update, rejected", func(t *testing.T) {
 		t.Parallel()
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
@@ -225,15 +225,15 @@ func TestUploadFails(t *testing.T) {
 		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "not now")
 		mend()
 		if volume(seed) != before {
-			t.Errorf("it is %v", seed.State)
+			t.Errorf("the state is %v, want an unchanged volume id", seed.State)
 		}
 		lab.Counters().Reset()
 		apply(t, seed, wanted("one", nil))
 		if n := lab.Counters().Snapshot().Requests["DELETE /nodes/{node}/storage/{storage}/content/{volume}"]; n != 0 {
-			t.Errorf("%d images were deleted", n)
+			t.Errorf("%d images were deleted, want none", n)
 		}
 	})
-	t.Run("another, begun", func(t *testing.T) {
+	t.Run("update, started", func(t *testing.T) {
 		t.Parallel()
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
@@ -242,7 +242,7 @@ func TestUploadFails(t *testing.T) {
 		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "no list")
 		mend()
 		if volume(seed) != before {
-			t.Errorf("it is %v", seed.State)
+			t.Errorf("the state is %v, want an unchanged volume id", seed.State)
 		}
 		if diagnostics := seed.Apply(t, nil); len(diagnostics) != 0 {
 			t.Error(diagnostics)
@@ -262,7 +262,7 @@ func TestOutdatedImageDeletionIsRetried(t *testing.T) {
 	diagnostics := seed.Apply(t, wanted("three", nil))
 	diagnostics.Single(t, "delete the outdated seed "+first, "not now")
 	if len(diagnostics.Errors()) != 0 {
-		t.Error("it fails the apply")
+		t.Error("the failed deletion is an error, want a warning")
 	}
 	wantImages(t, lab, first, second, volume(seed))
 	seed.Apply(t, nil).Errors()[:1].Single(t, "delete the seed "+first, "not now")
@@ -288,12 +288,12 @@ func TestSeedInUse(t *testing.T) {
 	seed.Apply(t, nil).Single(t, "The seed "+image+" is in use", "300")
 	wantImages(t, lab, image)
 	if seed.State == nil {
-		t.Fatal("it is forgotten")
+		t.Fatal("the seed was removed from the state")
 	}
 	theirs, err := lab.Hand.Config(t.Context(), 300)
 	protocol.Must(t, err)
 	if !strings.HasPrefix(theirs["ide2"], image) {
-		t.Errorf("somebody else's drive was changed: %s", theirs["ide2"])
+		t.Errorf("the unmanaged VM's drive was changed: %s", theirs["ide2"])
 	}
 
 	protocol.Must(t, lab.Hand.Destroy(t.Context(), 300))
@@ -306,7 +306,7 @@ func TestSeedInUse(t *testing.T) {
 	ours, err := lab.Hand.Config(t.Context(), 20001)
 	protocol.Must(t, err)
 	if ours["ide2"] != "none,media=cdrom" {
-		t.Errorf("the drive of ours is %q", ours["ide2"])
+		t.Errorf("the managed VM's drive is %q, want it empty", ours["ide2"])
 	}
 }
 
@@ -319,11 +319,11 @@ func TestSeedIsKeptIfEjectFails(t *testing.T) {
 		fault pvelab.Fault
 		says  []string
 	}{
-		"no ejection": {
+		"eject fails": {
 			pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve1/qemu/20001/config", Status: http.StatusInternalServerError, Text: "not now"},
 			[]string{"eject the seed", "from VM 20001", "not now"},
 		},
-		"no answer": {
+		"no response": {
 			pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20001/pending", Status: 596, Text: "not now"},
 			[]string{"delete the seed", "VM 20001", "may use", "not now"},
 		},
@@ -341,7 +341,7 @@ func TestSeedIsKeptIfEjectFails(t *testing.T) {
 			seed.Apply(t, nil).Single(t, test.says...)
 			wantImages(t, lab, image)
 			if volume(seed) != image {
-				t.Errorf("it is %v", seed.State)
+				t.Errorf("the state is %v, want an unchanged volume id", seed.State)
 			}
 		})
 	}
@@ -383,7 +383,7 @@ func TestImportOfASeed(t *testing.T) {
 		before := lab.Counters().Snapshot().Requests["POST /nodes/{node}/storage/{storage}/upload"]
 		apply(t, found, config)
 		if n := lab.Counters().Snapshot().Requests["POST /nodes/{node}/storage/{storage}/upload"]; n != before {
-			t.Errorf("%s: it is uploaded again", name)
+			t.Errorf("%s: the image was uploaded again", name)
 		}
 	}
 	other := strings.Replace(image, "seeds:", "local:", 1)
@@ -395,7 +395,7 @@ func TestImportOfASeed(t *testing.T) {
 	} {
 		found, diagnostics := lab.Import(t, "proxmox_seed_iso", id, nil)
 		if found != nil {
-			t.Errorf("%s is imported: %v", id, found.State)
+			t.Errorf("%s was imported, want an error: %v", id, found.State)
 		}
 		diagnostics.Single(t, "import", says)
 	}
@@ -417,7 +417,7 @@ func TestSeedLocationIsChecked(t *testing.T) {
 	}
 	plan, diagnostics := lab.Manage(t, "proxmox_seed_iso").Plan(t, wanted("one", protocol.Object{"node": "pve9"}))
 	if plan != nil || !strings.Contains(diagnostics.String(), "There is no node pve9") {
-		t.Errorf("a node that is not there: %s", diagnostics)
+		t.Errorf("nonexistent node: got %s, want an error that names pve9", diagnostics)
 	}
 	unready := protocol.New(t, provider.New("test")())
 	plan, diagnostics = unready.Manage(t, "proxmox_seed_iso").Plan(t, wanted("one", nil))
@@ -436,7 +436,7 @@ func TestListOfSeedsFails(t *testing.T) {
 		lab.NextRun(t)
 		found, diagnostics := lab.List(t, "proxmox_seed_iso", protocol.Object{}, 10, false)
 		if len(found) != listed {
-			t.Errorf("%s: it lists %v", path, found)
+			t.Errorf("%s: got %v, want %d seeds", path, found, listed)
 		}
 		diagnostics.Single(t, "list seeds", "no answer")
 		mend()
@@ -464,6 +464,6 @@ func TestUploadRetriesMissingDirectory(t *testing.T) {
 	protocol.Must(t, err)
 	lab.Manage(t, "proxmox_seed_iso").Apply(t, wanted("two", nil)).Single(t, "cannot create regular file")
 	if first, second := lab.Faults().Hits(once), lab.Faults().Hits(lasting); first != 1 || second != 5 {
-		t.Errorf("%d and %d uploads have failed, not 1 and 5", first, second)
+		t.Errorf("%d and %d uploads failed, want 1 and 5", first, second)
 	}
 }

@@ -68,5 +68,5 @@ resource "proxmox_vm" "packed" {
 }
 `))
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "validate"), "Use user_data_base64", "meta_data: line 2: there is a tab",
-		"network_config: the version is a text", "seed.vendor_data: line 3: a key is given twice")
+		"network_config: the version is a string", "seed.vendor_data: line 3: a key appears twice")
 }

@@ -121,7 +121,7 @@ func TestAccMoveInOneApply(t *testing.T) {
 		}
 	}
 	if is := metaData(t, hand, 100); is != instance {
-		t.Errorf("cloud-init's meta data were %q and are %q", instance, is)
+		t.Errorf("cloud-init's meta data changed from %q to %q", instance, is)
 	}
 	acctest.EmptyPlan(t, workspace)
 }

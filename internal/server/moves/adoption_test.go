@@ -34,7 +34,7 @@ func TestFirstPasswordAfterAdoptionIsNotWritten(t *testing.T) {
 			wantNoErrors(t, diagnostics)
 			first := metaData(t, lab.Hand, 100)
 			if written := first != instance; written != test.hasNone || diagnostics.Contains("is not written") == written {
-				t.Errorf("written: %t; %s", written, diagnostics)
+				t.Errorf("written is %t, want %t, with a warning only if not written: %s", written, test.hasNone, diagnostics)
 			}
 			r.WantEmpty(t, withPassword(1))
 			next := withPassword(2)
@@ -62,13 +62,13 @@ func TestQueryListsUnmanagedGuestsForAdoption(t *testing.T) {
 	lab.NextRun(t)
 
 	if ours, _ := lab.List(t, "proxmox_vm", nil, 0, false); len(ours) != 1 {
-		t.Errorf("by default it lists %v", ours)
+		t.Errorf("the default query lists %v, want only the managed VM", ours)
 	}
 	vms, diagnostics := lab.List(t, "proxmox_vm", object{"unmanaged": true}, 0, true)
 	diagnostics.Warnings().Single(t, "103 is left out")
 	containers, _ := lab.List(t, "proxmox_container", object{"unmanaged": true}, 0, true)
 	if len(vms) != 2 || len(containers) != 1 || vms[1].Resource["name"] != "VM101" || containers[0].Resource["hostname"] != "CT110" {
-		t.Fatalf("it lists %v and %v", vms, containers)
+		t.Fatalf("got %v and %v, want 2 VMs, the second VM101, and the container CT110", vms, containers)
 	}
 	for name, found := range map[string][]protocol.Listed{"proxmox_vm": vms, "proxmox_container": containers} {
 		for _, each := range found {

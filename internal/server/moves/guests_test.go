@@ -147,7 +147,7 @@ func TestMoveRefusesAnotherGuest(t *testing.T) {
 		r, _ := lab.Move(t, test.from, test.to, test.state)
 		r.Refresh(t).Errors().Single(t, "Cannot move "+test.from, test.want)
 		if plan, _ := r.Plan(t, nil); plan != nil || r.State == nil {
-			t.Errorf("%s: the refused resource is dropped, or can be destroyed", name)
+			t.Errorf("%s: after the failed move, the resource left the state or can be destroyed", name)
 		}
 	}
 	for _, vmid := range []int{100, 110} {

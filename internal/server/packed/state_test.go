@@ -31,7 +31,7 @@ func TestTranscode(t *testing.T) {
 	} {
 		encoded, done := transcode(typ, []byte(state))
 		if done != want {
-			t.Errorf("%s: transcoded is %t", state, done)
+			t.Errorf("%s: transcoded is %t, want %t", state, done, want)
 		}
 		if !done {
 			continue

@@ -52,10 +52,10 @@ func TestValidate(t *testing.T) {
 		config object
 		want   string
 	}{
-		"a validator of a text":  {object{"name": "a b", "template": 9000}, "name"},
-		"of a number in a map":   {object{"name": "a", "template": 9000, "disks": object{"scsi0": object{"size_gib": -1.0}}}, `disks["scsi0"].size_gib`},
-		"of a map's keys":        {object{"name": "a", "template": 9000, "disks": object{"floppy": object{"size_gib": 1.0}}}, "disks"},
-		"what only PVE can tell": {object{"name": "a", "template": 9000, "uid": "mine"}, "uid is reported by the provider"},
+		"string validator":    {object{"name": "a b", "template": 9000}, "name"},
+		"number in a map":     {object{"name": "a", "template": 9000, "disks": object{"scsi0": object{"size_gib": -1.0}}}, `disks["scsi0"].size_gib`},
+		"map key validator":   {object{"name": "a", "template": 9000, "disks": object{"floppy": object{"size_gib": 1.0}}}, "disks"},
+		"read-only attribute": {object{"name": "a", "template": 9000, "uid": "mine"}, "uid is reported by the provider"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, said := server.Manage(t, "proxmox_vm").Plan(t, test.config)

@@ -51,7 +51,7 @@ func TestLongListsFewSteps(t *testing.T) {
 			list.Apply(step)
 		}
 		if len(steps) != test.steps || !slices.Equal(list.Rules(), test.after) {
-			t.Errorf("%s: %d steps, not %d, or another list in the end", name, len(steps), test.steps)
+			t.Errorf("%s: got %d steps, want %d; or the resulting list is wrong", name, len(steps), test.steps)
 		}
 	}
 }

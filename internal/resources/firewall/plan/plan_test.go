@@ -117,10 +117,10 @@ func (w scenario) walk(t *testing.T, name string) {
 		}
 	}
 	if !slices.Equal(list, w.after) {
-		t.Fatalf("%s: the plan ends with %s, not with %s", name, show(list), show(w.after))
+		t.Fatalf("%s: the plan ends with %s, want %s", name, show(list), show(w.after))
 	}
 	if w.options.Turn && policy != w.newPolicy {
-		t.Fatalf("%s: the plan has no turn", name)
+		t.Fatalf("%s: the plan has no Turn step to change the policy", name)
 	}
 }
 
@@ -130,10 +130,10 @@ func (w scenario) wrong(list []plan.Rule, policy string) string {
 		now := allows(list, p, policy)
 		old, late := allows(w.before, p, w.policy), allows(w.after, p, w.newPolicy)
 		if now && !old && !late {
-			return fmt.Sprintf("%+v is allowed, by neither list", p)
+			return fmt.Sprintf("%+v is allowed, but both lists block it", p)
 		}
 		if w.options.Exact && !now && old && late {
-			return fmt.Sprintf("%+v is refused, by neither list", p)
+			return fmt.Sprintf("%+v is blocked, but both lists allow it", p)
 		}
 	}
 	return ""
@@ -190,7 +190,7 @@ func TestInactiveListTakesFewerSteps(t *testing.T) {
 			list = step.Apply(list)
 		}
 		if !slices.Equal(list, w.after) {
-			t.Fatalf("seed %d: ends with %s, not with %s", seed, show(list), show(w.after))
+			t.Fatalf("seed %d: ends with %s, want %s", seed, show(list), show(w.after))
 		}
 		if len(steps) > live+1 {
 			longer++
@@ -198,7 +198,7 @@ func TestInactiveListTakesFewerSteps(t *testing.T) {
 		all, allLive = all+len(steps), allLive+live
 	}
 	if all*5 > allLive*4 || longer > number/100 {
-		t.Errorf("%d steps in all, %d where the order matters, which %d times were fewer by more than one", all, allLive, longer)
+		t.Errorf("inactive lists took %d steps and live ones %d, want at most 80%%; %d took 2 or more extra steps, want at most 1%%", all, allLive, longer)
 	}
 }
 
@@ -270,11 +270,11 @@ func TestUnownedRulesAreKept(t *testing.T) {
 			}
 		}
 		if got := filter(final, owned); !slices.Equal(got, after) {
-			t.Fatalf("seed %d: our rules are %s, not %s", seed, show(got), show(after))
+			t.Fatalf("seed %d: the managed rules are %s, want %s", seed, show(got), show(after))
 		}
 		others := func(r plan.Rule) bool { return !owned(r) }
 		if !slices.Equal(filter(final, others), filter(mixed, others)) {
-			t.Fatalf("seed %d: the rules of others became %s", seed, show(filter(final, others)))
+			t.Fatalf("seed %d: the unmanaged rules became %s, want them unchanged", seed, show(filter(final, others)))
 		}
 	}
 }
@@ -309,28 +309,28 @@ func TestStepCounts(t *testing.T) {
 		options       plan.Options
 		want          int
 	}{
-		"nothing":                       {many, many, plan.Options{Live: true}, 0},
-		"all at once":                   {nil, many, plan.Options{}, 200},
-		"all at once, in force":         {nil, many, plan.Options{Live: true, Exact: true}, 200},
-		"before all, in force":          {many[100:], many, plan.Options{Live: true, Exact: true}, 100},
-		"behind one that refuses":       {nil, with(0, "in DROP tcp 22"), plan.Options{Live: true}, 401},
-		"behind one that goes out":      {nil, with(0, "out DROP tcp 22"), plan.Options{Live: true}, 201},
-		"one that refuses as the last":  {nil, with(200, "in DROP tcp"), plan.Options{Live: true}, 201},
-		"the same, exactly":             {nil, with(200, "in DROP tcp"), plan.Options{Live: true, Exact: true}, 202},
-		"behind a group":                {nil, with(0, "group web"), plan.Options{Live: true}, 401},
-		"one in the middle":             {many, with(100, "in DROP tcp 22"), plan.Options{Live: true}, 3},
-		"one in the middle, exactly":    {many, with(100, "in DROP tcp 22"), plan.Options{Live: true, Exact: true}, 3},
-		"one at the top":                {many, with(0, "in DROP tcp 22"), plan.Options{Live: true}, 1},
-		"one less":                      {with(7, "in DROP"), many, plan.Options{Live: true}, 1},
-		"one that becomes another":      {many, set(7, "in ACCEPT udp 9"), plan.Options{Live: true, Exact: true}, 1},
-		"a comment":                     {many, set(7, "in ACCEPT tcp 1007 # new"), plan.Options{Live: true, Exact: true}, 1},
-		"one turned off":                {many, set(7, "| in ACCEPT tcp 1007 # rule 7"), plan.Options{Live: true, Exact: true}, 1},
-		"two change places":             {many, swapped, plan.Options{Live: true}, 2},
-		"all go, in force":              {many, nil, plan.Options{Live: true}, 200},
-		"a policy, and one that leaves": {many, many[1:], plan.Options{Live: true, Turn: true}, 2},
+		"no change":                    {many, many, plan.Options{Live: true}, 0},
+		"create all":                   {nil, many, plan.Options{}, 200},
+		"create all, live":             {nil, many, plan.Options{Live: true, Exact: true}, 200},
+		"prepend many, live":           {many[100:], many, plan.Options{Live: true, Exact: true}, 100},
+		"create after a DROP":          {nil, with(0, "in DROP tcp 22"), plan.Options{Live: true}, 401},
+		"create after an out rule":     {nil, with(0, "out DROP tcp 22"), plan.Options{Live: true}, 201},
+		"create with DROP last":        {nil, with(200, "in DROP tcp"), plan.Options{Live: true}, 201},
+		"create with DROP last, exact": {nil, with(200, "in DROP tcp"), plan.Options{Live: true, Exact: true}, 202},
+		"create after a group":         {nil, with(0, "group web"), plan.Options{Live: true}, 401},
+		"insert in the middle":         {many, with(100, "in DROP tcp 22"), plan.Options{Live: true}, 3},
+		"insert in the middle, exact":  {many, with(100, "in DROP tcp 22"), plan.Options{Live: true, Exact: true}, 3},
+		"insert at the top":            {many, with(0, "in DROP tcp 22"), plan.Options{Live: true}, 1},
+		"remove one":                   {with(7, "in DROP"), many, plan.Options{Live: true}, 1},
+		"replace one":                  {many, set(7, "in ACCEPT udp 9"), plan.Options{Live: true, Exact: true}, 1},
+		"change a comment":             {many, set(7, "in ACCEPT tcp 1007 # new"), plan.Options{Live: true, Exact: true}, 1},
+		"disable one":                  {many, set(7, "| in ACCEPT tcp 1007 # rule 7"), plan.Options{Live: true, Exact: true}, 1},
+		"swap two":                     {many, swapped, plan.Options{Live: true}, 2},
+		"remove all, live":             {many, nil, plan.Options{Live: true}, 200},
+		"change policy, remove one":    {many, many[1:], plan.Options{Live: true, Turn: true}, 2},
 	} {
 		if got := plan.Rules(tc.before, tc.after, tc.options); len(got) != tc.want {
-			t.Errorf("%s: %d steps, not %d: %+v", name, len(got), tc.want, got)
+			t.Errorf("%s: got %d steps, want %d: %+v", name, len(got), tc.want, got)
 		}
 	}
 }
