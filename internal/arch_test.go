@@ -85,7 +85,7 @@ func TestImportArrows(t *testing.T) {
 		}
 		allowed, known := arrows[layer]
 		if !known {
-			t.Errorf("%s: internal/%s is a layer without arrows: add it to this test", file, layer)
+			t.Errorf("%s: internal/%s has no import rules: add it to arrows", file, layer)
 			continue
 		}
 		if strings.HasSuffix(file, "_test.go") && !slices.Contains(strictInTests, layer) {
@@ -101,7 +101,7 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 	t.Helper()
 
 	if strings.HasPrefix(imported, "github.com/hashicorp/") && slices.Contains(withoutTerraform, layer) {
-		t.Errorf("%s imports %s: %s knows no Terraform", file, imported, layer)
+		t.Errorf("%s imports %s: %s must not depend on Terraform", file, imported, layer)
 	}
 	inside, ours := strings.CutPrefix(imported, module+"/")
 	if !ours {
@@ -118,7 +118,7 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 		t.Errorf("%s imports %s: %s may import only %v", file, imported, layer, allowed)
 	}
 	if layer == "resources" && target == layer && kindOf(inside) != kindOf(path.Dir(file)) {
-		t.Errorf("%s imports %s: what kinds share belongs in engine or tfbase", file, imported)
+		t.Errorf("%s imports %s: code that resources share belongs in engine or tfbase", file, imported)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestPackagesAreSmall(t *testing.T) {
 	}
 	for dir, n := range files {
 		if n > maxFiles && dir != "pvelab" {
-			t.Errorf("%s has %d files, more than %d: split it by what it is about", dir, n, maxFiles)
+			t.Errorf("%s has %d files, more than %d: split it by topic", dir, n, maxFiles)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func TestFilesAreShort(t *testing.T) {
 			continue
 		}
 		if lines := bytes.Count(source, []byte("\n")); lines > maxLines {
-			t.Errorf("%s has %d lines, more than %d: split it by what it is about", file, lines, maxLines)
+			t.Errorf("%s has %d lines, more than %d: split it by topic", file, lines, maxLines)
 		}
 	}
 }
@@ -196,12 +196,12 @@ func TestPathsAreBuiltInOnePlace(t *testing.T) {
 			}
 			seen[text] = true
 			if path.Base(file) != place {
-				t.Errorf("%s has %q: only %s does, so that every path is one of At()", file, text, place)
+				t.Errorf("%s has %q: only %s may, so that At() validates every path", file, text, place)
 			}
 		}
 	}
 	if len(seen) != 3 {
-		t.Errorf("of what makes a path only %v was found: this test looks for the wrong words", seen)
+		t.Errorf("found only %v, want 3 path-building patterns: update this test's patterns", seen)
 	}
 }
 
@@ -217,7 +217,7 @@ func TestActionsArePinned(t *testing.T) {
 	for _, file := range workflows {
 		for _, action := range used.FindAll(read(t, file), -1) {
 			if !pinned.Match(action) {
-				t.Errorf("%s %s: name the commit", file, action)
+				t.Errorf("%s %s: pin the action to a commit", file, action)
 			}
 		}
 	}

@@ -67,7 +67,7 @@ func TestBootstrapUninstallKeepsUnmanagedObjects(t *testing.T) {
 			"the token bootstrap@pve!provider", "guest 9000",
 		} {
 			if !strings.Contains(output, left+" is left alone") {
-				t.Errorf("%v does not say that %s is left alone:\n%s", arguments, left, output)
+				t.Errorf("%v does not report that %s is left alone:\n%s", arguments, left, output)
 			}
 		}
 		wanted := []string{"pveum role delete BootstrapGuests", "pveum role delete BootstrapView"}
@@ -77,7 +77,7 @@ func TestBootstrapUninstallKeepsUnmanagedObjects(t *testing.T) {
 			}
 		}
 		if arguments[0] != "--dry-run" && !slices.Equal(changes, wanted) {
-			t.Errorf("changes %v", changes)
+			t.Errorf("got the changes %v, want only the deletion of the script's two roles", changes)
 		}
 	}
 	for _, there := range []struct{ path, key, name string }{
@@ -89,7 +89,7 @@ func TestBootstrapUninstallKeepsUnmanagedObjects(t *testing.T) {
 		{"/access/users/bootstrap@pve/token", "tokenid", "provider"},
 	} {
 		if found := n.names(t, there.path, there.key); !slices.Contains(found, there.name) {
-			t.Errorf("%s is gone from %s: %v", there.name, there.path, found)
+			t.Errorf("%s was deleted from %s: %v", there.name, there.path, found)
 		}
 	}
 }
@@ -105,22 +105,22 @@ func TestBootstrapStopsOnNameConflict(t *testing.T) {
 		t.Fatal(err)
 	}
 	if output, _, err := n.try(t, nil, "role"); err == nil || !strings.Contains(output, "choose another ROLE_PREFIX") {
-		t.Errorf("a role of others: %v\n%s", err, output)
+		t.Errorf("unmanaged role: got %v, want a name conflict\n%s", err, output)
 	}
 	var held map[string]any
 	if err := n.hand(t).Call(ctx, http.MethodGet, "/access/roles/BootstrapView", nil, &held); err != nil || len(held) != 1 {
-		t.Errorf("the role of others holds %v (%v)", held, err)
+		t.Errorf("the unmanaged role has %v (%v), want only VM.Audit", held, err)
 	}
 	if err := n.hand(t).Call(ctx, http.MethodDelete, "/access/roles/BootstrapView", nil, nil); err != nil {
 		t.Fatal(err)
 	}
 
 	write(t, n.path("work"), "proxmox.auto.tfvars", []byte("mine = true\n"))
-	if output, _, err := n.try(t, nil, "role", "seed", "token"); err == nil || !strings.Contains(output, "./proxmox.auto.tfvars is not of this script") {
-		t.Errorf("a file of others: %v\n%s", err, output)
+	if output, _, err := n.try(t, nil, "role", "seed", "token"); err == nil || !strings.Contains(output, "./proxmox.auto.tfvars was not created by this script") {
+		t.Errorf("unmanaged file: got %v, want a name conflict\n%s", err, output)
 	}
 	if n.file(t, "proxmox.auto.tfvars") != "mine = true\n" {
-		t.Error("the file of others was overwritten")
+		t.Error("the unmanaged file was overwritten")
 	}
 
 	token := byhand.Params{"comment": "of others"}
@@ -128,8 +128,8 @@ func TestBootstrapStopsOnNameConflict(t *testing.T) {
 		t.Fatal(err)
 	}
 	output, changes, err := n.try(t, []string{"FORCE_TOKEN=true"}, "token")
-	if err == nil || len(changes) != 0 || !strings.Contains(output, "the token bootstrap@pve!provider is not of this script") {
-		t.Errorf("a token of others: %v, changes %v\n%s", err, changes, output)
+	if err == nil || len(changes) != 0 || !strings.Contains(output, "the token bootstrap@pve!provider was not created by this script") {
+		t.Errorf("unmanaged token: got %v and the changes %v, want a name conflict and no changes\n%s", err, changes, output)
 	}
 }
 
@@ -144,18 +144,18 @@ func TestBootstrapKeepsManuallyChangedObjects(t *testing.T) {
 	if err := n.hand(t).Call(context.Background(), http.MethodPost, "/access/users/bootstrap@pve/token/other", other, nil); err != nil {
 		t.Fatal(err)
 	}
-	if output, _ := n.run(t, nil, "uninstall"); !strings.Contains(output, "has other tokens and stays") {
-		t.Errorf("the user with another token:\n%s", output)
+	if output, _ := n.run(t, nil, "uninstall"); !strings.Contains(output, "has other tokens and is left alone") {
+		t.Errorf("the output does not report that the user with another token is kept:\n%s", output)
 	}
 	if found := n.names(t, "/access/users/bootstrap@pve/token", "tokenid"); !slices.Equal(found, []string{"other"}) {
-		t.Errorf("the tokens are %v", found)
+		t.Errorf("the tokens are %v, want [other]", found)
 	}
 	storage := byhand.Params{"storage": "terraform-seeds", "type": "dir", "path": "/srv/seeds", "content": "iso"}
 	if err := n.hand(t).Call(context.Background(), http.MethodPost, "/storage", storage, nil); err != nil {
 		t.Fatal(err)
 	}
 	if output, changes := n.run(t, nil, "uninstall"); len(changes) != 0 || !strings.Contains(output, "the storage terraform-seeds is left alone") {
-		t.Errorf("changes %v:\n%s", changes, output)
+		t.Errorf("got the changes %v, want none and the storage left alone:\n%s", changes, output)
 	}
 }
 
@@ -174,34 +174,34 @@ func TestBootstrapNeedsForceForUnmanagedCertificate(t *testing.T) {
 	for _, arguments := range [][]string{{"cert"}, {"--dry-run", "cert"}} {
 		output, changes, err := n.try(t, nil, arguments...)
 		if err == nil || len(changes) != 0 || !strings.Contains(output, "FORCE_CERT=true replaces it") {
-			t.Errorf("%v: %v, changes %v:\n%s", arguments, err, changes, output)
+			t.Errorf("%v: got %v and the changes %v, want an error that names FORCE_CERT and no changes:\n%s", arguments, err, changes, output)
 		}
 	}
 	if output, changes := n.run(t, nil, "uninstall"); len(changes) != 0 || !strings.Contains(output, "pveproxy-ssl.pem is left alone") {
-		t.Errorf("uninstall, changes %v:\n%s", changes, output)
+		t.Errorf("uninstall: got the changes %v, want none and the certificate left alone:\n%s", changes, output)
 	}
 	forced := []string{"FORCE_CERT=true"}
 	if _, changes := n.run(t, forced, "--dry-run", "cert"); len(changes) != 0 || len(n.saved(t)) != 0 {
 		t.Errorf("a dry run changed %v and saved %v", changes, n.saved(t))
 	}
 	if got := content(t, n.path("pve/nodes/pve1/pveproxy-ssl.pem")); !bytes.Equal(got, others) {
-		t.Error("the certificate of others was replaced unasked")
+		t.Error("the unmanaged certificate was replaced without FORCE_CERT, or by a dry run")
 	}
 
 	n.run(t, forced, "cert")
 	saved := n.saved(t)
 	if len(saved) != 2 {
-		t.Fatalf("saved is %v", saved)
+		t.Fatalf("the backups are %v, want a certificate and a key", saved)
 	}
 	for i, want := range [][]byte{key, others} {
 		info, err := os.Stat(saved[i])
 		if err != nil || info.Mode().Perm()&0o077 != 0 || !bytes.Equal(content(t, saved[i]), want) {
-			t.Errorf("%s is not what was there, or others may read it: %v", saved[i], err)
+			t.Errorf("%s differs from the original, or is readable by other users: %v", saved[i], err)
 		}
 	}
 	// The script replaces its own certificate without FORCE_CERT, and keeps no copy.
 	if _, changes := n.run(t, []string{"EXTRA_SAN_DNS=pve.example.org"}, "cert"); len(changes) != 1 || len(n.saved(t)) != 2 {
-		t.Errorf("changes %v, saved %v", changes, n.saved(t))
+		t.Errorf("got the changes %v and the backups %v, want one change and no new backup", changes, n.saved(t))
 	}
 }
 
@@ -229,13 +229,13 @@ func TestBootstrapDoesNotFollowSymlinks(t *testing.T) {
 		}
 	}
 	n.run(t, nil, "cert")
-	if output, _, err := n.try(t, nil, "--env", "role", "seed", "token"); err == nil || !strings.Contains(output, "./proxmox.env is not of this script") {
-		t.Errorf("a link of others: %v\n%s", err, output)
+	if output, _, err := n.try(t, nil, "--env", "role", "seed", "token"); err == nil || !strings.Contains(output, "./proxmox.env was not created by this script") {
+		t.Errorf("unmanaged symlink: got %v, want a name conflict\n%s", err, output)
 	}
 	if content, err := os.ReadFile(victim); err != nil || string(content) != "mine" {
-		t.Errorf("it wrote through a link: %q (%v)", content, err)
+		t.Errorf("the script wrote through a symlink: %q (%v)", content, err)
 	}
-	if output, _, err := n.try(t, []string{"BRIDGE=vmbr0'; id; '"}, "role"); err == nil || !strings.Contains(output, "a setting may not be") {
-		t.Errorf("a setting that is a command: %v\n%s", err, output)
+	if output, _, err := n.try(t, []string{"BRIDGE=vmbr0'; id; '"}, "role"); err == nil || !strings.Contains(output, "invalid setting") {
+		t.Errorf("setting with a shell command: got %v, want it rejected\n%s", err, output)
 	}
 }

@@ -55,7 +55,7 @@ func playCommand(name string, args []string) error {
 	words, params := arguments(args)
 	call, ok := translate(name, words, params)
 	if !ok {
-		return fmt.Errorf("%s: the stand-in knows no %v", name, words)
+		return fmt.Errorf("%s: the stand-in does not support %v", name, words)
 	}
 	if err := record(name, args); err != nil {
 		return err
@@ -150,7 +150,7 @@ func rootHand(ctx context.Context) (*byhand.Hand, error) {
 func pvesh(args []string) error {
 	words, params := arguments(args)
 	if len(words) != 2 || words[0] != "get" {
-		return fmt.Errorf("pvesh %v changes something", words)
+		return fmt.Errorf("pvesh %v: the stand-in supports only get", words)
 	}
 	return apiCall{http.MethodGet, words[1]}.make(params)
 }
@@ -172,7 +172,7 @@ func pvenode(args []string) error {
 	case "delete":
 		return os.Remove(own)
 	}
-	return fmt.Errorf("pvenode: the stand-in knows no %v", words)
+	return fmt.Errorf("pvenode: the stand-in does not support %v", words)
 }
 
 // arguments separates positional arguments from "--name value" options.

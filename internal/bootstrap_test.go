@@ -209,7 +209,7 @@ func (n *node) firstRun(t *testing.T) {
 	}
 	info, err := os.Stat(filepath.Join(n.path("work"), "proxmox.auto.tfvars"))
 	if err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the file with the token: %v, %v", info, err)
+		t.Errorf("the token file is %v (%v), want mode 0600", info, err)
 	}
 	secret := secretPattern.FindStringSubmatch(n.file(t, "proxmox.auto.tfvars"))
 	if secret == nil || strings.Contains(output, secret[1]) {
@@ -224,7 +224,7 @@ func (n *node) firstRun(t *testing.T) {
 	roots.AppendCertsFromPEM([]byte(n.file(t, "proxmox-ca.pem")))
 	for _, name := range []string{"pve1", "pve1.example.com", "pve.example.org", "proxmox.example.org", "127.0.0.1"} {
 		if _, err := certificate.Verify(x509.VerifyOptions{DNSName: name, Roots: roots}); err != nil {
-			t.Errorf("the certificate is not good for %s: %v", name, err)
+			t.Errorf("the certificate is not valid for %s: %v", name, err)
 		}
 	}
 }
@@ -280,14 +280,14 @@ func (n *node) tokenWorks(t *testing.T, version string) {
 	n.neededOnly(t, held, parsed)
 	for _, path := range []string{"/storage/local", "/vms", "/access"} {
 		if len(held[path]) != 0 {
-			t.Errorf("the token holds %v on %s", held[path], path)
+			t.Errorf("the token has %v on %s, want no privileges", held[path], path)
 		}
 	}
 	_, err = lifecycle.CreateClone(t.Context(), client, lifecycle.CloneSpec{
 		TemplateNode: "pve1", Template: 9000, Name: "web", UID: codec.NewUID(), Storage: "local-lvm", Pool: "bootstrapped",
 	})
 	if err != nil {
-		t.Errorf("the token cannot make a VM: %v", err)
+		t.Errorf("the token cannot create a VM: %v", err)
 	}
 }
 
@@ -305,7 +305,7 @@ func (n *node) neededOnly(t *testing.T, held proxmox.Permissions, version proxmo
 	}
 	for privilege := range held["/pool/bootstrapped"] {
 		if !needed[privilege] || privilege == "VM.GuestAgent.Unrestricted" || privilege == "VM.Console" {
-			t.Errorf("the token holds %s on the pool, which nothing needs that the script is for", privilege)
+			t.Errorf("the token has %s on the pool, which the script should not grant", privilege)
 		}
 	}
 }
@@ -334,16 +334,16 @@ func (n *node) reissue(t *testing.T) {
 	old := n.client(t)
 	_, changes := n.run(t, []string{"FORCE_TOKEN=true"}, "--env", "token")
 	if !slices.ContainsFunc(changes, func(c string) bool { return strings.HasPrefix(c, "pveum user token add") }) {
-		t.Errorf("changes %v", changes)
+		t.Errorf("got the changes %v, want a new token", changes)
 	}
 	if !strings.Contains(n.file(t, "proxmox.env"), "PROXMOX_TOKEN_SECRET='") {
 		t.Error("the new secret was not written")
 	}
 	if _, err := old.Pools.List(t.Context()); !apierrors.IsUnauthorized(err) {
-		t.Errorf("the old secret: %v", err)
+		t.Errorf("the old secret: got %v, want it rejected", err)
 	}
 	if _, changes := n.run(t, nil, "token"); len(changes) != 0 {
-		t.Errorf("the rights went with the token: %v", changes)
+		t.Errorf("the recreated token lost its ACL entries: the next run made the changes %v", changes)
 	}
 }
 
@@ -353,14 +353,14 @@ func (n *node) uninstall(t *testing.T) {
 
 	output, _ := n.run(t, nil, "uninstall")
 	if !strings.Contains(output, "the pool bootstrapped is not empty") {
-		t.Errorf("the pool with a guest:\n%s", output)
+		t.Errorf("the output does not report that the pool with a guest is kept:\n%s", output)
 	}
 	if err := n.hand(t).Destroy(context.Background(), 20000); err != nil {
 		t.Fatal(err)
 	}
 	n.run(t, nil, "uninstall")
 	if output, changes := n.run(t, nil, "uninstall"); len(changes) != 0 {
-		t.Errorf("a second time there is nothing to do: %v\n%s", changes, output)
+		t.Errorf("a repeated uninstall made the changes %v, want none\n%s", changes, output)
 	}
 	if left, _ := os.ReadDir(n.path("work")); len(left) != 0 {
 		t.Errorf("uninstall left %v", left)

@@ -52,7 +52,7 @@ func TestAccExampleModules(t *testing.T) {
 			acctest.Must(t, err)
 			for _, guest := range left {
 				if guest.VMID >= target.First && guest.VMID <= target.Last {
-					t.Errorf("%d %q is left", guest.VMID, guest.Name)
+					t.Errorf("guest %d %q was not destroyed", guest.VMID, guest.Name)
 				}
 			}
 		})

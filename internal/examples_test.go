@@ -106,7 +106,7 @@ func shownIn(t *testing.T, file string, actions bool) string {
 		}
 		body, ok := parsed.Body.(*hclsyntax.Body)
 		if !ok {
-			t.Fatalf("%s shows something that is not in HCL's own syntax", file)
+			t.Fatalf("%s has a configuration that is not in native HCL syntax", file)
 		}
 		for _, block := range body.Blocks {
 			if block.Type != "list" && (actions || !isNewer(block)) {

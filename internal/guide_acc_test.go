@@ -50,7 +50,7 @@ func TestAccFirstVM(t *testing.T) {
 	vmid, _ := vm.Values["vmid"].(float64)
 	pool, err := n.hand(t).Pool(t.Context(), int(vmid))
 	if acctest.Must(t, err); vm.Values["status"] != "running" || pool != "bootstrapped" {
-		t.Errorf("the VM is %v, in pool %s", vm.Values["status"], pool)
+		t.Errorf("the VM is %v, in pool %s, want running in pool bootstrapped", vm.Values["status"], pool)
 	}
 	unchanged(t, workspace)
 

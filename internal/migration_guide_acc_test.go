@@ -46,12 +46,12 @@ func followMigration(t *testing.T, guide string) {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	unchanged(t, workspace)
 	if vm := acctest.Resource(t, workspace, "proxmox_vm.web"); vm.Values["marked"] != true || vm.Values["description"] != "made elsewhere" {
-		t.Errorf("the VM is %v", vm.Values)
+		t.Errorf("the VM is %v, want it marked and its description kept", vm.Values)
 	}
 	config, err := target.Hand.Config(t.Context(), vmid)
 	acctest.Must(t, err)
 	if config["ciuser"] != "ops" {
-		t.Errorf("the cloud-init user is %q", config["ciuser"])
+		t.Errorf("the cloud-init user is %q, want ops", config["ciuser"])
 	}
 
 	acctest.Must(t, workspace.Write(target.Provider()+"removed {\n  from = proxmox_vm.web\n  lifecycle {\n    destroy = false\n  }\n}\n"))
@@ -59,11 +59,11 @@ func followMigration(t *testing.T, guide string) {
 	status, err := target.Hand.Status(t.Context(), vmid)
 	acctest.Must(t, err)
 	if status != "running" {
-		t.Errorf("the VM is %s", status)
+		t.Errorf("the VM is %s, want running", status)
 	}
 	for call, n := range target.Proxy.Count().Since(before).Requests {
 		if !strings.HasPrefix(call, "GET ") && call != "PUT /nodes/{node}/qemu/{vmid}/config" && call != "POST /nodes/{node}/qemu/{vmid}/config" {
-			t.Errorf("%d × %s", n, call)
+			t.Errorf("unexpected request: %d × %s", n, call)
 		}
 	}
 }

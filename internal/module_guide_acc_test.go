@@ -20,7 +20,7 @@ func TestAccModuleGuide(t *testing.T) {
 	modules := terraformBlock.FindAllStringSubmatch(guide, -1)
 	tests := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(guide, -1)
 	if len(modules) != 2 || len(tests) != 2 {
-		t.Fatalf("the guide shows %d configurations and %d tests", len(modules), len(tests))
+		t.Fatalf("the guide shows %d configurations and %d tests, want 2 of each", len(modules), len(tests))
 	}
 	target := acctest.OnlyLab(t, "it uses the variables that the lab prints")
 	workspace := target.Workspace(t)
@@ -48,7 +48,7 @@ func TestAccModuleGuide(t *testing.T) {
 	acctest.Must(t, err)
 	for _, guest := range guests {
 		if guest.VMID >= 20000 {
-			t.Errorf("guest %d is left", guest.VMID)
+			t.Errorf("guest %d was not destroyed", guest.VMID)
 		}
 	}
 }

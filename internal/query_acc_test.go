@@ -201,7 +201,7 @@ func wantFound(t *testing.T, workspace *cli.Workspace, want map[string][]map[str
 		found := message.Found
 		got[found.Address] = append(got[found.Address], found.Identity)
 		if hasWhole := found.Resource["uid"] != nil; hasWhole != slices.Contains(whole, found.Address) {
-			t.Errorf("%s comes with a resource: %v", found.Address, hasWhole)
+			t.Errorf("%s includes its resource: %v, want the opposite", found.Address, hasWhole)
 		}
 	}
 	for _, address := range slices.Sorted(maps.Keys(want)) {
@@ -338,14 +338,14 @@ func TestAccActions(t *testing.T) {
 	} {
 		output, err := invoke("apply", action)
 		if err == nil {
-			t.Errorf("%s is done:\n%s", action, output)
+			t.Errorf("%s succeeded, want an error:\n%s", action, output)
 		}
 		acctest.OutputContains(t, output, refusal)
 	}
 	wantStatus("running")
 
 	for action, progress := range map[string]string{
-		"proxmox_fence.app": "proven: fenced", "proxmox_container_power.stop": "is stopped",
+		"proxmox_fence.app": "fence state: fenced", "proxmox_container_power.stop": "is stopped",
 	} {
 		output, err := invoke("apply", action)
 		acctest.Must(t, err)

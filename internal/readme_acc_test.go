@@ -32,7 +32,7 @@ func TestAccReadme(t *testing.T) {
 	acctest.Must(t, workspace.Write(shown[0][1]))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if vm := acctest.Resource(t, workspace, "proxmox_vm.first"); vm.Values["status"] != "running" {
-		t.Errorf("the VM is %v", vm.Values["status"])
+		t.Errorf("the VM is %v, want running", vm.Values["status"])
 	}
 	unchanged(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")

@@ -24,7 +24,7 @@ func BenchmarkVMs(b *testing.B) {
 	for size := range strings.FieldsSeq(cmp.Or(os.Getenv("VMS"), "1 100 1000")) {
 		n, err := strconv.Atoi(size)
 		if err != nil || n < 1 || n > 5000 {
-			b.Fatalf("VMS has %q: give numbers from 1 to 5000", size)
+			b.Fatalf("VMS contains %q, want numbers from 1 to 5000", size)
 		}
 		b.Run(size, func(b *testing.B) { life(b, n) })
 	}
@@ -76,7 +76,7 @@ func (d *driver) guests(b *testing.B) []proxmox.Guest {
 		guests = append(guests, proxmox.Guest{Kind: guestconfig.KindVM, VMID: int(vm.Values["vmid"].(float64)), UID: vm.Values["uid"].(string), Node: node})
 	}
 	if len(guests) != d.n {
-		b.Fatalf("the state holds %d VMs, not %d", len(guests), d.n)
+		b.Fatalf("the state has %d VMs, want %d", len(guests), d.n)
 	}
 	return guests
 }

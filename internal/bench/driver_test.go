@@ -52,7 +52,7 @@ func must(b *testing.B, err error) {
 func newDriver(b *testing.B, speed float64, n int, unit string) *driver {
 	b.Helper()
 	if os.Getenv("TF_CLI_PATH") == "" {
-		b.Skip("TF_CLI_PATH names no CLI: run make bench")
+		b.Skip("TF_CLI_PATH is not set: run make bench")
 	}
 	must(b, cli.UnsetEnvPrefix("PROXMOX_"))
 	lab, err := pvelab.New(pvelab.Options{Speed: speed})

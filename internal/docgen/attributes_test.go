@@ -65,7 +65,7 @@ func checkNested(t *testing.T, value hclsyntax.Expression, mode tfjson.SchemaNes
 			name := hcl.ExprAsKeyword(item.KeyExpr)
 			inner, exists := known[name]
 			if seen++; !exists {
-				t.Errorf("%s: there is no %q", item.KeyExpr.Range(), name)
+				t.Errorf("%s: unknown attribute %q", item.KeyExpr.Range(), name)
 				continue
 			}
 			if inner.AttributeNestedType != nil {

@@ -44,7 +44,7 @@ func TestPagesAreComplete(t *testing.T) {
 	for folder, names := range pagesOf(read(t)) {
 		for _, name := range names {
 			if _, known := pageOf(folder + "/" + name); !known {
-				t.Errorf("nothing says which privileges %s/%s needs", folder, name)
+				t.Errorf("the privileges of %s/%s are not listed in privileges.go", folder, name)
 			}
 			delete(left, folder+"/"+name)
 			if _, err := os.Stat(filepath.Join(root, "examples", folder, name, exampleFiles[folder])); err != nil {
@@ -53,7 +53,7 @@ func TestPagesAreComplete(t *testing.T) {
 		}
 	}
 	for name := range left {
-		t.Errorf("there is no %s", name)
+		t.Errorf("privileges.go lists %s, which does not exist", name)
 	}
 	var used []string
 	for name, about := range pages {
@@ -64,7 +64,7 @@ func TestPagesAreComplete(t *testing.T) {
 	}
 	for _, name := range privileges.CapabilityNames() {
 		if c, _ := privileges.CapabilityOf(name); !c.IsObject() && !slices.Contains(used, name) {
-			t.Errorf("no page speaks of the capability %s", name)
+			t.Errorf("no page lists the capability %s", name)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestTemplates(t *testing.T) {
 		}
 		for _, text := range says {
 			if !bytes.Contains(content, []byte(text)) {
-				t.Errorf("%s does not say %q", file, text)
+				t.Errorf("%s does not contain %q", file, text)
 			}
 		}
 		if bytes.Contains(content, []byte("<!-- ")) {
@@ -147,7 +147,7 @@ func TestAccSchemaMatchesCLIOutput(t *testing.T) {
 	}
 	acctest.Must(t, json.Unmarshal([]byte(output), &printed))
 	if len(printed.Schemas) != 1 {
-		t.Fatalf("the CLI prints %d providers", len(printed.Schemas))
+		t.Fatalf("the CLI prints %d providers, want 1", len(printed.Schemas))
 	}
 	ours := map[string]any{}
 	document, err := json.Marshal(read(t))
@@ -181,7 +181,7 @@ func TestRequiredAttributesClaimNoDefault(t *testing.T) {
 				required++
 			}
 			if attribute.Required && strings.Contains(attribute.Description, "Defaults to") {
-				t.Errorf("%s.%s is required: %s", path, name, attribute.Description)
+				t.Errorf("%s.%s is required, but its description claims a default: %s", path, name, attribute.Description)
 			}
 			if nested := attribute.AttributeNestedType; nested != nil {
 				check(path+"."+name, nested.Attributes)

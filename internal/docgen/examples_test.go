@@ -26,7 +26,7 @@ func configurations(t *testing.T) []shown {
 	for _, pattern := range []string{"examples/*/*.tf", "examples/*/*/*.tf", "examples/*/*/*.tfquery.hcl", "templates/guides/*.md", "README.md"} {
 		files, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil || len(files) == 0 {
-			t.Fatalf("%s: nothing to look at (%v)", pattern, err)
+			t.Fatalf("%s: no files match (%v)", pattern, err)
 		}
 		for _, file := range files {
 			content, err := os.ReadFile(file)
@@ -109,7 +109,7 @@ func checkBlock[S any](t *testing.T, known map[string]S, of func(S) *tfjson.Sche
 	var given []string
 	for _, inner := range block.Body.Blocks {
 		if inner.Type != "config" {
-			t.Errorf("%s: a block %s in %s", inner.Range(), inner.Type, block.Type)
+			t.Errorf("%s: unexpected block %s in %s", inner.Range(), inner.Type, block.Type)
 		}
 		given, needed = slices.Collect(maps.Keys(inner.Body.Attributes)), true
 	}
@@ -154,7 +154,7 @@ func checkNames(t *testing.T, block *hclsyntax.Block, required map[string]bool, 
 
 	for _, name := range given {
 		if _, known := required[name]; !known {
-			t.Errorf("%s: there is no %q", block.Range(), name)
+			t.Errorf("%s: unknown attribute %q", block.Range(), name)
 		}
 	}
 	for name, needed := range required {

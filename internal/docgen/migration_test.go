@@ -137,7 +137,7 @@ func TestMigrationTablesAreComplete(t *testing.T) {
 			}
 			for name := range strings.FieldsSeq(attributes) {
 				if !told[name] {
-					t.Errorf("%s, %s: nothing about %s", guide, heading, name)
+					t.Errorf("%s, %s: %s is not covered", guide, heading, name)
 				}
 			}
 		}

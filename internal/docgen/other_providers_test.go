@@ -90,17 +90,17 @@ func TestGuideCoversAllTypesOfOtherProviders(t *testing.T) {
 				told[span[1]] = true
 			}
 			if here := strings.TrimSpace(cells[2]); here != "here" && !strings.Contains(here, "`proxmox_") && !strings.HasPrefix(here, "no: ") {
-				t.Errorf("neither a name of ours nor a reason: %s", line)
+				t.Errorf("the row has neither a type of this provider nor a reason: %s", line)
 			}
 		}
 		for name := range strings.FieldsSeq(names) {
 			if !told[name] {
-				t.Errorf("%s: nothing about %s", heading, name)
+				t.Errorf("%s: %s is not covered", heading, name)
 			}
 			delete(told, name)
 		}
 		for name := range told {
-			t.Errorf("%s: nobody has %s", heading, name)
+			t.Errorf("%s: neither of the other providers has %s", heading, name)
 		}
 	}
 }

@@ -27,11 +27,11 @@ func TestConnectReportsInvalidVariables(t *testing.T) {
 		change map[string]string
 		want   string
 	}{
-		"whole":      {nil, ""},
-		"two absent": {map[string]string{"PROXMOX_NODE": "", "PROXMOX_VMID_RANGE": ""}, "set PROXMOX_NODE, PROXMOX_VMID_RANGE"},
-		"template":   {map[string]string{"PROXMOX_TEMPLATE_VMID": "debian"}, "PROXMOX_TEMPLATE_VMID is not a number"},
-		"range":      {map[string]string{"PROXMOX_VMID_RANGE": "20000-20001"}, "at least ten ids"},
-		"CA":         {map[string]string{"PROXMOX_CA_FILE": "/nowhere/ca.pem"}, "PROXMOX_CA_FILE"},
+		"complete":    {nil, ""},
+		"two missing": {map[string]string{"PROXMOX_NODE": "", "PROXMOX_VMID_RANGE": ""}, "set PROXMOX_NODE, PROXMOX_VMID_RANGE"},
+		"template":    {map[string]string{"PROXMOX_TEMPLATE_VMID": "debian"}, "PROXMOX_TEMPLATE_VMID is not a number"},
+		"range":       {map[string]string{"PROXMOX_VMID_RANGE": "20000-20001"}, "at least ten ids"},
+		"CA":          {map[string]string{"PROXMOX_CA_FILE": "/nowhere/ca.pem"}, "PROXMOX_CA_FILE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -117,6 +117,6 @@ func TestAccLive_occupied(t *testing.T) {
 		t.Errorf("got %v\n%s", err, &out)
 	}
 	if node, err := target.Hand.Node(t.Context(), vmid); err != nil || node == "" {
-		t.Errorf("it is gone: %v", err)
+		t.Errorf("the unmanaged VM no longer exists: %v", err)
 	}
 }

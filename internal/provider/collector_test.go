@@ -28,7 +28,7 @@ func TestTuneGC(t *testing.T) {
 			debug.SetGCPercent(100)
 			TuneGC()
 			if got := debug.SetGCPercent(100); got != test.percent {
-				t.Errorf("garbage is collected at %d %%, want %d", got, test.percent)
+				t.Errorf("the GC percentage is %d %%, want %d", got, test.percent)
 			}
 			if got := debug.SetMemoryLimit(math.MaxInt64); got != test.limit {
 				t.Errorf("the limit is %d bytes, want %d", got, test.limit)

@@ -43,7 +43,7 @@ func TestConnectionErrorsAreExplained(t *testing.T) {
 			protocol.Object{"token_id": id, "token_secret": key, "tls_fingerprint": strings.Repeat("AB:", 31) + "AB"},
 			[]string{"certificate is not the pinned one", lab.Fingerprint()},
 		},
-		"a CA that nobody told of": {
+		"an unknown CA": {
 			protocol.Object{"token_id": id, "token_secret": key},
 			[]string{"signed by an unknown authority", "ca_file"},
 		},
@@ -85,12 +85,12 @@ func TestConnectionErrorsAreExplained(t *testing.T) {
 			}
 			for _, text := range test.says {
 				if !strings.Contains(diagnostics.String(), text) {
-					t.Errorf("the error does not say %q: %s", text, diagnostics)
+					t.Errorf("the error does not contain %q: %s", text, diagnostics)
 				}
 			}
 			if strings.Contains(diagnostics.String(), key) || strings.Contains(diagnostics.String(), secret) ||
 				strings.Contains(diagnostics.String(), userPassword) {
-				t.Errorf("the error holds a secret: %s", diagnostics)
+				t.Errorf("the error contains a secret: %s", diagnostics)
 			}
 		})
 	}
@@ -113,6 +113,6 @@ func clusterName(t *testing.T, lab *pvelab.Lab) string {
 			return entry.Name
 		}
 	}
-	t.Fatal("the lab is no cluster")
+	t.Fatal("the lab is not a cluster")
 	return ""
 }

@@ -46,7 +46,7 @@ func TestGeneratedConfiguration(t *testing.T) {
 		}
 		plan, diagnostics := imported.Plan(t, config)
 		if plan == nil || len(diagnostics) != 0 || !plan.Empty() {
-			t.Fatalf("%s: what is generated changes it: %s", kind, diagnostics)
+			t.Fatalf("%s: the generated configuration does not plan empty: %s", kind, diagnostics)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func TestUnmanagedGuestIsNotImported(t *testing.T) {
 		}
 	}
 	_, diagnostics := lab.Import(t, "proxmox_firewall", "node/pve1/qemu/101", nil)
-	if want := `"pve1/qemu/101" is not the name of a node`; !strings.Contains(diagnostics.String(), want) {
-		t.Errorf("%s does not say %s", diagnostics, want)
+	if want := `"pve1/qemu/101" is not a valid node name`; !strings.Contains(diagnostics.String(), want) {
+		t.Errorf("%s does not contain %s", diagnostics, want)
 	}
 }

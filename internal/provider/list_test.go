@@ -69,7 +69,7 @@ func names(t *testing.T, lab *protocol.Lab, kind string, block protocol.Object, 
 	all := []string{}
 	for _, each := range found {
 		if each.Resource != nil {
-			t.Errorf("%s comes with a resource that nobody asked for", each.Name)
+			t.Errorf("%s includes its resource, which was not requested", each.Name)
 		}
 		all = append(all, each.Name)
 	}
@@ -89,18 +89,18 @@ func TestListGuests(t *testing.T) {
 		limit int64
 		want  []string
 	}{
-		"VMs":              {"proxmox_vm", nil, 0, []string{web, half, db}},
-		"two of them":      {"proxmox_vm", nil, 2, []string{web, half}},
-		"as many as are":   {"proxmox_vm", nil, 3, []string{web, half, db}},
-		"a name":           {"proxmox_vm", protocol.Object{"name": "web"}, 0, []string{web}},
-		"some names":       {"proxmox_vm", protocol.Object{"name": "*b"}, 0, []string{web, db}},
-		"a name of others": {"proxmox_vm", protocol.Object{"name": "foreign"}, 0, []string{}},
-		"a node":           {"proxmox_vm", protocol.Object{"node": "pve1"}, 0, []string{}},
-		"a pool":           {"proxmox_vm", protocol.Object{"pool": "terraform"}, 0, []string{web}},
-		"a tag":            {"proxmox_vm", protocol.Object{"tags": []any{"prod"}}, 0, []string{web, db}},
-		"two tags":         {"proxmox_vm", protocol.Object{"tags": []any{"prod", "web"}}, 0, []string{web}},
-		"containers":       {"proxmox_container", nil, 0, []string{"ct-20011 (20011)"}},
-		"no such tag here": {"proxmox_container", protocol.Object{"tags": []any{"web"}}, 0, []string{}},
+		"VMs":                      {"proxmox_vm", nil, 0, []string{web, half, db}},
+		"limit below the count":    {"proxmox_vm", nil, 2, []string{web, half}},
+		"limit equal to the count": {"proxmox_vm", nil, 3, []string{web, half, db}},
+		"a name":                   {"proxmox_vm", protocol.Object{"name": "web"}, 0, []string{web}},
+		"a wildcard":               {"proxmox_vm", protocol.Object{"name": "*b"}, 0, []string{web, db}},
+		"an unmanaged name":        {"proxmox_vm", protocol.Object{"name": "foreign"}, 0, []string{}},
+		"a node":                   {"proxmox_vm", protocol.Object{"node": "pve1"}, 0, []string{}},
+		"a pool":                   {"proxmox_vm", protocol.Object{"pool": "terraform"}, 0, []string{web}},
+		"a tag":                    {"proxmox_vm", protocol.Object{"tags": []any{"prod"}}, 0, []string{web, db}},
+		"two tags":                 {"proxmox_vm", protocol.Object{"tags": []any{"prod", "web"}}, 0, []string{web}},
+		"containers":               {"proxmox_container", nil, 0, []string{"ct-20011 (20011)"}},
+		"no container has the tag": {"proxmox_container", protocol.Object{"tags": []any{"web"}}, 0, []string{}},
 	} {
 		if got := names(t, lab, tc.kind, tc.block, tc.limit); !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
@@ -110,7 +110,7 @@ func TestListGuests(t *testing.T) {
 	names(t, lab, "proxmox_vm", nil, 1)
 	calls := lab.Counters().Snapshot().Sub(before).Requests
 	if n := calls["GET /nodes/{node}/qemu/{vmid}/pending"]; n != 1 {
-		t.Errorf("one VM is wanted, and %d are read: %v", n, calls)
+		t.Errorf("%d VMs were read, want 1: %v", n, calls)
 	}
 	for call := range calls {
 		if !strings.HasPrefix(call, "GET ") {
@@ -155,12 +155,12 @@ func TestListedResourcesCanBeImported(t *testing.T) {
 		}
 	}
 	vm, diagnostics := lab.Import(t, "proxmox_vm", "", protocol.Object{"vmid": 20001, "uid": listUID(20005)})
-	if vm != nil || !strings.Contains(diagnostics.String(), "another guest") {
-		t.Errorf("a VM is imported by another's uid: %s", diagnostics)
+	if vm != nil || !strings.Contains(diagnostics.String(), "is not the requested guest") {
+		t.Errorf("a VM is imported with another guest's uid: %s", diagnostics)
 	}
 	wall, diagnostics := lab.Import(t, "proxmox_firewall", "", protocol.Object{"id": "vm/20001", "uid": listUID(20005)})
-	if wall != nil || !strings.Contains(diagnostics.String(), "another guest") {
-		t.Errorf("a firewall is imported by another's uid: %s", diagnostics)
+	if wall != nil || !strings.Contains(diagnostics.String(), "is not the requested guest") {
+		t.Errorf("a firewall is imported with another guest's uid: %s", diagnostics)
 	}
 }
 
@@ -271,11 +271,11 @@ func TestListSeedsWarnsOfUnreadableObjects(t *testing.T) {
 		step.breaks()
 		found, diagnostics := lab.List(t, "proxmox_seed_iso", step.block, 0, false)
 		if len(found) != step.found || len(diagnostics.Errors()) != 0 || len(diagnostics) != len(step.says) {
-			t.Errorf("found %v (%s), want %d beside %q", found, diagnostics, step.found, step.says)
+			t.Errorf("found %v (%s), want %d and the warnings %q", found, diagnostics, step.found, step.says)
 		}
 		for _, words := range step.says {
 			if !strings.Contains(diagnostics.String(), words) {
-				t.Errorf("%s does not say %q", diagnostics, words)
+				t.Errorf("%s does not contain %q", diagnostics, words)
 			}
 		}
 	}
@@ -313,7 +313,7 @@ func TestListDoesNotQueryUnreachableNodePerGuest(t *testing.T) {
 	}
 	calls := lab.Counters().Snapshot().Sub(before).Requests
 	if n := calls["GET /nodes/{node}/qemu/{vmid}/pending"]; n >= guests {
-		t.Errorf("%d calls for %d guests, most of which nobody answers for", n, guests)
+		t.Errorf("%d calls for %d guests on an unreachable node, want fewer calls than guests", n, guests)
 	}
 }
 
@@ -330,7 +330,7 @@ func TestListSkipsUnreadableResources(t *testing.T) {
 			})
 			check(t, err)
 			found, diagnostics := lab.List(t, "proxmox_vm", nil, 0, true)
-			if len(diagnostics) != 1 || !strings.Contains(diagnostics.Warnings().String(), "Cannot read web (20001), which is left out") {
+			if len(diagnostics) != 1 || !strings.Contains(diagnostics.Warnings().String(), "Cannot read web (20001), so it is not listed") {
 				t.Errorf("%d after %d: %s", status, skip, diagnostics)
 			}
 			if len(found) != 2 || found[0].Resource["name"] != "half" || found[1].Resource["name"] != "db" {

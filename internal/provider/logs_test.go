@@ -8,9 +8,9 @@ import (
 
 func TestDisableUnusedLogging(t *testing.T) {
 	for name, test := range map[string]struct{ variable, want string }{
-		"nobody reads":       {"", "off"},
-		"all is read":        {"TF_LOG", ""},
-		"providers are read": {"TF_LOG_PROVIDER", ""},
+		"no log is enabled":      {"", "off"},
+		"TF_LOG is set":          {"TF_LOG", ""},
+		"TF_LOG_PROVIDER is set": {"TF_LOG_PROVIDER", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, variable := range append(os.Environ(), "TF_LOG_SDK=", "TF_LOG_PROVIDER_PROXMOX=") {

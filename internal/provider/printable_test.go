@@ -27,12 +27,12 @@ func TestDiagnosticsArePrintable(t *testing.T) {
 	}
 	got := diagnostics.String()
 	if !strings.Contains(got, "VM is locked (backup)") || !strings.Contains(got, "qm unlock") {
-		t.Fatalf("it does not say what happened and what to do: %.500s", got)
+		t.Fatalf("the diagnostic lacks the cause or the remedy: %.500s", got)
 	}
 	if i := strings.IndexFunc(got, func(r rune) bool { return r != '\n' && unicode.IsControl(r) || unicode.Is(unicode.Cf, r) }); i >= 0 {
-		t.Errorf("it holds %q", got[i:i+10])
+		t.Errorf("the diagnostic contains a control character: %q", got[i:i+10])
 	}
 	if len(got) > 15_000 {
-		t.Errorf("it has %d bytes", len(got))
+		t.Errorf("the diagnostic has %d bytes, want at most 15000", len(got))
 	}
 }

@@ -55,11 +55,11 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 			[]string{"Cannot create a privileged container", "Sys.Modify on /, to create a privileged container, whose root is the node's root (container.privileged)"},
 		},
 		"an unprivileged container": {"proxmox_container", "least", container(nil), nil},
-		"a container that names no network": {
+		"a container without a network": {
 			"proxmox_container", "makes", container(nil),
 			[]string{"VM.Config.Network on /pool/terraform, to set a container's host name, network devices and resolver (container.create)"},
 		},
-		"a VM with devices of the cluster": {
+		"a VM with mapped devices": {
 			"proxmox_vm", "least",
 			machine(protocol.Object{
 				"usb":      protocol.Object{"usb0": protocol.Object{"mapping": "dongle"}},
@@ -69,14 +69,14 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 				"startup":  protocol.Object{"order": 3},
 			}),
 			[]string{
-				"Mapping.Use on /mapping/usb/dongle, to give the guest a device of the mapping (vm.usb)",
-				"Mapping.Use on /mapping/pci/gpu, to give the guest a device of the mapping (vm.pci)",
-				"Mapping.Use on /mapping/dir/share, to give the guest a device of the mapping (vm.virtiofs)",
+				"Mapping.Use on /mapping/usb/dongle, to attach a mapped device to the guest (vm.usb)",
+				"Mapping.Use on /mapping/pci/gpu, to attach a mapped device to the guest (vm.pci)",
+				"Mapping.Use on /mapping/dir/share, to attach a mapped device to the guest (vm.virtiofs)",
 				"Mapping.Use on /mapping/hwrng, to use the node's source of random numbers (vm.hwrng)",
 				"Sys.Modify on /, to change how the node starts its guests (vm.startup-order)",
 			},
 		},
-		"a VM with hardware of its own": {
+		"a VM with virtual hardware": {
 			"proxmox_vm", "least",
 			machine(protocol.Object{
 				"tablet": false, "rng": protocol.Object{"source": "/dev/urandom"}, "usb": protocol.Object{"usb0": protocol.Object{"host": "spice"}},
@@ -84,7 +84,7 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 			}),
 			nil,
 		},
-		"a VM with hardware for a token that may make VMs": {
+		"a VM with hardware and a token that may only create VMs": {
 			"proxmox_vm", "makes",
 			machine(protocol.Object{
 				"tablet": false, "cdrom": protocol.Object{"sata0": protocol.Object{"volume_id": "none"}}, "wait_for": "cloud-init",
@@ -92,7 +92,7 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 			[]string{
 				"VM.Config.HWType on /pool/terraform, to set the hardware (vm.hardware)",
 				"VM.Config.CDROM on /pool/terraform, to attach the image to the VM (vm.cdrom)",
-				"VM.GuestAgent.Audit on /pool/terraform, to ask the guest's agent (vm.addresses)",
+				"VM.GuestAgent.Audit on /pool/terraform, to query the guest agent (vm.addresses)",
 				"VM.GuestAgent.FileRead on /pool/terraform, to read cloud-init's result through the agent (vm.cloud-init-status)",
 			},
 		},
@@ -106,12 +106,12 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 			machine(protocol.Object{"scsi_controller": "virtio-scsi-single", "tablet": true, "cloud_init": protocol.Object{"user": "ops"}}),
 			nil,
 		},
-		"a storage that nobody has": {
+		"a storage that does not exist": {
 			"proxmox_vm", "makes", machine(protocol.Object{"node": "pve1", "storage": "misspelt"}), []string{`There is no storage "misspelt" on node pve1`},
 		},
-		"a seed in the place of the template's cloud-init drive": {
+		"a seed that replaces the template's cloud-init drive": {
 			"proxmox_vm", "makes", machine(protocol.Object{"seed": protocol.Object{"storage": "seeds", "user_data": "#cloud-config\n"}}),
-			[]string{"VM.Config.CDROM on /pool/terraform", "VM.Config.Cloudinit on /pool/terraform, to put the seed in the place of the template's cloud-init drive (vm.seed)"},
+			[]string{"VM.Config.CDROM on /pool/terraform", "VM.Config.Cloudinit on /pool/terraform, to replace the template's cloud-init drive with the seed (vm.seed)"},
 		},
 		"the cluster's firewall": {
 			"proxmox_firewall", "least", firewall(protocol.Object{"cluster": true}),
@@ -121,26 +121,26 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 			"proxmox_firewall", "least", firewall(protocol.Object{"node": "pve2"}),
 			[]string{"Sys.Modify on /nodes/pve2, to write the node's firewall (firewall.node)"},
 		},
-		"the firewall of a VM that is to be made": {"proxmox_firewall", "least", protocol.Object{"scope": protocol.Object{"vm": 20007}}, nil},
+		"the firewall of a VM that does not exist yet": {"proxmox_firewall", "least", protocol.Object{"scope": protocol.Object{"vm": 20007}}, nil},
 		"the firewall of any VM": {
 			"proxmox_firewall", "nothing",
 			protocol.Object{"scope": protocol.Object{"vm": 20007}},
 			[]string{"VM.Config.Network on /vms/{vmid}, to write the guest's firewall (firewall)"},
 		},
-		"a seed elsewhere": {
+		"a seed on a storage without privileges": {
 			"proxmox_seed_iso", "least",
 			protocol.Object{"storage": "local", "user_data": "#cloud-config\n"},
 			[]string{"Datastore.Allocate on /storage/local, to delete ISO images", "(seed_iso)", "Datastore.AllocateTemplate on /storage/local"},
 		},
-		"a seed where it may be": {"proxmox_seed_iso", "least", protocol.Object{"storage": "seeds", "user_data": "#cloud-config\n"}, nil},
+		"a seed on a storage with privileges": {"proxmox_seed_iso", "least", protocol.Object{"storage": "seeds", "user_data": "#cloud-config\n"}, nil},
 		"a VM to stop": {
 			"proxmox_fence_action", "nothing", fence("vm.stop", "pve1", protocol.Object{"vmid": 101}),
 			[]string{"Cannot perform vm.stop", "VM.PowerMgmt on /vms/{vmid}, to start and stop guests (vm.stop)"},
 		},
-		"a VM that the pool lets stop": {"proxmox_fence_action", "least", fence("vm.stop", "pve1", protocol.Object{"vmid": 101}), nil},
+		"a VM to stop with the pool's privileges": {"proxmox_fence_action", "least", fence("vm.stop", "pve1", protocol.Object{"vmid": 101}), nil},
 		"a node to shut down": {
 			"proxmox_fence_action", "least", fence("node.shutdown", "pve2", nil),
-			[]string{"VM.Audit on /vms, to see every guest of the node", "Sys.PowerMgmt on /nodes/pve2, to shut the node down (node.shutdown)"},
+			[]string{"VM.Audit on /vms, to see every guest of the node", "Sys.PowerMgmt on /nodes/pve2, to shut down the node (node.shutdown)"},
 		},
 	}
 	labs := map[string]*protocol.Lab{}
@@ -166,13 +166,13 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 		}
 		for _, text := range test.says {
 			if !strings.Contains(diagnostics.String(), text) {
-				t.Errorf("%s: the plan does not say %q: %s", name, text, diagnostics)
+				t.Errorf("%s: the plan does not report %q: %s", name, text, diagnostics)
 			}
 		}
 	}
 	for token, lab := range labs {
 		if n := lab.Counters().Snapshot().Requests["GET /access/permissions"]; n != 1 {
-			t.Errorf("the privileges of %q were read %d times for many plans", token, n)
+			t.Errorf("the privileges of %q were read %d times for all plans, want once", token, n)
 		}
 	}
 }
@@ -193,6 +193,6 @@ func TestPlansReportMissingBridgePrivilege(t *testing.T) {
 		"name": "web", "template": 9000, "network": protocol.Object{"net0": protocol.Object{"bridge": "vmbr0"}},
 	})
 	if text := diagnostics.String(); !strings.Contains(text, "SDN.Use on /sdn/zones/localnetwork/vmbr0") || strings.Contains(text, "There is no bridge") {
-		t.Errorf("the plan says %s", text)
+		t.Errorf("got %s, want the missing SDN.Use and no missing bridge", text)
 	}
 }

@@ -86,43 +86,43 @@ func TestConfigure(t *testing.T) {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token": tokenID},
 			errors: []wantDiagnostic{{"token", nil}},
 		},
-		"the secret and a file of it": {
+		"both the secret and its file": {
 			block: protocol.Object{
 				"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "token_secret_file": caFile,
 			},
 			errors: []wantDiagnostic{{"token_secret_file", nil}},
 		},
-		"a CA that is none": {
+		"a CA file without a certificate": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "ca_file": caFile},
 			errors: []wantDiagnostic{{"ca_file", nil}},
 		},
-		"the block's endpoint does not take the environment's fallbacks": {
+		"the block's endpoint ignores the environment's fallbacks": {
 			block: good,
 			env:   map[string]string{"PROXMOX_FALLBACK_ENDPOINTS": "http://refused.example.com"},
 		},
-		"the block's CA does not take the environment's insecure": {
+		"the block's fingerprint ignores the environment's insecure": {
 			block: protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "tls_fingerprint": strings.Repeat("ab", 32)},
 			env:   map[string]string{"PROXMOX_INSECURE": "true"},
 		},
-		"an empty fingerprint is not made up for": {
+		"an empty fingerprint does not fall back to insecure": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "tls_fingerprint": ""},
 			env:    map[string]string{"PROXMOX_INSECURE": "true"},
-			errors: []wantDiagnostic{{"tls_fingerprint", []string{"given and empty"}}},
+			errors: []wantDiagnostic{{"tls_fingerprint", []string{"set but empty"}}},
 		},
-		"an empty CA of the environment": {
+		"an empty CA in the environment": {
 			block:  good,
 			env:    map[string]string{"PROXMOX_CA_PEM": " \n", "PROXMOX_INSECURE": "true"},
-			errors: []wantDiagnostic{{"ca_pem", []string{"PROXMOX_CA_PEM: is given and empty"}}},
+			errors: []wantDiagnostic{{"ca_pem", []string{"PROXMOX_CA_PEM: is set but empty"}}},
 		},
 		"an empty secret and no other": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": ""},
-			errors: []wantDiagnostic{{"token_secret", []string{"given and empty"}}},
+			errors: []wantDiagnostic{{"token_secret", []string{"set but empty"}}},
 		},
-		"what is empty and not asked for": {
+		"empty variables that are not needed": {
 			block: good,
 			env:   map[string]string{"PROXMOX_TOKEN": "", "PROXMOX_PASSWORD": "", "PROXMOX_INSECURE": ""},
 		},
-		"the block's token id does not take the environment's whole token": {
+		"the block's token id ignores the environment's combined token": {
 			block: protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID},
 			env:   map[string]string{"PROXMOX_TOKEN": "else@pve!x=" + secret, "PROXMOX_TOKEN_SECRET": secret},
 		},
@@ -133,7 +133,7 @@ func TestConfigure(t *testing.T) {
 			checkErrors(t, diagnostics, test.errors)
 			for _, d := range diagnostics {
 				if strings.Contains(d.Summary+d.Detail, secret) {
-					t.Errorf("a diagnostic holds the secret: %s: %s", d.Summary, d.Detail)
+					t.Errorf("a diagnostic contains the secret: %s: %s", d.Summary, d.Detail)
 				}
 			}
 		})
@@ -154,7 +154,7 @@ func TestConfigureWithUnknownValues(t *testing.T) {
 
 	unknown := protocol.Object{"endpoint": protocol.Unknown, "token_id": secret}
 	if diagnostics := configure(t, unknown, nil); len(diagnostics) != 0 {
-		t.Errorf("an endpoint that is not known yet gives errors at once:\n%s", diagnostics)
+		t.Errorf("an unknown endpoint causes diagnostics, want none:\n%s", diagnostics)
 	}
 }
 
@@ -211,7 +211,7 @@ func checkErrors(t *testing.T, got protocol.Diagnostics, want []wantDiagnostic) 
 		}
 		for _, text := range w.contains {
 			if !strings.Contains(got[index].Detail, text) {
-				t.Errorf("the error at %s does not say %q: %s", w.attribute, text, got[index].Detail)
+				t.Errorf("the error at %s does not contain %q: %s", w.attribute, text, got[index].Detail)
 			}
 		}
 	}

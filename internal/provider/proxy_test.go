@@ -55,7 +55,7 @@ func startProxy(t *testing.T, lab *pvelab.Lab, client string) *httptest.Server {
 	forward.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, DisableKeepAlives: true}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("X-Access") != headerSecret || !strings.Contains(r.Header.Get("Cookie"), "session=1") {
-			t.Errorf("%s %s comes without the headers", r.Method, r.URL.Path)
+			t.Errorf("%s %s lacks the configured headers", r.Method, r.URL.Path)
 		}
 		http.StripPrefix("/pve", forward).ServeHTTP(w, r)
 	}))
@@ -121,16 +121,16 @@ func TestInvalidProxySettingsAreRejectedAndNotEchoed(t *testing.T) {
 	certificate, key := clientCertificate(t, 1)
 	_, otherKey := clientCertificate(t, 2)
 	for says, more := range map[string]protocol.Object{
-		"carries the API token":       {"headers": protocol.Object{"authorization": headerSecret}},
-		"sets itself":                 {"headers": protocol.Object{"Content-Length": "1"}},
-		"a line break":                {"headers": protocol.Object{"X-A": headerSecret + "\nX-B: c"}},
-		"not valid for an HTTP":       {"headers": protocol.Object{"X-A: " + headerSecret: ""}},
-		"without its private key":     {"client_certificate_pem": certificate},
-		"no client certificate":       {"client_key_pem": key},
-		"does not match":              {"client_certificate_pem": certificate, "client_key_pem": otherKey},
-		"passphrase":                  {"client_certificate_pem": certificate, "client_key_pem": pemOf("ENCRYPTED PRIVATE KEY", []byte("a"))},
-		"name of a file":              {"client_certificate_pem": certificate, "client_key_file": key},
-		"have to differ in host or p": {"endpoint": closedEndpoint(t) + "/a", "fallback_endpoints": []any{"https://127.0.0.1/b", "https://127.0.0.1:443/c"}},
+		"carries the API token":            {"headers": protocol.Object{"authorization": headerSecret}},
+		"sets itself":                      {"headers": protocol.Object{"Content-Length": "1"}},
+		"a line break":                     {"headers": protocol.Object{"X-A": headerSecret + "\nX-B: c"}},
+		"invalid HTTP header name":         {"headers": protocol.Object{"X-A: " + headerSecret: ""}},
+		"does not include its private key": {"client_certificate_pem": certificate},
+		"no client certificate":            {"client_key_pem": key},
+		"does not match":                   {"client_certificate_pem": certificate, "client_key_pem": otherKey},
+		"passphrase":                       {"client_certificate_pem": certificate, "client_key_pem": pemOf("ENCRYPTED PRIVATE KEY", []byte("a"))},
+		"must be a file path":              {"client_certificate_pem": certificate, "client_key_file": key},
+		"must differ in host or port":      {"endpoint": closedEndpoint(t) + "/a", "fallback_endpoints": []any{"https://127.0.0.1/b", "https://127.0.0.1:443/c"}},
 	} {
 		block := protocol.Object{"endpoint": closedEndpoint(t), "token": tokenID + "=" + secret}
 		maps.Copy(block, more)

@@ -36,7 +36,7 @@ func TestPlansWithoutQuorum(t *testing.T) {
 			lab.NextRun(t)
 
 			if said := made.Refresh(t); len(said.Errors()) != 0 || made.State == nil {
-				t.Fatalf("it is not kept: %s", said)
+				t.Fatalf("the refresh failed or removed the resource from the state: %s", said)
 			}
 			if plan, said := made.Plan(t, config); plan == nil || !plan.Empty() {
 				t.Errorf("the plan is not empty: %s", said)
@@ -90,11 +90,11 @@ func TestObjectsMissingOnStaleNodeStayInState(t *testing.T) {
 
 				lab.Through(t, "pve1")
 				if said := made.Refresh(t); len(said.Errors()) != 0 || made.State == nil {
-					t.Fatalf("it is not kept: %s", said)
+					t.Fatalf("the refresh failed or removed the resource from the state: %s", said)
 				}
 				lab.Through(t, "pve1", "pve2")
 				if said := made.Refresh(t); len(said) != 0 || made.State == nil {
-					t.Fatalf("it is not found through another endpoint: %s", said)
+					t.Fatalf("the resource is not found through another endpoint: %s", said)
 				}
 			})
 		}

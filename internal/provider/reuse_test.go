@@ -20,12 +20,12 @@ func TestVMIDReuseWarnsOnce(t *testing.T) {
 		own      any
 		warnings int
 	}{
-		"without a pool":              {protocol.Object{}, "full", false, nil, 1},
-		"in pools of their own":       {protocol.Object{}, "full", false, "terraform", 0},
-		"in a pool":                   {protocol.Object{"pool": "terraform"}, "least", false, "terraform", 0},
-		"in a pool of others":         {protocol.Object{"pool": "elsewhere"}, "least", false, "terraform", 1},
-		"with ids of their own":       {protocol.Object{}, "full", true, nil, 0},
-		"in a pool that is to be yet": {protocol.Object{"pool": "fresh"}, "full", false, "terraform", 0},
+		"without a pool":                              {protocol.Object{}, "full", false, nil, 1},
+		"with a pool on each guest":                   {protocol.Object{}, "full", false, "terraform", 0},
+		"with a default pool":                         {protocol.Object{"pool": "terraform"}, "least", false, "terraform", 0},
+		"with a default pool without privileges":      {protocol.Object{"pool": "elsewhere"}, "least", false, "terraform", 1},
+		"with explicit VMIDs":                         {protocol.Object{}, "full", true, nil, 0},
+		"with a default pool that does not exist yet": {protocol.Object{"pool": "fresh"}, "full", false, "terraform", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

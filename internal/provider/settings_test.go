@@ -48,7 +48,7 @@ func TestSettings(t *testing.T) {
 		t.Errorf("options are %+v, want %+v (%v)", options, want, diags)
 	}
 	if got := s.defaults(); got != (tfbase.Defaults{Node: "pve1", Storage: "local-lvm", Pool: "terraform"}) {
-		t.Errorf("defaults are %+v: the block wins, the environment fills in", got)
+		t.Errorf("defaults are %+v, want the block's values, and the environment's for the rest", got)
 	}
 	if got, rest := s.timeouts(&diags), tfbase.DefaultTimeouts(); got.Create != 90*time.Second || got.Delete != rest.Delete || got.Read != rest.Read {
 		t.Errorf("timeouts are %+v", got)
@@ -95,7 +95,7 @@ func TestLimitsAndTimeoutsFromEnvironment(t *testing.T) {
 		t.Errorf("timeouts are %+v", got)
 	}
 	if diags.ErrorsCount() != 2 {
-		t.Errorf("two variables are wrong: %v", diags)
+		t.Errorf("got %v, want two errors", diags)
 	}
 	for _, name := range []string{"PROXMOX_LIMIT_TASKS_PER_STORAGE", "PROXMOX_TIMEOUT_UPDATE"} {
 		if !strings.Contains(fmt.Sprint(diags), name) {
@@ -134,13 +134,13 @@ func TestCredentialPrecedence(t *testing.T) {
 		env    environment
 		want   proxmox.Options
 	}{
-		"a token of the environment":   {model{}, token, byToken},
-		"a user of the environment":    {model{}, user, byUser},
-		"both of the environment":      {model{}, both, byToken},
-		"a user of the block":          {model{Username: pointer("ops@pve")}, both, byUser},
-		"a password of the block":      {model{Password: pointer(" pass ")}, both, byUser},
-		"a token of the block":         {model{TokenID: pointer(tokenID)}, both, byToken},
-		"a password file of the block": {model{PasswordFile: pointer("/p")}, user, proxmox.Options{Connection: proxmox.Connection{Username: "ops@pve", PasswordFile: "/p", CAPEM: []byte{}}}},
+		"a token in the environment":   {model{}, token, byToken},
+		"a user in the environment":    {model{}, user, byUser},
+		"both in the environment":      {model{}, both, byToken},
+		"a user in the block":          {model{Username: pointer("ops@pve")}, both, byUser},
+		"a password in the block":      {model{Password: pointer(" pass ")}, both, byUser},
+		"a token in the block":         {model{TokenID: pointer(tokenID)}, both, byToken},
+		"a password file in the block": {model{PasswordFile: pointer("/p")}, user, proxmox.Options{Connection: proxmox.Connection{Username: "ops@pve", PasswordFile: "/p", CAPEM: []byte{}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -29,7 +29,7 @@ func TestStaleGuestListEntriesAreCorrected(t *testing.T) {
 		}
 	}
 	if vm, diagnostics := lab.ReadDataSource(t, "proxmox_vm", protocol.Object{"uid": uid}); vm["vmid"] != 20000.0 {
-		t.Errorf("the uid is that of %v: %s", vm["vmid"], diagnostics)
+		t.Errorf("the uid finds VM %v, want 20000: %s", vm["vmid"], diagnostics)
 	}
 	_, twins := lab.ReadDataSource(t, "proxmox_template", protocol.Object{"name": "nightly"})
 	twins.WantContains(t, "2 templates")

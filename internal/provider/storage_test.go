@@ -37,11 +37,11 @@ func TestPlansReportWhyStorageIsNotEnabled(t *testing.T) {
 		} {
 			_, diagnostics := lab.Manage(t, resource).Plan(t, block)
 			if text := diagnostics.Errors().String(); len(diagnostics.Errors()) != 1 || !strings.Contains(text, says) {
-				t.Errorf("%s on %q: the plan does not say %q: %s", resource, storage, says, text)
+				t.Errorf("%s on %q: the plan does not report %q: %s", resource, storage, says, text)
 			}
 		}
 	}
 	if n := lab.Counters().Snapshot().Requests["GET /storage"] - before; n != 1 {
-		t.Errorf("the storages' configuration was read %d times", n)
+		t.Errorf("the storages' configuration was read %d times, want once", n)
 	}
 }

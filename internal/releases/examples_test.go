@@ -41,7 +41,7 @@ func TestAccReleasedExamples(t *testing.T) {
 				problem := planUpgraded(t, workspace, release)
 				switch exception := exceptions[release+" "+e.Name]; {
 				case exception != "" && !strings.Contains(acctest.Unwrap(problem), exception):
-					t.Errorf("the example is an exception that should say %q, but it says:\n%s", exception, problem)
+					t.Errorf("the example is an exception, want %q in its output:\n%s", exception, problem)
 				case exception == "" && problem != "":
 					t.Error(problem)
 				}

@@ -42,7 +42,7 @@ func TestRecordRelease(t *testing.T) {
 		}
 	})
 	if t.Failed() {
-		t.Fatal("nothing was recorded: give the examples that failed what they need in fixtures_test.go")
+		t.Fatal("nothing was recorded: add the prerequisites of the failed examples to fixtures_test.go")
 	}
 	save(t, *recordName, interfaceFile, features)
 	save(t, *recordName, examplesFile, slices.DeleteFunc(examples, func(each example) bool { return each.State == nil }))

@@ -124,7 +124,7 @@ func settle(t *testing.T, target *acctest.Target, want map[int]string) {
 
 	for begun := time.Now(); !maps.Equal(guestsOf(t, target), want); time.Sleep(byhand.Pause(begun)) {
 		if time.Since(begun) > time.Minute {
-			t.Fatalf("the lab has the guests %v, recorded were %v", guestsOf(t, target), want)
+			t.Fatalf("the lab has the guests %v, want the recorded %v", guestsOf(t, target), want)
 		}
 	}
 	for _, state := range want {

@@ -20,10 +20,10 @@ func TestResourceBase(t *testing.T) {
 		ready  bool
 		says   string
 	}{
-		"nothing handed over yet": {nil, false, "is not configured"},
-		"of another type":         {"text", false, "is not configured"},
-		"not known yet":           {&tfbase.ProviderData{Unknown: []string{"endpoint"}}, false, "endpoint of the provider block depends"},
-		"known":                   {&tfbase.ProviderData{Client: &proxmox.Client{}}, true, ""},
+		"no provider data yet": {nil, false, "is not configured"},
+		"wrong type":           {"text", false, "is not configured"},
+		"not known yet":        {&tfbase.ProviderData{Unknown: []string{"endpoint"}}, false, "endpoint of the provider block depends"},
+		"known":                {&tfbase.ProviderData{Client: &proxmox.Client{}}, true, ""},
 	} {
 		var (
 			base  tfbase.ResourceBase
@@ -36,7 +36,7 @@ func TestResourceBase(t *testing.T) {
 			t.Errorf("%s: ready is %t, want %t", name, base.Ready(), test.ready)
 		}
 		if test.says != "" && (len(diags) != 1 || !strings.Contains(diags[0].Summary()+diags[0].Detail(), test.says)) {
-			t.Errorf("%s: %v does not say %q", name, diags, test.says)
+			t.Errorf("%s: %v does not contain %q", name, diags, test.says)
 		}
 	}
 }
@@ -53,7 +53,7 @@ func TestRequireNodeAndVMIDRange(t *testing.T) {
 		t.Errorf("the configured node is %q", node)
 	}
 	if !data.RequireVMIDRange(&diags) || diags.HasError() {
-		t.Errorf("a configured range is refused: %v", diags)
+		t.Errorf("a configured range is rejected: %v", diags)
 	}
 
 	bare := tfbase.ProviderData{}
@@ -61,7 +61,7 @@ func TestRequireNodeAndVMIDRange(t *testing.T) {
 		t.Errorf("the node is %q though none is configured", node)
 	}
 	if bare.RequireVMIDRange(&diags) {
-		t.Error("a range is there though none is configured")
+		t.Error("a missing range is accepted")
 	}
 	var texts []string
 	for _, d := range diags {
@@ -78,7 +78,7 @@ func holdsAll(t *testing.T, what, text string, parts []string) {
 
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
-			t.Errorf("the %s does not say %q: %s", what, part, text)
+			t.Errorf("the %s does not contain %q: %s", what, part, text)
 		}
 	}
 }

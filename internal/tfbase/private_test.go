@@ -43,10 +43,10 @@ func TestPrivateStateRoundTrip(t *testing.T) {
 
 	state["slots"] = []byte(`{"of": "another version"}`)
 	if _, found := tfbase.GetPrivate[[]string](ctx, state, "slots", &diags); found || !diags.HasError() {
-		t.Error("what cannot be read gives no error")
+		t.Error("an unreadable value causes no error")
 	}
 	tfbase.SetPrivate(ctx, state, "task", func() {}, &diags)
 	if diags.ErrorsCount() != 2 {
-		t.Errorf("what cannot be written gives no error: %v", diags)
+		t.Errorf("a value that cannot be encoded causes no error: %v", diags)
 	}
 }

@@ -12,9 +12,9 @@ func TestUnknownCapabilityIsRejected(t *testing.T) {
 	t.Parallel()
 	var diags diag.Diagnostics
 	if (Use{Capability: "vm.fly", Action: "fly"}).Check(t.Context(), nil, &diags) {
-		t.Error("it is allowed")
+		t.Error("an unknown capability is allowed")
 	}
 	if !diags.HasError() || !strings.Contains(diags[0].Detail(), `"vm.fly" is not a capability`) {
-		t.Errorf("it says %v", diags)
+		t.Errorf("got %v, want an error that names the capability", diags)
 	}
 }

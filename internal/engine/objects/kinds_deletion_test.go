@@ -30,7 +30,7 @@ func TestReplacingWhatIsInUseNamesItsUsers(t *testing.T) {
 		object := lab.Manage(t, each.kind)
 		objecttest.Settle(t, lab, object, objecttest.With(each.config, o{"name": "old"}))
 		if _, diagnostics := object.Plan(t, objecttest.With(each.config, o{"name": "new"})); len(diagnostics) != 0 {
-			t.Errorf("%s is not in use: %s", each.kind, diagnostics)
+			t.Errorf("unused %s: got %s, want no diagnostics", each.kind, diagnostics)
 		}
 		objecttest.After(each.use...)(t, lab)
 		lab.NextRun(t)
@@ -53,7 +53,7 @@ func TestBackupJobIsComparedAsPVEStoresIt(t *testing.T) {
 		objecttest.Settle(t, lab, job, objecttest.With(base, change))
 	}
 	for says, change := range map[string]o{
-		"no number above 0": {"retention": o{"keep_daily": 0}}, "Conflicting retention": {"retention": o{"keep_all": true, "keep_daily": 7}},
+		"no keep_* attribute is above 0": {"retention": o{"keep_daily": 0}}, "Conflicting retention": {"retention": o{"keep_all": true, "keep_daily": 7}},
 		"Missing storage for fleecing": {"fleecing": o{"enabled": true}}, "exactly one selection": {"all": nil, "guests": []any{}},
 		"contains {{name}}": {"notes_template": "{{name}}"}, "calendar event": {"schedule": "every night"},
 	} {

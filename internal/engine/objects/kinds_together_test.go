@@ -31,7 +31,7 @@ func TestHiddenACLEntryStaysInState(t *testing.T) {
 	lab.Restrict(t, map[string]string{"/storage": "Datastore.Audit"})
 	line.Refresh(t).Warnings().Single(t, "Cannot tell whether")
 	if line.State == nil {
-		t.Error("it is taken for gone")
+		t.Error("the hidden ACL entry was removed from the state")
 	}
 	lab.NextRun(t)
 	objecttest.Settle(t, lab, line, nil)
@@ -45,7 +45,7 @@ func TestSecretFileDoesNotOverwrite(t *testing.T) {
 	protocol.Must(t, os.WriteFile(file, []byte("mine"), 0o600))
 	config := protocol.Object{"user_id": "root@pam", "name": "ci", "secret_file": file}
 	_, diagnostics := lab.Manage(t, "proxmox_user_token").Plan(t, config)
-	diagnostics.Single(t, "secret_file is an unrelated file")
+	diagnostics.Single(t, "secret_file would overwrite an unrelated file")
 	protocol.Must(t, os.Remove(file))
 	for _, when := range []string{"2026", "2027"} {
 		config["rotate_when"] = when

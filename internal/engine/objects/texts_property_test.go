@@ -75,7 +75,7 @@ func TestEveryTextRoundTrips(t *testing.T) {
 		kind := strings.TrimPrefix(name, "proxmox_")
 		for _, row := range allTextRows(kind, schema.Block.Attributes) {
 			if !reached[row] && !slices.Contains(storesNoText, kind) {
-				t.Errorf("no subject reaches %s", row)
+				t.Errorf("no subject covers %s", row)
 			}
 		}
 	}
@@ -92,7 +92,7 @@ func (s textSubject) try(t *testing.T, attributes []*tfprotov6.SchemaAttribute, 
 	}
 	object := lab.Manage(t, "proxmox_"+s.kind)
 	if accepted, problem := objecttest.Converge(t, lab, "proxmox_"+s.kind, object, s.config); !accepted || problem != "" {
-		t.Fatalf("the configuration itself does not work: %s", problem)
+		t.Fatalf("the base configuration fails: %s", problem)
 	}
 	for _, row := range textRows(s.kind, attributes, s.config, func(config o) o { return config }) {
 		if !slices.Contains(names, row.name) {
@@ -117,7 +117,7 @@ func (s textSubject) try(t *testing.T, attributes []*tfprotov6.SchemaAttribute, 
 		}
 		if accepted, problem := objecttest.Converge(t, lab, "proxmox_"+s.kind, object, s.config); problem != "" {
 			if accepted {
-				t.Errorf("the way back from %s passes the plan, and %s", row.name, problem)
+				t.Errorf("reverting %s passes the plan, and %s", row.name, problem)
 			}
 			object = s.restart(t, lab, object)
 		}

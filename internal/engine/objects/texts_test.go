@@ -35,10 +35,10 @@ func TestNonLatin1TextDoesNotCorruptOtherObjects(t *testing.T) {
 		neighbour.WantEmpty(t, first)
 	}
 	if comment := objecttest.StoredObject(t, lab, "/cluster/mapping/usb/one")["description"]; comment != "Büro" {
-		t.Errorf("the web interface shows %q", comment)
+		t.Errorf("the stored comment is %q, want Büro", comment)
 	}
 	if dn := objecttest.StoredObject(t, lab, "/access/domains/one")["base_dn"]; dn != "ou=BÃ¼ro" {
-		t.Errorf("the directory gets %q, which is not UTF-8", dn)
+		t.Errorf("the stored base_dn is %q, want the UTF-8 bytes of ou=Büro", dn)
 	}
 }
 

@@ -40,7 +40,7 @@ func TestAccObjects(t *testing.T) {
 		acctest.Must(t, workspace.Write(changed))
 		output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		if !strings.Contains(output, "3 added, 6 changed, 3 destroyed") {
-			t.Errorf("a role, a pool, a group, two users and a realm are changed, a token and two lines made anew:\n%s", output)
+			t.Errorf("want a role, a pool, a group, two users and a realm updated, and a token and two ACL entries replaced:\n%s", output)
 		}
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -74,7 +74,7 @@ func TestAccObjects_killed(t *testing.T) {
 				importLeftovers(t, workspace)
 			}
 			if killed > 50 {
-				t.Fatalf("it does not come to an end:\n%s", output)
+				t.Fatalf("the run has not finished after 50 kills:\n%s", output)
 			}
 		}
 		if does == "apply" {
@@ -83,7 +83,7 @@ func TestAccObjects_killed(t *testing.T) {
 	}
 	t.Logf("killed %d times", killed)
 	if killed < 20 {
-		t.Errorf("the provider was killed %d times only", killed)
+		t.Errorf("the provider was killed %d times, want at least 20", killed)
 	}
 }
 
@@ -97,7 +97,7 @@ func importLeftovers(t *testing.T, workspace *cli.Workspace) {
 	output = acctest.Unwrap(output)
 	address, id := refused.FindStringSubmatch(output), command.FindStringSubmatch(output)
 	if address == nil || id == nil {
-		t.Fatalf("it does not say how to have what was made:\n%s", output)
+		t.Fatalf("the error does not show how to import the created object:\n%s", output)
 	}
 	acctest.MustRun(t, workspace, "import", "-lock=false", address[1], id[1])
 }

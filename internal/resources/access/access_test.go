@@ -36,7 +36,7 @@ func TestLockout(t *testing.T) {
 	refused(role, nil)
 	refused(role, protocol.Object{"name": "few1-0", "privileges": []any{"Sys.Audit", "Permissions.Modify"}})
 	if _, diagnostics := role.Plan(t, protocol.Object{"name": "few1-0", "privileges": []any{"Sys.Modify"}}); len(diagnostics) != 0 {
-		t.Errorf("who may change roles can take it back: %s", diagnostics)
+		t.Errorf("a change that keeps Sys.Modify can be reverted, want no diagnostics: %s", diagnostics)
 	}
 	line := objecttest.Imported(t, lab, "proxmox_acl", "few1@pve:few1-0:/")
 	refused(line, nil)
@@ -68,7 +68,7 @@ func TestUnknownPrivileges(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "8.4")
 	_, diagnostics := lab.Manage(t, "proxmox_role").Plan(t, protocol.Object{"name": "r", "privileges": []any{"VM.Audit", "VM.GuestAgent.Audit"}})
-	diagnostics.Single(t, "does not know", "It has no VM.GuestAgent.Audit.", "VM.Monitor")
+	diagnostics.Single(t, "does not know", "Unknown privileges: VM.GuestAgent.Audit.", "VM.Monitor")
 	_, diagnostics = lab.Manage(t, "proxmox_role").Plan(t, protocol.Object{"name": "PveMine", "privileges": []any{}})
 	diagnostics.Single(t, "not begin with PVE")
 }
@@ -123,12 +123,12 @@ func TestTokenSecretFileAndRotation(t *testing.T) {
 	first, err := os.ReadFile(file)
 	protocol.Must(t, err)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 || len(first) != 37 || token.State["secret"] != nil {
-		t.Errorf("%v, %d bytes, %v in the state", info, len(first), token.State["secret"])
+		t.Errorf("got the file %v with %d bytes and the secret %v in the state, want mode 0600, 37 bytes and null", info, len(first), token.State["secret"])
 	}
 	delete(config, "secret_file")
 	plan, _ := token.Plan(t, objecttest.With(config, protocol.Object{"rotate_when": "2027"}))
 	if len(plan.Replace) == 0 {
-		t.Errorf("another rotate_when does not make the token anew: %v", plan.Changes(t))
+		t.Errorf("changing rotate_when does not replace the token: %v", plan.Changes(t))
 	}
 	_, diagnostics := lab.Manage(t, "proxmox_user_token").Plan(t, protocol.Object{"user_id": "ann@pve", "name": "other", "secret_file": file + "/none/x"})
 	diagnostics.Single(t, "directory of secret_file does not exist")
@@ -155,7 +155,7 @@ func TestTokenComment(t *testing.T) {
 			return
 		}
 		_, diagnostics := token.Plan(t, config)
-		diagnostics.Single(t, "cannot be emptied", "from 9.1 on")
+		diagnostics.Single(t, "cannot be emptied", "9.1 or later")
 	})
 }
 
@@ -170,9 +170,9 @@ func TestPassword(t *testing.T) {
 	diagnostics.Single(t, "stays as it is")
 	next := objecttest.With(config, protocol.Object{"password_wo": "Other12345!", "password_wo_version": 2})
 	_, diagnostics = user.Plan(t, next)
-	diagnostics.Single(t, "cannot be changed by this provider", "pveum passwd ann@pve")
+	diagnostics.Single(t, "cannot be changed with the provider's credentials", "pveum passwd ann@pve")
 	if _, diagnostics = user.Plan(t, protocol.Object{"user_id": "ann@pve"}); len(diagnostics) != 0 {
-		t.Errorf("a password that is no longer configured: %s", diagnostics)
+		t.Errorf("removing the password: got %s, want no diagnostics", diagnostics)
 	}
 	lab.LoginAsRoot(t)
 	objecttest.Settle(t, lab, user, next)
@@ -232,6 +232,6 @@ func TestRootIsNeverDeleted(t *testing.T) {
 	diagnostics.Errors().Single(t, "Cannot delete user root@pam") // This is how the CLI plans a tainted resource.
 	root.DestroyUnplanned(t).Single(t, "Cannot delete user root@pam")
 	if user := objecttest.StoredObject(t, lab, "/access/users/root@pam"); user["email"] != "root@example.com" || user["tokens"] == nil {
-		t.Errorf("root has become %v", user)
+		t.Errorf("root@pam is %v, want its email and tokens kept", user)
 	}
 }

@@ -95,7 +95,7 @@ func TestCostOfUsersIsLinear(t *testing.T) {
 		}
 	}
 	if len(summaries) != 1 {
-		t.Errorf("the CLI cannot fold the warnings %v", summaries)
+		t.Errorf("got the warning summaries %v, want one, so that the CLI consolidates them", summaries)
 	}
 }
 
@@ -110,7 +110,7 @@ func TestACLChangedDuringTheApply(t *testing.T) {
 	lab.Manage(t, "proxmox_acl").Plan(t, objecttest.With(config, o{"path": "/nodes"}))
 	objecttest.Call{Method: http.MethodDelete, Path: "/access/users/ann@pve", Params: nil}.Send(t, lab)
 	if diagnostics := entry.Apply(t, nil); len(diagnostics) != 0 {
-		t.Errorf("an entry that went with its user: %s", diagnostics)
+		t.Errorf("destroying an entry that was deleted with its user: got %s, want no diagnostics", diagnostics)
 	}
 	objecttest.Creating("/access/users", byhand.Params{"userid": "ann@pve"}).Send(t, lab)
 	objecttest.Settle(t, lab, entry, config)

@@ -36,7 +36,7 @@ func TestHAPlans(t *testing.T) {
 	objecttest.Settle(t, lab, rule, objecttest.AffinityRuleCourse.Config)
 	plan, diagnostics := rule.Plan(t, objecttest.With(objecttest.AffinityRuleCourse.Config, protocol.Object{"affinity": nil, "nodes": protocol.Object{"pve1": 1}}))
 	if plan == nil || len(plan.Replace) == 0 {
-		t.Errorf("a rule of another type is not made anew: %s", diagnostics)
+		t.Errorf("changing the rule's type does not force replacement: %s", diagnostics)
 	}
 
 	older := protocol.NewLabOf(t, pvelab.Options{Version: "8.4"}, provider.New("test")(), "full", protocol.Object{})

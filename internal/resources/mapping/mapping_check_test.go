@@ -30,9 +30,9 @@ func TestPCIMappingMatchesDevice(t *testing.T) {
 	// A token that may not list the hardware gets the node's own check after the apply.
 	lab.Restrict(t, map[string]string{"/mapping/pci": "Mapping.Modify"})
 	const complaint = "missing expected property 'iommugroup'"
-	object.Apply(t, bare).Single(t, "No VM can start", complaint)
+	object.Apply(t, bare).Single(t, "keeps VMs from starting", complaint)
 	lab.NextRun(t)
-	object.Refresh(t).Single(t, "No VM can start", complaint)
+	object.Refresh(t).Single(t, "keeps VMs from starting", complaint)
 	objecttest.Settle(t, lab, object, gpuMapping(nil))
 }
 

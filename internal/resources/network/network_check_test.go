@@ -61,7 +61,7 @@ func TestOVSBridgePorts(t *testing.T) {
 		}
 		objecttest.WantSettled(t, lab, object, internal)
 	}
-	objecttest.PlanOf(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"mgmt"}}})).Single(t, "Not a physical port")
+	objecttest.PlanOf(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"mgmt"}}})).Single(t, "not a physical port")
 	objecttest.PlanOf(t, lab, bridge, nil).Single(t, "Deleting a bridge that is in use", "mgmt")
 }
 
@@ -130,7 +130,7 @@ func TestSecondDefaultGateway(t *testing.T) {
 	diagnostics := lab.Manage(t, objecttest.NetworkCourse.Kind).Apply(t, routed("vmbr8", "10.8.0"))
 	diagnostics.Warnings().Single(t, "default gateway already", "vmbr7")
 	if diagnostics.Errors().Single(t, "Default gateway already exists on interface 'vmbr7'"); diagnostics.Contains("import") {
-		t.Errorf("there is nothing to import: %s", diagnostics)
+		t.Errorf("the error suggests an import, but there is nothing to import: %s", diagnostics)
 	}
 }
 
@@ -147,7 +147,7 @@ func TestCorosyncLinkIsGuarded(t *testing.T) {
 		for _, next := range []o{nil, objecttest.With(config, o{"mtu": 1400}), objecttest.With(config, o{"name": "vmbr8"}), objecttest.With(config, o{"node": "pve2"})} {
 			objecttest.PlanOf(t, lab, object, next).Errors().Single(t, refusal...)
 		}
-		objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})).Single(t, "It takes eth1", "corosync link 1")
+		objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})).Single(t, "would take over port eth1", "corosync link 1")
 		destroy.Apply(t).Single(t, refusal...)
 		objecttest.Settle(t, lab, object, objecttest.With(config, o{"comment": "Cluster"}))
 		object.Replace(t, config, false, lab.Server).Errors().Single(t, refusal...)

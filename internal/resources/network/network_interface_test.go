@@ -52,7 +52,7 @@ func TestNetworkLockout(t *testing.T) {
 		diagnostics.Single(t, "may cut the provider off from node pve1", "allow_lockout = true")
 	}
 	_, diagnostics = lab.Manage(t, objecttest.NetworkCourse.Kind).Plan(t, o{"node": "pve1", "name": "bond0", "bond": o{"slaves": []any{"eth0"}}})
-	diagnostics.Single(t, "It takes eth0")
+	diagnostics.Single(t, "would take over port eth0")
 	if plan, diagnostics := bridge.Plan(t, objecttest.With(as, o{"mtu": 1400, "allow_lockout": true})); plan == nil {
 		t.Error(diagnostics)
 	}
@@ -71,7 +71,7 @@ func TestDHCPInterfaceIsNotChanged(t *testing.T) {
 	}
 	as := o{"node": "pve1", "name": "vmbr9", "bridge": o{}}
 	if plan, diagnostics := bridge.Plan(t, as); plan == nil || !plan.Empty() {
-		t.Errorf("it is not left as it is: %s", diagnostics)
+		t.Errorf("the plan is not empty: %s", diagnostics)
 	}
 	_, diagnostics = bridge.Plan(t, objecttest.With(as, o{"comment": "Guests"}))
 	diagnostics.Single(t, "vmbr9 would lose its DHCP address", "DHCP")
@@ -83,9 +83,9 @@ func TestPendingChangesOfOthersBlockApply(t *testing.T) {
 	lab := objecttest.NewLab(t)
 	objecttest.PendingManualBridge.Send(t, lab)
 	object := lab.Manage(t, objecttest.NetworkCourse.Kind)
-	object.Apply(t, objecttest.NetworkCourse.Config).Single(t, "node pve1 has pending network changes by others", "vmbr9", "apply_waiting = true")
+	object.Apply(t, objecttest.NetworkCourse.Config).Single(t, "node pve1 has pending network changes that someone else made", "vmbr9", "apply_waiting = true")
 	if object.State != nil {
-		t.Errorf("it is there: %v", object.State)
+		t.Errorf("the state is %v, want none", object.State)
 	}
 	lab.NextRun(t)
 	objecttest.Settle(t, lab, object, objecttest.With(objecttest.NetworkCourse.Config, o{"apply_waiting": true}))
@@ -95,7 +95,7 @@ func TestPendingChangesOfOthersBlockApply(t *testing.T) {
 	object.Refresh(t)
 	plan, _ := object.Plan(t, objecttest.With(objecttest.NetworkCourse.Config, o{"mtu": 1400, "apply_waiting": true}))
 	if changes := plan.Changes(t); len(changes) != 1 || changes[0] != "applied" {
-		t.Errorf("what was not applied shows in %v", changes)
+		t.Errorf("the plan changes %v, want only applied", changes)
 	}
 	objecttest.Settle(t, lab, object, objecttest.With(objecttest.NetworkCourse.Config, o{"mtu": 1400, "apply_waiting": true}))
 }
@@ -114,13 +114,13 @@ func TestFailedReloadIsReverted(t *testing.T) {
 	}
 	fail(objecttest.NetworkCourse.Config)
 	if object.State != nil {
-		t.Errorf("it is there: %v", object.State)
+		t.Errorf("the state is %v, want none", object.State)
 	}
 	objecttest.Settle(t, lab, object, objecttest.NetworkCourse.Config)
 	fail(objecttest.With(objecttest.NetworkCourse.Config, o{"mtu": 1400, "comment": nil}))
 	object.Refresh(t)
 	if plan, _ := object.Plan(t, objecttest.NetworkCourse.Config); !plan.Empty() {
-		t.Errorf("it is not as before: %v", plan.Changes(t))
+		t.Errorf("the change was not reverted: the plan changes %v", plan.Changes(t))
 	}
 	fail(nil)
 	objecttest.Settle(t, lab, object, nil)
@@ -128,7 +128,7 @@ func TestFailedReloadIsReverted(t *testing.T) {
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, objecttest.NetworkPath, nil, &waits))
 	for _, each := range waits {
 		if strings.HasPrefix(each["iface"].(string), "vmbr7") {
-			t.Errorf("it is left: %v", each)
+			t.Errorf("the interface still exists: %v", each)
 		}
 	}
 }

@@ -25,10 +25,10 @@ func TestPendingChangeOwners(t *testing.T) {
 		hunks  string
 		owners []string
 	}{
-		"the end of the file": {"@@ -33,4 +33,5 @@\n" + aware + "+\tmtu 1400\n \n", []string{"vmbr3"}},
-		"before another one":  {"@@ -25,6 +25,7 @@\n \tbridge-ports eth0\n \tbridge-stp off\n \tbridge-fd 0\n+#words\n \n auto vmbr1\n iface vmbr1 inet manual\n", []string{"vmbr0"}},
-		"one of two alike":    {"@@ -33,6 +33,7 @@\n" + aware + "+\tmtu 1400\n #a\n #b\n #c\n", []string{"vmbr2", "vmbr1"}},
-		"like none":           {"@@ -33,6 +33,7 @@\n" + aware + "+\tmtu 9000\n #a\n #b\n #c\n", []string{"vmbr2", "vmbr0", "eth0", "vmbr1", "vmbr3"}},
+		"the end of the file":     {"@@ -33,4 +33,5 @@\n" + aware + "+\tmtu 1400\n \n", []string{"vmbr3"}},
+		"before another one":      {"@@ -25,6 +25,7 @@\n \tbridge-ports eth0\n \tbridge-stp off\n \tbridge-fd 0\n+#words\n \n auto vmbr1\n iface vmbr1 inet manual\n", []string{"vmbr0"}},
+		"two matching interfaces": {"@@ -33,6 +33,7 @@\n" + aware + "+\tmtu 1400\n #a\n #b\n #c\n", []string{"vmbr2", "vmbr1"}},
+		"no matching interface":   {"@@ -33,6 +33,7 @@\n" + aware + "+\tmtu 9000\n #a\n #b\n #c\n", []string{"vmbr2", "vmbr0", "eth0", "vmbr1", "vmbr3"}},
 		"the first write": {
 			"@@ -1,3 +1,5 @@\n+# generated\n+\n auto lo\n iface lo inet loopback\n \n" +
 				"@@ -5,7 +7,9 @@\n \n auto vmbr0\n iface vmbr0 inet static\n-bridge-ports eth0\n+\tbridge-ports eth0\n \n auto vmbr1\n iface vmbr1 inet manual\n+\tmtu 1400\n+\n",
@@ -42,7 +42,7 @@ func TestPendingChangeOwners(t *testing.T) {
 			owners = append(owners, change.owners...)
 		}
 		if !slices.Equal(owners, each.owners) {
-			t.Errorf("%s: the change is of %v, want %v", name, owners, each.owners)
+			t.Errorf("%s: the change belongs to %v, want %v", name, owners, each.owners)
 		}
 	}
 }

@@ -27,10 +27,10 @@ func TestUploadedCertificate(t *testing.T) {
 	lab.NextRun(t)
 	object.Refresh(t)
 	if plan, _ := object.Plan(t, second); len(plan.Changes(t)) != 1 || len(plan.Replace) != 0 {
-		t.Errorf("what somebody uploaded shows in %v", plan.Changes(t))
+		t.Errorf("after a manual upload the plan changes %v, want one in-place change", plan.Changes(t))
 	}
 	_, diagnostics := object.Plan(t, o{"node": "pve2", "uploaded": o{"certificate": "none"}})
-	diagnostics.Single(t, "Not a certificate")
+	diagnostics.Single(t, "Invalid certificate")
 	objecttest.Settle(t, lab, object, nil)
 }
 
@@ -63,7 +63,7 @@ func TestACMEAccountIsNotReplacedForItsDefaultsOrTerms(t *testing.T) {
 		t.Errorf("the calls are %v", calls)
 	}
 	_, diagnostics := account.Plan(t, objecttest.With(objecttest.AccountCourse.Config, o{"directory": "https://ca.example.com/directory"}))
-	diagnostics.Warnings().Single(t, "deactivates it for good")
+	diagnostics.Warnings().Single(t, "deactivates it permanently")
 }
 
 func TestRepositoryIsRecognisedAsPVEDoes(t *testing.T) {
@@ -84,7 +84,7 @@ func TestRepositoryIsRecognisedAsPVEDoes(t *testing.T) {
 	}
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/apt/repositories", nil, &sources))
 	if mirror := sources.Files[1]; mirror.Path != "/etc/apt/sources.list.d/mirror.sources" || mirror.Repositories[0].Enabled != 1 {
-		t.Errorf("the own mirror is %v", mirror)
+		t.Errorf("the custom mirror is %v, want it still enabled", mirror)
 	}
 	_, diagnostics := lab.Manage(t, objecttest.RepositoryCourse.Kind).Plan(t, o{"node": "pve1", "handle": "nosubscription"})
 	diagnostics.Single(t, "Unknown package repository", "no-subscription")

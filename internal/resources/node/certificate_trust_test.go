@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-const lockedOut = "may not reach the node any more"
+const lockedOut = "may lock the provider out of the node"
 
 func uploadOf(node, certificate, key string) o {
 	return o{"node": node, "uploaded": o{"certificate": certificate, "private_key_wo": key}}
@@ -37,7 +37,7 @@ func TestCertificateLockoutWarning(t *testing.T) {
 		"another fingerprint":   {o{"tls_fingerprint": pinned}, upload, plan.After["fingerprint"].(string)},
 		"a pinned fingerprint":  {o{"tls_fingerprint": pinned + "," + plan.After["fingerprint"].(string)}, upload, ""},
 		"an order, by address":  {o{"ca_pem": cluster}, order, "will not have that name"},
-		"an order, when pinned": {o{"tls_fingerprint": pinned}, order, "each order and renewal"},
+		"an order, when pinned": {o{"tls_fingerprint": pinned}, order, "each ACME order and renewal"},
 	} {
 		if diagnostics := lab.Configure(t, objecttest.With(o{"endpoint": lab.URL(), "token_id": id, "token_secret": secret}, each.trust)); len(diagnostics.Errors()) != 0 {
 			t.Fatal(diagnostics)
@@ -60,7 +60,7 @@ func TestCertificateOrderedOnlyWhenChanged(t *testing.T) {
 	first := object.State["fingerprint"]
 	for _, change := range []o{{"timeouts": o{"update": "9m"}}, {"acme": objecttest.With(config.At(t, "acme"), o{"account": "default"})}, nil} {
 		if objecttest.Settle(t, lab, object, objecttest.With(config, change)); object.State["fingerprint"] != first {
-			t.Errorf("%v has ordered a certificate", change)
+			t.Errorf("%v ordered a new certificate", change)
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestUploadedCertificateBesideACMESettings(t *testing.T) {
 	for _, left := range []byhand.Params{{"acme": "account=work"}, {"acmedomain0": "old.example.com"}} {
 		objecttest.Put(t, lab, "/nodes/pve2/config", left)
 		if imported := objecttest.ImportInNextRun(t, lab, objecttest.CertificateCourse.Kind, "pve2"); imported.State["acme"] != nil {
-			t.Errorf("beside %v it is imported as %v", left, imported.State)
+			t.Errorf("with the node settings %v the import gives %v, want no acme", left, imported.State)
 		}
 	}
 	objecttest.Put(t, lab, "/nodes/pve2/config", byhand.Params{"acmedomain0": "other.example.com"})

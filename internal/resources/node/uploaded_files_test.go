@@ -21,7 +21,7 @@ func TestCertificateFilesAsSaved(t *testing.T) {
 	for says, refused := range map[string]o{
 		"uploaded.certificate: this is a private key": config(certificate+key, certificate+key),
 		"is encrypted with a passphrase":              config(certificate, encrypted),
-		"holds no private key":                        config(certificate, certificate),
+		"contains no private key":                     config(certificate, certificate),
 	} {
 		plan, diagnostics := object.Plan(t, refused)
 		if plan != nil || !diagnostics.Contains(says) || diagnostics.Contains(strings.Split(key, "\n")[1]) {

@@ -18,7 +18,7 @@ func TestAccSDN_renameZone(t *testing.T) {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.Must(t, workspace.Write(strings.Replace(configuration, `name   = "nat"`, "name = \"nat2\"\n  lifecycle { create_before_destroy = true }", 1)))
 	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(output, "2 added, 1 changed, 2 destroyed") {
-		t.Errorf("the zone and the subnet are replaced, and the VNet moves:\n%s", output)
+		t.Errorf("want the zone and the subnet replaced, and the VNet updated:\n%s", output)
 	}
 	acctest.EmptyPlan(t, workspace)
 }

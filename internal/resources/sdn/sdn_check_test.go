@@ -85,7 +85,7 @@ func TestInvalidSDNObjectsFailThePlan(t *testing.T) {
 		{"vnet", o{"name": "guests", "zone": "plain", "alias": "Gäste"}, "outside ASCII"},
 		{"vnet", o{"name": "guests", "zone": "plain", "alias": "100%"}, "free of !"},
 		{"vnet", o{"name": "guests", "zone": "plain", "alias": "a\n"}, "line break"},
-		{"vnet", o{"name": "guests", "zone": "plain", "tag": 5}, "has no tag"},
+		{"vnet", o{"name": "guests", "zone": "plain", "tag": 5}, "cannot have a tag"},
 		{"vnet", o{"name": "guests", "zone": "tagged"}, "needs a tag"},
 		{"vnet", o{"name": "guests", "zone": "tagged", "tag": 5000}, "at most 4096"},
 		{"subnet", subnet(o{"vnet": "trunk"}), "VLAN-aware"},

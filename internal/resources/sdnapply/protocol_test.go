@@ -32,16 +32,16 @@ func TestApply(t *testing.T) {
 				t.Errorf("%s: applied %d times, want %d", why, got, want)
 			}
 		}
-		step(protocol.Object{}, 0, "nothing waits")
+		step(protocol.Object{}, 0, "nothing is pending")
 		change(http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "vlan", "bridge": "vmbr0"})
 		step(protocol.Object{"triggers": "a zone"}, 1, "another trigger")
 		step(protocol.Object{"triggers": "a zone"}, 1, "nothing has changed")
 		change(http.MethodPost, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "lab", "tag": 20})
 		networks.Refresh(t)
-		step(protocol.Object{"triggers": "a zone"}, 2, "somebody has made a network")
+		step(protocol.Object{"triggers": "a zone"}, 2, "a VNet was created manually")
 		change(http.MethodDelete, "/cluster/sdn/vnets/web", nil)
 		change(http.MethodDelete, "/cluster/sdn/zones/lab", nil)
-		step(nil, 3, "all is deleted")
+		step(nil, 3, "everything was deleted")
 	})
 }
 

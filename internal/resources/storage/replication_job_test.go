@@ -18,7 +18,7 @@ func TestReplicationJobOfManagedGuestFailsThePlan(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	_, diagnostics := lab.Manage(t, "proxmox_replication_job").Plan(t, objecttest.With(objecttest.ReplicationCourse.Config, protocol.Object{"id": "20000-0"}))
-	diagnostics.Single(t, "has its own replication", "replication = { pve2 = {} }")
+	diagnostics.Single(t, "use the replication attribute of the guest's resource", "replication = { pve2 = {} }")
 }
 
 func TestConflictWithAnotherObjectSuggestsNoImport(t *testing.T) {
@@ -26,7 +26,7 @@ func TestConflictWithAnotherObjectSuggestsNoImport(t *testing.T) {
 	lab := objecttest.NewLab(t)
 	objecttest.After(objecttest.UnmanagedZFSGuest[0], objecttest.Creating("/cluster/replication", byhand.Params{"id": "110-1", "type": "local", "target": "pve2"}))(t, lab)
 	diagnostics := lab.Manage(t, objecttest.ReplicationCourse.Kind).Apply(t, objecttest.ReplicationCourse.Config)
-	diagnostics.Single(t, "conflicts with something that exists", "pve2")
+	diagnostics.Single(t, "conflicts with an existing object or setting", "pve2")
 	if diagnostics.Contains("import") {
 		t.Error(diagnostics)
 	}
@@ -49,11 +49,11 @@ func TestReplicationJobsSurviveTwoMigrations(t *testing.T) {
 		}
 	}
 	if target := objecttest.StoredObject(t, lab, "/cluster/replication/110-1")["target"]; target != "pve2" {
-		t.Errorf("the second job points at %v, so that no target has wandered", target)
+		t.Errorf("the second job has the target %v, want pve2 after the migrations", target)
 	}
 	for job, config := range jobs {
 		if plan, diagnostics := job.Plan(t, objecttest.With(config, o{"target": "pve4"})); plan == nil || len(plan.Replace) != 1 {
-			t.Errorf("a node without a copy forces no replacement: %s", diagnostics)
+			t.Errorf("a target without a replica does not force replacement: %s", diagnostics)
 		}
 	}
 }

@@ -38,6 +38,6 @@ resource "proxmox_storage" "backups" {
 	refused("plan")
 	write("true")
 	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(output, "1 added, 0 changed, 1 destroyed") {
-		t.Errorf("it is not replaced:\n%s", output)
+		t.Errorf("the storage was not replaced:\n%s", output)
 	}
 }

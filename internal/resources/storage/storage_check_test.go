@@ -34,7 +34,7 @@ func TestStorageKeepsEncryptionKey(t *testing.T) {
 	objecttest.WantSettled(t, lab, object, config)
 	object.Replace(t, config, false, lab.Server).Errors().Single(t, refusal)
 	if objecttest.StoredObject(t, lab, "/storage/backups")["encryption-key"] == nil {
-		t.Fatal("the key is gone")
+		t.Fatal("the encryption key was erased")
 	}
 
 	objecttest.WantSettled(t, lab, object, config)
@@ -42,7 +42,7 @@ func TestStorageKeepsEncryptionKey(t *testing.T) {
 	applying := protocol.New(t, provider.New("test")())
 	applying.Configure(t, o{"endpoint": lab.URL(), "ca_pem": string(lab.CAPEM()), "token_id": id, "token_secret": secret})
 	if diagnostics := object.Replace(t, objecttest.With(config, allowed), false, applying); len(diagnostics.Errors()) != 0 {
-		t.Fatalf("a replacement that is allowed in the same run: %s", diagnostics)
+		t.Fatalf("a replacement that is allowed in the same run failed: %s", diagnostics)
 	}
 	encrypt()
 	objecttest.Settle(t, lab, object, nil)
@@ -61,7 +61,7 @@ func TestStorageDeletionWarnsOfDependents(t *testing.T) {
 	objecttest.Put(t, lab, "/pools", byhand.Params{"poolid": "tenants", "storage": "nas"})
 	objecttest.Post(t, lab, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "02:00", "storage": "nas", "all": 1})
 
-	goes := []string{"Guests have volumes on storage nas", "101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
+	goes := []string{"These guests have volumes on storage nas", "101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
 	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, append(goes, "nightly")...)
 	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, goes...)
 	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().WantContains(t, append(goes, "nightly", "create_before_destroy")...)
@@ -114,7 +114,7 @@ func TestInvalidStorageFailsThePlan(t *testing.T) {
 		{o{"dir": o{"path": "/srv/a", "mountpoint": "/a\n"}}, "line break"},
 		{o{"nfs": o{"server": "nas.example.com", "export": "srv"}}, "absolute path"},
 		{o{"nfs": o{"server": "nfs://nas", "export": "/a"}}, "host name"},
-		{o{"nfs": o{"server": "nas", "export": "/a", "options": "soft, vers=4"}}, "no blanks"},
+		{o{"nfs": o{"server": "nas", "export": "/a", "options": "soft, vers=4"}}, "without spaces"},
 		{o{"lvm": o{"volume_group": "v g"}}, "LVM name"},
 		{o{"zfspool": o{"pool": "tank", "block_size": "12k"}}, "power of two"},
 		{o{"esxi": o{"server": "esx", "username": "root"}}, "password_wo"},
@@ -166,7 +166,7 @@ func TestLVMOnISCSI(t *testing.T) {
 	objecttest.WantSettled(t, lab, object, older) // As the state of an earlier release.
 	older["lvm"] = o{"volume_group": "vg1", "base": "san:0.0.2.scsi-37"}
 	if plan, _ := object.Plan(t, older); len(plan.Replace) != 0 {
-		t.Errorf("naming the base that it has replaces it: %v", plan.Replace)
+		t.Errorf("configuring the storage's current base forces replacement: %v", plan.Replace)
 	}
 	objecttest.Settle(t, lab, object, older)
 	objecttest.PlanOf(t, lab, target, objecttest.With(san, o{"name": "san2"})).Single(t, "used by storage disks", "replace_triggered_by")

@@ -35,7 +35,7 @@ func TestStorageTypes(t *testing.T) {
 		}
 		objecttest.WantSettled(t, lab, imported, given)
 		if plan, _ := object.Plan(t, protocol.Object{"name": "s-" + kind, "nfs": protocol.Object{"server": "a.example.com", "export": "/a"}}); plan == nil || len(plan.Replace) == 0 {
-			t.Errorf("%s becomes nfs in place", kind)
+			t.Errorf("changing %s to nfs does not force replacement", kind)
 		}
 		objecttest.Settle(t, lab, object, nil)
 	}
@@ -55,5 +55,5 @@ func TestStorageInUse(t *testing.T) {
 	}
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "shared-nfs:1"}))
 	_, diagnostics = imported.Plan(t, nil)
-	diagnostics.Warnings().WantContains(t, "Guests have volumes on storage shared-nfs", "101", "terraform@pve has PVEDatastoreUser")
+	diagnostics.Warnings().WantContains(t, "These guests have volumes on storage shared-nfs", "101", "terraform@pve has PVEDatastoreUser")
 }

@@ -55,17 +55,17 @@ func TestAddError(t *testing.T) {
 			[]string{"Datastore.Allocate on /storage/seeds"},
 			[]string{"Datastore.Allocate is needed to ", "to delete ISO images; "},
 		},
-		"a tag is not for everybody": {
+		"a restricted tag": {
 			apiError(http.StatusForbidden, "Permission check failed (/, Sys.Modify for modifying tag 'prod')"),
 			[]string{`lacks Sys.Modify on /, which the tag "prod" requires`},
 			[]string{"registered-tags", "user-tag-access", "another tag"},
 		},
-		"only root may": {
+		"a root-only setting": {
 			apiError(http.StatusInternalServerError, "only root can set 'args' config"),
 			[]string{"permission denied"},
 			[]string{"even to root's own"},
 		},
-		"a digest that no longer holds": {
+		"a stale digest": {
 			apiError(http.StatusInternalServerError, "checksum mismatch (file change by other user?)"),
 			[]string{"changed concurrently"},
 			[]string{"Apply again"},
@@ -75,12 +75,12 @@ func TestAddError(t *testing.T) {
 			[]string{"locked by another operation"},
 			[]string{"qm unlock"},
 		},
-		"a lock that was not to be had": {
+		"a lock timeout": {
 			apiError(http.StatusInternalServerError, "can't lock file '/var/lock/qemu-server/lock-20000.conf' - got timeout"),
 			[]string{"timed out waiting for another operation's lock"},
 			[]string{"Nothing was started"},
 		},
-		"an id that is taken": {
+		"a config file that already exists": {
 			apiError(http.StatusInternalServerError, "unable to create VM 20000: config file already exists"),
 			[]string{"already exists"},
 			[]string{"never taken over"},
@@ -90,27 +90,27 @@ func TestAddError(t *testing.T) {
 			[]string{"Cannot clone template 9000"},
 			[]string{"out of luck", "creating full clone", "UPID:pve1:", "qmclone"},
 		},
-		"a task that found the storage full": {
+		"a full storage": {
 			&apierrors.TaskError{UPID: upid, ExitStatus: "clone failed: No space left on device", LogTail: []string{"TASK ERROR"}},
 			[]string{"storage is full"},
 			[]string{"TASK ERROR", "Free space"},
 		},
-		"a bridge that is not there": {
+		"a bridge that does not exist": {
 			&apierrors.TaskError{UPID: upid, ExitStatus: "bridge 'vmbr9' does not exist"},
 			[]string{"no such bridge"},
 			[]string{"vmbr9", "proxmox_node"},
 		},
-		"a storage that is not there": {
+		"a storage that does not exist": {
 			apiError(http.StatusInternalServerError, "storage 'nope' does not exist"),
 			[]string{"no such storage"},
 			[]string{"pvesm status"},
 		},
-		"a storage for other content": {
+		"an unsupported content type": {
 			apiError(http.StatusInternalServerError, "storage 'seeds' does not support vm images"),
 			[]string{"does not allow this content type"},
 			[]string{"pvesm set"},
 		},
-		"a pool that is not there": {
+		"a pool that does not exist": {
 			apiError(http.StatusForbidden, "Permission check failed (pool 'nope' does not exist)"),
 			[]string{"pool 'nope' does not exist"},
 			[]string{"depends_on to that resource"},
@@ -120,7 +120,7 @@ func TestAddError(t *testing.T) {
 			[]string{"it does not exist"},
 			[]string{"Check its name or id"},
 		},
-		"a time that ran out": {
+		"a timeout": {
 			fmt.Errorf("wait for the agent: %w", context.DeadlineExceeded),
 			[]string{"timed out"},
 			[]string{"timeouts"},
@@ -140,7 +140,7 @@ func TestAddError(t *testing.T) {
 			[]string{"another cluster"},
 			[]string{"dc1", "dc2"},
 		},
-		"a lost answer": {
+		"a lost response": {
 			&apierrors.LostResponseError{Method: "POST", Path: "/nodes/pve1/qemu/9000/clone", Err: errors.New("EOF")},
 			[]string{"response from Proxmox VE was lost"},
 			[]string{"POST /nodes/pve1/qemu/9000/clone", "may or may not"},
@@ -150,22 +150,22 @@ func TestAddError(t *testing.T) {
 			[]string{"stopped waiting"},
 			[]string{"UPID:pve1:", "timeouts"},
 		},
-		"a stranger": {
+		"another guest has the VMID": {
 			&proxmox.OwnershipError{Ownership: proxmox.Unmanaged, VMID: 20000, Node: "pve1", UID: "7d9c1f6e-0000-4000-8000-000000000001", Detail: "it carries another guest's marker"},
 			[]string{"not managed by this provider"},
 			[]string{"VM 20000", "another guest's marker", "Nothing was done", "shows the original guest as deleted"},
 		},
-		"a stranger that nobody took for ours": {
+		"an unmanaged guest": {
 			&proxmox.OwnershipError{Ownership: proxmox.Unmanaged, VMID: 20000, Node: "pve1", Detail: "it carries no marker"},
 			[]string{"not managed by this provider"},
 			[]string{"VM 20000 on pve1 is an unmanaged guest", "Nothing was done", "adopt:20000"},
 		},
-		"a guest that is gone": {
+		"a deleted guest": {
 			&proxmox.OwnershipError{Ownership: proxmox.Gone, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},
 			[]string{"does not exist any more"},
 			[]string{"The next plan shows it as deleted"},
 		},
-		"a guest that never was": {
+		"a guest that never existed": {
 			&proxmox.OwnershipError{Ownership: proxmox.Gone, VMID: 20000},
 			[]string{"there is no such guest"},
 			[]string{"VM 20000 does not exist.", "Check its VMID"},
@@ -185,7 +185,7 @@ func TestAddError(t *testing.T) {
 			[]string{"left it unfinished"},
 			[]string{"20007", "terraform import", "destroy VM 20007"},
 		},
-		"a taken id": {
+		"a VMID in use": {
 			&proxmox.TakenError{VMID: 20007, Detail: "VM 20007 \"other\""},
 			[]string{"VMID is already in use"},
 			[]string{"20007", "other", "another vmid"},
@@ -195,7 +195,7 @@ func TestAddError(t *testing.T) {
 			[]string{"exhausted"},
 			[]string{"20000-20009", "4 of its 10", "PROXMOX_VMID_RANGE"},
 		},
-		"a range that an entry ends": {
+		"a range exhausted by a reservation": {
 			&proxmox.ExhaustedError{Range: proxmox.VMIDRange{First: 20000, Last: 20009}, Used: 4, Highest: 20009, Pool: "terraform/id-20009"},
 			[]string{"exhausted"},
 			[]string{`the pool "terraform/id-20009" reserves 20009`, "pveum pool delete terraform/id-20009"},
@@ -207,17 +207,17 @@ func TestAddError(t *testing.T) {
 			[]string{"100", "20000-20009"},
 		},
 		"a protected guest": {lifecycle.ErrProtected, []string{"protected"}, []string{"Nothing was stopped", "protection = false"}},
-		"a container whose lock nobody lifts": {
+		"a container with a stale lock": {
 			&lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: 20007, Node: "pve1", Err: errors.New("it is locked")},
 			[]string{"stale lock"},
 			[]string{"pct unlock 20007", "pct destroy 20007"},
 		},
-		"a held guest": {
+		"a guest locked by a backup": {
 			&proxmox.LockedError{VMID: 20007, Node: "pve1", Lock: "backup"},
 			[]string{"locked by another operation"},
 			[]string{"backup", "qm unlock"},
 		},
-		"a lock that nobody lifts": {
+		"a VM with a stale lock": {
 			&lifecycle.StaleLockError{VMID: 20007, Node: "pve1", Err: &proxmox.OwnershipError{Ownership: proxmox.Stub, VMID: 20007, Node: "pve1"}},
 			[]string{"stale lock"},
 			[]string{"qm unlock 20007", "root on node pve1"},
@@ -249,7 +249,7 @@ func TestNilErrorAddsNoDiagnostic(t *testing.T) {
 	explain.AddWarning(&diags, "do it", nil)
 	explain.AddAttributeError(&diags, path.Root("name"), "do it", nil)
 	if len(diags) != 0 {
-		t.Errorf("no error gives %v", diags)
+		t.Errorf("a nil error adds %v, want nothing", diags)
 	}
 }
 
@@ -273,7 +273,7 @@ func assertContains(t *testing.T, what, text string, parts []string) {
 
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
-			t.Errorf("the %s does not say %q: %s", what, part, text)
+			t.Errorf("the %s does not contain %q: %s", what, part, text)
 		}
 	}
 }

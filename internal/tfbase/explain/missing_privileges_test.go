@@ -28,7 +28,7 @@ func TestAddMissingPrivileges(t *testing.T) {
 		"none":          {some, []privileges.Lack{perhaps}, nil, nil},
 		"one":           {some, []privileges.Lack{clone, perhaps}, []string{"Cannot make it", "lacks a privilege"}, []string{"VM.Clone on /vms/9000, to clone the template (vm.create)"}},
 		"two":           {some, []privileges.Lack{clone, space}, []string{"lacks privileges"}, []string{"VM.Clone", "Datastore.AllocateSpace on /storage/x"}},
-		"no rights yet": {nil, []privileges.Lack{clone}, []string{"has no privileges"}, []string{"privilege separation", "--privsep 0", "VM.Clone on /vms/9000"}},
+		"no privileges": {nil, []privileges.Lack{clone}, []string{"has no privileges"}, []string{"privilege separation", "--privsep 0", "VM.Clone on /vms/9000"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -66,7 +66,7 @@ func TestValidators(t *testing.T) {
 			t.Parallel()
 			for _, text := range test.accepts {
 				if detail := validate(test.validator, types.StringValue(text)); detail != "" {
-					t.Errorf("%q is barred: %s", text, detail)
+					t.Errorf("%q is rejected: %s", text, detail)
 				}
 			}
 			for _, text := range test.bars {
@@ -76,7 +76,7 @@ func TestValidators(t *testing.T) {
 				}
 			}
 			if detail := validate(test.validator, types.StringUnknown()) + validate(test.validator, types.StringNull()); detail != "" {
-				t.Errorf("what is not known or not set is barred: %s", detail)
+				t.Errorf("an unknown or null value is rejected: %s", detail)
 			}
 		})
 	}
