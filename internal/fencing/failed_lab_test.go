@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -22,8 +23,7 @@ func (b *fenceBench) fault(t *testing.T, f pvelab.Fault) {
 	if f.Times == 0 {
 		f.Times = -1
 	}
-	_, err := b.Faults().Add(f)
-	pvetest.NoError(t, err)
+	labtest.Inject(t, b.Lab, f)
 }
 
 // broken returns a fault that is neither a permission error nor transient.

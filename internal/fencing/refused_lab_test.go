@@ -187,10 +187,9 @@ func haError(t *testing.T, b *fenceBench) {
 // denied makes a request fail as if the token lacked a privilege.
 func denied(path string) func(*testing.T, *fenceBench) {
 	return func(t *testing.T, b *fenceBench) {
-		_, err := b.Faults().Add(pvelab.Fault{
+		labtest.Inject(t, b.Lab, pvelab.Fault{
 			Method: http.MethodGet, Path: path, Status: http.StatusForbidden, Text: "Permission check failed (/, Sys.Audit)", Times: -1,
 		})
-		pvetest.NoError(t, err)
 	}
 }
 

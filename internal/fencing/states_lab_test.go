@@ -65,8 +65,7 @@ func silent(path string) setupStep { return failing(path, 595, "No route to host
 func failing(path string, status int, text string) setupStep {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
-		_, err := b.Faults().Add(pvelab.Fault{Method: http.MethodGet, Path: path, Status: status, Text: text, Times: -1})
-		pvetest.NoError(t, err)
+		labtest.Inject(t, b.Lab, pvelab.Fault{Method: http.MethodGet, Path: path, Status: status, Text: text, Times: -1})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -75,13 +76,12 @@ func TestResumedReinstallRestoresFromTheHolder(t *testing.T) {
 		Guest: guest, Keep: []string{"mp0"}, OldConfig: map[string]string{"mp0": foreign},
 		New: ContainerSpec{Template: pvetest.NewTemplate, Name: "db", Source: "new", Settings: map[string]string{"rootfs": "local-zfs:1"}},
 	}
-	_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
-	pvetest.NoError(t, err)
+	labtest.Inject(t, lab, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
 	if _, err := Reinstall(t.Context(), c, spec); err == nil || !strings.Contains(err.Error(), "not now") {
 		t.Fatalf("the first run ends with %v", err)
 	}
 	spec.OldConfig, c = nil, labClient(t, lab)
-	_, err = Reinstall(t.Context(), c, spec)
+	_, err := Reinstall(t.Context(), c, spec)
 	pvetest.NoError(t, err)
 
 	config, err := c.Containers.Pending(t.Context(), "pve1", 20000)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -188,8 +189,7 @@ func TestReinstallReturnsNodeOnFailure(t *testing.T) {
 	guest := database(t, c)
 	before := lab.Contents(guest.VMID)
 	// The first request creates the holder.
-	_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: 500, Text: "the node has a bad day"})
-	pvetest.NoError(t, err)
+	labtest.Inject(t, lab, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: 500, Text: "the node has a bad day"})
 	done, err := Reinstall(t.Context(), c, rebuilt(guest))
 	if err == nil || done.Guest.VMID != guest.VMID || done.Guest.UID != pvetest.UIDA || done.Guest.Node != "pve1" {
 		t.Errorf("got %+v, %v", done.Guest, err)
@@ -435,8 +435,7 @@ func TestHolderIsFoundUnderStaleName(t *testing.T) {
 		t.Errorf("found %v, %v", found, err)
 	}
 
-	_, err := lab.Faults().Add(pvelab.Fault{Path: "/nodes/pve1/lxc.*", Status: 500, Text: "hostname lookup 'pve1' failed", Times: -1})
-	pvetest.NoError(t, err)
+	labtest.Inject(t, lab, pvelab.Fault{Path: "/nodes/pve1/lxc.*", Status: 500, Text: "hostname lookup 'pve1' failed", Times: -1})
 	if found, err := Holders(t.Context(), labClient(t, lab), guest); err == nil {
 		t.Errorf("got the holders %v although the node does not respond, want an error", found)
 	}

@@ -241,8 +241,7 @@ func TestReservationLostResponseSkipsVMID(t *testing.T) {
 
 	b := newIDs(t, "9.2")
 	for _, drop := range []pvelab.Drop{pvelab.DropAfter, pvelab.DropBefore} {
-		_, err := b.Faults().Add(pvelab.Fault{Method: "POST", Path: "^/pools$", Drop: drop})
-		pvetest.NoError(t, err)
+		labtest.Inject(t, b.Lab, pvelab.Fault{Method: "POST", Path: "^/pools$", Drop: drop})
 	}
 	if guest := create(t, b.process(t, nil), "lost"); guest.VMID != 20002 {
 		t.Errorf("got VMID %d after two lost responses, want 20002", guest.VMID)

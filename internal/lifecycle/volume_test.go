@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -119,8 +120,7 @@ func TestCreateVolumeTakesOverMatchingHolder(t *testing.T) {
 			lab := startLab(t, "9.2")
 			lab.Clock().Skew(-test.age)
 			if test.unfinished {
-				_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve1/qemu/20000/config", Status: http.StatusInternalServerError, Text: "not now"})
-				pvetest.NoError(t, err)
+				labtest.Inject(t, lab, pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve1/qemu/20000/config", Status: http.StatusInternalServerError, Text: "not now"})
 			}
 			if _, _, err := CreateVolume(t.Context(), labClient(t, lab), dataVolume); (err != nil) != test.unfinished {
 				t.Fatalf("the first run ends with %v", err)

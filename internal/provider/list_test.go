@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
@@ -250,8 +251,7 @@ func TestListSeedsWarnsOfUnreadableObjects(t *testing.T) {
 	check(t, lab.Hand.CreateVM(t.Context(), "pve1", 20006, byhand.Params{"name": "near", "description": mark(20006)}))
 	fail := func(path string, status int, text string) {
 		t.Helper()
-		_, err := lab.Faults().Add(pvelab.Fault{Path: path, Status: status, Text: text, Times: 100})
-		check(t, err)
+		labtest.Inject(t, lab.Lab, pvelab.Fault{Path: path, Status: status, Text: text, Times: 100})
 	}
 	for _, step := range []struct {
 		breaks func()
@@ -287,8 +287,7 @@ func TestListWarnsOfUnreachableNode(t *testing.T) {
 	t.Parallel()
 
 	lab := newListLab(t)
-	_, err := lab.Faults().Add(pvelab.Fault{Path: "/nodes/pve2/qemu/20002/pending", Status: 595, Text: "No route to host", Times: 100})
-	check(t, err)
+	labtest.Inject(t, lab.Lab, pvelab.Fault{Path: "/nodes/pve2/qemu/20002/pending", Status: 595, Text: "No route to host", Times: 100})
 	found, diagnostics := lab.List(t, "proxmox_vm", nil, 0, false)
 	if len(diagnostics.Errors()) != 0 || len(diagnostics) != 1 || !strings.Contains(diagnostics.String(), "20002") || len(found) != 2 {
 		t.Errorf("found %v (%s)", found, diagnostics)
@@ -325,10 +324,9 @@ func TestListSkipsUnreadableResources(t *testing.T) {
 	for _, status := range []int{http.StatusForbidden, 595} {
 		for skip := 1; skip <= 2; skip++ { // The reads are: the marker, the import, the refresh.
 			lab := newListLab(t)
-			_, err := lab.Faults().Add(pvelab.Fault{
+			labtest.Inject(t, lab.Lab, pvelab.Fault{
 				Path: "/nodes/pve2/qemu/20001/pending", Skip: skip, Times: -1, Status: status, Text: "Permission check failed (/vms/20001, VM.Audit)",
 			})
-			check(t, err)
 			found, diagnostics := lab.List(t, "proxmox_vm", nil, 0, true)
 			if len(diagnostics) != 1 || !strings.Contains(diagnostics.Warnings().String(), "Cannot read web (20001), so it is not listed") {
 				t.Errorf("%d after %d: %s", status, skip, diagnostics)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"unicode"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -19,8 +20,7 @@ func TestDiagnosticsArePrintable(t *testing.T) {
 		"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "defaults": protocol.Object{"node": "pve1"},
 	})
 	said := "VM is locked (backup)\x1b[2J\x1b]0;owned\x07\u009b31m\u202e" + strings.Repeat("x", 100_000)
-	_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodGet, Path: ".*/firewall/.*", Times: -1, Status: http.StatusInternalServerError, Text: said})
-	check(t, err)
+	labtest.Inject(t, lab.Lab, pvelab.Fault{Method: http.MethodGet, Path: ".*/firewall/.*", Times: -1, Status: http.StatusInternalServerError, Text: said})
 	_, diagnostics := lab.Import(t, "proxmox_firewall", "node/pve1", nil)
 	if len(diagnostics.Errors()) == 0 {
 		_, diagnostics = lab.ReadDataSource(t, "proxmox_firewall_log", protocol.Object{"node": "pve1"})

@@ -41,6 +41,5 @@ func (c cluster) post(t *testing.T, path string, params byhand.Params) {
 func (c cluster) forbid(t *testing.T, path string) {
 	t.Helper()
 	c.lab.Faults().Clear()
-	_, err := c.lab.Faults().Add(pvelab.Fault{Path: "^" + path + "$", Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
-	pvetest.NoError(t, err)
+	labtest.Inject(t, c.lab, pvelab.Fault{Path: "^" + path + "$", Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
 }

@@ -322,8 +322,9 @@ func TestDeleteFile(t *testing.T) {
 		}
 	}
 	for _, volid := range []string{"local-lvm:vm-100-disk-0", "local:backup/vzdump.vma", "local:snippets/a", "local"} {
-		if err := newRecordedPVE(t).client(t).Storage.DeleteFile(t.Context(), "pve1", Volume{VolID: volid}); err == nil {
-			t.Errorf("deleting %s succeeded, want an error", volid)
+		pve := newRecordedPVE(t)
+		if err := pve.client(t).Storage.DeleteFile(t.Context(), "pve1", Volume{VolID: volid}); err == nil || len(pve.calls()) > 0 {
+			t.Errorf("deleting %s: %v after the calls %v, want an error without a call", volid, err, pve.calls())
 		}
 	}
 }

@@ -116,7 +116,7 @@ func Converge(t *testing.T, lab *protocol.Lab, kind string, object *protocol.Res
 	if len(plan.Replace) > 0 {
 		lab.NextRun(t)
 		object.Refresh(t)
-		if successor, diagnostics := lab.Manage(t, kind).Plan(t, config); successor == nil && !diagnostics.Contains("already") {
+		if successor, diagnostics := lab.Manage(t, kind).Plan(t, config); successor == nil && !diagnostics.Errors().Contains("already") {
 			return false, diagnostics.Errors().String()
 		}
 		if failed := object.Apply(t, nil).Errors(); len(failed) > 0 {

@@ -105,8 +105,8 @@ func checkUnmanaged(t *testing.T, chosen []Course) {
 		}
 		lab.NextRun(t)
 		_, diagnostics = lab.Manage(t, c.Kind).Plan(t, c.Config)
-		diagnostics.Single(t, "exists already", "terraform import <address> '"+c.ID+"'")
-		planned.Apply(t).Single(t, "exists already")
+		diagnostics.Single(t, "already exists", "terraform import <address> '"+c.ID+"'")
+		planned.Apply(t).Single(t, "already exists")
 		WantSettled(t, lab, object, c.Config)
 		if c.driftAttribute == "" {
 			return

@@ -293,7 +293,7 @@ func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan set
 }
 
 func (k *Kind) addExists(diags *diag.Diagnostics, plan settings.Document) {
-	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("Cannot create %s: it exists already", k.describe(plan)),
+	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("Cannot create %s: it already exists", k.describe(plan)),
 		"The provider never takes over an existing object.\n\nIf it is the one you want, for example because the run that created it was killed, import it with the address of this resource:\n"+
 			"  terraform import <address> '"+k.id(plan)+"'\n"+
 			"If its resource was renamed, add a moved block. Otherwise choose another name.")

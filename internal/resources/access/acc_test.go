@@ -48,7 +48,7 @@ func TestAccObjects(t *testing.T) {
 }
 
 var (
-	refused = regexp.MustCompile(`exists already with (\S+), `)
+	refused = regexp.MustCompile(`already exists with (\S+), `)
 	command = regexp.MustCompile(`terraform import <address> '([^']+)'`)
 )
 

@@ -21,7 +21,7 @@ func (a *assessment) recordCapability(name string, found privilegeModel) {
 	case len(found.Missing) == 0 && len(found.Inferred) == 0:
 		a.met("capability", name)
 	case len(found.Missing) == 0:
-		a.add("capability", name, met, "granted on some objects only: %s", strings.Join(found.Inferred, ", "))
+		a.add("capability", name, met, "held on some objects: %s", strings.Join(found.Inferred, ", "))
 	case a.held.Empty():
 		a.add("capability", name, unmet, "the token has no privileges. %s", explain.PrivilegeSeparationHint)
 	default:

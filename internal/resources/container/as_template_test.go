@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -107,8 +108,7 @@ func TestTemplateConversionFaults(t *testing.T) {
 		t.Errorf("configuration is %v, want a template after exactly one lost response", configOf(t, lab, 8000))
 	}
 
-	_, err = lab.Faults().AddTask(pvelab.TaskFault{Type: "vztemplate", Exit: "lvrename failed"})
-	protocol.Must(t, err)
+	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "vztemplate", Exit: "lvrename failed"})
 	guest, config := lab.Manage(t, "proxmox_container"), golden("local-lvm", object{"hostname": "second"})
 	guest.Apply(t, config).Errors().WantContains(t, "lvrename failed")
 	refresh(t, lab, guest)

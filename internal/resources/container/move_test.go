@@ -25,7 +25,7 @@ func TestVolumeMoves(t *testing.T) {
 	wantRefused(t, guest, with("running", "local-lvm", "shared-nfs"), "mount_points.mp0.storage", "mp0 cannot move while the container runs")
 
 	plan, diagnostics := guest.Plan(t, with("stopped", "shared-nfs", "shared-nfs"))
-	if plan == nil || strings.Contains(diagnostics.String(), "restarted") {
+	if plan == nil || strings.Contains(diagnostics.String(), "is stopped while its volumes move") {
 		t.Fatalf("want a plan without a restart, got: %s", diagnostics)
 	}
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {

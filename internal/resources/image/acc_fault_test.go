@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -19,8 +20,7 @@ import (
 func TestAccImage_interrupted(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "the task has to be held"))
-	_, err := b.Lab.Faults().AddTask(pvelab.TaskFault{Type: "download", Hold: true})
-	acctest.Must(t, err)
+	labtest.InjectTask(t, b.Lab, pvelab.TaskFault{Type: "download", Hold: true})
 	b.write(b.image("", one))
 	output, _ := b.StopAt(t, b.Workspace, proxy.Fault{Path: proxy.Polls("download")}, (*cli.Process).Interrupt, "apply", "-auto-approve")
 	acctest.OutputContains(t, output, "it was interrupted", "The partial file was removed")
@@ -33,8 +33,7 @@ func TestAccImage_interrupted(t *testing.T) {
 func TestAccImage_timeout(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "the task has to be held"))
-	_, err := b.Lab.Faults().AddTask(pvelab.TaskFault{Type: "download", Hold: true})
-	acctest.Must(t, err)
+	labtest.InjectTask(t, b.Lab, pvelab.TaskFault{Type: "download", Hold: true})
 	b.write(b.image("", one, `timeouts = { create = "20s" }`)) // Long enough for a busy machine to reach the download.
 	output, err := b.Apply(context.Background())
 	if err == nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
@@ -107,8 +108,7 @@ func TestFailedReloadIsReverted(t *testing.T) {
 	object := lab.Manage(t, objecttest.NetworkCourse.Kind)
 	fail := func(config o) {
 		t.Helper()
-		_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "srvreload", Exit: "command 'ifreload -a' failed: exit code 1"})
-		protocol.Must(t, err)
+		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "command 'ifreload -a' failed: exit code 1"})
 		object.Apply(t, config).Single(t, "ifreload", "was reverted")
 		lab.NextRun(t)
 	}

@@ -49,8 +49,7 @@ func TestApply(t *testing.T) {
 func TestFailedNodeReloadWarns(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
-	_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
-	protocol.Must(t, err)
+	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}, nil))
 	lab.Manage(t, "proxmox_sdn_apply").Apply(t, protocol.Object{}).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
 }

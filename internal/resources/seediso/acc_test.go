@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -359,8 +360,7 @@ func TestAccSeedISO_faults(t *testing.T) {
 	t.Run("a checksum that does not match", func(t *testing.T) {
 		t.Parallel()
 		b := newBench(t, acctest.OnlyLab(t, "a task has to fail"))
-		_, err := b.Lab.Faults().AddTask(pvelab.TaskFault{Type: "imgcopy", Exit: "checksum mismatch: got 'a' != expect 'b'"})
-		acctest.Must(t, err)
+		labtest.InjectTask(t, b.Lab, pvelab.TaskFault{Type: "imgcopy", Exit: "checksum mismatch: got 'a' != expect 'b'"})
 		b.write(userData)
 		output, err := b.Apply(context.Background())
 		if err == nil || !strings.Contains(output, "checksum mismatch") {

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -120,8 +121,7 @@ func TestAccVM_faultsReported(t *testing.T) {
 			t.Parallel()
 			target := acctest.New(t)
 			facts := target.Facts(t)
-			_, err := target.Lab.Faults().AddTask(test.fault)
-			acctest.Must(t, err)
+			labtest.InjectTask(t, target.Lab, test.fault)
 
 			workspace := target.Workspace(t)
 			acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-failed",
@@ -141,8 +141,7 @@ func TestAccVM_faultsReported(t *testing.T) {
 func TestAccVM_taskWarnings(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a task has to warn")
-	_, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmclone", Warnings: []string{"the thin pool is nearly full"}})
-	acctest.Must(t, err)
+	labtest.InjectTask(t, target.Lab, pvelab.TaskFault{Type: "qmclone", Warnings: []string{"the thin pool is nearly full"}})
 
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(plain(target, "acc-warned", "")))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
@@ -72,8 +71,6 @@ resource "proxmox_vm" "test" {
 			t.Errorf("import of %q succeeded", id)
 			continue
 		}
-		if !strings.Contains(strings.ToLower(acctest.Unwrap(output)), strings.ToLower(want)) {
-			t.Errorf("import of %q: the output does not contain %q:\n%s", id, want, output)
-		}
+		said(t, output, want)
 	}
 }

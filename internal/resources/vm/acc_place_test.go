@@ -218,7 +218,9 @@ func TestAccVM_adopt(t *testing.T) {
 		t.Errorf("the VM is %s (%v), marked %v; want running and marked", status, err, vm.Values["marked"])
 	}
 	acctest.EmptyPlan(t, workspace)
-	expectCommandFails(t, workspace, []string{"import", "proxmox_vm.other", fmt.Sprintf("adopt:%d", vmid)}, "")
+	acctest.MustRun(t, workspace, "state", "rm", address)
+	expectCommandFails(t, workspace, []string{"import", address, fmt.Sprintf("adopt:%d", vmid)}, "already has a marker")
+	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmid))
 	acctest.MustRun(t, workspace, destroyArgs...)
 	onlyTemplatesLeft(t, target)
 }

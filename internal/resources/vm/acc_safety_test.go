@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -79,9 +80,12 @@ func planFails(t *testing.T, workspace *cli.Workspace, want ...string) {
 	said(t, output, want...)
 }
 
+// cliEcho matches the lines in which the CLI repeats its input, and so any invalid value.
+var cliEcho = regexp.MustCompile(`(?m)^.*(Importing from ID|^[│ ]*\d+: ).*$`)
+
 func said(t *testing.T, output string, want ...string) {
 	t.Helper()
-	flat := strings.ToLower(acctest.Unwrap(output))
+	flat := strings.ToLower(acctest.Unwrap(cliEcho.ReplaceAllString(output, "")))
 	for _, part := range want {
 		if !strings.Contains(flat, strings.ToLower(part)) {
 			t.Errorf("the output does not contain %q:\n%s", part, output)

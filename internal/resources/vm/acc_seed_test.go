@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -296,7 +297,7 @@ func TestAccVM_invalidSeedFailsPlan(t *testing.T) {
 	} {
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-refused", test.lines)))
 		_, output, err := workspace.Plan(context.Background())
-		if err == nil || !strings.Contains(acctest.Unwrap(output), test.says) {
+		if err == nil || !strings.Contains(acctest.Unwrap(cliEcho.ReplaceAllString(output, "")), test.says) {
 			t.Errorf("%s: the plan does not contain %q: %v\n%s", name, test.says, err, output)
 		}
 	}
@@ -440,8 +441,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 		target := acctest.OnlyLab(t, "a task has to fail")
 		workspace := target.Workspace(t)
 		fail := func() {
-			_, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "imgcopy", Exit: "import failed: out of luck"})
-			acctest.Must(t, err)
+			labtest.InjectTask(t, target.Lab, pvelab.TaskFault{Type: "imgcopy", Exit: "import failed: out of luck"})
 		}
 		lines := []string{seedLine("seeds", seedUser), `power = "stopped"`}
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-fault", strings.Join(lines, "\n"))))

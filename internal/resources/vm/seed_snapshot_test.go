@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -63,8 +64,7 @@ func TestFailedMigrationPutsTheSeedBack(t *testing.T) {
 			d.apply(t, on("pve1"))
 			before, err := d.lab.Hand.Config(t.Context(), 20000)
 			protocol.Must(t, err)
-			_, err = d.lab.Faults().AddTask(pvelab.TaskFault{Type: "qmigrate", Exit: "migration aborted"})
-			protocol.Must(t, err)
+			labtest.InjectTask(t, d.lab.Lab, pvelab.TaskFault{Type: "qmigrate", Exit: "migration aborted"})
 
 			d.Apply(t, on("pve2")).Errors().Single(t, "migration aborted")
 			after, err := d.lab.Hand.Config(t.Context(), 20000)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -41,10 +42,9 @@ func TestCloneTimesOut(t *testing.T) {
 func TestErrorAfterCloneKeepsVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	_, err := d.lab.Faults().Add(pvelab.Fault{
+	labtest.Inject(t, d.lab.Lab, pvelab.Fault{
 		Method: http.MethodPut, Path: ".*/config", Status: http.StatusInternalServerError, Text: "only root can set 'args' config", Times: 1,
 	})
-	protocol.Must(t, err)
 	given := config(block{"power": nil, "cpu": block{"cores": 3}})
 	diagnostics := d.try(t, given)
 	for _, word := range []string{"only root can set 'args' config", "VM 20000 was created and is kept", "terraform untaint"} {
