@@ -284,8 +284,8 @@ func filesMatching(t *testing.T, name *regexp.Regexp) []string {
 	return files
 }
 
-func skipFolder(folder, name string) error {
-	if folder == root {
+func skipFolder(dir, name string) error {
+	if dir == root {
 		return nil
 	}
 	hidden := strings.HasPrefix(name, ".")

@@ -128,14 +128,14 @@ func (c apiCall) make(params byhand.Params) error {
 	if err != nil {
 		return err
 	}
-	var answer any
-	if err := hand.Call(ctx, c.method, c.path, params, &answer); err != nil {
+	var response any
+	if err := hand.Call(ctx, c.method, c.path, params, &response); err != nil {
 		return err
 	}
-	if upid, ok := answer.(string); ok && strings.HasPrefix(upid, "UPID:") {
+	if upid, ok := response.(string); ok && strings.HasPrefix(upid, "UPID:") {
 		return hand.Wait(ctx, upid)
 	}
-	return json.NewEncoder(os.Stdout).Encode(answer)
+	return json.NewEncoder(os.Stdout).Encode(response)
 }
 
 func rootHand(ctx context.Context) (*byhand.Hand, error) {

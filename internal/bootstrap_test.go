@@ -65,8 +65,8 @@ func newNode(t *testing.T, version string) *node {
 	t.Cleanup(func() { _ = lab.Close() })
 	n := &node{lab: lab, dir: t.TempDir()}
 	bin := filepath.Join(n.dir, "bin")
-	for _, folder := range []string{bin, n.path("work"), n.path("pve/nodes/pve1"), n.path("pve/priv")} {
-		write(t, folder, "", nil)
+	for _, directory := range []string{bin, n.path("work"), n.path("pve/nodes/pve1"), n.path("pve/priv")} {
+		write(t, directory, "", nil)
 	}
 	self, err := os.Executable()
 	if err != nil {

@@ -38,9 +38,9 @@ func TestAccExampleModules(t *testing.T) {
 				workspace.Setenv(name, value)
 			}
 			acctest.Must(t, workspace.Write(string(read(t, filepath.Join(module, "main.tf")))))
-			folder := filepath.Join(workspace.Dir(), "tests")
-			acctest.Must(t, os.MkdirAll(folder, 0o750))
-			acctest.Must(t, os.WriteFile(filepath.Join(folder, filepath.Base(file)), read(t, file), 0o600))
+			dir := filepath.Join(workspace.Dir(), "tests")
+			acctest.Must(t, os.MkdirAll(dir, 0o750))
+			acctest.Must(t, os.WriteFile(filepath.Join(dir, filepath.Base(file)), read(t, file), 0o600))
 			acctest.MustRun(t, workspace, "fmt", "-check", "-diff", "-recursive", "tests")
 
 			output := acctest.MustRun(t, workspace, "test")

@@ -93,8 +93,8 @@ func TestLinkTargetsExist(t *testing.T) {
 	for _, file := range filesMatching(t, regexp.MustCompile(`\.md$`)) {
 		for _, match := range link.FindAllStringSubmatch(string(read(t, file)), -1) {
 			// Pages under templates/ are published under docs/.
-			folder := strings.Replace(filepath.Dir(file), "templates", "docs", 1)
-			if _, err := os.Stat(filepath.Join(root, folder, match[1])); err != nil {
+			dir := strings.Replace(filepath.Dir(file), "templates", "docs", 1)
+			if _, err := os.Stat(filepath.Join(root, dir, match[1])); err != nil {
 				t.Errorf("%s links to %s: %s", file, match[1], err)
 			}
 		}

@@ -247,24 +247,24 @@ func TestHeldResponse(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	id := mustAdd(t, l, Fault{Path: groupsPath, Hold: true})
-	client, answered := rootClient(t, l), make(chan int, 1)
+	client, responded := rootClient(t, l), make(chan int, 1)
 	go func() {
 		a, err := client.try("POST", groupsPath, groupForm("ops"))
 		if err != nil {
 			a.status = 0
 		}
-		answered <- a.status
+		responded <- a.status
 	}()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := l.Faults().Reached(ctx, id); err != nil {
 		t.Fatal(err)
 	}
-	if !l.hasGroup("ops") || len(answered) > 0 {
-		t.Errorf("the call took effect: %v, responses: %d, want true and 0", l.hasGroup("ops"), len(answered))
+	if !l.hasGroup("ops") || len(responded) > 0 {
+		t.Errorf("the call took effect: %v, responses: %d, want true and 0", l.hasGroup("ops"), len(responded))
 	}
 	l.Faults().Release(id)
-	if status := <-answered; status != 200 {
+	if status := <-responded; status != 200 {
 		t.Errorf("released: %d", status)
 	}
 }

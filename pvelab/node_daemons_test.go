@@ -40,20 +40,20 @@ func TestNodeFreeze(t *testing.T) {
 	if a := c.call("GET", "/nodes/pve2/qemu", nil); a.status != statusTimeout || a.reason != "Connection timed out" {
 		t.Errorf("through another node: %d %q", a.status, a.reason)
 	}
-	answered := make(chan error, 1)
+	responded := make(chan error, 1)
 	go func() {
 		_, err := c.through(l, "pve2").try("GET", "/version", nil)
-		answered <- err
+		responded <- err
 	}()
 	select {
-	case err := <-answered:
+	case err := <-responded:
 		t.Fatalf("a frozen node responds: %v", err)
 	case <-time.After(50 * time.Millisecond):
 	}
 	if err := l.Faults().NodeThaw("pve2"); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-answered; err != nil {
+	if err := <-responded; err != nil {
 		t.Errorf("after the thaw: %v", err)
 	}
 }

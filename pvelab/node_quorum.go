@@ -47,9 +47,9 @@ func (c *call) noQuorumMessage(rt *route) string {
 		strings.HasSuffix(path, "/migrate"), path == "/nodes/{node}/qemu", path == "/nodes/{node}/lxc":
 		return noQuorum
 	case strings.HasSuffix(path, "/{vmid}/config"):
-		folder := map[bool]string{true: "lxc", false: "qemu-server"}[strings.Contains(path, "/lxc/")]
+		dir := map[bool]string{true: "lxc", false: "qemu-server"}[strings.Contains(path, "/lxc/")]
 		return fmt.Sprintf("unable to open file '/etc/pve/nodes/%s/%s/%d.conf.tmp.%d' - Permission denied",
-			c.node, folder, c.params.integer("vmid"), c.lab.lastPID)
+			c.node, dir, c.params.integer("vmid"), c.lab.lastPID)
 	}
 	return ""
 }

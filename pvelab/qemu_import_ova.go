@@ -64,13 +64,13 @@ func (m *diskCreator) extract(disk volumeName) (*volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	folder, size := fmt.Sprintf("%s/images/%d/tmp_%d_%[2]d", s.path, m.g.vmid, m.c.lab.lastPID), int64(templateDisk)
+	dir, size := fmt.Sprintf("%s/images/%d/tmp_%d_%[2]d", s.path, m.g.vmid, m.c.lab.lastPID), int64(templateDisk)
 	if ova.data != nil {
 		image := fromArchive(ova.data, func(name string) bool { return name == disk.file })
 		if image == nil {
 			m.log("tar: %s: Not found in archive\ntar: Exiting with failure status due to previous errors", disk.file)
 			return nil, fail("error during extraction: command 'tar -x --force-local --no-same-owner -C %s -f %s %s' failed: exit code 2\n\n",
-				folder, ova.path(), disk.file)
+				dir, ova.path(), disk.file)
 		}
 		size = virtualSizeOf(disk.format, image)
 	}
@@ -79,6 +79,6 @@ func (m *diskCreator) extract(disk volumeName) (*volume, error) {
 		return nil, err
 	}
 	v.contentID = path.Join(ova.contentID, disk.file)
-	m.log("renaming %s/%s to %s", folder, disk.file, v.path())
+	m.log("renaming %s/%s to %s", dir, disk.file, v.path())
 	return v, nil
 }

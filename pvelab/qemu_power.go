@@ -295,20 +295,20 @@ func (g *guest) shutdownTimeout() time.Duration {
 // requestShutdown signals the guest through its agent or, if that does not respond, through ACPI. A
 // guest that is still booting or ignores shutdowns does not react.
 func (t *task) requestShutdown(g *guest) (heard bool, err error) {
-	var agent, answers bool
+	var agent, responses bool
 	var wait time.Duration
-	look := func() { answers, heard = t.lab.agentResponds(g), t.lab.isUp(g) && !t.lab.ignoresShutdown[g.vmid] }
+	look := func() { responses, heard = t.lab.agentResponds(g), t.lab.isUp(g) && !t.lab.ignoresShutdown[g.vmid] }
 	t.lab.locked(func() {
 		look()
 		agent, wait = g.agentEnabled(), t.lab.pingWait(g)
 	})
-	if !agent || answers {
+	if !agent || responses {
 		return heard, nil
 	}
 	if err := t.sleep(wait); err != nil {
 		return false, err
 	}
-	if t.lab.locked(look); answers {
+	if t.lab.locked(look); responses {
 		return heard, nil
 	}
 	channel := "qmp"

@@ -52,8 +52,8 @@ func TestRecord(t *testing.T) {
 				}
 			}
 			checkRecord(t, version, out.String())
-			if answers, err := os.ReadFile(kept); err != nil || !strings.Contains(string(answers), `"path":"/version"`) || strings.Contains(string(answers), secret) {
-				t.Errorf("want a recording with /version and without the secret, got %v %.200s", err, answers)
+			if responses, err := os.ReadFile(kept); err != nil || !strings.Contains(string(responses), `"path":"/version"`) || strings.Contains(string(responses), secret) {
+				t.Errorf("want a recording with /version and without the secret, got %v %.200s", err, responses)
 			}
 		})
 	}

@@ -48,12 +48,12 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 			server.url = strings.Replace(of.URL, "[::]", "127.0.0.1", 1)
 		}
 	}
-	folder := "/" + strings.ReplaceAll(t.Name(), "/", "-") + "/"
+	dir := "/" + strings.ReplaceAll(t.Name(), "/", "-") + "/"
 	for name, content := range files {
-		server.files[folder+name] = content
+		server.files[dir+name] = content
 	}
 
-	return server.url + folder
+	return server.url + dir
 }
 
 // listen waits for a port to become free. Another package's tests may hold it until they end.

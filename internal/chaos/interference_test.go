@@ -51,9 +51,9 @@ var deeds = []interference{
 }
 
 // doEarly performs the interference that precedes the run, and returns a function that undoes it.
-func (c *trial) doEarly(deeds []interference) (undo func()) {
+func (c *trial) doEarly(interferences []interference) (undo func()) {
 	var undos []func()
-	for _, each := range deeds {
+	for _, each := range interferences {
 		if each.early {
 			undos = append(undos, c.perform(each))
 		}
@@ -62,9 +62,9 @@ func (c *trial) doEarly(deeds []interference) (undo func()) {
 }
 
 // doLate performs the remaining interference in order, until the run ends.
-func (c *trial) doLate(deeds []interference, ended <-chan struct{}) (undo func()) {
+func (c *trial) doLate(interferences []interference, ended <-chan struct{}) (undo func()) {
 	var undos []func()
-	late := slices.DeleteFunc(slices.Clone(deeds), func(d interference) bool { return d.early })
+	late := slices.DeleteFunc(slices.Clone(interferences), func(d interference) bool { return d.early })
 	slices.SortStableFunc(late, func(a, b interference) int { return int(a.after - b.after) })
 	begun := time.Now()
 	for _, each := range late {

@@ -41,14 +41,14 @@ func TestPagesAreComplete(t *testing.T) {
 	t.Parallel()
 
 	left := maps.Clone(pages)
-	for folder, names := range pagesOf(read(t)) {
+	for dir, names := range pagesOf(read(t)) {
 		for _, name := range names {
-			if _, known := pageOf(folder + "/" + name); !known {
-				t.Errorf("the privileges of %s/%s are not listed in privileges.go", folder, name)
+			if _, known := pageOf(dir + "/" + name); !known {
+				t.Errorf("the privileges of %s/%s are not listed in privileges.go", dir, name)
 			}
-			delete(left, folder+"/"+name)
-			if _, err := os.Stat(filepath.Join(root, "examples", folder, name, exampleFiles[folder])); err != nil {
-				t.Errorf("%s/%s has no example: %s", folder, name, err)
+			delete(left, dir+"/"+name)
+			if _, err := os.Stat(filepath.Join(root, "examples", dir, name, exampleFiles[dir])); err != nil {
+				t.Errorf("%s/%s has no example: %s", dir, name, err)
 			}
 		}
 	}
@@ -103,7 +103,7 @@ func TestTemplates(t *testing.T) {
 	if err := run(t.Context(), filepath.Join(root, "templates"), filepath.Join(root, "examples"), into); err != nil {
 		t.Fatal(err)
 	}
-	for file, says := range map[string][]string{
+	for file, want := range map[string][]string{
 		"resources/vm.md.tmpl":             {"VM.GuestAgent.Audit` (8: `VM.Monitor`)", "`30m` for `create`", "### Clone a template", "if `cpu` is configured"},
 		"resources/firewall.md.tmpl":       {"`Sys.Modify` | `/nodes/{node}`", "Set with the provider's `timeouts`", `subcategory: "Network and firewall"`},
 		"data-sources/storage.md.tmpl":     {"`Datastore.Audit`"},
@@ -115,7 +115,7 @@ func TestTemplates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, text := range says {
+		for _, text := range want {
 			if !bytes.Contains(content, []byte(text)) {
 				t.Errorf("%s does not contain %q", file, text)
 			}

@@ -31,8 +31,8 @@ func writeExamples(examples string) error {
 
 func writeExample(examples string, kind *objects.Kind) error {
 	name := "proxmox_" + kind.Name
-	folder := filepath.Join(examples, "resources", name)
-	address, values, err := firstResource(filepath.Join(folder, "resource.tf"), name)
+	dir := filepath.Join(examples, "resources", name)
+	address, values, err := firstResource(filepath.Join(dir, "resource.tf"), name)
 	if err != nil {
 		return err
 	}
@@ -50,9 +50,9 @@ func writeExample(examples string, kind *objects.Kind) error {
 		fmt.Fprintf(&identity, "    %-*s = %q\n", width, attribute, values[attribute])
 	}
 	for file, content := range map[string]string{
-		filepath.Join(folder, "import.sh"):                                           fmt.Sprintf("terraform import %s '%s'\n", address, id),
-		filepath.Join(folder, "import-by-string-id.tf"):                              fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", address, id),
-		filepath.Join(folder, "import-by-identity.tf"):                               fmt.Sprintf("import {\n  to = %s\n  identity = {\n%s  }\n}\n", address, &identity),
+		filepath.Join(dir, "import.sh"):                                              fmt.Sprintf("terraform import %s '%s'\n", address, id),
+		filepath.Join(dir, "import-by-string-id.tf"):                                 fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", address, id),
+		filepath.Join(dir, "import-by-identity.tf"):                                  fmt.Sprintf("import {\n  to = %s\n  identity = {\n%s  }\n}\n", address, &identity),
 		filepath.Join(examples, "list-resources", name, "list-resource.tfquery.hcl"): fmt.Sprintf("list %q \"all\" {\n  provider = proxmox\n}\n", name),
 	} {
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil { //nolint:gosec // As all of the tree.

@@ -20,9 +20,9 @@ func TestGuideTablesListEveryType(t *testing.T) {
 	t.Parallel()
 
 	there := map[string]bool{}
-	for folder, names := range pagesOf(read(t)) {
+	for dir, names := range pagesOf(read(t)) {
 		for _, name := range names {
-			there[folder+"/"+name] = folder != "list-resources" // List resources share the names of resources.
+			there[dir+"/"+name] = dir != "list-resources" // List resources share the names of resources.
 		}
 	}
 	for _, page := range []string{"templates/guides/resources-by-task.md", "templates/guides/other-providers.md"} {
@@ -31,13 +31,13 @@ func TestGuideTablesListEveryType(t *testing.T) {
 			if !strings.HasPrefix(line, "| ") {
 				continue
 			}
-			folder := "resources"
+			dir := "resources"
 			for _, found := range named.FindAllStringSubmatch(line, -1) {
 				if found[1] != "" {
-					folder = folderOf[found[1]]
+					dir = folderOf[found[1]]
 					continue
 				}
-				name := folder + "/" + found[2]
+				name := dir + "/" + found[2]
 				if told[name] = true; !there[name] {
 					t.Errorf("%s: there is no %s: %s", page, name, line)
 				}

@@ -33,12 +33,12 @@ func TestSplitDescription(t *testing.T) {
 func TestExamplesHaveTitles(t *testing.T) {
 	t.Parallel()
 
-	for folder, names := range pagesOf(read(t)) {
+	for dir, names := range pagesOf(read(t)) {
 		for _, name := range names {
-			shown, err := examplesIn(filepath.Join(root, "examples", folder, name), exampleFiles[folder])
+			shown, err := examplesIn(filepath.Join(root, "examples", dir, name), exampleFiles[dir])
 			acctest.Must(t, err)
-			if folder != "list-resources" && strings.Count("\n"+shown, "\n### ") != strings.Count(shown, "```terraform") {
-				t.Errorf("%s/%s has an example without a title", folder, name)
+			if dir != "list-resources" && strings.Count("\n"+shown, "\n### ") != strings.Count(shown, "```terraform") {
+				t.Errorf("%s/%s has an example without a title", dir, name)
 			}
 		}
 	}

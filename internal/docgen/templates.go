@@ -37,38 +37,38 @@ func writeTemplates(from, examples, to string, schemas *tfjson.ProviderSchema) e
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		return err
 	}
-	for folder, names := range pagesOf(schemas) {
+	for dir, names := range pagesOf(schemas) {
 		for _, name := range names {
-			sections, err := sectionsOf(folder, name, descriptionOf(schemas, folder, name), examples)
+			sections, err := sectionsOf(dir, name, descriptionOf(schemas, dir, name), examples)
 			if err == nil {
-				err = writePage(to, folder, name, sections)
+				err = writePage(to, dir, name, sections)
 			}
 			if err != nil {
-				return fmt.Errorf("%s/%s: %w", folder, name, err)
+				return fmt.Errorf("%s/%s: %w", dir, name, err)
 			}
 		}
 	}
 	return nil
 }
 
-func descriptionOf(s *tfjson.ProviderSchema, folder, name string) string {
-	if folder == "actions" {
+func descriptionOf(s *tfjson.ProviderSchema, dir, name string) string {
+	if dir == "actions" {
 		return s.ActionSchemas[name].Block.Description
 	}
 	return map[string]map[string]*tfjson.Schema{
 		"resources": s.ResourceSchemas, "data-sources": s.DataSourceSchemas, "list-resources": s.ListResourceSchemas, "ephemeral-resources": s.EphemeralResourceSchemas,
-	}[folder][name].Block.Description
+	}[dir][name].Block.Description
 }
 
 // sectionsOf returns a page's generated sections by placeholder.
-func sectionsOf(folder, name, description, examples string) (map[string]string, error) {
-	about, known := pageOf(folder + "/" + name)
+func sectionsOf(dir, name, description, examples string) (map[string]string, error) {
+	about, known := pageOf(dir + "/" + name)
 	if !known {
 		return nil, errors.New("its privileges are not listed in internal/docgen/privileges.go")
 	}
 	privileges, errPrivileges := about.privileges()
 	subcategory, errSubcategory := subcategoryOf(name)
-	shown, errExamples := examplesIn(filepath.Join(examples, folder, name), exampleFiles[folder])
+	shown, errExamples := examplesIn(filepath.Join(examples, dir, name), exampleFiles[dir])
 	opening, details := splitDescription(description)
 	if details != "" {
 		details = "## How it works\n\n" + verbatim(details) + "\n\n"
@@ -80,15 +80,15 @@ func sectionsOf(folder, name, description, examples string) (map[string]string, 
 		examplesHere:    verbatim(shown),
 		detailsHere:     details,
 		privilegesHere:  privileges,
-		timeoutsHere:    about.timeoutsSection(folder),
+		timeoutsHere:    about.timeoutsSection(dir),
 	}, errors.Join(errPrivileges, errSubcategory, errExamples)
 }
 
-func writePage(to, folder, name string, sections map[string]string) error {
-	file := filepath.Join(to, folder, strings.TrimPrefix(name, "proxmox_")+".md.tmpl")
+func writePage(to, dir, name string, sections map[string]string) error {
+	file := filepath.Join(to, dir, strings.TrimPrefix(name, "proxmox_")+".md.tmpl")
 	template, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		template, err = os.ReadFile(filepath.Join(to, folder+".md.tmpl"))
+		template, err = os.ReadFile(filepath.Join(to, dir+".md.tmpl"))
 	}
 	if err != nil {
 		return err
@@ -107,14 +107,14 @@ func writePage(to, folder, name string, sections map[string]string) error {
 }
 
 // timeoutsSection renders the Timeouts section of a page in the given directory.
-func (p page) timeoutsSection(folder string) string {
+func (p page) timeoutsSection(dir string) string {
 	const head = "## Timeouts\n\n"
 	switch {
 	case p.timeouts != "":
 		return head + p.timeouts + "\n"
-	case folder == "resources":
+	case dir == "resources":
 		return head + "The defaults are " + defaults() + ". Override them with `timeouts` on the resource, or on the provider for all resources.\n"
-	case folder == "actions":
+	case dir == "actions":
 		return head + fmt.Sprintf("Set with `timeout`, which defaults to `%s`. The provider's `timeouts` do not apply.\n", fenceconfig.DefaultTimeout)
 	default:
 		return head + fmt.Sprintf("Set with the provider's `timeouts.read`, which defaults to `%s`.\n", short(tfbase.DefaultTimeouts().Read))

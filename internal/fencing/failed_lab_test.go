@@ -110,9 +110,9 @@ func TestFenceNodeReportsPartialStop(t *testing.T) {
 	if !slices.Equal(begun.Stopped, []string{`VM 101 "VM 101"`}) || len(before.Guests) != 2 {
 		t.Errorf("stopped %q of %v", begun.Stopped, before.Guests)
 	}
-	for _, says := range []string{`could not be verified: VM 102 "VM 102" is running`, "stopping guest 102", "something broke", "already stopped or disconnected, and not restored: VM 101"} {
-		if !strings.Contains(err.Error(), says) {
-			t.Errorf("the error does not contain %q: %v", says, err)
+	for _, want := range []string{`could not be verified: VM 102 "VM 102" is running`, "stopping guest 102", "something broke", "already stopped or disconnected, and not restored: VM 101"} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("the error does not contain %q: %v", want, err)
 		}
 	}
 	if status, err := b.client.Cluster.Status(t.Context()); err != nil || !online(status, "pve2") {
@@ -190,7 +190,7 @@ func (c *pollClock) Sleep(ctx context.Context, d time.Duration) error {
 func TestFenceNodeFailsIfNodeStaysOnline(t *testing.T) {
 	t.Parallel()
 
-	for says, status := range map[string]pvelab.Fault{
+	for want, status := range map[string]pvelab.Fault{
 		"is still online": {Method: "POST", Path: "/nodes/pve2/status", Status: 200},
 		"unknown whether node pve2 is still online": {Method: "GET", Path: "/cluster/status", Status: 500, Text: "no status"},
 	} {
@@ -206,8 +206,8 @@ func TestFenceNodeFailsIfNodeStaysOnline(t *testing.T) {
 		}})
 		cancel()
 		var begun *PartialError
-		if !errors.As(err, &begun) || !strings.Contains(err.Error(), says) {
-			t.Errorf("got %v, want %q", err, says)
+		if !errors.As(err, &begun) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }

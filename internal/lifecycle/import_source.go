@@ -33,29 +33,29 @@ func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid strin
 		return false, nil
 	}
 	isBase := codec.Disk{Volume: volid}.IsBase()
-	sight, err := c.Gate.Observe(ctx, proxmox.Guest{VMID: owner, Node: node})
+	observed, err := c.Gate.Observe(ctx, proxmox.Guest{VMID: owner, Node: node})
 	switch {
 	case err != nil:
 		return false, fmt.Errorf("read VM %d, the owner of %s: %w", owner, volid, err)
-	case sight.Ownership() == proxmox.Gone, sight.Ownership() == proxmox.Unreadable && isBase: // A template never runs.
+	case observed.Ownership() == proxmox.Gone, observed.Ownership() == proxmox.Unreadable && isBase: // A template never runs.
 		return false, nil
-	case sight.Ownership() == proxmox.Unreadable:
+	case observed.Ownership() == proxmox.Unreadable:
 		return false, &ImportSourceError{volid, "may be running, and the token is not allowed to read it", fmt.Sprintf("Grant VM.Audit on /vms/%d.", owner)}
-	case sight.Config() == nil:
-		return false, &ImportSourceError{volid, "cannot be read (" + sight.Detail() + ")", "Copy the disk of a VM whose node is online, or use a disk image."}
-	case sight.Node() != node:
+	case observed.Config() == nil:
+		return false, &ImportSourceError{volid, "cannot be read (" + observed.Detail() + ")", "Copy the disk of a VM whose node is online, or use a disk image."}
+	case observed.Node() != node:
 		return false, &ImportSourceError{
-			volid, fmt.Sprintf("is on node %s, not on %s", sight.Node(), node),
+			volid, fmt.Sprintf("is on node %s, not on %s", observed.Node(), node),
 			"Proxmox VE copies a disk only on its owner's node, even from a shared storage. Use a source on the same node, or a disk image.",
 		}
-	case sight.Config().Template():
+	case observed.Config().Template():
 		return false, nil
 	}
 	status, err := c.VMs.Status(ctx, node, owner)
 	if err != nil || !status.Running() {
 		return false, err
 	}
-	if _, marked := sight.Config().Marker(); marked && c.VMIDRange().Contains(owner) {
+	if _, marked := observed.Config().Marker(); marked && c.VMIDRange().Contains(owner) {
 		return true, nil
 	}
 	return false, &ImportSourceError{

@@ -38,9 +38,9 @@ func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, 
 		if !errors.As(err, &misplaced) {
 			return apierrors.CanRetryGuardedChange(err), err
 		}
-		moving, lookErr := isMoving(ctx, c, from)
-		if lookErr != nil {
-			return false, fmt.Errorf("%w: %w", err, lookErr)
+		moving, readErr := isMoving(ctx, c, from)
+		if readErr != nil {
+			return false, fmt.Errorf("%w: %w", err, readErr)
 		}
 		// A move may have ended between the two reads, so read both again to be sure.
 		again = moving || !idle

@@ -120,7 +120,7 @@ func TestInvalidProxySettingsAreRejectedAndNotEchoed(t *testing.T) {
 
 	certificate, key := clientCertificate(t, 1)
 	_, otherKey := clientCertificate(t, 2)
-	for says, more := range map[string]protocol.Object{
+	for want, more := range map[string]protocol.Object{
 		"carries the API token":            {"headers": protocol.Object{"authorization": headerSecret}},
 		"sets itself":                      {"headers": protocol.Object{"Content-Length": "1"}},
 		"a line break":                     {"headers": protocol.Object{"X-A": headerSecret + "\nX-B: c"}},
@@ -135,8 +135,8 @@ func TestInvalidProxySettingsAreRejectedAndNotEchoed(t *testing.T) {
 		block := protocol.Object{"endpoint": closedEndpoint(t), "token": tokenID + "=" + secret}
 		maps.Copy(block, more)
 		said := configure(t, block, nil)
-		if len(said) != 1 || !said.Contains(says) || said.Contains(headerSecret) || said.Contains(strings.Split(key, "\n")[1]) {
-			t.Errorf("want %q: %s", says, said)
+		if len(said) != 1 || !said.Contains(want) || said.Contains(headerSecret) || said.Contains(strings.Split(key, "\n")[1]) {
+			t.Errorf("want %q: %s", want, said)
 		}
 	}
 }

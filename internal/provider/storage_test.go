@@ -26,7 +26,7 @@ func TestPlansReportWhyStorageIsNotEnabled(t *testing.T) {
 		}
 	}
 	before := lab.Counters().Snapshot().Requests["GET /storage"]
-	for storage, says := range map[string]string{"off": "It is disabled. ", "away": "It is limited to other nodes: pve2, pve3. "} {
+	for storage, want := range map[string]string{"off": "It is disabled. ", "away": "It is limited to other nodes: pve2, pve3. "} {
 		for resource, block := range map[string]protocol.Object{
 			"proxmox_vm": {"name": "web", "template": 9000, "storage": storage},
 			"proxmox_container": {
@@ -36,8 +36,8 @@ func TestPlansReportWhyStorageIsNotEnabled(t *testing.T) {
 			"proxmox_seed_iso": {"storage": storage, "user_data": "#cloud-config\n"},
 		} {
 			_, diagnostics := lab.Manage(t, resource).Plan(t, block)
-			if text := diagnostics.Errors().String(); len(diagnostics.Errors()) != 1 || !strings.Contains(text, says) {
-				t.Errorf("%s on %q: the plan does not report %q: %s", resource, storage, says, text)
+			if text := diagnostics.Errors().String(); len(diagnostics.Errors()) != 1 || !strings.Contains(text, want) {
+				t.Errorf("%s on %q: the plan does not report %q: %s", resource, storage, want, text)
 			}
 		}
 	}

@@ -37,12 +37,12 @@ func (p Permissions) Has(path, privilege string) bool {
 func (s *AccessService) Permissions(ctx context.Context, path string) (Permissions, error) {
 	query := url.Values{}
 	setNonEmpty(query, "path", path)
-	var answer map[string]map[string]codec.Bool
-	if err := s.c.get(ctx, at("access", "permissions"), query, &answer); err != nil {
+	var response map[string]map[string]codec.Bool
+	if err := s.c.get(ctx, at("access", "permissions"), query, &response); err != nil {
 		return nil, err
 	}
-	permissions := make(Permissions, len(answer))
-	for path, privileges := range answer {
+	permissions := make(Permissions, len(response))
+	for path, privileges := range response {
 		permissions[path] = make(map[string]bool, len(privileges))
 		for privilege, propagates := range privileges {
 			permissions[path][privilege] = bool(propagates)

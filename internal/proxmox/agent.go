@@ -35,18 +35,18 @@ func (s *VMService) AgentPing(ctx context.Context, node string, vmid int) error 
 
 // AgentInterfaces returns the network interfaces that the guest agent reports, including loopback.
 func (s *VMService) AgentInterfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
-	var answer struct {
+	var response struct {
 		Result []struct {
 			Name      string            `json:"name"`
 			MAC       string            `json:"hardware-address"`
 			Addresses []reportedAddress `json:"ip-addresses"`
 		} `json:"result"`
 	}
-	if err := s.c.get(ctx, s.path(node, vmid, "agent", "network-get-interfaces"), nil, &answer); err != nil {
+	if err := s.c.get(ctx, s.path(node, vmid, "agent", "network-get-interfaces"), nil, &response); err != nil {
 		return nil, err
 	}
-	interfaces := make([]AgentInterface, len(answer.Result))
-	for i, entry := range answer.Result {
+	interfaces := make([]AgentInterface, len(response.Result))
+	for i, entry := range response.Result {
 		interfaces[i] = AgentInterface{Name: entry.Name, MAC: entry.MAC, IPs: prefixesOf(entry.Addresses)}
 	}
 	return interfaces, nil
@@ -99,11 +99,11 @@ func (s *VMService) CloudInitDone(ctx context.Context, node string, vmid int) (b
 }
 
 func (s *VMService) agentFile(ctx context.Context, node string, vmid int, file string) (string, error) {
-	var answer struct {
+	var response struct {
 		Content string `json:"content"`
 	}
-	err := s.c.get(ctx, s.path(node, vmid, "agent", "file-read"), url.Values{"file": {file}}, &answer)
-	return answer.Content, err
+	err := s.c.get(ctx, s.path(node, vmid, "agent", "file-read"), url.Values{"file": {file}}, &response)
+	return response.Content, err
 }
 
 // ProbeTarget is a permission to query the agent of a guest that is managed or in the fence scope.

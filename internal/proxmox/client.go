@@ -136,13 +136,13 @@ func (c *Client) Retry(ctx context.Context, try func() (again bool, err error)) 
 func (c *Client) CheckLogin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, loginCheckTimeout)
 	defer cancel()
-	var answer versionResponse
-	err := c.wire.GetOnce(ctx, at("version"), &answer)
+	var response versionResponse
+	err := c.wire.GetOnce(ctx, at("version"), &response)
 	if apierrors.IsUnavailable(err) || ctx.Err() != nil {
 		return nil
 	}
 	if err == nil {
-		c.Cluster.cacheVersion(answer)
+		c.Cluster.cacheVersion(response)
 	}
 	return err
 }

@@ -181,8 +181,8 @@ func (s *ClusterService) Version(ctx context.Context) (Version, error) {
 
 // cacheVersion caches the version from a response that the client already has. If it cannot be
 // parsed, it is requested again when needed.
-func (s *ClusterService) cacheVersion(answer versionResponse) {
-	if version, err := answer.parse(); err == nil {
+func (s *ClusterService) cacheVersion(response versionResponse) {
+	if version, err := response.parse(); err == nil {
 		cacheValue(s.c.View, versionKey, version)
 	}
 }
@@ -202,11 +202,11 @@ func (a versionResponse) parse() (Version, error) {
 }
 
 func (c *Client) version(ctx context.Context, path wire.Route) (Version, error) {
-	var answer versionResponse
-	if err := c.get(ctx, path, nil, &answer); err != nil {
+	var response versionResponse
+	if err := c.get(ctx, path, nil, &response); err != nil {
 		return Version{}, err
 	}
-	return answer.parse()
+	return response.parse()
 }
 
 // Status reads the cluster's membership. It needs Sys.Audit on /.

@@ -102,16 +102,16 @@ func (s *ContainerService) ConvertToTemplate(ctx context.Context, volumes *Owned
 // Interfaces lists the network interfaces of a running container, including loopback. It returns
 // none for a stopped container.
 func (s *ContainerService) Interfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
-	var answer []struct {
+	var response []struct {
 		Name      string            `json:"name"`
 		MAC       string            `json:"hwaddr"`
 		Addresses []reportedAddress `json:"ip-addresses"`
 	}
-	if err := s.c.get(ctx, s.path(node, vmid, "interfaces"), nil, &answer); err != nil {
+	if err := s.c.get(ctx, s.path(node, vmid, "interfaces"), nil, &response); err != nil {
 		return nil, err
 	}
-	interfaces := make([]AgentInterface, len(answer))
-	for i, found := range answer {
+	interfaces := make([]AgentInterface, len(response))
+	for i, found := range response {
 		interfaces[i] = AgentInterface{Name: found.Name, MAC: found.MAC, IPs: prefixesOf(found.Addresses)}
 	}
 	return interfaces, nil

@@ -93,15 +93,15 @@ func (s *recordedPVE) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	s.seen = append(s.seen, seenCall{call: call, params: params, header: r.Header.Clone()})
-	answer := failure(http.StatusNotImplemented, fmt.Sprintf("Method '%s' not implemented", call))
+	response := failure(http.StatusNotImplemented, fmt.Sprintf("Method '%s' not implemented", call))
 	if list := s.answers[call]; len(list) > 0 {
-		answer = list[0]
+		response = list[0]
 		if len(list) > 1 {
 			s.answers[call] = list[1:]
 		}
 	}
 	s.mu.Unlock()
-	answer.write(w)
+	response.write(w)
 }
 
 // isQuorate reports whether a call is a quorum check in a test that does not cover quorum.

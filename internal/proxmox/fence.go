@@ -118,13 +118,13 @@ func (g *Gate) GuestOfNode(node string, kind guestconfig.Kind, vmid int) (*Fence
 // does not identify the responding one.
 func (s ClusterStatus) mayFence(node string) error {
 	i := slices.IndexFunc(s.Nodes, func(n ClusterNode) bool { return n.Name == node })
-	answers := slices.IndexFunc(s.Nodes, func(n ClusterNode) bool { return n.Local })
+	responses := slices.IndexFunc(s.Nodes, func(n ClusterNode) bool { return n.Local })
 	switch {
 	case i < 0:
 		return refuseFence(CheckNode, nil, "the cluster has no node %s", node)
-	case answers < 0:
+	case responses < 0:
 		return refuseFence(CheckEndpoint, nil, "cannot determine which node serves the API; it may be node %s itself", node)
-	case i == answers:
+	case i == responses:
 		return refuseFence(CheckEndpoint, nil, "node %s is the API endpoint, so its shutdown could not be verified; use another node as the endpoint", node)
 	case !s.Nodes[i].Online:
 		return refuseFence(CheckNode, nil, "node %s is offline and cannot be reached through the API; only an out-of-band path, such as "+

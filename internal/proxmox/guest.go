@@ -280,11 +280,11 @@ func SnapshotNames(snapshots []Snapshot) []string {
 
 // CanSnapshot reports whether all of a guest's volumes are on storages that support snapshots.
 func (s *GuestService) CanSnapshot(ctx context.Context, node string, vmid int) (bool, error) {
-	var answer struct {
+	var response struct {
 		HasFeature codec.Bool `json:"hasFeature"`
 	}
-	err := s.c.get(ctx, s.path(node, vmid, "feature"), url.Values{"feature": {"snapshot"}}, &answer)
-	return bool(answer.HasFeature), err
+	err := s.c.get(ctx, s.path(node, vmid, "feature"), url.Values{"feature": {"snapshot"}}, &response)
+	return bool(response.HasFeature), err
 }
 
 // SnapshotsByVolume returns the names of a guest's snapshots that refer to each volume or ISO

@@ -44,7 +44,7 @@ func TestMigrationRefusal(t *testing.T) {
 	t.Parallel()
 
 	const check = "GET /nodes/pve1/qemu/10000/migrate?target=pve2"
-	answer := func(running int, bound ...string) map[string]any {
+	response := func(running int, bound ...string) map[string]any {
 		return map[string]any{
 			"running": running, "allowed_nodes": []string{"pve4"}, "not_allowed_nodes": map[string]any{
 				"pve2": map[string]any{"unavailable_storages": []string{"fast", "slow"}}, "pve4": map[string]any{},
@@ -59,14 +59,14 @@ func TestMigrationRefusal(t *testing.T) {
 			"local_resources": bound, "mapped-resources": []string{"usb1"},
 		}
 	}
-	ask := func(answer map[string]any) Migration {
-		m, err := script(t, pvetest.On(check).Data(answer)).VMs.CheckMigration(t.Context(), "pve1", 10000, "pve2")
+	ask := func(response map[string]any) Migration {
+		m, err := script(t, pvetest.On(check).Data(response)).VMs.CheckMigration(t.Context(), "pve1", 10000, "pve2")
 		if err != nil {
 			t.Fatal(err)
 		}
 		return m
 	}
-	m := ask(answer(1))
+	m := ask(response(1))
 	if !slices.Equal(m.Copied(), []string{"local-lvm:vm-10000-disk-0"}) || !slices.Equal(m.Images(), []string{"local:iso/a.iso"}) {
 		t.Errorf("copied %q, images %q", m.Copied(), m.Images())
 	}
@@ -85,7 +85,7 @@ func TestMigrationRefusal(t *testing.T) {
 		bound   []string
 		want    string
 	}{{0, []string{"hostpci0", "usb1"}, "node-local devices: hostpci0"}, {0, []string{"usb1"}, ""}, {1, []string{"usb1"}, "node-local devices: usb1"}} {
-		if got := ask(answer(test.running, test.bound...)).Refusal("pve4", ""); !strings.HasSuffix(got, test.want) || test.want == "" && got != "" {
+		if got := ask(response(test.running, test.bound...)).Refusal("pve4", ""); !strings.HasSuffix(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("running %d with %v: %q", test.running, test.bound, got)
 		}
 	}

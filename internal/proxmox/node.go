@@ -68,14 +68,14 @@ func (s *NodeService) Version(ctx context.Context, node string) (Version, error)
 
 // Time reads a node's clock, to the second; it needs Sys.Audit on the node.
 func (s *NodeService) Time(ctx context.Context, node string) (time.Time, error) {
-	var answer struct {
+	var response struct {
 		// Time is in Unix seconds.
 		Time codec.Int `json:"time"`
 	}
-	if err := s.c.get(ctx, at("nodes", node, "time"), nil, &answer); err != nil {
+	if err := s.c.get(ctx, at("nodes", node, "time"), nil, &response); err != nil {
 		return time.Time{}, err
 	}
-	return time.Unix(int64(answer.Time), 0), nil
+	return time.Unix(int64(response.Time), 0), nil
 }
 
 // CPUModels lists the CPU models available to VMs on a node, including the custom models
@@ -156,12 +156,12 @@ func (c NetworkConfig) Interface(name string) Object {
 
 // NetworkConfig reads a node's network configuration.
 func (s *NodeService) NetworkConfig(ctx context.Context, node string) (NetworkConfig, error) {
-	var answer json.RawMessage
-	waiting, err := s.c.wire.GetChanges(ctx, at("nodes", node, "network"), &answer)
+	var response json.RawMessage
+	waiting, err := s.c.wire.GetChanges(ctx, at("nodes", node, "network"), &response)
 	if err != nil {
 		return NetworkConfig{}, err
 	}
-	all, err := objects(answer)
+	all, err := objects(response)
 	return NetworkConfig{Interfaces: all, PendingDiff: waiting}, err
 }
 

@@ -53,11 +53,11 @@ func (s *ObjectService) Read(ctx context.Context, path ObjectPath, names map[str
 		return nil, err
 	}
 	maps.Copy(params, query)
-	var answer json.RawMessage
-	if err := s.c.get(ctx, route, params, &answer); err != nil {
+	var response json.RawMessage
+	if err := s.c.get(ctx, route, params, &response); err != nil {
 		return nil, err
 	}
-	return objects(answer)
+	return objects(response)
 }
 
 // Change creates, updates or deletes an object, and waits if PVE runs the change as a task. It
@@ -69,11 +69,11 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 	}
 	maps.Copy(named, params)
 	defer s.c.View.dropObjects()
-	var answer json.RawMessage
-	if err := s.c.call(ctx, method, route, named, &answer); err != nil {
+	var response json.RawMessage
+	if err := s.c.call(ctx, method, route, named, &response); err != nil {
 		return nil, err
 	}
-	if text, err := codec.Scalar(answer); err == nil {
+	if text, err := codec.Scalar(response); err == nil {
 		upid, err := codec.ParseUPID(text)
 		if err != nil {
 			return nil, nil // Most calls return nothing, or the object's name.
@@ -81,7 +81,7 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 		_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{})
 		return nil, err
 	}
-	told, err := objects(answer)
+	told, err := objects(response)
 	if err != nil || len(told) != 1 {
 		return nil, err
 	}
@@ -104,12 +104,12 @@ func (v *View) dropObjects() {
 }
 
 // objects decodes an array of objects, or a single object.
-func objects(answer json.RawMessage) ([]Object, error) {
+func objects(response json.RawMessage) ([]Object, error) {
 	var raw []map[string]json.RawMessage
-	if bytes.HasPrefix(bytes.TrimSpace(answer), []byte("{")) {
-		answer = slices.Concat([]byte("["), answer, []byte("]"))
+	if bytes.HasPrefix(bytes.TrimSpace(response), []byte("{")) {
+		response = slices.Concat([]byte("["), response, []byte("]"))
 	}
-	if err := json.Unmarshal(answer, &raw); err != nil {
+	if err := json.Unmarshal(response, &raw); err != nil {
 		return nil, fmt.Errorf("decode the objects in Proxmox VE's response: %w", err)
 	}
 	all := make([]Object, len(raw))

@@ -126,8 +126,8 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 	if _, known := c.quorum.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
 		var live HAStatus
 		err := on.Get(ctx, at("cluster", "ha", "status", "current"), &live)
-		switch _, answered := apierrors.AsResponse(err); {
-		case err != nil && (!answered || apierrors.CanRetryRead(err)):
+		switch _, responded := apierrors.AsResponse(err); {
+		case err != nil && (!responded || apierrors.CanRetryRead(err)):
 			return err
 		case err != nil:
 			unchecked = true

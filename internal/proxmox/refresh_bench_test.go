@@ -28,15 +28,15 @@ func staticPVE(b *testing.B) *httptest.Server {
 		live = append(live, fmt.Sprintf(`{"vmid":%[1]d,"name":"web-%[1]d","status":"running","pid":%[1]d,"uptime":100,"cpus":1,"maxmem":1073741824,"maxdisk":5368709120,"mem":0,"cpu":0}`, vmid))
 		pending[pvetest.VMPath("pve1", vmid, "pending")] = pendingText(b, vmid)
 	}
-	answers := map[string]string{
+	responses := map[string]string{
 		"/cluster/ha/status/current": `{"data":[{"type":"quorum","quorate":1}]}`,
 		"/cluster/status":            `{"data":[{"type":"node","name":"pve1","online":1,"local":1}]}`,
 		"/cluster/resources":         `{"data":[` + strings.Join(list, ",") + `]}`, "/nodes/pve1/qemu": `{"data":[` + strings.Join(live, ",") + `]}`,
 	}
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := strings.TrimPrefix(r.URL.Path, "/api2/json")
-		if answer, ok := answers[path]; ok {
-			_, _ = io.WriteString(w, answer)
+		if response, ok := responses[path]; ok {
+			_, _ = io.WriteString(w, response)
 			return
 		}
 		_, _ = w.Write(pending[path])
@@ -118,11 +118,11 @@ func BenchmarkBareRefresh(b *testing.B) {
 			}
 			raw, err := io.ReadAll(resp.Body)
 			_ = resp.Body.Close()
-			var answer struct {
+			var response struct {
 				Data any `json:"data"`
 			}
 			if err == nil {
-				err = json.Unmarshal(raw, &answer)
+				err = json.Unmarshal(raw, &response)
 			}
 			if err != nil {
 				b.Error(err)

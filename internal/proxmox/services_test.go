@@ -45,14 +45,14 @@ func TestCluster(t *testing.T) {
 // TestTagsKeepCase checks that the cluster's options are read once for all guests.
 func TestTagsKeepCase(t *testing.T) {
 	t.Parallel()
-	for answer, want := range map[string]bool{
+	for response, want := range map[string]bool{
 		`{"tag-style":{"case-sensitive":1,"shape":"full"},"allowed-tags":[]}`: true, `{"tag-style":{"ordering":"config"}}`: false, `{"allowed-tags":["a"]}`: false,
 	} {
-		pve := newRecordedPVE(t).on("GET /cluster/options", data(answer))
+		pve := newRecordedPVE(t).on("GET /cluster/options", data(response))
 		c := pve.client(t)
 		for range 3 {
 			if got, err := c.View.TagsKeepCase(t.Context()); got != want || err != nil {
-				t.Errorf("%s: %t, %v", answer, got, err)
+				t.Errorf("%s: %t, %v", response, got, err)
 			}
 		}
 		if calls := pve.calls(); len(calls) != 1 {
@@ -75,9 +75,9 @@ func TestVMIDFreeRejectsInvalidVMID(t *testing.T) {
 func TestVersionIsReadOnce(t *testing.T) {
 	t.Parallel()
 	asked, release := make(chan struct{}), make(chan struct{})
-	answer := data(versionData)
-	answer.before = func() { close(asked); <-release }
-	pve := newRecordedPVE(t).on("GET /version", answer)
+	response := data(versionData)
+	response.before = func() { close(asked); <-release }
+	pve := newRecordedPVE(t).on("GET /version", response)
 	c := pve.client(t)
 	var wg sync.WaitGroup
 	wg.Go(func() {

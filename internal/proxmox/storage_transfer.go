@@ -325,17 +325,17 @@ func (s *StorageService) begin(ctx context.Context, to File, from Source, before
 		if s.c.Clock.Sleep(ctx, lostTaskPollDelay) != nil {
 			return codec.UPID{}, err
 		}
-		tasks, lookErr := s.c.Tasks.List(ctx, node, TaskFilter{TypeFilter: kind})
-		if lookErr != nil {
-			return codec.UPID{}, errors.Join(err, lookErr)
+		tasks, readErr := s.c.Tasks.List(ctx, node, TaskFilter{TypeFilter: kind})
+		if readErr != nil {
+			return codec.UPID{}, errors.Join(err, readErr)
 		}
 		for _, task := range tasks {
 			if slices.ContainsFunc(before, func(old Task) bool { return old.UPID.String() == task.UPID.String() }) {
 				continue
 			}
-			ours, lookErr := s.isOurs(ctx, task.UPID, to)
-			if lookErr != nil {
-				return codec.UPID{}, errors.Join(err, lookErr)
+			ours, readErr := s.isOurs(ctx, task.UPID, to)
+			if readErr != nil {
+				return codec.UPID{}, errors.Join(err, readErr)
 			}
 			if ours {
 				return task.UPID, nil

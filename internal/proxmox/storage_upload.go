@@ -99,7 +99,7 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 		if apierrors.IsDirectoryMissing(err) {
 			return true, err
 		}
-		if found, lookErr := s.stored(ctx, u); lookErr == nil {
+		if found, readErr := s.stored(ctx, u); readErr == nil {
 			volume = found
 			return false, nil
 		}
@@ -113,7 +113,7 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreError) error {
 	return s.c.RunHeavy(ctx, limiter.Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
 		upid, err := s.send(ctx, u)
-		if _, answered := apierrors.AsResponse(err); !answered || apierrors.IsLostResponse(err) {
+		if _, responded := apierrors.AsResponse(err); !responded || apierrors.IsLostResponse(err) {
 			failed.Refused = false
 		}
 		if err == nil {

@@ -62,15 +62,15 @@ func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bo
 	if err != nil {
 		return nil, err
 	}
-	census := &volumeSearch{c: s.c, volid: volid}
+	inventory := &volumeSearch{c: s.c, volid: volid}
 	if !shared {
-		census.node = node
+		inventory.node = node
 	}
 	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
 		return guest.Type != string(guestconfig.KindVM) || !shared && guest.Node != node
 	})
-	readEach(guests, func(guest Resource) { census.checkVM(ctx, guest) })
-	return census.result()
+	readEach(guests, func(guest Resource) { inventory.checkVM(ctx, guest) })
+	return inventory.result()
 }
 
 // SnapshotUsers describes the snapshots of VMs that refer to a volume, sorted. As with

@@ -91,10 +91,10 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 		pve.on(pending(vmid), data(`[{"key":"ide2","value":"none,media=cdrom"}]`))
 	}
 	client := pve.client(t, func(o *Options) { o.Clock = clock })
-	now := func(call string, answer reply) {
+	now := func(call string, response reply) {
 		pve.mu.Lock()
 		defer pve.mu.Unlock()
-		pve.answers[call] = []reply{answer}
+		pve.answers[call] = []reply{response}
 	}
 	reads := func() (n int) {
 		for _, call := range pve.calls() {

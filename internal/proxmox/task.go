@@ -71,14 +71,14 @@ type TaskFilter struct {
 
 // Status reads a task's state.
 func (s *TaskService) Status(ctx context.Context, upid codec.UPID) (TaskStatus, error) {
-	var answer struct {
+	var response struct {
 		Status     string     `json:"status"`
 		ExitStatus codec.Text `json:"exitstatus"`
 	}
-	if err := s.c.get(ctx, taskPath(upid, "status"), nil, &answer); err != nil {
+	if err := s.c.get(ctx, taskPath(upid, "status"), nil, &response); err != nil {
 		return TaskStatus{}, err
 	}
-	return TaskStatus{UPID: upid, Running: answer.Status == "running", ExitStatus: string(answer.ExitStatus)}, nil
+	return TaskStatus{UPID: upid, Running: response.Status == "running", ExitStatus: string(response.ExitStatus)}, nil
 }
 
 // Log reads up to limit lines of a task's log from the zero-based line start, and returns the total

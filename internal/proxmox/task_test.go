@@ -106,13 +106,13 @@ func TestLastLogLines(t *testing.T) {
 
 func TestWaitStopsOnPermanentError(t *testing.T) {
 	t.Parallel()
-	for name, answer := range map[string]reply{
+	for name, response := range map[string]reply{
 		"unknown task": {status: 400, text: "Parameter verification failed.", params: map[string]string{"upid": "no such task"}},
 		"unauthorized": failure(401, "Authentication failed!"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			pve := newRecordedPVE(t).on(startStatus, taskResponse(""), answer)
+			pve := newRecordedPVE(t).on(startStatus, taskResponse(""), response)
 			_, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{})
 			var interrupted *apierrors.InterruptedError
 			if err == nil || errors.As(err, &interrupted) || pve.count(startStatus) != 2 {
@@ -183,11 +183,11 @@ func waited(t *testing.T, takes time.Duration) (late time.Duration, polls int) {
 		o.WrapTransport = func(http.RoundTripper) http.RoundTripper {
 			return answering(func(*http.Request) (*http.Response, error) {
 				polls++
-				answer := taskResponse("OK")
+				response := taskResponse("OK")
 				if clock.Now().Sub(newFakeClock().now) < takes {
-					answer = taskResponse("")
+					response = taskResponse("")
 				}
-				return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"data":` + answer.data + `}`))}, nil
+				return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"data":` + response.data + `}`))}, nil
 			})
 		}
 	})

@@ -203,9 +203,9 @@ func TestViewDoesNotCacheErrors(t *testing.T) {
 func TestViewOutlivesItsFirstCaller(t *testing.T) {
 	t.Parallel()
 	asked, release := make(chan struct{}), make(chan struct{})
-	answer := data(resourcesData)
-	answer.before = func() { close(asked); <-release }
-	pve := newRecordedPVE(t).on(resourcesCall, answer)
+	response := data(resourcesData)
+	response.before = func() { close(asked); <-release }
+	pve := newRecordedPVE(t).on(resourcesCall, response)
 	c := pve.client(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	var first error

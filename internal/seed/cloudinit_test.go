@@ -77,18 +77,18 @@ func TestCloudInitAcceptsSeed(t *testing.T) {
 	if files.MetaData, err = seed.MetaData(id, "web-1"); err != nil {
 		t.Fatal(err)
 	}
-	folder := t.TempDir()
-	image := filepath.Join(folder, "seed.iso")
+	dir := t.TempDir()
+	image := filepath.Join(dir, "seed.iso")
 	if err := os.WriteFile(image, read(t, files), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	nocloud := filepath.Join(folder, "seed", "nocloud")
+	nocloud := filepath.Join(dir, "seed", "nocloud")
 	run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+image, "-extract", "/", nocloud)
 
 	run(t, "cloud-init", "schema", "--config-file", filepath.Join(nocloud, "user-data"))
 
 	// Use the system's Python: others cannot import cloud-init.
-	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "-c", readSeed, folder)
+	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "-c", readSeed, dir)
 	var complaint strings.Builder
 	cmd.Stderr = &complaint
 	output, err := cmd.Output()
@@ -159,8 +159,8 @@ func TestCloudInitLogin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	folder := t.TempDir()
-	nocloud := filepath.Join(folder, "seed", "nocloud")
+	dir := t.TempDir()
+	nocloud := filepath.Join(dir, "seed", "nocloud")
 	if err := os.MkdirAll(nocloud, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func TestCloudInitLogin(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	output, err := exec.CommandContext(t.Context(), "/usr/bin/python3", "-c", consumeSeed, folder).Output()
+	output, err := exec.CommandContext(t.Context(), "/usr/bin/python3", "-c", consumeSeed, dir).Output()
 	const want = `{"default": "ops", "users": ["bob", "ops"], "password": "$6$salt$hash", "expire": false, ` +
 		`"keys": ["ssh-ed25519 A", "ssh-ed25519 B"], "packages": ["nginx"], "commands": [["echo", "\u00e4"]]}`
 	if err != nil || string(output) != want {

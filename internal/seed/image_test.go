@@ -182,12 +182,12 @@ func TestImageLimits(t *testing.T) {
 // TestImageStaysOffTheDisk checks that building an image leaves no temporary files. It is not
 // parallel, because TMPDIR is process-wide.
 func TestImageStaysOffTheDisk(t *testing.T) {
-	folder := t.TempDir()
-	t.Setenv("TMPDIR", folder)
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
 	if _, err := seed.NewImage(example); err != nil {
 		t.Fatal(err)
 	}
-	left, err := os.ReadDir(folder)
+	left, err := os.ReadDir(dir)
 	if err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}

@@ -35,8 +35,8 @@ func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.
 }
 
 func (d *ProviderData) warnCannotReserve(ctx context.Context, diags *diag.Diagnostics) {
-	ledger := Use{Capability: "id-ledger", Scope: privileges.Scope{"pool": {d.Defaults.Pool}}}
-	_, lacks, err := ledger.lacks(ctx, d.Client)
+	reservations := Use{Capability: "id-ledger", Scope: privileges.Scope{"pool": {d.Defaults.Pool}}}
+	_, lacks, err := reservations.lacks(ctx, d.Client)
 	if err != nil {
 		return // The privilege check that follows reports the same error.
 	}

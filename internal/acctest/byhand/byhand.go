@@ -45,16 +45,16 @@ func Login(ctx context.Context, endpoint, user, password string, caPEM []byte) (
 	if err != nil {
 		return nil, err
 	}
-	var answer struct {
+	var response struct {
 		Ticket string `json:"ticket"`
 		CSRF   string `json:"CSRFPreventionToken"`
 	}
 	credentials := Params{"username": user, "password": password}
-	if err := hand.Call(ctx, http.MethodPost, "/access/ticket", credentials, &answer); err != nil {
+	if err := hand.Call(ctx, http.MethodPost, "/access/ticket", credentials, &response); err != nil {
 		return nil, err
 	}
-	hand.headers["Cookie"] = "PVEAuthCookie=" + url.QueryEscape(answer.Ticket)
-	hand.headers["CSRFPreventionToken"] = answer.CSRF
+	hand.headers["Cookie"] = "PVEAuthCookie=" + url.QueryEscape(response.Ticket)
+	hand.headers["CSRFPreventionToken"] = response.CSRF
 
 	return hand, nil
 }
@@ -137,15 +137,15 @@ func (h *Hand) Call(ctx context.Context, method, path string, params Params, out
 // guest's lock. A broken pipe means that the daemon had already closed the connection. After any
 // other 596, the daemon may have received the call, so only reads are retried.
 func canRetry(method string, err error) bool {
-	var answer *StatusError
-	if !errors.As(err, &answer) {
+	var response *StatusError
+	if !errors.As(err, &response) {
 		return false
 	}
-	if answer.Status != 596 {
-		return strings.Contains(answer.Text, "got no worker upid") || isLockTimeout(answer.Text)
+	if response.Status != 596 {
+		return strings.Contains(response.Text, "got no worker upid") || isLockTimeout(response.Text)
 	}
 
-	return method == http.MethodGet || strings.Contains(answer.Text, "Broken pipe")
+	return method == http.MethodGet || strings.Contains(response.Text, "Broken pipe")
 }
 
 // isLockTimeout reports whether PVE timed out waiting for a guest's lock. The cleanup after a VM stops may
@@ -159,37 +159,37 @@ func (h *Hand) do(request *http.Request, out any) error {
 	for name, value := range h.headers {
 		request.Header.Set(name, value)
 	}
-	answer, err := h.client.Do(request)
+	response, err := h.client.Do(request)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = answer.Body.Close() }()
+	defer func() { _ = response.Body.Close() }()
 
-	return decode(answer, out)
+	return decode(response, out)
 }
 
-func decode(answer *http.Response, out any) error {
+func decode(response *http.Response, out any) error {
 	var body struct {
 		Data    json.RawMessage   `json:"data"`
 		Message string            `json:"message"`
 		Errors  map[string]string `json:"errors"`
 	}
-	raw, err := io.ReadAll(answer.Body)
+	raw, err := io.ReadAll(response.Body)
 	if err != nil {
 		return err
 	}
 	if len(raw) > 0 {
 		if err := json.Unmarshal(raw, &body); err != nil {
-			return fmt.Errorf("%s: %w", answer.Status, err)
+			return fmt.Errorf("%s: %w", response.Status, err)
 		}
 	}
 
-	if answer.StatusCode/100 != 2 {
-		text := cmp.Or(strings.TrimSpace(body.Message), answer.Status)
+	if response.StatusCode/100 != 2 {
+		text := cmp.Or(strings.TrimSpace(body.Message), response.Status)
 		for field, problem := range body.Errors {
 			text += "; " + field + ": " + strings.TrimSpace(problem)
 		}
-		return &StatusError{Status: answer.StatusCode, Text: text}
+		return &StatusError{Status: response.StatusCode, Text: text}
 	}
 	if out == nil {
 		return nil

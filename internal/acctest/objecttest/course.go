@@ -58,9 +58,9 @@ type Call struct {
 // Send sends the request, and waits for its task if it starts one.
 func (c Call) Send(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
-	var answer any
-	protocol.Must(t, lab.Hand.Call(context.Background(), c.Method, c.Path, c.Params, &answer))
-	if task, _ := answer.(string); strings.HasPrefix(task, "UPID:") {
+	var response any
+	protocol.Must(t, lab.Hand.Call(context.Background(), c.Method, c.Path, c.Params, &response))
+	if task, _ := response.(string); strings.HasPrefix(task, "UPID:") {
 		protocol.Must(t, lab.Hand.Wait(context.Background(), task))
 	}
 }

@@ -29,11 +29,11 @@ func hideSecrets(t testing.TB, schema []*tfprotov6.SchemaAttribute, object tftyp
 }
 
 // checkHidden fails the test if the provider returns a write-only attribute, which the CLI rejects.
-func (r *Resource) checkHidden(t testing.TB, answer string, object tftypes.Value) {
+func (r *Resource) checkHidden(t testing.TB, response string, object tftypes.Value) {
 	t.Helper()
 
 	if !object.Equal(hideSecrets(t, r.schema.Block.Attributes, object)) {
-		t.Errorf("the %s of %s contains a write-only attribute", answer, r.name)
+		t.Errorf("the %s of %s contains a write-only attribute", response, r.name)
 	}
 }
 

@@ -72,38 +72,38 @@ func (r Round) Benchmark(b *testing.B, all map[string]BudgetedCall) {
 
 // Validate validates the configuration.
 func (r Round) Validate(ctx context.Context) error {
-	answer, err := r.server.ValidateResourceConfig(ctx, r.validated)
+	response, err := r.server.ValidateResourceConfig(ctx, r.validated)
 	if err != nil {
 		return err
 	}
-	return failed(answer.Diagnostics)
+	return failed(response.Diagnostics)
 }
 
 // Upgrade reads the stored state.
 func (r Round) Upgrade(ctx context.Context) error {
-	answer, err := r.server.UpgradeResourceState(ctx, r.upgraded)
+	response, err := r.server.UpgradeResourceState(ctx, r.upgraded)
 	if err != nil {
 		return err
 	}
-	return failed(answer.Diagnostics)
+	return failed(response.Diagnostics)
 }
 
 // Read refreshes the state.
 func (r Round) Read(ctx context.Context) error {
-	answer, err := r.server.ReadResource(ctx, r.read)
+	response, err := r.server.ReadResource(ctx, r.read)
 	if err != nil {
 		return err
 	}
-	return failed(answer.Diagnostics)
+	return failed(response.Diagnostics)
 }
 
 // Plan plans the resource.
 func (r Round) Plan(ctx context.Context) error {
-	answer, err := r.server.PlanResourceChange(ctx, r.planned)
+	response, err := r.server.PlanResourceChange(ctx, r.planned)
 	if err != nil {
 		return err
 	}
-	return failed(answer.Diagnostics)
+	return failed(response.Diagnostics)
 }
 
 func failed(diagnostics Diagnostics) error {

@@ -76,7 +76,7 @@ func (r *Resource) Apply(t testing.TB, config Object) Diagnostics {
 
 // InjectFault injects a fault until the returned function is called. The test fails if the fault never
 // fires.
-func (l *Lab) InjectFault(t testing.TB, fault pvelab.Fault) (mend func()) {
+func (l *Lab) InjectFault(t testing.TB, fault pvelab.Fault) (removeFault func()) {
 	t.Helper()
 
 	return labtest.Inject(t, l.Lab, fault)

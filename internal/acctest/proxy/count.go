@@ -158,8 +158,8 @@ func (p *Proxy) remember(call Call) {
 	p.calls = append(p.calls, call)
 }
 
-func firstLine(answer []byte) string {
-	line, _, _ := bytes.Cut(answer, []byte("\r\n"))
+func firstLine(response []byte) string {
+	line, _, _ := bytes.Cut(response, []byte("\r\n"))
 	_, status, _ := strings.Cut(string(line), " ")
 
 	return status

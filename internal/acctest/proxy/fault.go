@@ -65,9 +65,9 @@ type InjectedFault struct {
 	// left counts down. The proxy's lock guards it and hits.
 	left, hits int
 
-	reached, mended sync.Once
-	isReached       chan struct{}
-	isMended        chan struct{}
+	reached, removeOnce sync.Once
+	isReached           chan struct{}
+	removed             chan struct{}
 }
 
 // Inject injects a fault. It panics if the path is not a valid regular expression.
@@ -76,7 +76,7 @@ func (p *Proxy) Inject(fault Fault) *InjectedFault {
 	fault.Times = cmp.Or(fault.Times, 1)
 	b := &InjectedFault{
 		Fault: fault, path: regexp.MustCompile("^(?:" + fault.Path + ")$"), proxy: p,
-		left: fault.Times, isReached: make(chan struct{}), isMended: make(chan struct{}),
+		left: fault.Times, isReached: make(chan struct{}), removed: make(chan struct{}),
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -145,7 +145,7 @@ func (b *InjectedFault) Remove() {
 	b.release()
 }
 
-func (b *InjectedFault) release() { b.mended.Do(func() { close(b.isMended) }) }
+func (b *InjectedFault) release() { b.removeOnce.Do(func() { close(b.removed) }) }
 
 // matchFault returns the earliest injected fault that matches a call, or nil.
 func (p *Proxy) matchFault(method, path string) *InjectedFault {
@@ -176,7 +176,7 @@ func (b *InjectedFault) through(pass func() ([]byte, error)) ([]byte, error) {
 	}
 	if b.Delay > 0 {
 		select {
-		case <-b.isMended:
+		case <-b.removed:
 		case <-time.After(b.Delay):
 		}
 	}
@@ -187,7 +187,7 @@ func (b *InjectedFault) through(pass func() ([]byte, error)) ([]byte, error) {
 		return b.ownResponse(), errEnd
 	}
 
-	answer, err := pass()
+	response, err := pass()
 	if err != nil {
 		return nil, err
 	}
@@ -196,19 +196,19 @@ func (b *InjectedFault) through(pass func() ([]byte, error)) ([]byte, error) {
 	}
 	if b.Hold {
 		b.reached.Do(func() { close(b.isReached) })
-		<-b.isMended
+		<-b.removed
 	}
 	switch {
 	case b.Drop == pvelab.DropAfter:
 		return nil, errLost
 	case b.Drop == pvelab.DropBody:
-		body := bytes.Index(answer, []byte("\r\n\r\n")) + 4
-		return answer[:body+(len(answer)-body)/2], errLost
+		body := bytes.Index(response, []byte("\r\n\r\n")) + 4
+		return response[:body+(len(response)-body)/2], errLost
 	case b.Status != 0:
 		return b.ownResponse(), errEnd
 	}
 
-	return answer, nil
+	return response, nil
 }
 
 // ownResponse returns the fault's own response, formatted as PVE would. Responses from PVE's proxy (502 and

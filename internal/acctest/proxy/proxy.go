@@ -200,13 +200,13 @@ func (p *Proxy) exchange(client, pve *side) error {
 	pve.raw.Reset()
 	// PVE closes idle connections. The proxy must then close the client's at once, or the next call
 	// would be lost in between.
-	answered := make(chan error, 1)
+	responded := make(chan error, 1)
 	go func() {
 		_, err := pve.in.Peek(1)
 		if err != nil {
 			_ = client.Close()
 		}
-		answered <- err
+		responded <- err
 	}()
 
 	request, err := http.ReadRequest(client.in)
@@ -223,16 +223,16 @@ func (p *Proxy) exchange(client, pve *side) error {
 		if _, err := pve.Write(client.raw.Bytes()); err != nil {
 			return nil, err
 		}
-		if err := <-answered; err != nil {
+		if err := <-responded; err != nil {
 			return nil, err
 		}
-		answer, err := http.ReadResponse(pve.in, request)
+		response, err := http.ReadResponse(pve.in, request)
 		if err != nil {
 			return nil, err
 		}
-		defer answer.Body.Close()
-		ends = ends || answer.Close
-		_, err = io.Copy(io.Discard, answer.Body)
+		defer response.Body.Close()
+		ends = ends || response.Close
+		_, err = io.Copy(io.Discard, response.Body)
 
 		return pve.raw.Bytes(), err
 	}
@@ -240,9 +240,9 @@ func (p *Proxy) exchange(client, pve *side) error {
 	path := strings.TrimPrefix(request.URL.Path, "/api2/json")
 	p.counted(request.Method, path)
 	begun := time.Now()
-	answer, err := p.matchFault(request.Method, path).through(pass)
-	p.remember(Call{Time: begun, Method: request.Method, Path: path, Response: firstLine(answer), query: request.URL.RawQuery})
-	if _, err := client.Write(answer); err != nil {
+	response, err := p.matchFault(request.Method, path).through(pass)
+	p.remember(Call{Time: begun, Method: request.Method, Path: path, Response: firstLine(response), query: request.URL.RawQuery})
+	if _, err := client.Write(response); err != nil {
 		return err
 	}
 	if err == nil && ends {

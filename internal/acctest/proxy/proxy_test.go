@@ -110,19 +110,19 @@ func TestHoldWithholdsResponse(t *testing.T) {
 	_, between, hand := start(t)
 	acted := make(chan bool, 1)
 	held := between.Inject(proxy.Fault{Method: "POST", Path: "/pools", Hold: true, Then: func() { acted <- true }})
-	answer := make(chan error, 1)
+	response := make(chan error, 1)
 	go func() {
-		answer <- hand.Call(context.Background(), http.MethodPost, "/pools", byhand.Params{"poolid": "test"}, nil)
+		response <- hand.Call(context.Background(), http.MethodPost, "/pools", byhand.Params{"poolid": "test"}, nil)
 	}()
 	must(t, held.Reached(t.Context()))
 	<-acted
 	select {
-	case err := <-answer:
+	case err := <-response:
 		t.Fatalf("the response was not held: %v", err)
 	default:
 	}
 	held.Remove()
-	must(t, <-answer)
+	must(t, <-response)
 	if held.Hits() != 1 {
 		t.Errorf("the fault fired %d times, want 1", held.Hits())
 	}

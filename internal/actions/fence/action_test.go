@@ -69,7 +69,7 @@ func TestFenceActionRejectsBeforeStopping(t *testing.T) {
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		before := lab.Counters().Snapshot()
-		for says, config := range map[string]protocol.Object{
+		for want, config := range map[string]protocol.Object{
 			"requires vmid":               {"action": "vm.stop", "node": "pve2", "foreign": true},
 			"does not accept nics":        {"action": "vm.stop", "node": "pve2", "vmid": 101, "foreign": true, "nics": []any{"net0"}},
 			"not in the fence scope":      {"action": "vm.stop", "node": "pve2", "vmid": 102, "foreign": true},
@@ -79,7 +79,7 @@ func TestFenceActionRejectsBeforeStopping(t *testing.T) {
 			"onboot":                      {"action": "node.stop-guests", "node": "pve2", "foreign": true, "require_durable": true},
 		} {
 			progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", config)
-			if len(progress) != 0 || !strings.Contains(diagnostics.Errors().String(), says) {
+			if len(progress) != 0 || !strings.Contains(diagnostics.Errors().String(), want) {
 				t.Errorf("%v: want the expected error and no progress, got %q, %s", config, progress, diagnostics)
 			}
 		}

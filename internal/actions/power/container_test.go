@@ -74,7 +74,7 @@ func TestContainerPowerRejectsInvalidCommands(t *testing.T) {
 
 	lab := newContainerLab(t)
 	before := lab.Counters().Snapshot()
-	for says, config := range map[string]protocol.Object{
+	for want, config := range map[string]protocol.Object{
 		"Pause is not possible for this guest: containers cannot be paused or resumed, because Proxmox VE needs CRIU":  {"command": "pause", "vmid": 20000},
 		"Resume is not possible for this guest: containers cannot be paused or resumed, because Proxmox VE needs CRIU": {"command": "resume", "vmid": 20000},
 		"is not running":               {"command": "reboot", "vmid": 20000},
@@ -84,8 +84,8 @@ func TestContainerPowerRejectsInvalidCommands(t *testing.T) {
 		"the VMID now belongs to a VM": {"command": "start", "vmid": 20002},
 		"explode":                      {"command": "explode", "vmid": 20000},
 	} {
-		if _, diagnostics := lab.InvokeAction(t, "proxmox_container_power", config); !strings.Contains(diagnostics.Errors().String(), says) {
-			t.Errorf("want an error with %q for %v, got: %s", says, config, diagnostics)
+		if _, diagnostics := lab.InvokeAction(t, "proxmox_container_power", config); !strings.Contains(diagnostics.Errors().String(), want) {
+			t.Errorf("want an error with %q for %v, got: %s", want, config, diagnostics)
 		}
 	}
 	for call, n := range lab.Counters().Snapshot().Sub(before).Requests {

@@ -96,7 +96,7 @@ func TestPowerRejectsInvalidCommands(t *testing.T) {
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		before := lab.Counters().Snapshot()
-		for says, config := range map[string]protocol.Object{
+		for want, config := range map[string]protocol.Object{
 			"is not possible for this guest": {"command": "pause", "vmid": 101, "foreign": true},
 			"is not running":                 {"command": "reboot", "vmid": 20000},
 			"is not possible in this state":  {"command": "pause", "vmid": 20000},
@@ -106,8 +106,8 @@ func TestPowerRejectsInvalidCommands(t *testing.T) {
 			"another guest's marker":         {"command": "start", "vmid": 20000, "uid": "00000000-0000-4000-8000-000000000000"},
 			"explode":                        {"command": "explode", "vmid": 20000},
 		} {
-			if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", config); !strings.Contains(diagnostics.Errors().String(), says) {
-				t.Errorf("%v: want an error with %q, got: %s", config, says, diagnostics)
+			if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", config); !strings.Contains(diagnostics.Errors().String(), want) {
+				t.Errorf("%v: want an error with %q, got: %s", config, want, diagnostics)
 			}
 		}
 		for call, n := range lab.Counters().Snapshot().Sub(before).Requests {

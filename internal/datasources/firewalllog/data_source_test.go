@@ -67,13 +67,13 @@ func stamp(from time.Duration) string { return time.Now().Add(from).UTC().Format
 func TestFirewallLogReportsErrors(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "full")
-	for says, config := range map[string]protocol.Object{
+	for want, config := range map[string]protocol.Object{
 		"guest 4711 does not exist": {"vmid": float64(4711)},
 		"is not an RFC 3339 time":   {"node": "pve1", "since": "yesterday"},
 		"Attribute Combination":     {"node": "pve1", "vmid": float64(template)},
 	} {
-		if _, diagnostics := lab.ReadDataSource(t, "proxmox_firewall_log", config); !strings.Contains(diagnostics.String(), says) {
-			t.Errorf("%v: got %s, want %q", config, diagnostics, says)
+		if _, diagnostics := lab.ReadDataSource(t, "proxmox_firewall_log", config); !strings.Contains(diagnostics.String(), want) {
+			t.Errorf("%v: got %s, want %q", config, diagnostics, want)
 		}
 	}
 	if _, diagnostics := newLab(t, "nothing").ReadDataSource(t, "proxmox_firewall_log", protocol.Object{"node": "pve1"}); !strings.Contains(diagnostics.String(), "Sys.Syslog") {

@@ -94,13 +94,13 @@ func (m *model) probe(ctx context.Context, client *proxmox.Client) error {
 	if err != nil {
 		return err
 	}
-	answers, err := client.VMs.AgentResponds(ctx, target)
+	responses, err := client.VMs.AgentResponds(ctx, target)
 	if err != nil {
 		return err
 	}
-	m.Node, m.Agent = types.StringValue(target.Config().Node), types.BoolValue(answers)
+	m.Node, m.Agent = types.StringValue(target.Config().Node), types.BoolValue(responses)
 	m.ServiceState, m.ServiceActive = types.StringNull(), types.BoolNull()
-	if m.Service.IsNull() || !answers {
+	if m.Service.IsNull() || !responses {
 		return nil
 	}
 	state, err := client.VMs.ServiceState(ctx, target, m.Service.ValueString())

@@ -36,7 +36,7 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 }
 
 // probe reads until agent_answers has the wanted value, because guests take time to boot.
-func probe(t *testing.T, lab *protocol.Lab, config protocol.Object, answers bool) protocol.Object {
+func probe(t *testing.T, lab *protocol.Lab, config protocol.Object, responses bool) protocol.Object {
 	t.Helper()
 
 	for range 6000 {
@@ -44,12 +44,12 @@ func probe(t *testing.T, lab *protocol.Lab, config protocol.Object, answers bool
 		if len(diagnostics) != 0 {
 			t.Fatal(diagnostics)
 		}
-		if state["agent_answers"] == answers {
+		if state["agent_answers"] == responses {
 			return state
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("timed out waiting for agent_answers of VM %v to become %t", config["vmid"], answers)
+	t.Fatalf("timed out waiting for agent_answers of VM %v to become %t", config["vmid"], responses)
 	return nil
 }
 
@@ -73,15 +73,15 @@ func TestProbeRejectsInvalidTargets(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		before := lab.Counters().Snapshot()
-		for says, config := range map[string]protocol.Object{
+		for want, config := range map[string]protocol.Object{
 			"there is no VM":         {"vmid": 20050},
 			"outside the VMID range": {"vmid": 102},
 			"not the name":           {"vmid": 101, "service": "nginx; reboot"},
 			"name of a systemd unit": {"vmid": 101, "service": "--help"},
 		} {
 			_, diagnostics := lab.ReadDataSource(t, "proxmox_guest_probe", config)
-			if !strings.Contains(diagnostics.String(), says) {
-				t.Errorf("%v: got %s, want %q", config, diagnostics, says)
+			if !strings.Contains(diagnostics.String(), want) {
+				t.Errorf("%v: got %s, want %q", config, diagnostics, want)
 			}
 		}
 		if n := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/qemu/{vmid}/agent/exec"]; n != 0 {

@@ -77,8 +77,8 @@ func TestNodes(t *testing.T) {
 		if nodes := state.At(t, "nodes"); len(nodes) != 3 {
 			t.Errorf("got %d nodes, want 3", len(nodes))
 		}
-		for name, answers := range map[string]bool{"pve1": true, "pve2": false, "pve3": false} {
-			state.At(t, "nodes", name).Want(t, protocol.Object{"name": name, "answers_api": answers})
+		for name, responses := range map[string]bool{"pve1": true, "pve2": false, "pve3": false} {
+			state.At(t, "nodes", name).Want(t, protocol.Object{"name": name, "answers_api": responses})
 		}
 		state.At(t, "nodes", "pve3").Want(t, protocol.Object{"status": "offline", "version": nil, "bridges": nil, "storages": nil})
 		up := state.At(t, "nodes", "pve2")

@@ -52,13 +52,13 @@ func TestBackupJobIsComparedAsPVEStoresIt(t *testing.T) {
 	} {
 		objecttest.Settle(t, lab, job, objecttest.With(base, change))
 	}
-	for says, change := range map[string]o{
+	for want, change := range map[string]o{
 		"no keep_* attribute is above 0": {"retention": o{"keep_daily": 0}}, "Conflicting retention": {"retention": o{"keep_all": true, "keep_daily": 7}},
 		"Missing storage for fleecing": {"fleecing": o{"enabled": true}}, "exactly one selection": {"all": nil, "guests": []any{}},
 		"contains {{name}}": {"notes_template": "{{name}}"}, "calendar event": {"schedule": "every night"},
 	} {
 		_, diagnostics := job.Plan(t, objecttest.With(base, change))
-		diagnostics.Errors().Single(t, says)
+		diagnostics.Errors().Single(t, want)
 	}
 }
 

@@ -34,11 +34,11 @@ func TestEmptyValuesCauseNoDiff(t *testing.T) {
 func TestInvalidValuesFailThePlan(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
-	for says, devices := range map[string][]any{
+	for want, devices := range map[string][]any{
 		"at least 1": {}, "four hexadecimal digits": {protocol.Object{"node": "pve1", "id": "0x1a86:0x7523"}},
 	} {
 		_, diagnostics := lab.Manage(t, "proxmox_usb_mapping").Plan(t, protocol.Object{"name": "modem", "devices": devices})
-		diagnostics.Single(t, says)
+		diagnostics.Single(t, want)
 	}
 	_, diagnostics := lab.Manage(t, "proxmox_storage").Plan(t, protocol.Object{"name": "files", "content": []any{}, "dir": protocol.Object{"path": "/srv/files"}})
 	diagnostics.Single(t, "at least 1")

@@ -43,16 +43,16 @@ func (k *Kind) readSections(ctx context.Context, client *proxmox.Client, names m
 		if refresh {
 			read = client.View.List
 		}
-		answer, err := read(ctx, section.Path, names, nil)
-		if err != nil || len(answer) != 1 {
+		response, err := read(ctx, section.Path, names, nil)
+		if err != nil || len(response) != 1 {
 			return nil, false, err
 		}
-		for key, value := range k.decode(answer[0]) {
+		for key, value := range k.decode(response[0]) {
 			if section.has(key) {
 				found[key] = value
 			}
 		}
-		found[section.digest()] = answer[0]["digest"]
+		found[section.digest()] = response[0]["digest"]
 	}
 	return found, true, nil
 }

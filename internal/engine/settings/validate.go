@@ -54,8 +54,8 @@ func (s *Setting) Check(ctx context.Context, at path.Path, text string, diags *d
 		return
 	}
 	for _, check := range form.Validators {
-		var answer validator.StringResponse
-		check.ValidateString(ctx, validator.StringRequest{Path: at, PathExpression: at.Expression(), ConfigValue: types.StringValue(text)}, &answer)
-		diags.Append(answer.Diagnostics...)
+		var response validator.StringResponse
+		check.ValidateString(ctx, validator.StringRequest{Path: at, PathExpression: at.Expression(), ConfigValue: types.StringValue(text)}, &response)
+		diags.Append(response.Diagnostics...)
 	}
 }

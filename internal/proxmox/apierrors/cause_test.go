@@ -94,9 +94,9 @@ func TestTextsAreRecorded(t *testing.T) {
 	var said []string
 	for _, one := range recordings(t) {
 		said = append(said, texts(one.err())...)
-		var answer *Error
-		if errors.As(one.err(), &answer) {
-			said = append(said, answer.Reason)
+		var response *Error
+		if errors.As(one.err(), &response) {
+			said = append(said, response.Reason)
 		}
 	}
 	var missing []string

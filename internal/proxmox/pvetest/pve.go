@@ -350,12 +350,12 @@ func User(t *testing.T, admin *byhand.Hand, number int, granted map[string][]str
 			byhand.Params{"roleid": role, "privs": strings.Join(granted[path], ",")}, nil))
 		NoError(t, admin.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": path, "roles": role, "users": user}, nil))
 	}
-	var answer struct {
+	var response struct {
 		ID    string `json:"full-tokenid"`
 		Value string `json:"value"`
 	}
-	NoError(t, admin.Call(t.Context(), http.MethodPost, "/access/users/"+user+"/token/test", byhand.Params{"privsep": 0}, &answer))
-	return answer.ID, answer.Value
+	NoError(t, admin.Call(t.Context(), http.MethodPost, "/access/users/"+user+"/token/test", byhand.Params{"privsep": 0}, &response))
+	return response.ID, response.Value
 }
 
 // The lab's container templates.

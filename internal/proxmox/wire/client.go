@@ -142,18 +142,18 @@ func (c *Client) getWithMeta(ctx context.Context, path Route, query url.Values, 
 	if err != nil {
 		return responseMeta{}, err
 	}
-	var answer struct {
+	var response struct {
 		Data json.RawMessage `json:"data"`
 		responseMeta
 	}
-	err = json.Unmarshal(content, &answer)
-	if err == nil && bytes.HasPrefix(answer.Data, []byte("[")) {
-		err = json.Unmarshal(answer.Data, out)
+	err = json.Unmarshal(content, &response)
+	if err == nil && bytes.HasPrefix(response.Data, []byte("[")) {
+		err = json.Unmarshal(response.Data, out)
 	}
 	if err != nil {
 		return responseMeta{}, unreadable(http.MethodGet, path.String(), err)
 	}
-	return answer.responseMeta, nil
+	return response.responseMeta, nil
 }
 
 // Body is the content of an upload. It is reopened for each attempt.
@@ -198,12 +198,12 @@ func read(chain http.RoundTripper, req *http.Request, out any) error {
 // readData decodes a response's "data" field without an intermediate copy, because decoding is most
 // of the work in a refresh of many guests.
 func readData(content []byte, out any) error {
-	answer, found := json.NewDecoder(bytes.NewReader(content)), false
-	if start, err := answer.Token(); err != nil || start != json.Delim('{') {
+	response, found := json.NewDecoder(bytes.NewReader(content)), false
+	if start, err := response.Token(); err != nil || start != json.Delim('{') {
 		return cmp.Or(err, errNoData)
 	}
-	for answer.More() {
-		name, err := answer.Token()
+	for response.More() {
+		name, err := response.Token()
 		if err != nil {
 			return err
 		}
@@ -211,11 +211,11 @@ func readData(content []byte, out any) error {
 		if name == "data" {
 			into, found = out, true
 		}
-		if err := answer.Decode(into); err != nil {
+		if err := response.Decode(into); err != nil {
 			return err
 		}
 	}
-	if _, err := answer.Token(); err != nil {
+	if _, err := response.Token(); err != nil {
 		return err
 	}
 	if !found {

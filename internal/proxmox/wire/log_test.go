@@ -33,10 +33,10 @@ func TestKeyboardLayoutIsNotScrubbed(t *testing.T) {
 	t.Parallel()
 	req := httptest.NewRequestWithContext(t.Context(), http.MethodPut, apiPrefix+"/nodes/pve1/qemu/100/config", nil)
 	req.URL.RawQuery = url.Values{"keyboard": {"is"}}.Encode()
-	answered := httptest.NewRecorder()
-	answered.WriteHeader(http.StatusInternalServerError)
-	_, _ = answered.WriteString(`{"message":"VM 100 is locked (backup)\n","data":null}`)
-	if err := readError(req, answered.Result()); !apierrors.IsLocked(err) {
+	responded := httptest.NewRecorder()
+	responded.WriteHeader(http.StatusInternalServerError)
+	_, _ = responded.WriteString(`{"message":"VM 100 is locked (backup)\n","data":null}`)
+	if err := readError(req, responded.Result()); !apierrors.IsLocked(err) {
 		t.Errorf("got %v, want a lock error", err)
 	}
 }

@@ -66,8 +66,8 @@ func (s streak) then(err error, now time.Time) streak {
 // guest ends once that guest is gone, so a persistent one means a broken image. A node that serves
 // other calls but keeps failing this one is not just restarting.
 func (s streak) isPermanent() bool {
-	e, answered := apierrors.AsResponse(s.err)
-	return answered && (apierrors.IsAboutOtherGuest(e) || e.Status >= apierrors.StatusNoConnection) && s.last.Sub(s.since) >= outageThreshold
+	e, responded := apierrors.AsResponse(s.err)
+	return responded && (apierrors.IsAboutOtherGuest(e) || e.Status >= apierrors.StatusNoConnection) && s.last.Sub(s.since) >= outageThreshold
 }
 
 // maxElapsed returns how long a call may be retried.
@@ -91,7 +91,7 @@ func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
 	}
 	asked := t.clock.Now()
 	resp, err := t.next.RoundTrip(current)
-	_, answered := apierrors.AsResponse(err)
+	_, responded := apierrors.AsResponse(err)
 	switch place, silent := unresponsiveTarget(req, err); {
 	case req.Context().Err() != nil:
 		// A canceled call says nothing about the target.
@@ -100,7 +100,7 @@ func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
 	case silent && isRead(req):
 		t.outages.recordFailure(place, asked, t.clock.Now())
 	case silent: // A mutation may time out because of its own work.
-	case err == nil, answered:
+	case err == nil, responded:
 		t.outages.recordResponse(apiPath(req), t.clock.Now())
 	}
 	return resp, err

@@ -172,19 +172,19 @@ func TestUnusedPoolWarns(t *testing.T) {
 // only makes a condition unknown.
 func TestFailedReadsAreErrorsOrUnknown(t *testing.T) {
 	t.Parallel()
-	for path, says := range map[string]string{
+	for path, want := range map[string]string{
 		"/cluster/status":     "identify the cluster behind the endpoint",
 		"/pools":              "list the pools",
 		"/access/permissions": "read the token's privileges",
 		"/nodes":              "list the cluster's nodes",
 		"/cluster/resources":  "list the cluster's guests",
 	} {
-		t.Run(says, func(t *testing.T) {
+		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t, pvelab.Options{})
 			lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 			connection := lab.Manage(t, "proxmox_connection")
-			connection.Apply(t, declared(nil)).Errors().Single(t, says, "no answer")
+			connection.Apply(t, declared(nil)).Errors().Single(t, want, "no answer")
 			if connection.State != nil {
 				t.Errorf("got the state %v, want none", connection.State)
 			}

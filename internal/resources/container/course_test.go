@@ -201,13 +201,13 @@ func TestAbandonedReinstallDestroysHolder(t *testing.T) {
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
 	guest.Apply(t, changed).WantContains(t, "not now")
 	lab.NextRun(t)
-	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20001/.*", Status: http.StatusInternalServerError, Text: "no look", Times: -1})
+	removeFault := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc/20001/.*", Status: http.StatusInternalServerError, Text: "no look", Times: -1})
 	diagnostics := guest.Refresh(t)
 	if len(diagnostics.Errors()) != 1 || guest.State == nil {
 		t.Errorf("state is %v, want it kept, and exactly one error", guest.State)
 	}
 	diagnostics.WantContains(t, "check whether an unfinished reinstall left volumes of", "no look")
-	mend()
+	removeFault()
 
 	lab.NextRun(t)
 	if diagnostics := guest.Refresh(t); len(diagnostics.Errors()) != 0 {

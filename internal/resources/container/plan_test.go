@@ -15,19 +15,19 @@ import (
 type object = protocol.Object
 
 // wantRefused expects the plan to fail at an attribute, with an error that contains says.
-func wantRefused(t *testing.T, guest *protocol.Resource, config object, at, says string) {
+func wantRefused(t *testing.T, guest *protocol.Resource, config object, at, want string) {
 	t.Helper()
 	plan, diagnostics := guest.Plan(t, config)
 	if plan != nil {
-		t.Errorf("the plan succeeded, want an error with %q", says)
+		t.Errorf("the plan succeeded, want an error with %q", want)
 		return
 	}
 	for _, each := range diagnostics.Errors() {
-		if protocol.Path(each) == at && strings.Contains(protocol.Diagnostics{each}.String(), says) {
+		if protocol.Path(each) == at && strings.Contains(protocol.Diagnostics{each}.String(), want) {
 			return
 		}
 	}
-	t.Errorf("no error at %s contains %q", at, says)
+	t.Errorf("no error at %s contains %q", at, want)
 	for _, each := range diagnostics {
 		t.Errorf("at %q: %s: %s", protocol.Path(each), each.Summary, each.Detail)
 	}
@@ -102,7 +102,7 @@ func TestInvalidConfigIsRejectedAtPlan(t *testing.T) {
 // A template that cannot be looked up is not assumed to exist.
 func TestTemplateLookupErrorFailsPlan(t *testing.T) {
 	t.Parallel()
-	for path, says := range map[string]string{
+	for path, want := range map[string]string{
 		"/nodes/pve1/storage/local/content.*": "look up the template",
 		"/nodes/pve1/storage":                 "no answer",
 	} {
@@ -112,7 +112,7 @@ func TestTemplateLookupErrorFailsPlan(t *testing.T) {
 		if plan != nil {
 			t.Error("the plan succeeded, want an error")
 		}
-		diagnostics.WantContains(t, says, "no answer")
+		diagnostics.WantContains(t, want, "no answer")
 	}
 }
 

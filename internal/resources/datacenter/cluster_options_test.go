@@ -15,10 +15,10 @@ import (
 func TestOnlyConfiguredOptionsChange(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
-	hand := func(method, path string, params byhand.Params) (answer map[string]any) {
+	hand := func(method, path string, params byhand.Params) (response map[string]any) {
 		t.Helper()
-		protocol.Must(t, lab.Hand.Call(t.Context(), method, path, params, &answer))
-		return answer
+		protocol.Must(t, lab.Hand.Call(t.Context(), method, path, params, &response))
+		return response
 	}
 	hand(http.MethodPut, "/cluster/options", byhand.Params{"language": "de", "migration": "type=insecure", "keyboard": "fr"})
 	options := lab.Manage(t, "proxmox_cluster_options")

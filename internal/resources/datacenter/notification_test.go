@@ -103,7 +103,7 @@ func TestInvalidNotificationTargetsFailThePlan(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	mail := o{"sendmail": o{"to": []any{"a@example.com"}}}
-	for says, config := range map[string]o{
+	for want, config := range map[string]o{
 		"Missing recipient":    {"sendmail": o{"to": []any{}}},
 		"Missing token":        {"gotify": o{"server": "https://g.example.com"}},
 		"the limit is 128":     objecttest.With(mail, o{"comment": strings.Repeat("x", 129)}),
@@ -111,7 +111,7 @@ func TestInvalidNotificationTargetsFailThePlan(t *testing.T) {
 		"an http or https URL": {"webhook": o{"url": "{{ secrets.url }}", "method": "post"}},
 	} {
 		_, diagnostics := lab.Manage(t, "proxmox_notification_target").Plan(t, objecttest.With(o{"name": "ops"}, config))
-		diagnostics.Errors().Single(t, says)
+		diagnostics.Errors().Single(t, want)
 	}
 }
 

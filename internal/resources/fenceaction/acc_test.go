@@ -218,8 +218,8 @@ func TestAccFence_rejectionLeavesVMRunning(t *testing.T) {
 	t.Parallel()
 
 	target := labSite(t, "a missed rejection would stop all guests of a node", "9.2")
-	step := func(config, says string) resource.TestStep {
-		return resource.TestStep{Config: config, ExpectError: regexp.MustCompile(says)}
+	step := func(config, want string) resource.TestStep {
+		return resource.TestStep{Config: config, ExpectError: regexp.MustCompile(want)}
 	}
 	other := func(body string) string {
 		return target.Provider() + "resource \"proxmox_fence_action\" \"test\" {\n" + body + "\n}\n"

@@ -69,9 +69,9 @@ func TestClusterFirewallPreventsLockout(t *testing.T) {
 	firewall := lab.Manage(t, "proxmox_firewall")
 	wantRefused(t, lab, firewall, on(object{"rules": []any{port("22", nil)}}), lockout, "8006 from 127.0.0.1")
 	wantRefused(t, lab, firewall, on(nil), lockout)
-	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: at + "/rules", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+	removeFault := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: at + "/rules", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	wantRefused(t, lab, firewall, on(nil), "check whether the cluster's firewall locks the provider out", "no answer")
-	mend()
+	removeFault()
 	plan, diagnostics := firewall.Plan(t, on(object{"rules": []any{port("22", object{"source": protocol.Unknown})}}))
 	if plan == nil {
 		t.Errorf("a rule with an unknown source was rejected: %s", diagnostics)
@@ -146,9 +146,9 @@ func TestSecurityGroupOwnership(t *testing.T) {
 	if comments() != "[two]" || rules() != "[]" {
 		t.Errorf("got group comments %s and rule comments %s, want [two] and []", comments(), rules())
 	}
-	for id, says := range map[string]string{"security_group/nope": `there is no security group "nope"`, "what/ever": "Cannot import"} {
-		if found, diagnostics := lab.Import(t, "proxmox_firewall", id, nil); found != nil || !strings.Contains(diagnostics.String(), says) {
-			t.Errorf("import of %s: got %s, want the error %q", id, diagnostics, says)
+	for id, want := range map[string]string{"security_group/nope": `there is no security group "nope"`, "what/ever": "Cannot import"} {
+		if found, diagnostics := lab.Import(t, "proxmox_firewall", id, nil); found != nil || !strings.Contains(diagnostics.String(), want) {
+			t.Errorf("import of %s: got %s, want the error %q", id, diagnostics, want)
 		}
 	}
 	imported, diagnostics := lab.Import(t, "proxmox_firewall", "security_group/web", nil)

@@ -196,9 +196,9 @@ func TestUnmanagedGuestsAreLeftAlone(t *testing.T) {
 	wantRefused(t, lab, firewall, of(20001, empty), "not managed by this provider")
 	wantRefused(t, lab, firewall, of(20002, empty), "does not exist")
 	wantRefused(t, lab, firewall, of(9000, empty), "The guest is outside vmid_range", "Guest 9000 is not in 20000-20099")
-	for id, says := range map[string]string{"vm/20001": "not managed by this provider", "vm/20002": "does not exist"} {
-		if found, diagnostics := lab.Import(t, "proxmox_firewall", id, nil); found != nil || !strings.Contains(diagnostics.String(), says) {
-			t.Errorf("import of %s: got %s, want the error %q", id, diagnostics, says)
+	for id, want := range map[string]string{"vm/20001": "not managed by this provider", "vm/20002": "does not exist"} {
+		if found, diagnostics := lab.Import(t, "proxmox_firewall", id, nil); found != nil || !strings.Contains(diagnostics.String(), want) {
+			t.Errorf("import of %s: got %s, want the error %q", id, diagnostics, want)
 		}
 	}
 
@@ -258,10 +258,10 @@ func TestReadWithNodeOffline(t *testing.T) {
 	apply(t, firewall, config)
 	protocol.Must(t, lab.Faults().NodeOffline("pve2"))
 	wantEmpty(t, lab, firewall, config)
-	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+	removeFault := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	lab.NextRun(t)
 	firewall.Refresh(t).Errors().WantContains(t, "read the firewall of vm/20000", "no answer")
-	mend()
+	removeFault()
 	protocol.Must(t, lab.Faults().NodeOffline("pve3"))
 	lab.NextRun(t)
 	firewall.Refresh(t).WantContains(t, "no reachable node has quorum")
@@ -292,12 +292,12 @@ func TestPlanDiagnostics(t *testing.T) {
 			t.Errorf("with %v: got %s, want a plan without a warning about removed rules", owned, diagnostics)
 		}
 	}
-	for macro, says := range map[string]string{"Nope": `has no firewall macro "Nope"`, "https": `case-sensitive: use "HTTPS"`} {
+	for macro, want := range map[string]string{"Nope": `has no firewall macro "Nope"`, "https": `case-sensitive: use "HTTPS"`} {
 		plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"rules": []any{allow(nil), allow(object{"macro": macro})}}))
 		if plan != nil {
 			t.Fatalf("macro %s was accepted, want an error", macro)
 		}
-		diagnostics.Errors().WantContains(t, says)
+		diagnostics.Errors().WantContains(t, want)
 		if where := protocol.Path(diagnostics.Errors()[0]); where != "rules.1.macro" {
 			t.Errorf("macro %s was rejected at %s, want rules.1.macro", macro, where)
 		}

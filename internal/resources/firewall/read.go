@@ -38,11 +38,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	had := state.ruleset()
 	j.want = had
 	has, err := j.readActual(ctx, imported)
-	gone, stranger := classifyGone(err)
+	gone, unmanaged := classifyGone(err)
 	switch {
 	case (gone || apierrors.IsNoQuorum(err)) && r.Data.KeepsState(ctx, &resp.Diagnostics):
 		return
-	case gone && stranger:
+	case gone && unmanaged:
 		resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" is gone: another guest has its VMID", err.Error())
 		fallthrough
 	case gone:
@@ -73,7 +73,7 @@ var errNoGroup = errors.New("the security group no longer exists")
 
 // classifyGone reports whether an error means that the firewall's guest or group is gone, and whether an
 // unmanaged guest now has the VMID.
-func classifyGone(err error) (gone, stranger bool) {
+func classifyGone(err error) (gone, unmanaged bool) {
 	var refusal *proxmox.OwnershipError
 	switch {
 	case err == nil:

@@ -131,8 +131,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if err == nil {
 		err = j.clear(ctx)
 	}
-	if gone, stranger := classifyGone(err); gone {
-		if stranger {
+	if gone, unmanaged := classifyGone(err); gone {
+		if unmanaged {
 			resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" was not reset: another guest has its VMID", err.Error())
 		}
 		return

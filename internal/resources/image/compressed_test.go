@@ -93,7 +93,7 @@ func TestBadArchivesLeaveNothing(t *testing.T) {
 	server := serve(t, map[string]string{
 		"/cut": xz[:len(xz)-20], "/damaged": xz[:80] + "!" + xz[81:], "/xz": xz, "/qcow2": gzipped(qcow2Disk), "/page": "<html>Please log in</html>",
 	})
-	for says, config := range map[string]protocol.Object{
+	for want, config := range map[string]protocol.Object{
 		"truncated":                  {"url": server + "/cut"},
 		"it is damaged":              {"url": server + "/damaged"},
 		"or not compressed":          {"url": server + "/page"},
@@ -109,9 +109,9 @@ func TestBadArchivesLeaveNothing(t *testing.T) {
 		all := forImport(protocol.Object{"compression": "xz", "file_name": "bad.raw"})
 		maps.Copy(all, config)
 		image := lab.Manage(t, kind)
-		image.Apply(t, all).Single(t, says)
+		image.Apply(t, all).Single(t, want)
 		if image.State != nil {
-			t.Errorf("%s: the image is in the state, want no state", says)
+			t.Errorf("%s: the image is in the state, want no state", want)
 		}
 	}
 	if n := lab.Counters().Snapshot().Requests["POST /nodes/{node}/storage/{storage}/upload"]; n != 0 {

@@ -62,10 +62,10 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 	if !filter.Content.IsNull() {
 		contents = []string{filter.Content.ValueString()}
 	}
-	census := storagefiles.Inventory{Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: contents, Wants: isNotSeed}
+	inventory := storagefiles.Inventory{Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: contents, Wants: isNotSeed}
 	search := listing.Search{
 		Kind: &l.Resource, Action: "list images", Timeout: l.Data.Timeouts.Read,
-		Candidates: func(ctx context.Context) ([]listing.Candidate, error) { return candidates(ctx, &census) },
+		Candidates: func(ctx context.Context) ([]listing.Candidate, error) { return candidates(ctx, &inventory) },
 	}
 	search.Stream(ctx, req, stream)
 }
@@ -76,8 +76,8 @@ func isNotSeed(volume proxmox.Volume) bool {
 }
 
 // candidates returns the read errors, followed by all files.
-func candidates(ctx context.Context, census *storagefiles.Inventory) ([]listing.Candidate, error) {
-	found, gaps, err := census.Search(ctx)
+func candidates(ctx context.Context, inventory *storagefiles.Inventory) ([]listing.Candidate, error) {
+	found, gaps, err := inventory.Search(ctx)
 	if err != nil {
 		return nil, err
 	}

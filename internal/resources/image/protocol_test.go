@@ -261,9 +261,9 @@ func TestInvalidPlansAreRejected(t *testing.T) {
 func TestLimitsOfProxmoxVE8(t *testing.T) {
 	t.Parallel()
 	config := protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://images.example.com/a.tar", "node": "pve1"}
-	for version, says := range map[string]string{"9.2": "", "8.4": "require Proxmox VE 9.1"} {
+	for version, want := range map[string]string{"9.2": "", "8.4": "require Proxmox VE 9.1"} {
 		lab := protocol.NewLabOf(t, pvelab.Options{Version: version, Speed: 100}, provider.New("test")(), "full", nil)
-		if _, diagnostics := lab.Manage(t, kind).Plan(t, config); (len(diagnostics) == 0) != (says == "") || !strings.Contains(diagnostics.String(), says) {
+		if _, diagnostics := lab.Manage(t, kind).Plan(t, config); (len(diagnostics) == 0) != (want == "") || !strings.Contains(diagnostics.String(), want) {
 			t.Errorf("%s: %s", version, diagnostics)
 		}
 	}
@@ -441,10 +441,10 @@ func TestImportOfAnImage(t *testing.T) {
 	found, _ := lab.Import(t, kind, "pve2/local:iso/a.iso", nil)
 	config["checksum"] = sha256of("two")
 	found.Apply(t, config).Single(t, "differs from the configured source")
-	for id, says := range map[string]string{
+	for id, want := range map[string]string{
 		"local:snippets/user.yaml": "it is not an ISO image", "local-lvm:vm-100-disk-0": "it is not an ISO image", "local:iso/b.iso": "there is no such image on pve1, pve2, pve3",
 	} {
 		_, diagnostics := lab.Import(t, kind, id, nil)
-		diagnostics.Single(t, "import", says)
+		diagnostics.Single(t, "import", want)
 	}
 }

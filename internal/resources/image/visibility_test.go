@@ -17,9 +17,9 @@ func TestUnlistableImageStaysInState(t *testing.T) {
 	config := iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"})
 	const contents = "/nodes/pve1/storage/local/content"
 	// Listing fails right after the download, so the next refresh reports the size.
-	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1})
+	removeFault := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1})
 	image.Apply(t, config).Single(t, "read the size of local:iso/a.iso", "no list")
-	mend()
+	removeFault()
 	if image.State["volume_id"] != "local:iso/a.iso" || image.State["size_bytes"] != nil {
 		t.Fatalf("the state is %v, want a volume id and no size", image.State)
 	}
@@ -34,13 +34,13 @@ func TestUnlistableImageStaysInState(t *testing.T) {
 		"the storage is disabled": {Status: http.StatusInternalServerError, Text: "storage 'local' is disabled"},
 	} {
 		fault.Method, fault.Path, fault.Times = http.MethodGet, contents, -1
-		mend := lab.InjectFault(t, fault)
+		removeFault := lab.InjectFault(t, fault)
 		lab.NextRun(t)
 		image.Refresh(t).Single(t, "its last known state is kept")
 		if image.State == nil {
 			t.Fatalf("%s: the image was removed from the state", name)
 		}
-		mend()
+		removeFault()
 	}
 }
 
@@ -57,11 +57,11 @@ func TestUnverifiedImageIsNotAdopted(t *testing.T) {
 		lab := newLab(t)
 		image := lab.Manage(t, kind)
 		config := iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"})
-		mend := lab.InjectFault(t, pvelab.Fault{
+		removeFault := lab.InjectFault(t, pvelab.Fault{
 			Method: http.MethodGet, Path: "/nodes/pve1/storage/local/content", Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1,
 		})
 		image.Apply(t, config).Single(t, "read the size of local:iso/a.iso")
-		mend()
+		removeFault()
 		lab.Clock().Skew(test.later)
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/a.iso", []byte(test.content)))
 		lab.NextRun(t)

@@ -151,11 +151,11 @@ func (w *interfaceChange) send(ctx context.Context, method string, params url.Va
 	if w.sent = true; !apierrors.IsLostResponse(err) {
 		return err
 	}
-	now, lookErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
-	if lookErr == nil && now.PendingDiff != w.before.PendingDiff {
+	now, readErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
+	if readErr == nil && now.PendingDiff != w.before.PendingDiff {
 		return nil
 	}
-	return errors.Join(err, lookErr)
+	return errors.Join(err, readErr)
 }
 
 // withCurrentValues adds the current values that Proxmox VE would otherwise drop: an update without an address
@@ -214,9 +214,9 @@ func (w *interfaceChange) reload(ctx context.Context) error {
 		if !apierrors.IsLostResponse(err) {
 			return err
 		}
-		now, lookErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
-		if lookErr != nil {
-			return errors.Join(err, lookErr)
+		now, readErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
+		if readErr != nil {
+			return errors.Join(err, readErr)
 		}
 		if now.PendingDiff == "" {
 			return nil

@@ -65,12 +65,12 @@ type sourcesFile struct {
 }
 
 func readSources(ctx context.Context, client *proxmox.Client, node string) (sources, error) {
-	answer, err := client.Objects.Read(ctx, repositoriesPath, map[string]string{"node": node}, nil)
-	if err != nil || len(answer) != 1 {
+	response, err := client.Objects.Read(ctx, repositoriesPath, map[string]string{"node": node}, nil)
+	if err != nil || len(response) != 1 {
 		return sources{}, err
 	}
-	found := sources{digest: answer[0]["digest"], standard: map[string]bool{}}
-	for line := range strings.Lines(answer[0]["standard-repos"]) {
+	found := sources{digest: response[0]["digest"], standard: map[string]bool{}}
+	for line := range strings.Lines(response[0]["standard-repos"]) {
 		var each struct {
 			Handle string `json:"handle"`
 			Status any    `json:"status"`
@@ -80,7 +80,7 @@ func readSources(ctx context.Context, client *proxmox.Client, node string) (sour
 		}
 		found.standard[each.Handle] = isOn(each.Status)
 	}
-	for line := range strings.Lines(answer[0]["files"]) {
+	for line := range strings.Lines(response[0]["files"]) {
 		var file sourcesFile
 		if err := json.Unmarshal([]byte(line), &file); err != nil {
 			return found, fmt.Errorf("read the package repositories of node %s: %w", node, err)

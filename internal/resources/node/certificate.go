@@ -262,11 +262,11 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 	if !apierrors.IsLostResponse(err) {
 		return err
 	}
-	now, lookErr := readCertificates(ctx, client, names, false)
-	if lookErr == nil && len(now) == 1 && now[0]["fingerprint"] == fingerprintOf(chain) {
+	now, readErr := readCertificates(ctx, client, names, false)
+	if readErr == nil && len(now) == 1 && now[0]["fingerprint"] == fingerprintOf(chain) {
 		return nil
 	}
-	return errors.Join(err, lookErr)
+	return errors.Join(err, readErr)
 }
 
 // writeDomains writes the ACME account and domains to the node's configuration.
@@ -313,7 +313,7 @@ func deleteCertificate(ctx context.Context, client *proxmox.Client, state settin
 	names := map[string]string{"node": state.Text("node")}
 	err := client.Objects.Delete(ctx, customPath, names, url.Values{"restart": {"1"}})
 	if apierrors.IsLostResponse(err) {
-		if left, lookErr := readCertificates(ctx, client, names, false); lookErr == nil && len(left) == 0 {
+		if left, readErr := readCertificates(ctx, client, names, false); readErr == nil && len(left) == 0 {
 			err = nil
 		}
 	}

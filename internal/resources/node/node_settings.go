@@ -74,8 +74,8 @@ var nodeSettings = objects.Kind{
 }
 
 // decodeNode joins the DNS servers, which PVE returns under separate keys.
-func decodeNode(answer proxmox.Object) {
-	answer["dns"] = strings.TrimSpace(answer["dns1"] + " " + answer["dns2"] + " " + answer["dns3"])
+func decodeNode(response proxmox.Object) {
+	response["dns"] = strings.TrimSpace(response["dns1"] + " " + response["dns2"] + " " + response["dns3"])
 }
 
 // encodeNode splits the DNS servers into their keys.

@@ -18,14 +18,14 @@ func TestCertificateFilesAsSaved(t *testing.T) {
 	}
 	object := lab.Manage(t, "proxmox_certificate")
 	encrypted := string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("sealed")}))
-	for says, refused := range map[string]o{
+	for want, refused := range map[string]o{
 		"uploaded.certificate: this is a private key": config(certificate+key, certificate+key),
 		"is encrypted with a passphrase":              config(certificate, encrypted),
 		"contains no private key":                     config(certificate, certificate),
 	} {
 		plan, diagnostics := object.Plan(t, refused)
-		if plan != nil || !diagnostics.Contains(says) || diagnostics.Contains(strings.Split(key, "\n")[1]) {
-			t.Errorf("want %q: %s", says, diagnostics)
+		if plan != nil || !diagnostics.Contains(want) || diagnostics.Contains(strings.Split(key, "\n")[1]) {
+			t.Errorf("want %q: %s", want, diagnostics)
 		}
 	}
 	objecttest.Settle(t, lab, object, config(textfile.BOM+certificate, textfile.BOM+key))

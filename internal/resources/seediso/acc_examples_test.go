@@ -13,13 +13,13 @@ import (
 func TestAccSeedISO_examples(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
-	folder := "../../../examples/resources/proxmox_seed_iso/"
+	dir := "../../../examples/resources/proxmox_seed_iso/"
 	for name, want := range map[string]string{
 		"one-vm.tf": "1 to add", "twenty.tf": "20 to add", "static.tf": "2 to add", "resource.tf": "2 to add",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			example, err := os.ReadFile(folder + name)
+			example, err := os.ReadFile(dir + name)
 			acctest.Must(t, err)
 			workspace := target.Workspace(t)
 			workspace.Setenv("TF_VAR_join_token", "abc")

@@ -224,11 +224,11 @@ func TestAccSeedISO_invalidConfig(t *testing.T) {
 		t.Log(name)
 		b.refused(test.says...)
 	}
-	for storage, says := range map[string]string{
+	for storage, want := range map[string]string{
 		b.LocalStorage(t, false): "does not allow ISO images", "nowhere": `There is no storage "nowhere"`,
 	} {
 		acctest.Must(t, b.Write(b.Provider()+block(storage, userData)))
-		b.refused(says)
+		b.refused(want)
 	}
 	if images := b.Images(t, b.storage); b.Lab != nil && len(images) > 0 {
 		t.Errorf("failed plans left the images %v, want none", images)

@@ -204,9 +204,9 @@ func TestUploadFails(t *testing.T) {
 		t.Parallel()
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
-		mend := lab.InjectFault(t, unlisted)
+		removeFault := lab.InjectFault(t, unlisted)
 		seed.Apply(t, wanted("one", nil)).Single(t, "upload the seed", "no list")
-		mend()
+		removeFault()
 		if volume(seed) == "" {
 			t.Fatalf("the state has no volume id: %v", seed.State)
 		}
@@ -221,9 +221,9 @@ func TestUploadFails(t *testing.T) {
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
 		before := apply(t, seed, wanted("one", nil))
-		mend := lab.InjectFault(t, refuse)
+		removeFault := lab.InjectFault(t, refuse)
 		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "not now")
-		mend()
+		removeFault()
 		if volume(seed) != before {
 			t.Errorf("the state is %v, want an unchanged volume id", seed.State)
 		}
@@ -238,9 +238,9 @@ func TestUploadFails(t *testing.T) {
 		lab := newLab(t)
 		seed := lab.Manage(t, "proxmox_seed_iso")
 		before := apply(t, seed, wanted("one", nil))
-		mend := lab.InjectFault(t, unlisted)
+		removeFault := lab.InjectFault(t, unlisted)
 		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "no list")
-		mend()
+		removeFault()
 		if volume(seed) != before {
 			t.Errorf("the state is %v, want an unchanged volume id", seed.State)
 		}
@@ -258,7 +258,7 @@ func TestOutdatedImageDeletionIsRetried(t *testing.T) {
 	seed := lab.Manage(t, "proxmox_seed_iso")
 	first := apply(t, seed, wanted("one", nil))
 	second := apply(t, seed, wanted("two", nil))
-	mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: deletion, Status: http.StatusInternalServerError, Text: "not now", Times: -1})
+	removeFault := lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: deletion, Status: http.StatusInternalServerError, Text: "not now", Times: -1})
 	diagnostics := seed.Apply(t, wanted("three", nil))
 	diagnostics.Single(t, "delete the outdated seed "+first, "not now")
 	if len(diagnostics.Errors()) != 0 {
@@ -266,7 +266,7 @@ func TestOutdatedImageDeletionIsRetried(t *testing.T) {
 	}
 	wantImages(t, lab, first, second, volume(seed))
 	seed.Apply(t, nil).Errors()[:1].Single(t, "delete the seed "+first, "not now")
-	mend()
+	removeFault()
 	if diagnostics := seed.Apply(t, nil); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
@@ -387,7 +387,7 @@ func TestImportOfASeed(t *testing.T) {
 		}
 	}
 	other := strings.Replace(image, "seeds:", "local:", 1)
-	for id, says := range map[string]string{
+	for id, want := range map[string]string{
 		"seeds:iso/debian.iso": "it is not a seed of this provider",
 		"pve1/" + image:        "there is no such image on pve1",
 		other:                  "there is no such image on pve1, pve2, pve3",
@@ -397,7 +397,7 @@ func TestImportOfASeed(t *testing.T) {
 		if found != nil {
 			t.Errorf("%s was imported, want an error: %v", id, found.State)
 		}
-		diagnostics.Single(t, "import", says)
+		diagnostics.Single(t, "import", want)
 	}
 }
 
@@ -432,14 +432,14 @@ func TestListOfSeedsFails(t *testing.T) {
 	lab := newLab(t)
 	image := apply(t, lab.Manage(t, "proxmox_seed_iso"), wanted("one", nil))
 	for path, listed := range map[string]int{"/nodes": 0, "/nodes/pve2/storage": 1, contents: 0} {
-		mend := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
+		removeFault := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 		lab.NextRun(t)
 		found, diagnostics := lab.List(t, "proxmox_seed_iso", protocol.Object{}, 10, false)
 		if len(found) != listed {
 			t.Errorf("%s: got %v, want %d seeds", path, found, listed)
 		}
 		diagnostics.Single(t, "list seeds", "no answer")
-		mend()
+		removeFault()
 	}
 	lab.NextRun(t)
 	if found, diagnostics := lab.List(t, "proxmox_seed_iso", protocol.Object{"node": "pve1", "storage": "seeds"}, 10, false); len(found) != 1 || found[0].Name != image+" on pve1" {

@@ -185,18 +185,18 @@ func TestRefreshDropsOnlyDeletedSnapshots(t *testing.T) {
 		snapshots[name] = lab.Manage(t, kind)
 		apply(t, lab, snapshots[name], named(protocol.Object{"name": name}))
 	}
-	refresh := func(name string, kept bool, says string) {
+	refresh := func(name string, kept bool, want string) {
 		t.Helper()
 		lab.NextRun(t)
-		if d := snapshots[name].Refresh(t); !d.Contains(says) || (snapshots[name].State != nil) != kept {
-			t.Errorf("%s: state is %v, want kept: %t and a diagnostic with %q, got: %s", name, snapshots[name].State, kept, says, d)
+		if d := snapshots[name].Refresh(t); !d.Contains(want) || (snapshots[name].State != nil) != kept {
+			t.Errorf("%s: state is %v, want kept: %t and a diagnostic with %q, got: %s", name, snapshots[name].State, kept, want, d)
 		}
 	}
 
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/deleted", nil))
-	mend := lab.InjectFault(t, pvelab.Fault{Path: path, Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
+	removeFault := lab.InjectFault(t, pvelab.Fault{Path: path, Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
 	refresh("deleted", true, "read the snapshot deleted")
-	mend()
+	removeFault()
 	refresh("deleted", false, "It was deleted outside Terraform.")
 
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/replaced", nil))
@@ -213,9 +213,9 @@ func TestImport(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
-	for id, says := range map[string]string{"20000": "Invalid import id", "web/before": "Invalid import id", "20000/after": "has no snapshot of that name"} {
+	for id, want := range map[string]string{"20000": "Invalid import id", "web/before": "Invalid import id", "20000/after": "has no snapshot of that name"} {
 		_, d := lab.Import(t, kind, id, nil)
-		d.WantContains(t, says)
+		d.WantContains(t, want)
 	}
 	imported, d := lab.Import(t, kind, "", named(nil))
 	if len(d) != 0 {

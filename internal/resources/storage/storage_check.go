@@ -153,7 +153,7 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 	c.Client.View.Expect("storage", c.Plan.Text("name"), c.Plan.List("nodes")...)
 	name := storageTypeOf(c.Plan)
 	planned, isNew := settings.Fields(c.Plan.Values[name]), !c.State.Exists() || c.Deletes
-	if folder := settings.TextOf(planned["path"]); isNew && folder != "" && !directoryPath.MatchString(folder) {
+	if dir := settings.TextOf(planned["path"]); isNew && dir != "" && !directoryPath.MatchString(dir) {
 		c.Diags.AddAttributeError(path.Root(name).AtName("path"), "Invalid path of a storage", "It must be absolute, and consist of ASCII letters, digits and - / _ . @")
 	}
 	if isNew && name == "esxi" && settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"]) {

@@ -122,10 +122,10 @@ func TestAccVM_twentyGetConsecutiveVMIDs(t *testing.T) {
 	acctest.Long(t, "creates twenty VMs")
 	target := acctest.New(t)
 	ctx := context.Background()
-	stranger := target.First + 7
-	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, stranger, byhand.Params{"name": "acc-in-the-way"}))
-	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, stranger)) })
-	check := untouched(t, target, stranger)
+	unmanaged := target.First + 7
+	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, unmanaged, byhand.Params{"name": "acc-in-the-way"}))
+	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, unmanaged)) })
+	check := untouched(t, target, unmanaged)
 
 	number := target.UpTo(20)
 	workspace := target.Workspace(t)
@@ -147,7 +147,7 @@ output "ids" { value = proxmox_vm.many[*].vmid }
 	ids, _ := state.Outputs["ids"].Value.([]any)
 	for _, id := range ids {
 		number, _ := id.(float64)
-		if seen[number] || int(number) == stranger || int(number) < target.First || int(number) > target.Last {
+		if seen[number] || int(number) == unmanaged || int(number) < target.First || int(number) > target.Last {
 			t.Errorf("VMID %v was allocated twice, belongs to the unmanaged VM, or is out of range: %v", id, ids)
 		}
 		seen[number] = true

@@ -67,7 +67,7 @@ func (a *twentyVMApply) succeeds(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
-	said(t, output, fmt.Sprintf("%d added", a.number))
+	wantInOutput(t, output, fmt.Sprintf("%d added", a.number))
 	guests, err := a.target.Hand.LiveVMs(ctx)
 	acctest.Must(t, err)
 	made := 0
@@ -111,11 +111,11 @@ func TestAccVM_tokenRotated(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	issue := func() {
 		t.Helper()
-		var answer struct {
+		var response struct {
 			Value string `json:"value"`
 		}
-		acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, path, byhand.Params{"privsep": 0}, &answer))
-		acctest.Must(t, os.WriteFile(file, []byte(answer.Value), 0o600))
+		acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, path, byhand.Params{"privsep": 0}, &response))
+		acctest.Must(t, os.WriteFile(file, []byte(response.Value), 0o600))
 	}
 	revoke := func() { acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, path, nil, nil)) }
 	connection := fmt.Sprintf("endpoint = %q\ntoken_id = \"root@pam!rotated\"\ntoken_secret_file = %q", target.Endpoint, file)
@@ -137,7 +137,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 	if err == nil {
 		t.Errorf("the apply succeeded with a revoked token, want an error:\n%s", output)
 	}
-	said(t, output, "the API token is not accepted", "deleted or has expired")
+	wantInOutput(t, output, "the API token is not accepted", "deleted or has expired")
 	issue()
 	acctest.MustRun(t, b.workspace, "apply", "-auto-approve")
 }

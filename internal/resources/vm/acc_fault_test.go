@@ -130,7 +130,7 @@ func TestAccVM_faultsReported(t *testing.T) {
 			if err == nil {
 				t.Errorf("the apply succeeded:\n%s", output)
 			}
-			said(t, output, test.want...)
+			wantInOutput(t, output, test.want...)
 
 			checkRecoversOnApply(t, target, workspace, "acc-failed")
 		})
@@ -146,7 +146,7 @@ func TestAccVM_taskWarnings(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(plain(target, "acc-warned", "")))
 	output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	said(t, output, "warning", "the thin pool is nearly full")
+	wantInOutput(t, output, "warning", "the thin pool is nearly full")
 	checkRecoversOnApply(t, target, workspace, "acc-warned")
 }
 
@@ -189,7 +189,7 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 	if err == nil {
 		t.Errorf("a locked partial clone was treated as managed, want an error:\n%s", output)
 	}
-	said(t, output, fmt.Sprintf("qm unlock %d", vmidOf(left)))
+	wantInOutput(t, output, fmt.Sprintf("qm unlock %d", vmidOf(left)))
 
 	root, err := byhand.Login(ctx, target.Lab.URL(), "root@pam", target.Lab.RootPassword(), target.Lab.CAPEM())
 	acctest.Must(t, err)
@@ -215,7 +215,7 @@ func TestAccVM_offlineNodeKeepsState(t *testing.T) {
 	if changes {
 		t.Errorf("the plan for a VM on an offline node is not empty:\n%s", output)
 	}
-	said(t, output, "warning", "pve2")
+	wantInOutput(t, output, "warning", "pve2")
 	acctest.Must(t, workspace.Write(config("two")))
 	if output, err := workspace.Apply(ctx); err == nil {
 		t.Errorf("updating a VM on an offline node succeeded, want an error:\n%s", output)

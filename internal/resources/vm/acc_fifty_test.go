@@ -26,7 +26,7 @@ resource "proxmox_vm" "many" {
 	before := target.Proxy.Count()
 	output := acctest.MustRun(t, workspace, "apply", "-parallelism=50", "fifty.plan")
 	count := target.Proxy.Count().Since(before)
-	said(t, output, fmt.Sprintf("%d added", number))
+	wantInOutput(t, output, fmt.Sprintf("%d added", number))
 	if strings.Contains(output, "got timeout") || strings.Contains(output, "can't lock") {
 		t.Errorf("the output contains a lock error:\n%s", output)
 	}

@@ -78,7 +78,7 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 
 		// Each setting is updated in place, and reset to PVE's default when removed.
-		said(t, apply(t, workspace, config(`
+		wantInOutput(t, apply(t, workspace, config(`
   ha          = { max_relocate = 2 }
   replication = { pve2 = { rate_mbps = 10, enabled = false } }
 `)), "0 added, 1 changed")
@@ -94,16 +94,16 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, "/cluster/ha/resources/"+sid, nil, nil))
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/cluster/replication/"+fmt.Sprint(made["pve2"]["id"]), byhand.Params{"rate": 5}, nil))
 		output := acctest.MustRun(t, workspace, applyArgs...)
-		said(t, output, "+ ha", "rate_mbps", "0 added, 1 changed")
+		wantInOutput(t, output, "+ ha", "rate_mbps", "0 added, 1 changed")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "started", "max_relocate": "2"})
 		has(t, "the job", jobs(t, target, vmid)["pve2"], map[string]string{"rate": "10"})
 		acctest.EmptyPlan(t, workspace)
 
 		// HA follows power and ha.state, and the plan announces it.
-		said(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "The HA manager stops VM")
+		wantInOutput(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "The HA manager stops VM")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "stopped"})
 		acctest.EmptyPlan(t, workspace)
-		said(t, apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }")), "The HA manager starts VM")
+		wantInOutput(t, apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }")), "The HA manager starts VM")
 		if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
 			t.Errorf("the VM is %s (%v), want running", status, err)
 		}
@@ -124,7 +124,7 @@ func TestAccVM_ha(t *testing.T) {
 		expectCommandFails(t, workspace, destroyArgs, "The HA manager manages it", "This resource does not configure that")
 
 		// Once configured, existing HA and replication are taken over, and deleted with the VM.
-		said(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "HA already manages VM")
+		wantInOutput(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "HA already manages VM")
 		has(t, "HA", service(t, target, sid), map[string]string{"max_restart": "5"})
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
@@ -180,12 +180,12 @@ func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 		} else {
 			tries[`ha = { group = "nowhere" }`] = "HA rules replace them"
 		}
-		for body, says := range tries {
+		for body, want := range tries {
 			if !strings.Contains(body, "storage") {
 				body = "storage = \"local-zfs\"\n" + body
 			}
 			acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-refused", "node = \"pve1\"\n"+body)))
-			planFails(t, workspace, says)
+			planFails(t, workspace, want)
 		}
 		// HA requires more privileges than a VM.
 		other := restricted(t, target, "Plain", "VM.Audit,VM.Allocate,VM.Clone,VM.Config.Options,VM.PowerMgmt,VM.Config.Disk,Datastore.Audit,Datastore.AllocateSpace,SDN.Use")

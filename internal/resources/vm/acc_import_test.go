@@ -47,17 +47,17 @@ func TestAccVM_importRejectsInvalidIDs(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
-	stranger := target.UnmanagedVMID(0)
-	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, stranger, nil))
-	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, stranger)) })
+	unmanaged := target.UnmanagedVMID(0)
+	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, unmanaged, nil))
+	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, unmanaged)) })
 
 	for id, want := range map[string]string{
 		fmt.Sprint(target.UnmanagedVMID(1)):       "no VM",
-		fmt.Sprint(stranger):                      "marker",
+		fmt.Sprint(unmanaged):                     "marker",
 		fmt.Sprint(target.Template):               "range",
 		"f81d4fae-7dec-11d0-a765-00a0c91e6bf6":    "no VM",
 		"no/such/form":                            "vmid",
-		fmt.Sprintf("nowhere/%d", stranger):       "nowhere",
+		fmt.Sprintf("nowhere/%d", unmanaged):      "nowhere",
 		fmt.Sprintf("%s/%d", target.Node, 100000): "range",
 	} {
 		workspace := target.Workspace(t)
@@ -71,6 +71,6 @@ resource "proxmox_vm" "test" {
 			t.Errorf("import of %q succeeded", id)
 			continue
 		}
-		said(t, output, want)
+		wantInOutput(t, output, want)
 	}
 }

@@ -33,7 +33,7 @@ func finishes(t *testing.T, target *acctest.Target, workspace *cli.Workspace, na
 		t.Error("the interrupted VM is tainted: the next apply would destroy it")
 	}
 	output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	said(t, output, "0 destroyed", "1 changed")
+	wantInOutput(t, output, "0 destroyed", "1 changed")
 	finished := acctest.Resource(t, workspace, address)
 	if vmidOf(finished) != vmidOf(interrupted) {
 		t.Errorf("the next apply created VM %d, want it to finish VM %d", vmidOf(finished), vmidOf(interrupted))
@@ -58,7 +58,7 @@ func TestAccVM_interruptClone(t *testing.T) {
 	acctest.Must(t, workspace.Write(plain(target, "acc-ctrl-c", `description = "kept"`)))
 
 	output, _ := target.StopAt(t, workspace, proxy.Fault{Path: proxy.Polls("qmclone")}, (*cli.Process).Interrupt, applyArgs...)
-	said(t, output, "warning", "interrupt")
+	wantInOutput(t, output, "warning", "interrupt")
 
 	finishes(t, target, workspace, "acc-ctrl-c")
 }
@@ -74,7 +74,7 @@ func TestAccVM_interruptWait(t *testing.T) {
 `)))
 
 	output, _ := target.StopAt(t, workspace, proxy.Fault{Path: ".*/agent/.*"}, (*cli.Process).Interrupt, applyArgs...)
-	said(t, output, "warning")
+	wantInOutput(t, output, "warning")
 
 	finishes(t, target, workspace, "acc-ctrl-c-wait")
 }
@@ -95,8 +95,8 @@ func TestAccVM_killClone(t *testing.T) {
 		t.Fatalf("the apply succeeded, want an error about the unfinished VM:\n%s", output)
 	}
 	unfinished := target.One(t, "acc-killed")
-	said(t, output, "did not finish", "import", "destroy")
-	said(t, output, strconv.Itoa(unfinished.VMID))
+	wantInOutput(t, output, "did not finish", "import", "destroy")
+	wantInOutput(t, output, strconv.Itoa(unfinished.VMID))
 
 	// One of the two remedies: import the VM, and the apply finishes it.
 	acctest.MustRun(t, workspace, "import", "-lock=false", address, strconv.Itoa(unfinished.VMID))
@@ -124,7 +124,7 @@ func TestAccVM_killProvider(t *testing.T) {
 	if err == nil {
 		t.Fatalf("the apply succeeded, want an error about the unfinished VM:\n%s", output)
 	}
-	said(t, output, "did not finish", strconv.Itoa(target.One(t, "acc-crashed").VMID))
+	wantInOutput(t, output, "did not finish", strconv.Itoa(target.One(t, "acc-crashed").VMID))
 }
 
 // checkRecoversOnApply applies again after a failure. It expects exactly one VM, an empty plan, and a destroy that

@@ -34,9 +34,9 @@ func recovers(t *testing.T, target *acctest.Target, workspace *cli.Workspace, na
 	if err == nil {
 		return output
 	}
-	said(t, output, "did not finish", "import", "destroy")
+	wantInOutput(t, output, "did not finish", "import", "destroy")
 	unfinished := target.One(t, name).VMID
-	said(t, output, strconv.Itoa(unfinished))
+	wantInOutput(t, output, strconv.Itoa(unfinished))
 	acctest.MustRun(t, workspace, "import", address, strconv.Itoa(unfinished))
 
 	return acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -126,12 +126,12 @@ func TestAccVM_killedInCreate(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
-	stranger, check := bystander(t, target)
+	unmanaged, check := bystander(t, target)
 	calls, more := 0, true
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-killed-%d", calls)
 		more, _ = killedCreate(t, target, name, killable(target, facts, name, 0), proxy.Fault{Changes: true, Skip: calls})
-		checkNoOrphanedVolumes(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, unmanaged)
 		check()
 	}
 	wantKills(t, calls-1, 5) // clone, resize, configure, start, mark as provisioned
@@ -140,7 +140,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 	if _, lost := killedCreate(t, target, "acc-killed-last", killable(target, facts, "acc-killed-last", 0), lastCall); !lost {
 		t.Error("a create killed at its last call left no finished VM outside the state, want one")
 	}
-	checkNoOrphanedVolumes(t, target, stranger)
+	checkNoOrphanedVolumes(t, target, unmanaged)
 	check()
 }
 
@@ -150,13 +150,13 @@ func TestAccVM_killedInCrossNodeClone(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.OnlyLab(t, "it requires a template on a storage that is not shared", pvelab.Options{Speed: fast})
 	target.Template = 9001
-	stranger, check := bystander(t, target)
+	unmanaged, check := bystander(t, target)
 	calls, more := 0, true
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-elsewhere-%d", calls)
 		config := target.Provider() + vmBlock("test", target, name, "node = \"pve2\"\nstorage = \"local-zfs\"")
 		more, _ = killedCreate(t, target, name, config, proxy.Fault{Changes: true, Skip: calls})
-		checkNoOrphanedVolumes(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, unmanaged)
 		check()
 	}
 	wantKills(t, calls-1, 4) // clone, migrate, start, mark as provisioned
@@ -176,7 +176,7 @@ func killedCreate(t *testing.T, target *acctest.Target, name, configuration stri
 	lost := finishedButUnsaved(t, target, workspace, name)
 	output := recovers(t, target, workspace, name)
 	if lost != 0 {
-		said(t, output, "warning", "has the same name as VM", strconv.Itoa(lost))
+		wantInOutput(t, output, "warning", "has the same name as VM", strconv.Itoa(lost))
 		acctest.Must(t, target.Hand.Destroy(context.Background(), lost))
 	}
 	one := target.One(t, name).VMID
@@ -204,7 +204,7 @@ func TestAccVM_finishedMarkerIsLastCall(t *testing.T) {
 	last := target.Proxy.Inject(at)
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(killable(target, target.Facts(t), "acc-last", 0)))
-	said(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 added")
+	wantInOutput(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 added")
 	if after := target.Proxy.Count().Since(before); last.Hits() != 1 || after.Total > 0 {
 		t.Errorf("want the marker write exactly once and as the last call; calls after it: %v", after.Requests)
 	}
@@ -236,7 +236,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 	acctest.Long(t, "updates a VM for every change that an update makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
-	stranger, check := bystander(t, target)
+	unmanaged, check := bystander(t, target)
 	ctx := context.Background()
 	const name = "acc-killed-update"
 	workspace, vm := applied(t, target, killable(target, facts, name, 0))
@@ -265,7 +265,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 		})
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	checkNoOrphanedVolumes(t, target, stranger)
+	checkNoOrphanedVolumes(t, target, unmanaged)
 	check()
 }
 
@@ -274,7 +274,7 @@ func TestAccVM_killedInDelete(t *testing.T) {
 	acctest.Long(t, "destroys a VM for every change that a destroy makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
-	stranger, check := bystander(t, target)
+	unmanaged, check := bystander(t, target)
 	for skip, more := 0, true; more; skip++ {
 		name := fmt.Sprintf("acc-killed-delete-%d", skip)
 		workspace, _ := applied(t, target, killable(target, facts, name, 0))
@@ -284,7 +284,7 @@ func TestAccVM_killedInDelete(t *testing.T) {
 		}
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		acctest.Must(t, target.CheckGone(name)(nil))
-		checkNoOrphanedVolumes(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, unmanaged)
 		check()
 	}
 }

@@ -90,7 +90,7 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 	acctest.Must(t, workspace.Write(strings.Replace(config(5, "tags = [\"b\", \"a\"]\ncpu = { cores = 1 }"), `net1 = { bridge = "vmbr1" }, net0 = {}`, `net0 = {}, net1 = { bridge = "vmbr1" }`, 1)))
 	acctest.EmptyPlan(t, workspace)
 	output := apply(t, workspace, config(6, "tags = [\"c\"]\ncpu = { cores = 1 }"))
-	said(t, output, "10.0.0.6/24", "1 changed", "0 destroyed")
+	wantInOutput(t, output, "10.0.0.6/24", "1 changed", "0 destroyed")
 	waits("[]")
 	apply(t, workspace, config(6, "tags = [\"c\"]\ncpu = { cores = 2 }\nmemory = { mib = 1024 }"))
 	waits("[cores memory]")
@@ -98,7 +98,7 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 		t.Errorf("the VM was restarted: %d tasks, then %d", began, now)
 	}
 	output = apply(t, workspace, config(6, "tags = [\"c\"]\ncpu = { cores = 2 }\nmemory = { mib = 4096 }\nreboot = \"auto\""))
-	said(t, output, "may be restarted", "memory")
+	wantInOutput(t, output, "may be restarted", "memory")
 	waits("[]")
 	if now := starts(t, target, vmidOf(vm)); now == began {
 		t.Error("the VM was not restarted")

@@ -27,7 +27,7 @@ func expectCommandFails(t *testing.T, workspace *cli.Workspace, args []string, w
 	if err == nil {
 		t.Fatalf("%v succeeded:\n%s", args, output)
 	}
-	said(t, output, want...)
+	wantInOutput(t, output, want...)
 }
 
 var (
@@ -144,7 +144,7 @@ func TestAccVM_power(t *testing.T) {
 	status("running")
 	target.PowerByHand(t, "acc-power", "stop")
 	output := acctest.MustRun(t, workspace, applyArgs...)
-	said(t, output, "1 changed", `"stopped"`)
+	wantInOutput(t, output, "1 changed", `"stopped"`)
 	status("running")
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
@@ -184,7 +184,7 @@ func TestAccVM_cloudInit(t *testing.T) {
 	workspace := target.Workspace(t)
 	target.Lab.Faults().MuteAgent(target.First, true)
 	output := apply(t, workspace, config("acc-cloud-init", `timeouts = { create = "30s" }`)) // Long enough for a busy machine to reach the wait.
-	said(t, output, "warning", "waiting for cloud-init")
+	wantInOutput(t, output, "warning", "waiting for cloud-init")
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "installing" || vm.Values["provisioned"] != false || vm.Tainted {
 		t.Errorf("got status %v, provisioned %v, tainted %t; want installing, false, false", vm.Values["status"], vm.Values["provisioned"], vm.Tainted)
@@ -225,9 +225,9 @@ func restricted(t *testing.T, target *acctest.Target, role, privileges string) *
 		ID    string `json:"full-tokenid"`
 		Value string `json:"value"`
 	}
-	call := func(method, path string, params byhand.Params, answer any) {
+	call := func(method, path string, params byhand.Params, response any) {
 		t.Helper()
-		acctest.Must(t, target.Hand.Call(context.Background(), method, path, params, answer))
+		acctest.Must(t, target.Hand.Call(context.Background(), method, path, params, response))
 	}
 	user := "acc-" + strings.ToLower(role) + "@pve"
 	call(http.MethodPost, "/access/roles", byhand.Params{"roleid": role, "privs": privileges}, nil)

@@ -74,7 +74,7 @@ func TestAccVM_busyStorageLowersConcurrency(t *testing.T) {
 	if err != nil {
 		t.Fatal(err, output)
 	}
-	said(t, output, fmt.Sprintf("%d added", number))
+	wantInOutput(t, output, fmt.Sprintf("%d added", number))
 	if strings.Contains(output, "got lock request timeout") || strings.Contains(output, "another operation's lock") {
 		t.Errorf("the output contains a lock error:\n%s", output)
 	}

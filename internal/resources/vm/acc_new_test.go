@@ -58,7 +58,7 @@ func TestAccVM_createFromImage(t *testing.T) {
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))
 	acctest.EmptyPlan(t, workspace)
-	said(t, apply(t, workspace, vmFromImageConfig(t, target, "acc-new", `tags = ["a"]`)), "1 changed")
+	wantInOutput(t, apply(t, workspace, vmFromImageConfig(t, target, "acc-new", `tags = ["a"]`)), "1 changed")
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	checkNoOrphanedVolumes(t, target)
@@ -93,9 +93,9 @@ resource "proxmox_vm" "test" {
 	if err == nil {
 		t.Errorf("the apply succeeded, want an error:\n%s", output)
 	}
-	said(t, output, "scsi0 is larger than configured", "configure at least size_gib = 0.0078125")
+	wantInOutput(t, output, "scsi0 is larger than configured", "configure at least size_gib = 0.0078125")
 	checkNoOrphanedVolumes(t, target)
-	said(t, apply(t, workspace, config(16)), "1 added")
+	wantInOutput(t, apply(t, workspace, config(16)), "1 added")
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	checkNoOrphanedVolumes(t, target)
@@ -108,12 +108,12 @@ const createPath = "/nodes/[^/]+/qemu"
 func TestAccVM_newKilled(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
-	stranger, check := bystander(t, target)
+	unmanaged, check := bystander(t, target)
 	calls, more := 0, true
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-new-killed-%d", calls)
 		more, _ = killedCreate(t, target, name, vmFromImageConfig(t, target, name, ""), proxy.Fault{Changes: true, Skip: calls})
-		checkNoOrphanedVolumes(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, unmanaged)
 		check()
 	}
 	wantKills(t, calls-1, 4) // create, resize, start, mark as provisioned

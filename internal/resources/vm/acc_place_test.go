@@ -39,7 +39,7 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 	move(t, target, vmid, three)
 	output := acctest.MustRun(t, workspace, applyArgs...)
-	said(t, output, fmt.Sprintf("is migrated from %s to %s", three, one), "keeps running", "0 destroyed")
+	wantInOutput(t, output, fmt.Sprintf("is migrated from %s to %s", three, one), "keeps running", "0 destroyed")
 	if node, err := target.Hand.Node(ctx, vmid); err != nil || node != one {
 		t.Errorf("the VM is on %s (%v), want the first node", node, err)
 	}
@@ -81,7 +81,7 @@ func TestAccVM_templateOnAnotherNode(t *testing.T) {
 	local := *target
 	local.Template = 9001
 	acctest.Must(t, workspace.Write(local.Provider()+vmBlock("test", &local, "acc-elsewhere", "node = \"pve2\"")))
-	said(t, acctest.MustRun(t, workspace, "plan", "-out", "create.plan"), "cloned on pve1, and migrated to pve2 before its first start")
+	wantInOutput(t, acctest.MustRun(t, workspace, "plan", "-out", "create.plan"), "cloned on pve1, and migrated to pve2 before its first start")
 	count = counted(t, target, workspace, "apply", "create.plan")
 	within(t, "create on another node", count.ExcludingPolls(), 14, count)
 	for call, number := range map[string]int{"clone": 1, "migrate": 1, "status/start": 1} {
@@ -168,11 +168,11 @@ import {
 		generated, _ := os.ReadFile(filepath.Join(second.Dir(), "generated.tf"))
 		t.Fatalf("%v\n%s", err, generated)
 	}
-	said(t, output, "1 to import, 0 to add, 0 to change, 0 to destroy")
+	wantInOutput(t, output, "1 to import, 0 to add, 0 to change, 0 to destroy")
 	generated, err := os.ReadFile(filepath.Join(second.Dir(), "generated.tf"))
 	acctest.Must(t, err)
 	output = acctest.MustRun(t, second, applyArgs...)
-	said(t, output, "1 imported, 0 added, 0 changed, 0 destroyed")
+	wantInOutput(t, output, "1 imported, 0 added, 0 changed, 0 destroyed")
 	if changes, output, err := second.Plan(context.Background()); err != nil || changes {
 		t.Errorf("the plan of the generated configuration is not empty: %v\n%s\n%s", err, generated, output)
 	}
@@ -254,7 +254,7 @@ func TestAccVM_movedBlock(t *testing.T) {
 	renamed := strings.Replace(plain(target, "acc-renamed", ""), `"proxmox_vm" "test"`, `"proxmox_vm" "other"`, 1)
 	acctest.Must(t, workspace.Write(renamed+"\nmoved {\n  from = proxmox_vm.test\n  to   = proxmox_vm.other\n}\n"))
 	output := acctest.MustRun(t, workspace, applyArgs...)
-	said(t, output, "0 added, 0 changed, 0 destroyed")
+	wantInOutput(t, output, "0 added, 0 changed, 0 destroyed")
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
@@ -286,7 +286,7 @@ resource "proxmox_vm" "many" {
 	waitA, destroyA := run("one")
 	waitB, destroyB := run("two")
 	for _, output := range []string{waitA(), waitB()} {
-		said(t, output, fmt.Sprintf("%d added", number))
+		wantInOutput(t, output, fmt.Sprintf("%d added", number))
 	}
 	for name := range 2 * number {
 		target.One(t, fmt.Sprintf("acc-%s-%d", []string{"one", "two"}[name/number], name%number))

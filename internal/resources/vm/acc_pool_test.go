@@ -34,14 +34,14 @@ func poolToken(t *testing.T, target *acctest.Target, pool string) *acctest.Targe
 	} {
 		acctest.Must(t, hand.Call(ctx, http.MethodPut, "/access/acl", byhand.Params{"path": path, "roles": role, "users": user}, nil))
 	}
-	var answer struct {
+	var response struct {
 		ID    string `json:"full-tokenid"`
 		Value string `json:"value"`
 	}
-	acctest.Must(t, hand.Call(ctx, http.MethodPost, "/access/users/"+user+"/token/acc", byhand.Params{"privsep": 0}, &answer))
+	acctest.Must(t, hand.Call(ctx, http.MethodPost, "/access/users/"+user+"/token/acc", byhand.Params{"privsep": 0}, &response))
 
 	limited := *target
-	limited.TokenID, limited.TokenSecret = answer.ID, answer.Value
+	limited.TokenID, limited.TokenSecret = response.ID, response.Value
 
 	return &limited
 }
@@ -65,7 +65,7 @@ func TestAccVM_poolOnly(t *testing.T) {
 	acctest.Must(t, target.Hand.Destroy(ctx, vmidOf(vm)))
 	_, output, err := workspace.Plan(ctx)
 	acctest.Must(t, err)
-	said(t, output, "will be created")
+	wantInOutput(t, output, "will be created")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	target.One(t, "acc-pooled")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -80,22 +80,22 @@ func TestAccVM_tokenWithoutPrivileges(t *testing.T) {
 	user, _, _ := strings.Cut(target.TokenID, "!")
 	name := "acc-nothing"
 	path := "/access/users/" + user + "/token/" + name
-	var answer struct {
+	var response struct {
 		ID    string `json:"full-tokenid"`
 		Value string `json:"value"`
 	}
-	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, path, byhand.Params{"privsep": 1}, &answer))
+	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, path, byhand.Params{"privsep": 1}, &response))
 	t.Cleanup(func() { acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, path, nil, nil)) })
 
 	powerless := *target
-	powerless.TokenID, powerless.TokenSecret = answer.ID, answer.Value
+	powerless.TokenID, powerless.TokenSecret = response.ID, response.Value
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(plain(&powerless, "acc-powerless", "")))
 	output, err := workspace.Apply(ctx)
 	if err == nil {
 		t.Errorf("a token without privileges created a VM:\n%s", output)
 	}
-	said(t, output, "has no privileges", "privilege separation", "--privsep 0", "VM.Clone on")
+	wantInOutput(t, output, "has no privileges", "privilege separation", "--privsep 0", "VM.Clone on")
 	acctest.Must(t, target.CheckGone("acc-powerless")(nil))
 }
 

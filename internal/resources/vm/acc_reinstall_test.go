@@ -113,7 +113,7 @@ resource "proxmox_vm" "kept" {
 	}{{2, false, nil}, {2, false, []string{"-replace=proxmox_template.base"}}, {3, true, nil}} {
 		write(step.size, step.createFirst)
 		plan := acctest.MustRun(t, workspace, append([]string{"plan", "-out=next.plan"}, step.args...)...)
-		said(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "may be reinstalled", "has linked clones", `"linked" on pve1`)
+		wantInOutput(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "may be reinstalled", "has linked clones", `"linked" on pve1`)
 		acctest.MustRun(t, workspace, "apply", "next.plan")
 		if template, err := target.Hand.Config(t.Context(), 9101+round); err != nil || template["name"] != "base" {
 			t.Errorf("round %d: the next VMID has %v (%v), want the new template", round, template, err)

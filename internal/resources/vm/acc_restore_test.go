@@ -75,16 +75,16 @@ func TestAccVM_restore(t *testing.T) {
 		imported := target.Workspace(t)
 		acctest.Must(t, imported.Write(restored(target, "acc-copy", backup, "")))
 		acctest.MustRun(t, imported, "import", address, fmt.Sprint(vmidOf(restoredVM)))
-		said(t, apply(t, imported, restored(target, "acc-copy", backup, "")), "1 changed", "0 destroyed")
+		wantInOutput(t, apply(t, imported, restored(target, "acc-copy", backup, "")), "1 changed", "0 destroyed")
 		acctest.EmptyPlan(t, imported)
 
 		// Removing restore_from, or adding a template next to it, does not replace the VM.
 		apply(t, copied, strings.Replace(restored(target, "acc-copy", backup, ""), "restore_from", "# ", 1))
-		said(t, apply(t, copied, restored(target, "acc-copy", backup, fmt.Sprintf("template = %d", target.Template))), "0 destroyed")
+		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", backup, fmt.Sprintf("template = %d", target.Template))), "0 destroyed")
 		acctest.EmptyPlan(t, copied)
 
 		// A different backup forces replacement.
-		said(t, apply(t, copied, restored(target, "acc-copy", backedUp(t, target, vmidOf(restoredVM)), "")), "1 added", "1 destroyed")
+		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", backedUp(t, target, vmidOf(restoredVM)), "")), "1 added", "1 destroyed")
 		acctest.MustRun(t, copied, destroyArgs...)
 		acctest.MustRun(t, original, destroyArgs...)
 		checkNoOrphanedVolumes(t, target)
@@ -96,13 +96,13 @@ func TestAccVM_restore(t *testing.T) {
 func TestAccVM_restoreKilled(t *testing.T) {
 	acctest.Long(t, "creates a VM for every call that a create makes")
 	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
-	stranger, check := bystander(t, target)
-	backup := backedUp(t, target, stranger)
+	unmanaged, check := bystander(t, target)
+	backup := backedUp(t, target, unmanaged)
 	calls, more := 0, true
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-restore-killed-%d", calls)
 		more, _ = killedCreate(t, target, name, restored(target, name, backup, ""), proxy.Fault{Skip: calls})
-		checkNoOrphanedVolumes(t, target, stranger)
+		checkNoOrphanedVolumes(t, target, unmanaged)
 		check()
 	}
 	wantKills(t, calls-1, 10) // Reads count too.
@@ -113,8 +113,8 @@ func TestAccVM_restoreKilled(t *testing.T) {
 func TestAccVM_restoreFaults(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
-	stranger, _ := bystander(t, target)
-	backup := backedUp(t, target, stranger)
+	unmanaged, _ := bystander(t, target)
+	backup := backedUp(t, target, unmanaged)
 	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
 		hits := target.Proxy.Inject(proxy.Fault{Method: "POST", Path: createPath, Drop: drop}).Hits
 		workspace, vm := applied(t, target, restored(target, "acc-restore-"+name, backup, ""))
@@ -135,12 +135,12 @@ func TestAccVM_restoreFaults(t *testing.T) {
 	guests, err := target.Hand.Guests(context.Background())
 	acctest.Must(t, err)
 	for _, guest := range guests {
-		if target.InRange(guest.VMID) && guest.VMID != stranger {
+		if target.InRange(guest.VMID) && guest.VMID != unmanaged {
 			t.Errorf("VM %d %q is left behind", guest.VMID, guest.Name)
 		}
 	}
 	target.Lab.Faults().FillStorage("local-lvm", false)
 	acctest.MustRun(t, workspace, applyArgs...)
 	acctest.MustRun(t, workspace, destroyArgs...)
-	checkNoOrphanedVolumes(t, target, stranger)
+	checkNoOrphanedVolumes(t, target, unmanaged)
 }

@@ -77,13 +77,13 @@ func planFails(t *testing.T, workspace *cli.Workspace, want ...string) {
 	if err == nil {
 		t.Fatalf("the plan succeeded:\n%s", output)
 	}
-	said(t, output, want...)
+	wantInOutput(t, output, want...)
 }
 
 // cliEcho matches the lines in which the CLI repeats its input, and so any invalid value.
 var cliEcho = regexp.MustCompile(`(?m)^.*(Importing from ID|^[│ ]*\d+: ).*$`)
 
-func said(t *testing.T, output string, want ...string) {
+func wantInOutput(t *testing.T, output string, want ...string) {
 	t.Helper()
 	flat := strings.ToLower(acctest.Unwrap(cliEcho.ReplaceAllString(output, "")))
 	for _, part := range want {
@@ -133,14 +133,14 @@ func TestAccVM_markerDeleted(t *testing.T) {
 
 	_, output, err := workspace.Plan(ctx)
 	acctest.Must(t, err)
-	said(t, output, "warning", "marker")
+	wantInOutput(t, output, "warning", "marker")
 
 	acctest.Must(t, workspace.Write(plain(target, "acc-damaged", `description = "changed"`)))
 	output, err = workspace.Apply(ctx)
 	if err == nil {
 		t.Errorf("a VM without marker was changed:\n%s", output)
 	}
-	said(t, output, "marker")
+	wantInOutput(t, output, "marker")
 	if output, err = workspace.Destroy(ctx); err == nil {
 		t.Errorf("a VM without marker was destroyed:\n%s", output)
 	}
@@ -170,14 +170,14 @@ func TestAccVM_reusedVMIDIsNotDestroyed(t *testing.T) {
 	if !changes {
 		t.Errorf("the plan is empty:\n%s", output)
 	}
-	said(t, output, fmt.Sprint(vmidOf(vm)), "will be created")
+	wantInOutput(t, output, fmt.Sprint(vmidOf(vm)), "will be created")
 
 	// Destroy without a refresh, from a state that still has the VMID.
 	output, err = workspace.Destroy(ctx, "-refresh=false")
 	if err != nil {
 		t.Errorf("destroying an already deleted VM failed: %v\n%s", err, output)
 	}
-	said(t, output, "was already deleted", "left alone", "it has no marker")
+	wantInOutput(t, output, "was already deleted", "left alone", "it has no marker")
 	check()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	check()
@@ -205,7 +205,7 @@ func TestAccVM_reusedVMIDIsNotUpdated(t *testing.T) {
 	if err == nil {
 		t.Errorf("the unmanaged guest was treated as managed, want an error:\n%s", output)
 	}
-	said(t, output, fmt.Sprint(vmidOf(vm)), "not managed by this provider", "it has no marker")
+	wantInOutput(t, output, fmt.Sprint(vmidOf(vm)), "not managed by this provider", "it has no marker")
 	check()
 }
 
@@ -214,10 +214,10 @@ func TestAccVM_sameNameIsUntouched(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
-	stranger := target.UnmanagedVMID(0)
-	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, stranger, byhand.Params{"name": "acc-twin"}))
-	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, stranger)) })
-	check := untouched(t, target, stranger)
+	unmanaged := target.UnmanagedVMID(0)
+	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, unmanaged, byhand.Params{"name": "acc-twin"}))
+	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, unmanaged)) })
+	check := untouched(t, target, unmanaged)
 
 	config := target.Provider() + vmBlock("test", target, "acc-twin", "vmid = "+fmt.Sprint(target.First)+"\npower = \"stopped\"")
 	workspace, vm := applied(t, target, config)
@@ -249,7 +249,7 @@ func TestAccVM_vmidTaken(t *testing.T) {
 	if !errors.As(err, &exit) {
 		t.Errorf("the apply with an unmanaged guest's VMID returned %v, want an exit error", err)
 	}
-	said(t, output, fmt.Sprint(vmid), "taken")
+	wantInOutput(t, output, fmt.Sprint(vmid), "taken")
 	if output, err := workspace.Run(ctx, "state", "list"); err == nil && strings.Contains(output, "proxmox_vm") {
 		t.Errorf("the unmanaged guest is in the state:\n%s", output)
 	}

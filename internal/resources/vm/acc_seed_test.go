@@ -88,14 +88,14 @@ func wantDrive(t *testing.T, target *acctest.Target, vm cli.Resource, slot, want
 
 func hostName(t *testing.T, target *acctest.Target, vm cli.Resource) string {
 	t.Helper()
-	var answer struct {
+	var response struct {
 		Result struct {
 			Name string `json:"host-name"`
 		} `json:"result"`
 	}
 	path := fmt.Sprintf("/nodes/%s/qemu/%d/agent/get-host-name", text(vm, "node"), vmidOf(vm))
-	acctest.Must(t, target.Hand.Call(context.Background(), http.MethodGet, path, nil, &answer))
-	return answer.Result.Name
+	acctest.Must(t, target.Hand.Call(context.Background(), http.MethodGet, path, nil, &response))
+	return response.Result.Name
 }
 
 func text(r cli.Resource, name string) string {

@@ -62,7 +62,7 @@ resource "proxmox_vm" "test" {
 		if made.Values["status"] != "running" || made.Values["template"] != template.Values["vmid"] {
 			t.Errorf("got status %v and template %v, want a running clone of the new template", made.Values["status"], made.Values["template"])
 		}
-		said(t, apply(t, workspace, golden(t, target, "acc-template", `tags = ["a"]`)+vm), "1 changed")
+		wantInOutput(t, apply(t, workspace, golden(t, target, "acc-template", `tags = ["a"]`)+vm), "1 changed")
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
 		checkNoOrphanedVolumes(t, target)
@@ -87,12 +87,12 @@ func TestAccTemplate_killed(t *testing.T) {
 		}
 		output, err := workspace.Apply(ctx)
 		if err != nil {
-			said(t, output, "did not finish", "import")
+			wantInOutput(t, output, "did not finish", "import")
 			acctest.MustRun(t, workspace, "import", templateAddress, strconv.Itoa(target.One(t, name).VMID))
 			acctest.MustRun(t, workspace, applyArgs...)
 		}
 		if lost != 0 {
-			said(t, output, "has the same name as", strconv.Itoa(lost))
+			wantInOutput(t, output, "has the same name as", strconv.Itoa(lost))
 			acctest.Must(t, target.Hand.Destroy(ctx, lost))
 		}
 		if one := target.One(t, name).VMID; one != vmidOf(acctest.Resource(t, workspace, templateAddress)) {

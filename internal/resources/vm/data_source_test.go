@@ -45,7 +45,7 @@ func TestDataSourceRejectsInvalidLookups(t *testing.T) {
 		protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", node, byhand.Params{"name": "twin"}))
 	}
 	d.lab.NextRun(t)
-	for says, by := range map[string]block{
+	for want, by := range map[string]block{
 		"vmid":                       {},
 		"VM 299 in the cluster":      {"vmid": 299},
 		`named "nobody"`:             {"name": "nobody"},
@@ -54,6 +54,6 @@ func TestDataSourceRejectsInvalidLookups(t *testing.T) {
 		"Invalid Attribute Combinat": {"vmid": 300, "name": "twin"},
 	} {
 		_, said := d.lab.ReadDataSource(t, "proxmox_vm", by)
-		said.Errors().WantContains(t, says)
+		said.Errors().WantContains(t, want)
 	}
 }

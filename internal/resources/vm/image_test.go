@@ -27,16 +27,16 @@ func (d *device) reboots(t *testing.T, address string) {
 	t.Helper()
 	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "reset"))
 	d.awaitBoot(t)
-	var answer struct {
+	var response struct {
 		Result []struct {
 			Addresses []struct {
 				Address string `json:"ip-address"`
 			} `json:"ip-addresses"`
 		} `json:"result"`
 	}
-	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/agent/network-get-interfaces", nil, &answer))
-	if !strings.Contains(fmt.Sprint(answer), address) {
-		t.Errorf("the guest's addresses are %v, want %s", answer.Result, address)
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/agent/network-get-interfaces", nil, &response))
+	if !strings.Contains(fmt.Sprint(response), address) {
+		t.Errorf("the guest's addresses are %v, want %s", response.Result, address)
 	}
 }
 

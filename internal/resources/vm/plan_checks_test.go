@@ -85,17 +85,17 @@ func TestPlanWarnsOfPendingChanges(t *testing.T) {
 	d.awaitBoot(t)
 	d.apply(t, with(2, block{"disks": block{"scsi0": block{}, "scsi1": block{"size_gib": 1, "storage": "local-lvm"}}, "tags": []any{"x"}}))
 
-	const says = "Changes are pending until the VM is rebooted"
+	const want = "Changes are pending until the VM is rebooted"
 	plan, diagnostics := d.Plan(t, with(3, nil))
-	diagnostics.Warnings().WantContains(t, says, "VM 20000 applies these at its next start: cpu", `reboot = "auto"`)
-	plan.Apply(t).Warnings().WantContains(t, says, "cores")
+	diagnostics.Warnings().WantContains(t, want, "VM 20000 applies these at its next start: cpu", `reboot = "auto"`)
+	plan.Apply(t).Warnings().WantContains(t, want, "cores")
 	d.Refresh(t)
 	again, diagnostics := d.Plan(t, with(3, nil))
 	if !again.Empty() {
 		t.Errorf("the plan changes %v, want an empty plan", again.Changes(t))
 	}
-	diagnostics.Warnings().WantContains(t, says, "cores")
-	if _, diagnostics := d.Plan(t, with(3, block{"power": "stopped"})); strings.Contains(diagnostics.String(), says) {
+	diagnostics.Warnings().WantContains(t, want, "cores")
+	if _, diagnostics := d.Plan(t, with(3, block{"power": "stopped"})); strings.Contains(diagnostics.String(), want) {
 		t.Errorf("got a warning about pending changes although the plan stops the VM: %s", diagnostics)
 	}
 }

@@ -34,10 +34,10 @@ func TestFormatThatTheStorageLacks(t *testing.T) {
 		for _, kind := range []string{"lvmthin", "zfspool", "rbd"} {
 			storage := d.lab.DiskStorage(kind)
 			d.lab.NextRun(t)
-			says := "Storage " + storage + " does not support the format qcow2"
-			d.wantPlanError(t, config(block{"storage": storage, "disks": block{"scsi0": block{"format": "qcow2"}}}), says, "supports raw")
-			d.wantPlanError(t, config(block{"disks": block{"scsi1": merged(qcow2On(storage), block{"size_gib": 1})}}), says)
-			d.wantPlanError(t, block{"name": "new", "node": "pve1", "disks": block{"scsi0": merged(qcow2On(storage), block{"import_from": cloudImage})}}, says)
+			want := "Storage " + storage + " does not support the format qcow2"
+			d.wantPlanError(t, config(block{"storage": storage, "disks": block{"scsi0": block{"format": "qcow2"}}}), want, "supports raw")
+			d.wantPlanError(t, config(block{"disks": block{"scsi1": merged(qcow2On(storage), block{"size_gib": 1})}}), want)
+			d.wantPlanError(t, block{"name": "new", "node": "pve1", "disks": block{"scsi0": merged(qcow2On(storage), block{"import_from": cloudImage})}}, want)
 		}
 		d.apply(t, config(block{"disks": block{"scsi0": qcow2On("shared-nfs")}}))
 		d.wantPlanError(t, config(block{"disks": block{"scsi0": qcow2On("local-lvm")}}), "does not support the format qcow2")

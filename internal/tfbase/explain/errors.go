@@ -197,11 +197,11 @@ func grantRemedy(where string, lacking []string) string {
 
 // formatResponse formats PVE's raw response.
 func formatResponse(err error) string {
-	var answer *apierrors.Error
-	if !errors.As(err, &answer) {
+	var response *apierrors.Error
+	if !errors.As(err, &response) {
 		return ""
 	}
-	return fmt.Sprintf("%s %s returned %d %s", answer.Method, answer.Path, answer.Status, Sentence(answer.Reason))
+	return fmt.Sprintf("%s %s returned %d %s", response.Method, response.Path, response.Status, Sentence(response.Reason))
 }
 
 // PrivilegeSeparationHint explains privilege separation, the most common surprise with API tokens.

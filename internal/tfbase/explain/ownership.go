@@ -37,18 +37,18 @@ func ownership(err error) (explanation, bool) {
 // creation explains why a guest cannot be created.
 func creation(err error) (explanation, bool) {
 	var (
-		unfinished *lifecycle.UnfinishedError
-		taken      *proxmox.TakenError
-		exhausted  *proxmox.ExhaustedError
-		ledger     *proxmox.ReservationPoolError
+		unfinished   *lifecycle.UnfinishedError
+		taken        *proxmox.TakenError
+		exhausted    *proxmox.ExhaustedError
+		reservations *proxmox.ReservationPoolError
 	)
 	switch {
-	case errors.As(err, &ledger):
+	case errors.As(err, &reservations):
 		return explanation{
 			cause:   "its VMID cannot be reserved",
-			message: Sentence(ledger.Error()),
+			message: Sentence(reservations.Error()),
 			remedy: fmt.Sprintf("Create the pool named in defaults.pool with proxmox_connection (pool = %q, and make the guests depend "+
-				"on it), and grant Pool.Allocate and Pool.Audit on /pool/%s with propagation.", ledger.Pool, ledger.Pool),
+				"on it), and grant Pool.Allocate and Pool.Audit on /pool/%s with propagation.", reservations.Pool, reservations.Pool),
 		}, true
 	case errors.As(err, &unfinished):
 		return explanation{

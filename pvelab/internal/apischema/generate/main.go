@@ -82,9 +82,9 @@ func place(method map[string]any) string {
 	return fmt.Sprint(method["path"], " ", method["method"])
 }
 
-func methodsOf(folders []apiNode) []map[string]any {
+func methodsOf(dirs []apiNode) []map[string]any {
 	var methods []map[string]any
-	for _, f := range folders {
+	for _, f := range dirs {
 		for _, info := range f.Info {
 			methods = append(methods, methodOf(f.Path, info))
 		}
