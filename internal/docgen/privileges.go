@@ -124,7 +124,8 @@ func (p page) privileges() (string, error) {
 	var b strings.Builder
 	b.WriteString("## Privileges\n\nThe API token needs these privileges. The names are those of Proxmox VE 9; those of version 8 are in parentheses where they differ. " +
 		"[Tokens and privileges](../guides/tokens-and-privileges.md) explains how to grant them, and what the placeholders in braces mean. " +
-		"Bold rows are capability names for `proxmox_connection`. A privilege is listed only under the first capability that needs it.\n\n" +
+		"Each bold row names a capability: a feature whose privileges follow below it, and which `proxmox_connection` can check before an apply. " +
+		"A privilege that several features need is listed only once, under the first.\n\n" +
 		"| Privilege | Path | Needed to |\n|---|---|---|\n")
 	type right struct{ path, privilege string }
 	shown := map[right]bool{}

@@ -80,15 +80,17 @@ func TestUnreadableFirewallCountsAsReference(t *testing.T) {
 		"/cluster/firewall/ipset/admins": "cluster",
 		".*/qemu/500/firewall/refs":      "vm/500",
 	} {
-		c.forbid(t, path)
+		allow := c.forbid(t, path)
 		found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names)
+		allow()
 		if err != nil || len(found[spare]) != 1 || !strings.HasPrefix(found[spare][0], "possibly "+who+",") {
 			t.Errorf("without %s: found %v, %v", path, found, err)
 		}
 	}
 	for _, list := range []string{"/cluster/firewall/groups", "/cluster/resources"} {
-		c.forbid(t, list)
-		if found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names); !apierrors.IsPermission(err) {
+		allow := c.forbid(t, list)
+		found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names)
+		if allow(); !apierrors.IsPermission(err) {
 			t.Errorf("without %s: found %v, %v", list, found, err)
 		}
 	}

@@ -37,9 +37,8 @@ func (c cluster) post(t *testing.T, path string, params byhand.Params) {
 	pvetest.NoError(t, c.hand.Call(t.Context(), http.MethodPost, path, params, nil))
 }
 
-// forbid makes the lab reject a path, and clears earlier faults.
-func (c cluster) forbid(t *testing.T, path string) {
+// forbid makes the lab reject a path until allow is called.
+func (c cluster) forbid(t *testing.T, path string) (allow func()) {
 	t.Helper()
-	c.lab.Faults().Clear()
-	labtest.Inject(t, c.lab, pvelab.Fault{Path: "^" + path + "$", Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
+	return labtest.Inject(t, c.lab, pvelab.Fault{Path: "^" + path + "$", Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
 }

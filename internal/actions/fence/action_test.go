@@ -130,7 +130,8 @@ func TestFenceActionInterrupted(t *testing.T) {
 	t.Parallel()
 
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
-		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "qmshutdown", ID: "102", Hold: true})
+		_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmshutdown", ID: "102", Hold: true})
+		protocol.Must(t, err)
 		progress, diagnostics := lab.InterruptAction(t, "proxmox_fence", node, func(line string) bool { return strings.Contains(line, "VM 101") })
 		has(t, progress, "VM 101")
 		diagnostics.Errors().WantContains(t, "the result could not be verified", "VM 102 \"VM 102\" is running", "context canceled", "Already stopped or disconnected, and not restored: VM 101")
@@ -143,7 +144,8 @@ func TestFenceActionReportsFailedStop(t *testing.T) {
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
-		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "qmstop", Exit: "unable to read PID file", Log: []string{"trying to stop"}})
+		_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Exit: "unable to read PID file", Log: []string{"trying to stop"}})
+		protocol.Must(t, err)
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
 		has(t, progress, "stopping VM 101 on pve2")
 		diagnostics.Errors().WantContains(t, "unable to read PID file", "trying to stop", "Nothing has been stopped so far")

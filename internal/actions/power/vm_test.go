@@ -151,7 +151,8 @@ func TestPowerReportsFailures(t *testing.T) {
 		var diagnostics protocol.Diagnostics
 		start := func(fault pvelab.TaskFault, timeout string) {
 			lab := newLab(t, version)
-			labtest.InjectTask(t, lab.Lab, fault)
+			_, err := lab.Faults().AddTask(fault)
+			protocol.Must(t, err)
 			progress, diagnostics = lab.InvokeAction(t, "proxmox_vm_power", protocol.Object{"command": "start", "vmid": 20000, "timeout": timeout})
 		}
 		failed := func(wanted ...string) {
@@ -172,7 +173,8 @@ func TestPowerReportsFailures(t *testing.T) {
 	lab := newLab(t, "9.2")
 	// The interrupt may come before the task starts. If it comes later, the task must still be
 	// running.
-	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "qmstart", Hold: true})
+	_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstart", Hold: true})
+	protocol.Must(t, err)
 	start := protocol.Object{"command": "start", "vmid": 20000}
 	if _, diagnostics := lab.InterruptAction(t, "proxmox_vm_power", start, func(string) bool { return true }); !strings.Contains(diagnostics.Errors().String(), "context canceled") {
 		t.Errorf("want an error about the interrupt, got: %s", diagnostics)

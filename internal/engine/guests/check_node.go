@@ -17,17 +17,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// PlaceClone plans the node of a clone that has none from its configuration or the provider's
-// defaults: its source's node or, if that is not allowed, another allowed node.
+// PlaceClone plans the node of a clone that has none yet, see [NodeOfClone].
 func (c *Checker) PlaceClone(source string) {
 	d := c.draft
 	if !d.needsNode() {
 		return
 	}
-	c.Node = source
-	if allowed := d.Config.List("allowed_nodes"); len(allowed) > 0 && !slices.Contains(allowed, source) {
-		c.Node = slices.Min(allowed)
-	}
+	c.Node = NodeOfClone(d.Config, source)
 	d.Plan.Values["node"] = types.StringValue(c.Node)
 }
 
@@ -35,8 +31,6 @@ func (c *Checker) PlaceClone(source string) {
 // whether the node can be queried.
 func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 	d := c.draft
-	d.PlanAllowedNode()
-	c.Node = d.Plan.Text("node")
 	switch {
 	case d.needsNode():
 		d.Diags.AddAttributeError(settings.At("node"), "No node is configured", fmt.Sprintf("A %s needs a node to be created on: set node, or the provider's defaults.node.", d.Kind))

@@ -104,7 +104,7 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 	}
 	if d.Creates() && shared == len(c.storages) && c.knowsStorages() {
 		d.Diags.AddAttributeError(settings.At(replicationGroup.Name), "Cannot replicate the guest: there is nothing to replicate",
-			"All its volumes are on shared storage, which HA can reach from every node. Remove replication.")
+			"All its volumes are on shared storage, which HA can reach from every node. Remove the replication attribute.")
 	}
 }
 

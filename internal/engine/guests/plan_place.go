@@ -20,7 +20,7 @@ func (d *Draft) planNode() {
 	config, state := d.Config.Values["node"], d.State.Values["node"]
 	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
 	allowed := d.Config.List("allowed_nodes")
-	if settings.IsKnown(config) && len(allowed) > 0 && !slices.Contains(allowed, settings.TextOf(config)) {
+	if settings.IsKnown(config) && len(allowed) > 0 && !d.hasUnknownAllowedNodes() && !slices.Contains(allowed, settings.TextOf(config)) {
 		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", d.Kind))
 	}
 	switch {
@@ -30,7 +30,7 @@ func (d *Draft) planNode() {
 		d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
 	case d.Creates():
 		d.Plan.Values["node"] = types.StringUnknown()
-	case settings.IsNull(config) && len(allowed) == 0, slices.Contains(allowed, settings.TextOf(state)), d.Config.Values["allowed_nodes"].IsUnknown(), config.IsUnknown():
+	case settings.IsNull(config) && len(allowed) == 0, slices.Contains(allowed, settings.TextOf(state)), d.hasUnknownAllowedNodes(), config.IsUnknown():
 	default:
 		d.planMigration()
 	}
@@ -87,11 +87,20 @@ func (d *Draft) planMigration() {
 }
 
 // PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node and has no
-// source to take one from.
+// source to take one from. It waits for the provider's configuration, whose default comes first.
 func (d *Draft) PlanAllowedNode() {
-	if allowed := d.Config.List("allowed_nodes"); len(allowed) > 0 && d.needsNode() {
+	if allowed := d.Config.List("allowed_nodes"); len(allowed) > 0 && d.Client != nil && d.needsNode() {
 		d.Plan.Values["node"] = types.StringValue(slices.Min(allowed))
 	}
+}
+
+// NodeOfClone returns the node of a clone that has none from its configuration or the provider's
+// defaults: its source's node or, if that is not allowed, another allowed node.
+func NodeOfClone(config settings.Document, source string) string {
+	if allowed := config.List("allowed_nodes"); len(allowed) > 0 && !slices.Contains(allowed, source) {
+		return slices.Min(allowed)
+	}
+	return source
 }
 
 // Moves reports whether the update migrates the guest.

@@ -187,12 +187,12 @@ func EnforcePower(kind string) settings.Setting {
 	}
 }
 
-// RestoreMarker returns the restore_marker setting. birthmark describes what identifies the guest
+// RestoreMarker returns the restore_marker setting. identity describes what identifies the guest
 // without a marker.
-func RestoreMarker(kind, birthmark string) settings.Setting {
+func RestoreMarker(kind, identity string) settings.Setting {
 	return settings.Setting{
 		Name: "restore_marker", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
-		Doc: fmt.Sprintf("Whether the next apply rewrites the marker if its line was deleted from the notes. The %s is then identified by its %s.", kind, birthmark),
+		Doc: fmt.Sprintf("Whether the next apply rewrites the marker if its line was deleted from the notes. The %s is then identified by its %s.", kind, identity),
 	}
 }
 

@@ -51,7 +51,7 @@ func (d *Draft) checkHAPower() {
 		return
 	}
 	d.Diags.AddAttributeError(settings.At(haGroup.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
-		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows power.", power))
+		fmt.Sprintf("power is %q. Remove the ha attribute.state, so that HA follows power.", power))
 }
 
 // haVerbs maps a power state to HA's action, for messages.

@@ -18,7 +18,7 @@ func (s *Setting) Description() string {
 	if value == "" && IsKnown(s.Absent) {
 		value = literal(s.Absent)
 	}
-	if value == "" || value == NoDefault || s.Source == Required || s.Source == Reported || strings.Contains(strings.ToLower(s.Doc), "default") {
+	if value == "" || value == NoDefault || s.Source == Required || s.Source == Reported || strings.Contains(strings.ToLower(s.Doc), "defaults to") {
 		return s.Doc
 	}
 	return s.Doc + " Defaults to " + value + "."

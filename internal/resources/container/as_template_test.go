@@ -168,3 +168,23 @@ resource "proxmox_container" "test" {
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
+
+func TestCloneOfTemplateFromSameRunGoesToAllowedNode(t *testing.T) {
+	t.Parallel()
+	lab := templateLab(t)
+	template, clone := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
+	plan, diagnostics := template.Plan(t, golden("shared-nfs", object{"vmid": 8000}))
+	if plan == nil {
+		t.Fatal(diagnostics)
+	}
+	config := linked(object{"linked_clone": nil, "power": "stopped", "allowed_nodes": []any{"pve2"}, "root_volume": object{"storage": "shared-nfs"}})
+	later, diagnostics := clone.Plan(t, config)
+	if later == nil {
+		t.Fatal(diagnostics)
+	}
+	if failed := append(plan.Apply(t).Errors(), later.Apply(t).Errors()...); len(failed) > 0 {
+		t.Fatal(failed)
+	}
+	clone.State.Want(t, object{"node": "pve2"})
+	wantEmpty(t, lab, clone, config)
+}

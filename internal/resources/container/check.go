@@ -61,10 +61,10 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 	case isNew && settings.IsNull(mount["storage"]) && d.Defaults.Storage == "":
 		d.Diags.AddAttributeError(at.AtName("storage"), slot+" would be a new volume and needs a storage", "Set storage, or the provider's defaults.storage.")
 	case settings.IsKnown(volume) && isHostPath(settings.TextOf(volume)) && settings.IsTrue(mount["backup"]):
-		d.Diags.AddAttributeError(at.AtName("backup"), slot+" cannot be backed up: it is a bind mount or a device", "Proxmox VE never backs up directories or devices of the node. Remove backup.")
+		d.Diags.AddAttributeError(at.AtName("backup"), slot+" cannot be backed up: it is a bind mount or a device", "Proxmox VE never backs up directories or devices of the node. Remove the backup attribute.")
 	}
 	if settings.IsTrue(mount["quota"]) && isUnprivileged(d.Plan) {
-		d.Diags.AddAttributeError(at.AtName("quota"), "An unprivileged container cannot use quotas", "Proxmox VE would not start it. Remove quota.")
+		d.Diags.AddAttributeError(at.AtName("quota"), "An unprivileged container cannot use quotas", "Proxmox VE would not start it. Remove the quota attribute.")
 	}
 }
 

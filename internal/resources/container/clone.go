@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -27,6 +29,9 @@ func (a *containerApply) clone(ctx context.Context) error {
 	source, err := readSource(ctx, a.Client, a.Plan.Integer("clone_from"))
 	if err != nil {
 		return err
+	}
+	if a.Plan.Values["node"].IsUnknown() { // The source was created in this run.
+		a.Plan.Values["node"] = types.StringValue(guests.NodeOfClone(a.Config, source.Node))
 	}
 	description := a.Plan.Text("description")
 	if settings.IsNull(a.Config.Values["description"]) {

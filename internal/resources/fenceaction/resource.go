@@ -83,8 +83,8 @@ func warnNotUndone(ctx context.Context, state model, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddWarning("Destroying the fence does not undo it",
-		fmt.Sprintf("Destroying this resource only removes it from the state: no guest is started and no link is brought up (%s). To undo the fence, apply "+
-			"unfence_on_destroy = true first.", formatBefore(readBefore(ctx, state.Before, diags))))
+		fmt.Sprintf("Destroying this resource only removes it from the state. Guests that the fence stopped stay stopped, and network devices that it disconnected "+
+			"stay disconnected (%s). To undo the fence instead, set unfence_on_destroy = true and apply, then destroy.", formatBefore(readBefore(ctx, state.Before, diags))))
 }
 
 // formatBefore formats the guests and links that a fence stopped.

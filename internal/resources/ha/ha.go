@@ -175,6 +175,6 @@ func checkRule(_ context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("guests"), "Invalid HA rule: affinity needs at least two guests", "Add another guest, or set nodes instead of affinity.")
 	}
 	if !settings.IsNull(c.Plan.Values["strict"]) {
-		c.Diags.AddAttributeError(path.Root("strict"), "Invalid HA rule: strict applies only to a rule with nodes", "An affinity rule is always strict. Remove strict.")
+		c.Diags.AddAttributeError(path.Root("strict"), "Invalid HA rule: strict applies only to a rule with nodes", "An affinity rule is always strict. Remove the strict attribute.")
 	}
 }

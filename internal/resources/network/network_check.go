@@ -132,7 +132,7 @@ func checkOVSPort(c *objects.Change) {
 	for kind, own := range ovsOwnOptions {
 		port := settings.Fields(c.Plan.Values[kind])
 		if port != nil && settings.IsFalse(c.Plan.Values["autostart"]) {
-			c.Diags.AddAttributeError(path.Root("autostart"), "Invalid autostart: an Open vSwitch port starts with its bridge", "Proxmox VE ignores autostart = false for an "+kind+". Remove autostart.")
+			c.Diags.AddAttributeError(path.Root("autostart"), "Invalid autostart: an Open vSwitch port starts with its bridge", "Proxmox VE ignores autostart = false for an "+kind+". Remove the autostart attribute.")
 		}
 		seen := map[string]bool{}
 		for word := range strings.FieldsSeq(settings.TextOf(port["options"])) {

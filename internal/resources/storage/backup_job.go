@@ -37,7 +37,7 @@ var backupJob = objects.Kind{
 				Doc: "When the job runs, as a calendar event such as `02:30`, `mon..fri 22:00` or `sat 03:00`, in the time zone of the nodes.",
 			},
 			{
-				Name: "storage", Key: "storage", Place: settings.Whole{}, AlwaysSent: true, // PVE rejects some keys without it. Source: settings.Required,
+				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required, AlwaysSent: true, // PVE rejects some keys without it.
 				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the backups.",
 			},
 			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},

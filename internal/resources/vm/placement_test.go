@@ -142,6 +142,10 @@ func TestDefaultNodeMustBeAllowed(t *testing.T) {
 			if plan == nil || plan.After["node"] != protocol.Unknown {
 				t.Errorf("%s: a node is planned before allowed_nodes is known: %s", name, diagnostics)
 			}
+			plan, diagnostics = vm.Plan(t, merged(config, block{"node": "pve2", "allowed_nodes": unknown}))
+			if plan == nil || plan.After["node"] != "pve2" {
+				t.Errorf("%s: an unknown allowed node moves the VM or fails the plan: %s", name, diagnostics)
+			}
 		}
 	}
 }

@@ -49,7 +49,7 @@ var Table = &settings.Group{
 			Name: "scsi_controller", Key: "scsihw", Place: settings.Whole{}, Absent: types.StringValue("lsi"), Uses: []settings.Use{hardware},
 			Form: settings.Choice("lsi", "lsi53c810", "virtio-scsi-pci", "virtio-scsi-single", "megasas", "pvscsi"),
 			Doc: "The SCSI controller model; `virtio-scsi-single` gives each disk its own controller. " +
-				"A VM created without a template gets `virtio-scsi-single`, because many images have no driver for PVE's default, `lsi`.",
+				"Defaults to `virtio-scsi-single` for a VM created without a template, because many images have no driver for PVE's default, `lsi`.",
 		},
 		{
 			Name: "boot_order", Key: "boot", Place: bootOrder{settings.Prop{Name: "order"}},
