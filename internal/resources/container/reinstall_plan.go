@@ -236,8 +236,8 @@ func (d *containerDraft) checkByID() {
 		volid := settings.TextOf(mount["volume"])
 		if codec.VolumeOwner(volid) == d.State.Integer("vmid") && !slices.Contains(keptSlots(d.Plan), slot) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
-				fmt.Sprintf("%s is destroyed with the container, and could not be mounted again. Remove the volume attribute, and add %s to "+
-					"reinstall.keep to keep its data.", volid, slot))
+				fmt.Sprintf("The reinstall would destroy %s, so the new container could not mount it. Remove the volume attribute. To keep the data, "+
+					"also add %s to reinstall.keep: the provider then mounts the volume again under a new name.", volid, slot))
 		}
 	}
 }

@@ -151,20 +151,20 @@ func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Bef
 	}
 	r.Data.Fences.Performed(plan.target())
 	plan.setPerformed(ctx, proof, diags)
-	warn(proof, diags)
+	warn(fence, proof, diags)
 	return all
 }
 
 // warn adds a warning unless the fence is verified and durable.
-func warn(proof fencing.Proof, diags *diag.Diagnostics) {
-	reasons := strings.Join(proof.Reasons, "\n")
+func warn(fence fencing.Request, proof fencing.Proof, diags *diag.Diagnostics) {
+	what, reasons := "("+fenceconfig.Describe(fence)+")", strings.Join(proof.Reasons, "\n")
 	switch proof.State {
 	case fencing.Transient:
-		diags.AddWarning("The fence is in effect, but may not last", reasons)
+		diags.AddWarning("The fence "+what+" is in effect, but may not last", reasons)
 	case fencing.Unknown:
-		diags.AddWarning("Cannot verify whether the fence is in effect", reasons)
+		diags.AddWarning("Cannot verify that the fence "+what+" is in effect", reasons)
 	case fencing.Lapsed:
-		diags.AddWarning("The fence has lapsed", reasons+"\n\nThe fence is no longer in effect. To perform it again, change triggers or set refence = true.")
+		diags.AddWarning("The fence has lapsed "+what, reasons+"\n\nThe fence is no longer in effect. To perform it again, change triggers or set refence = true.")
 	case fencing.Fenced:
 	}
 }
@@ -188,7 +188,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	// Warn about a lapse on every refresh: it is not repaired, and must not be overlooked.
 	if proof.State == fencing.Lapsed || proof.State != fencing.State(state.State.ValueString()) {
-		warn(proof, &resp.Diagnostics)
+		warn(fence, proof, &resp.Diagnostics)
 	}
 	r.Data.Fences.Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
 	state.setProof(ctx, proof, &resp.Diagnostics)

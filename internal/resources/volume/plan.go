@@ -178,8 +178,9 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	holder := state.holder(ctx, req.Private, diags)
 	if len(resp.RequiresReplace) > 0 {
 		diags.AddWarning("Replacing a volume destroys its data",
-			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data, detach the volume, move "+
-				"the disk of VM %d (its holder) in Proxmox VE, and plan again.",
+			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data: remove the volume from the "+
+				"disks of the VM that uses it and apply; then, in Proxmox VE, move the disk of VM %d, the stopped helper VM that owns the volume, to the new "+
+				"storage or format; then plan again.",
 				state, state.VolumeID.ValueString(), holder.VMID))
 		r.checkDelete(ctx, state, holder, diags)
 		return plan
@@ -200,8 +201,8 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 		return
 	}
 	if backup, _ := v.Disk.Get("backup"); v.Holder.UID == "" || backup != "0" {
-		diags.AddWarning("The volume's holder will be marked and protected",
-			fmt.Sprintf("%s becomes the protected holder VM of %s. From then on, the holder's backups exclude the volume: back up the "+
+		diags.AddWarning("The VM that owns the volume will be marked and protected",
+			fmt.Sprintf("%s becomes the holder VM of %s: a protected VM that only owns the volume and never starts. From then on, the holder's backups exclude the volume: back up the "+
 				"VM that uses the volume instead.", v.Holder, v.ID()))
 	}
 	storage, ok := r.checkStorage(ctx, plan, diags)
@@ -233,7 +234,7 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVo
 	explain.AddAttributeError(diags, here, "grow "+state.String(), err)
 }
 
-var errUnmarked = errors.New("its holder VM has no marker in its notes. Apply once with the volume in the configuration, which writes " +
+var errUnmarked = errors.New("its holder VM, the stopped VM that owns it, has no marker in its notes. Apply once with the volume in the configuration, which writes " +
 	"the marker, or remove the volume from the state")
 
 // checkDelete rejects deleting a volume that a guest uses and will keep using.

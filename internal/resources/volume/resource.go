@@ -80,11 +80,11 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 	case s.Ownership() == proxmox.Unmanaged && (!found || !adopted && !unproven):
 		return v, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	case found && unproven && holder.UID != "":
-		return v, fmt.Errorf("%s has %s but no marker. If it is the volume's holder, add this line to its notes: %s", holder, v.ID(), codec.Marker{UID: holder.UID, VMID: holder.VMID})
+		return v, fmt.Errorf("%s has %s but no marker. If the provider created this VM to own the volume, add this line to its notes: %s", holder, v.ID(), codec.Marker{UID: holder.UID, VMID: holder.VMID})
 	case found:
 		return v, nil
 	case len(lifecycle.UnusedSlotsOf(m.VolumeID.ValueString())(config)) > 0:
-		return v, fmt.Errorf("%s is an unused disk of its holder, %s: reattach it to that VM in Proxmox VE", m.VolumeID.ValueString(), holder)
+		return v, fmt.Errorf("%s was detached from %s, the stopped helper VM that owns it: in Proxmox VE, reattach that VM's unused disk", m.VolumeID.ValueString(), holder)
 	}
 	return v, fmt.Errorf("%w: %s does not have it", errGone, holder)
 }
@@ -155,11 +155,11 @@ func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume,
 			v.Holder.UID = codec.NewUID()
 		}
 		if v.Holder.UID, err = lifecycle.AdoptVolume(ctx, client, v); err != nil {
-			return uid, fmt.Errorf("mark its holder: %w", err)
+			return uid, fmt.Errorf("mark the VM that owns it: %w", err)
 		}
 	}
 	if err := lifecycle.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
-		return uid, fmt.Errorf("protect its holder: %w", err)
+		return uid, fmt.Errorf("protect the VM that owns it: %w", err)
 	}
 	if !plan.SizeGiB.Equal(state.SizeGiB) {
 		if err := lifecycle.GrowVolume(ctx, client, v, plan.size()); err != nil {

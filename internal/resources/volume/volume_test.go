@@ -346,9 +346,9 @@ func TestAdoptADataVMWithTwoDisks(t *testing.T) {
 	named := func(i int) object { return volumeOn("local-lvm", object{"name": fmt.Sprint("data-", i)}) }
 	for i := range 2 {
 		volume, _ := lab.Import(t, "proxmox_volume", fmt.Sprint("adopt:local-lvm:vm-20000-disk-", i), nil)
-		wantRefused(t, volume, nil, "its holder VM has no marker")
+		wantRefused(t, volume, nil, "the stopped VM that owns it, has no marker")
 		plan, diagnostics := volume.Plan(t, named(i))
-		diagnostics.Warnings().WantContains(t, "becomes the protected holder")
+		diagnostics.Warnings().WantContains(t, "becomes the holder VM of")
 		volumes, plans = append(volumes, volume), append(plans, plan)
 	}
 	for i, plan := range plans {

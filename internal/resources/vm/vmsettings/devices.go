@@ -116,7 +116,7 @@ var CloudInitGroup = &settings.Group{
 		},
 		{
 			Name: DriveStorageName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
-			Doc: "The storage of the cloud-init drive. Defaults to the VM's. A change needs the VM to be stopped.",
+			Doc: "The storage of the cloud-init drive. Defaults to the VM's `storage`. A change needs the VM to be stopped.",
 		},
 		{
 			Name: "password_wo", Live: settings.Immediate, Source: settings.Secret,
