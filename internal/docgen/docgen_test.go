@@ -174,24 +174,48 @@ func TestRequiredAttributesClaimNoDefault(t *testing.T) {
 	t.Parallel()
 
 	required := 0
-	var check func(path string, attributes map[string]*tfjson.SchemaAttribute)
-	check = func(path string, attributes map[string]*tfjson.SchemaAttribute) {
-		for name, attribute := range attributes {
-			if attribute.Required {
-				required++
-			}
-			if attribute.Required && strings.Contains(attribute.Description, "Defaults to") {
-				t.Errorf("%s.%s is required, but its description claims a default: %s", path, name, attribute.Description)
-			}
-			if nested := attribute.AttributeNestedType; nested != nil {
-				check(path+"."+name, nested.Attributes)
-			}
-		}
-	}
 	for name, resource := range read(t).ResourceSchemas {
-		check(name, resource.Block.Attributes)
+		eachAttribute(name, resource.Block.Attributes, func(path string, attribute *tfjson.SchemaAttribute) {
+			if !attribute.Required {
+				return
+			}
+			if required++; strings.Contains(attribute.Description, "Defaults to") {
+				t.Errorf("%s is required: %s", path, attribute.Description)
+			}
+		})
 	}
 	if required == 0 {
 		t.Error("no attribute is required")
+	}
+}
+
+func TestDataSourceResultsDoNotExplainConfiguration(t *testing.T) {
+	t.Parallel()
+
+	results := 0
+	for name, source := range read(t).DataSourceSchemas {
+		eachAttribute(name, source.Block.Attributes, func(path string, attribute *tfjson.SchemaAttribute) {
+			if attribute.Optional || attribute.Required {
+				return
+			}
+			results++
+			for _, advice := range []string{"Changing this", "If omitted", "Defaults to"} {
+				if strings.Contains(attribute.Description, advice) {
+					t.Errorf("%s is read-only: %s", path, attribute.Description)
+				}
+			}
+		})
+	}
+	if results == 0 {
+		t.Error("no attribute is read-only")
+	}
+}
+
+func eachAttribute(path string, attributes map[string]*tfjson.SchemaAttribute, visit func(string, *tfjson.SchemaAttribute)) {
+	for name, attribute := range attributes {
+		visit(path+"."+name, attribute)
+		if nested := attribute.AttributeNestedType; nested != nil {
+			eachAttribute(path+"."+name, nested.Attributes, visit)
+		}
 	}
 }

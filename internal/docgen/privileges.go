@@ -124,8 +124,8 @@ func (p page) privileges() (string, error) {
 	var b strings.Builder
 	b.WriteString("## Privileges\n\nThe API token needs these privileges. The names are those of Proxmox VE 9; those of version 8 are in parentheses where they differ. " +
 		"[Tokens and privileges](../guides/tokens-and-privileges.md) explains how to grant them, and what the placeholders in braces mean. " +
-		"Each bold row names a capability: a feature whose privileges follow below it, and which `proxmox_connection` can check before an apply. " +
-		"A privilege that several features need is listed only once, under the first.\n\n" +
+		"Each bold row is a feature, followed by the privileges that it needs. A privilege that several features need is listed only once. " +
+		"To check a feature's privileges before an apply, add its name to `capabilities` of `proxmox_connection`.\n\n" +
 		"| Privilege | Path | Needed to |\n|---|---|---|\n")
 	type right struct{ path, privilege string }
 	shown := map[right]bool{}

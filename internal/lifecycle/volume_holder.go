@@ -116,11 +116,11 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	case err != nil:
 		return HeldVolume{}, err
 	case s.Config() == nil:
-		return HeldVolume{}, fmt.Errorf("find the holder VM that owns %s: %w", volid, c.Gate.Refusal(owner, s))
+		return HeldVolume{}, fmt.Errorf("cannot read the VM that owns volume %s: %w", volid, c.Gate.Refusal(owner, s))
 	}
 	v, found := FindVolume(s.Config(), volid, "")
 	if !found || v.Name == "" || !HoldsVolumes(s.Config()) {
-		return HeldVolume{}, fmt.Errorf("%s is not a proxmox_volume: its owner, VM %d, is not registered as its holder VM. Import it as a proxmox_volume first", volid, owner.VMID)
+		return HeldVolume{}, fmt.Errorf("%s is not a proxmox_volume: its owner, VM %d, is not one of the stopped helper VMs that the provider keeps for volumes. Import it as a proxmox_volume first", volid, owner.VMID)
 	}
 	return v, nil
 }

@@ -154,8 +154,8 @@ func rangeAttribute(description string) schema.Attribute {
 			"except": schema.SetAttribute{
 				Optional: true, ElementType: types.Int64Type,
 				Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(validators.VMID())},
-				MarkdownDescription: "VMIDs between `first` and `last` to exclude from the range, such as those of templates and " +
-					"unmanaged guests. They are never allocated, adopted, listed or changed. In the environment variable: `100-9199 except 9000,9001`.",
+				MarkdownDescription: "VMIDs between `first` and `last` to exclude from the range, such as those of guests and templates that were " +
+					"created outside Terraform. They are never allocated, adopted, listed or changed. The range's environment variable takes them as in `100-9199 except 9000,9001`.",
 			},
 		},
 	}

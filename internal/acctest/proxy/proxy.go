@@ -93,7 +93,7 @@ func (p *Proxy) Close() error {
 	return err
 }
 
-// SetOffline(true) aborts all connections and rejects new ones, like a node without power, until
+// SetOffline with true aborts all connections and rejects new ones, like a node without power, until
 // SetOffline(false).
 func (p *Proxy) SetOffline(away bool) {
 	p.mu.Lock()

@@ -72,8 +72,8 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		"devices":         computed.StringMap("All volumes, drives and network devices by slot, in PVE's configuration syntax."),
 	})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: fmt.Sprintf("Reads one %[1]s, managed or not, by `vmid`, `uid` or `%[2]s`.\n\nIt returns all settings of `proxmox_%[3]s`. "+
-			"The resource's state contains only what is configured; use this data source for values that were inherited from a template or set by hand.", title, d.kind.NameAttribute, strings.ToLower(d.kind.String())),
+		MarkdownDescription: fmt.Sprintf("Reads one %[1]s, managed or not, by `vmid`, `uid` or `%[2]s`.\n\nIt returns all settings of the resource `proxmox_%[3]s`, whose page describes them in full. "+
+			"The resource's state contains only what is configured; use this data source for values that were inherited from a template or set manually.", title, d.kind.NameAttribute, strings.ToLower(d.kind.String())),
 		Attributes: attributes,
 	}
 }

@@ -200,7 +200,7 @@ func (e *UnknownDisksError) Error() string {
 		detached bool
 		what     string
 	}{
-		{true, "volumes that were detached, by a change of the configuration or by hand, and that it still owns"},
+		{true, "volumes that were detached, by a change of the configuration or manually, and that it still owns"},
 		{false, "disks that come from neither the template nor the configuration"},
 	} {
 		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool {

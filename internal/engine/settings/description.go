@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -12,7 +13,7 @@ import (
 const NoDefault = "-"
 
 // Description returns the setting's documentation with its default appended, unless Doc already
-// mentions a default.
+// says "defaults to".
 func (s *Setting) Description() string {
 	value := s.Default
 	if value == "" && IsKnown(s.Absent) {
@@ -22,6 +23,16 @@ func (s *Setting) Description() string {
 		return s.Doc
 	}
 	return s.Doc + " Defaults to " + value + "."
+}
+
+// sentenceEnd matches a period before the start of another sentence.
+var sentenceEnd = regexp.MustCompile("\\.\\s+[A-Z`]")
+
+func firstSentence(doc string) string {
+	if end := sentenceEnd.FindStringIndex(doc); end != nil {
+		return doc[:end[0]+1]
+	}
+	return doc
 }
 
 // literal formats a value as Markdown code, or returns "" for an empty one.

@@ -239,12 +239,16 @@ func (g *Group) Effective() *Group {
 	return effective
 }
 
-// makeReadOnly makes all settings of the group read-only.
+// makeReadOnly makes all settings of the group read-only. Descriptions keep only their first
+// sentence, because the rest explains how to configure them.
 func (g *Group) makeReadOnly() {
 	for i := range g.Settings {
-		g.Settings[i].Source = Reported
+		if s := &g.Settings[i]; s.Source != Reported {
+			s.Source, s.Doc = Reported, firstSentence(s.Doc)
+		}
 	}
 	for _, sub := range g.Groups {
+		sub.Doc = firstSentence(sub.Doc)
 		sub.makeReadOnly()
 	}
 }

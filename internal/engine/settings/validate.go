@@ -21,7 +21,7 @@ type orNull struct {
 // ValidateInt64 checks a number.
 func (v orNull) ValidateInt64(ctx context.Context, req validator.Int64Request, resp *validator.Int64Response) {
 	if !req.ConfigValue.IsNull() && !req.ConfigValue.IsUnknown() && req.ConfigValue.ValueInt64() < 1 {
-		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value: must be at least 1; omit the attribute for none", fmt.Sprintf("%s is %d. %s", req.Path, req.ConfigValue.ValueInt64(), v.instead))
+		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value: must be at least 1, or omitted", fmt.Sprintf("%s is %d. %s", req.Path, req.ConfigValue.ValueInt64(), v.instead))
 		return
 	}
 	v.Int64.ValidateInt64(ctx, req, resp)

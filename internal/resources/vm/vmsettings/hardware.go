@@ -78,7 +78,7 @@ var machineGroup = &settings.Group{
 		},
 		{
 			Name: "aw_bits", Key: "machine", Place: settings.Prop{Name: "aw-bits"}, Form: settings.Integer{Least: 32, Most: 64}, Since: "9.0",
-			Doc: "The address width of the virtual IOMMU in bits: 39 or 48 for `intel`. Requires `viommu`.",
+			Doc: "The address width of the virtual IOMMU in bits: 39 or 48 if `viommu` is `intel`. Requires `viommu`.",
 		},
 		{
 			Name: "enable_s3", Key: "machine", Place: settings.Prop{Name: "enable-s3"}, Form: settings.Boolean{},
