@@ -80,7 +80,7 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 		return v, nil
 	case v.Holder.UID != "":
 		return v, fmt.Errorf("it is a disk of %s, a proxmox_vm, and is destroyed with that VM. Reassign the disk to a new, stopped VM "+
-			"in Proxmox VE, and import its new volume id with the prefix adopt:", who)
+			"in Proxmox VE, and import it as adopt:<new volume id>", who)
 	case !adopts:
 		return v, fmt.Errorf("%s is an unmanaged VM. To make it the volume's holder (a VM that owns the volume and never starts), "+
 			"import %q: the next apply adds a marker to the VM's notes and protects the VM", who, adopt+volid)
