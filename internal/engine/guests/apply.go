@@ -183,21 +183,21 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		return true
 	case ctx.Err() != nil && begun:
 		a.Diags.AddWarning(unfinished+"the run was interrupted",
-			"It is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes it.")
+			"The guest is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes provisioning the guest.")
 	case errors.As(err, &unwritten):
 		a.Diags.AddWarning(unfinished+"its marker could not be updated",
-			"It is in the state with provisioned = false; the next apply writes the marker.\n\n"+unwritten.err.Error())
+			"The guest is in the state with provisioned = false; the next apply writes the marker, the provider's ownership line in the guest's notes.\n\n"+unwritten.err.Error())
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail && !a.First:
 		a.Diags.AddWarning(fmt.Sprintf("%s %d was started, but the provider %s", a.Kind.title(), a.Guest.VMID, waited.outcome()),
 			"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
 		return true
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail:
 		a.Diags.AddWarning(unfinished+waited.outcome(),
-			fmt.Sprintf("It is running and is in the state with provisioned = false; the next apply continues to wait. "+
+			fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
 				"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", OnTimeoutFail, a.Kind, waited.Err))
 	case begun && waited == nil && errors.Is(err, context.DeadlineExceeded):
 		a.Diags.AddWarning(fmt.Sprintf("%stimed out after %s", unfinished, a.timeout),
-			"It is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes it. "+
+			"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
 	default:
 		explain.AddError(a.Diags, a.action, err, a.untaintAdvice()...)

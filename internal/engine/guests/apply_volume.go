@@ -83,7 +83,7 @@ func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
 	case storage != "" && moved.Storage() != storage:
 		return fmt.Errorf("move %s: the task succeeded, but the volume is %s and not on storage %s", slot, moved.Volume, storage)
 	case format != "" && moved.VolumeFormat() != format:
-		return fmt.Errorf("move %s: storage %s does not support the format %s, and Proxmox VE created %s instead: remove format, or choose another storage",
+		return fmt.Errorf("move %s: storage %s does not support the format %s, and Proxmox VE created %s instead: remove the format attribute, or choose another storage",
 			slot, moved.Storage(), format, moved.VolumeFormat())
 	}
 	return nil

@@ -218,7 +218,7 @@ func (c *Checker) checkRoot() {
 		}
 		c.draft.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can %s %s", verb, at),
 			"PVE accepts this only from root@pam logged in with its password, not even from a token of root. "+
-				"Log in that way, or set it on the node and omit it here, which leaves it unchanged.")
+				"Log in that way, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged.")
 	}
 	c.draft.eachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
 	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, held attr.Value) {

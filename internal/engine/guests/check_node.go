@@ -66,9 +66,9 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", d.Kind, from, target), err)
 	case refusal != "":
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", d.Kind, from, target),
-			fmt.Sprintf("The migration is not possible: %s. The guest is not replaced either. Configure node = %q, or add %s to allowed_nodes.", refusal, from, from))
+			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. Configure node = %q, or add %s to allowed_nodes.", refusal, from, from))
 	default:
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is migrated from %s to %s", d.Kind.title(), d.State.Integer("vmid"), from, target), how)
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied", d.Kind.title(), d.State.Integer("vmid"), from, target), how)
 		return true
 	}
 	return false

@@ -104,7 +104,7 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 	}
 	slices.Sort(fresh)
 	d.Diags.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), strings.Join(fresh, ", ")+" will be new and empty",
-		fmt.Sprintf("Changing the slot does not move a volume: %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
+		fmt.Sprintf("Changing the slot does not move a volume. When this plan is applied, %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
 			strings.Join(goes, ", "), again))
 }
 
@@ -138,7 +138,7 @@ func (d *Draft) CheckAddress(at path.Path, config attr.Value) {
 	address, gateway, method := attributes["address"], attributes["gateway"], settings.TextOf(attributes["method"])
 	switch {
 	case method != "" && method != settings.MethodStatic && !settings.IsNull(address):
-		d.Diags.AddAttributeError(at.AtName("method"), "A configured address requires the static method", "method is "+method+", which does not allow address. Remove one of them.")
+		d.Diags.AddAttributeError(at.AtName("method"), "A configured address requires the static method", "method is "+method+", which does not allow a configured address. Remove either the method or the address attribute.")
 	case method == settings.MethodStatic && settings.IsNull(address):
 		d.Diags.AddAttributeError(at.AtName("address"), "The static method requires an address", "method is "+settings.MethodStatic+": set address, with its prefix length.")
 	case !settings.IsNull(gateway) && settings.IsNull(address):

@@ -43,7 +43,7 @@ func (c *Checker) RejectSnapshotted(ctx context.Context, moves map[string]path.P
 	for _, slot := range slices.Sorted(maps.Keys(moves)) {
 		if names := snapshots[codec.VolumeIn(d.Device(slot))]; len(names) > 0 {
 			d.Diags.AddAttributeError(moves[slot], fmt.Sprintf("Cannot move %s of %s %d: a snapshot refers to the volume", slot, d.Kind, vmid),
-				fmt.Sprintf("Proxmox VE does not move snapshots to another storage or format. Delete these first, in an apply of their own: %s.", strings.Join(names, ", ")))
+				fmt.Sprintf("Proxmox VE does not move snapshots to another storage or format. Delete these snapshots first, in an apply of their own: %s.", strings.Join(names, ", ")))
 		}
 	}
 }

@@ -212,10 +212,10 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 		return guest, fmt.Errorf("%s is a holder VM, which exists only to own a volume: import its disk as a proxmox_volume, by the volume's id", who)
 	case holds:
 		return guest, fmt.Errorf("%s holds volumes of container %d, whose reinstall was not finished: apply that container's resource, "+
-			"which finishes the reinstall and destroys this holder", who, heldFor)
+			"which finishes the reinstall and destroys this temporary container", who, heldFor)
 	case !marked && !s.adopts:
 		return guest, fmt.Errorf("%s has no marker, so this provider does not manage it. To adopt it, import %q: the next apply writes "+
-			"the marker, and until then nothing is changed", who, adopt+strconv.Itoa(config.VMID))
+			"the marker (an ownership line in the guest's notes), and until then nothing is changed", who, adopt+strconv.Itoa(config.VMID))
 	case marked && s.adopts:
 		return guest, fmt.Errorf("%s already has a marker, uid %s: import it as %d", who, marker.UID, config.VMID)
 	case s.adopts && !guest.HasFallbackIdentity():

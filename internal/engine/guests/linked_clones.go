@@ -44,7 +44,7 @@ func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.
 	if len(managed) > 0 {
 		diags.AddWarning(fmt.Sprintf("Template %d has linked clones, which must be destroyed first", vmid),
 			strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
-				"For clones with reinstall, set lifecycle { create_before_destroy = true } on the template.")
+				"If the clones set the reinstall attribute, set lifecycle { create_before_destroy = true } on the template.")
 	}
 }
 

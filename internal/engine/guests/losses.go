@@ -69,12 +69,12 @@ func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnosti
 func bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  - ") }
 
 func (l loss) diskRemedy() string {
-	keep := "attach a proxmox_volume instead, which outlives its VM"
+	keep := "put the data on a proxmox_volume, which outlives its VM"
 	if l.guest.Kind == guestconfig.KindContainer {
 		keep = "mount a volume that the container does not own"
 	}
 	if l.replaced {
-		return "The new guest does not get their data. To keep data, use reinstall instead of a replacement, or " + keep + "."
+		return "The new guest does not get their data. To keep data, use the reinstall attribute instead of a replacement, or " + keep + "."
 	}
 	return "To keep their data, back the guest up first, or " + keep + "."
 }

@@ -289,8 +289,8 @@ func (d *Draft) warnReplacedSource(at path.Path, configured, held attr.Value) {
 		return
 	}
 	d.Diags.AddAttributeWarning(at, "The image is replaced, but guests that were created from it are not",
-		fmt.Sprintf("This plan replaces %s under the same volume id, so %s keeps the system of the old image. "+
-			"To roll out a new image, put its version into file_name, or name the image in the guest's lifecycle { replace_triggered_by }.", volid, d.Kind.Describe(d.State)))
+		fmt.Sprintf("This plan replaces %s under the same volume id, so %s keeps the operating system from the old image. "+
+			"To roll out a new image, put its version into the image's file_name, or name the image in the guest's lifecycle { replace_triggered_by }.", volid, d.Kind.Describe(d.State)))
 }
 
 // replacedImage returns the volume that an unchanged attribute names, and whether this run replaces

@@ -69,7 +69,7 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s; a node outside `allowed_nodes` is never chosen. "+
-				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates it to this one, %s. Migration requires `VM.Migrate`.", w.DefaultNode, w.Migration),
+				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates the guest to `node`, %s. Migration requires `VM.Migrate`.", w.DefaultNode, w.Migration),
 		},
 		"allowed_nodes": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
@@ -87,7 +87,7 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 		"provisioned": schema.BoolAttribute{
 			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
 		},
-		"marked": computed.Bool("Whether the guest's notes contain its marker. A guest without it stays in the state but is not changed; see `restore_marker`."),
+		"marked": computed.Bool("Whether the guest's notes contain its marker, the line that proves that this resource owns the guest. A guest without the marker stays in the Terraform state but is not changed; see `restore_marker`."),
 		settings.AppliedName: computed.String("Internal bookkeeping. Records the settings last applied from the configuration, " +
 			"so that a removed setting is reset to PVE's default. Also records the slots of the volumes that are destroyed with the guest."),
 		"addresses": schema.MapNestedAttribute{
@@ -127,7 +127,7 @@ func Tags(kind string) settings.Setting {
 }
 
 // VLAN is the form of a network device's VLAN.
-var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN, omit it or set it to null."}
+var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN, omit the attribute or set it to null."}
 
 // OnBoot returns the on_boot setting.
 func OnBoot(kind string) settings.Setting {
@@ -183,7 +183,7 @@ func EnforcePower(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "enforce_power", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
 		Doc: fmt.Sprintf("Whether every apply restores the configured `power` after the %[1]s was started or stopped outside Terraform. "+
-			"Otherwise `power` acts only when its value changes, so that a fenced %[1]s is not started again.", kind),
+			"Otherwise `power` acts only when its value changes, so that a %[1]s that the `proxmox_fence` action stopped is not started again.", kind),
 	}
 }
 

@@ -31,7 +31,7 @@ var haGroup = &settings.Group{
 			Absent: types.StringValue(proxmox.HAStarted), Kept: true, Default: settings.NoDefault,
 			Doc: "The requested HA state: `started`; `stopped`; `disabled` (stopped, and not relocated when its node fails); " +
 				"or `ignored` (HA leaves the guest alone). If omitted, HA keeps the guest's current power state, and follows `power` and manual starts and stops. " +
-				"If set, every apply restores this state, so `started` also starts a guest that was fenced.",
+				"If set, every apply restores this state, so `started` also starts a guest that the `proxmox_fence` action stopped.",
 		},
 		{
 			Name: "max_restart", Key: "max_restart", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),

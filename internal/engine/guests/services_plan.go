@@ -51,7 +51,7 @@ func (d *Draft) checkHAPower() {
 		return
 	}
 	d.Diags.AddAttributeError(settings.At(haGroup.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
-		fmt.Sprintf("power is %q. Remove the ha attribute.state, so that HA follows power.", power))
+		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows the power attribute.", power))
 }
 
 // haVerbs maps a power state to HA's action, for messages.
@@ -67,7 +67,7 @@ func (d *Draft) warnHAPowerChange() {
 		want = d.Plan.Text("power")
 	}
 	if verb := haVerbs[want]; verb != "" {
-		d.Diags.AddAttributeWarning(at, fmt.Sprintf("The HA manager %s %s %d", verb, d.Kind, d.State.Integer("vmid")),
+		d.Diags.AddAttributeWarning(at, fmt.Sprintf("The HA manager %s %s %d during the apply", verb, d.Kind, d.State.Integer("vmid")),
 			fmt.Sprintf("The guest is currently %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Text("status")))
 	}
 }
@@ -112,7 +112,7 @@ func (c *Checker) checkHA(ctx context.Context) {
 	switch hasRules := version.Major >= rules; {
 	case hasRules && group != "":
 		d.Diags.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release),
-			"HA rules replace them: use proxmox_ha_rule to bind the guest to the same nodes, and remove group.")
+			"HA rules replace them: use proxmox_ha_rule to bind the guest to the same nodes, and remove ha.group.")
 	case !hasRules && settings.IsKnown(config["failback"]):
 		d.Diags.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
 			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead.")
@@ -145,7 +145,7 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 		return
 	}
 	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The HA manager moves the %s to %s", d.Kind, strings.Join(nodes, " or ")),
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The HA manager moves the %s to %s once this plan is applied", d.Kind, strings.Join(nodes, " or ")),
 			fmt.Sprintf("The HA group %s prefers other nodes over %s. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
 	}
 }

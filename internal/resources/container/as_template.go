@@ -218,7 +218,7 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 		case isElsewhere(mount, configured[slot]):
 			refuse(fmt.Sprintf("A linked clone's %s must stay on the template's storage, %s. Remove that volume's storage attribute", slot, mount.Storage()))
 		case !bool(storages[i].Shared) && c.Node != d.source.Node:
-			refuse(fmt.Sprintf("The template's storage %s is local. Set node = %q", mount.Storage(), d.source.Node))
+			refuse(fmt.Sprintf("The template's storage %s is local, so a linked clone must be on the same node. Set node = %q", mount.Storage(), d.source.Node))
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (d *containerDraft) checkCreateOnly() {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("ssh_keys"), "Changing ssh_keys does not update the keys inside the container",
-		"Proxmox VE sets them only when a container is created or reinstalled. Change them inside it, or change reinstall.trigger.")
+		"Proxmox VE sets them only when a container is created or reinstalled. Change the keys inside the container, or change reinstall.trigger to reinstall the container.")
 }
 
 // checkTemplate checks that the OS template exists.

@@ -108,7 +108,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	}
 	d.source, d.Actual = backup, kind.AllSettings(guests.EffectiveValues(backup))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (backup.Get("unprivileged") == "1") {
-		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove unprivileged, or restore another backup.")
+		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove the unprivileged attribute, or restore another backup.")
 	}
 	if refusal := firstBindMount(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
 		d.Diags.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "Only root@pam, logged in with a password, can restore a container with bind mounts or devices: "+refusal+".")
@@ -147,7 +147,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	}
 	c.PlaceClone(d.source.Node)
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (d.source.Get("unprivileged") == "1") {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", d.source.VMID), "A clone keeps the unprivileged setting of its source. Remove unprivileged, or clone another container.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", d.source.VMID), "A clone keeps the unprivileged setting of its source. Remove the unprivileged attribute, or clone another container.")
 	}
 	if c.Node == "" {
 		return

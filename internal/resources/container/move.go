@@ -67,8 +67,8 @@ func (d *containerDraft) planStop() {
 		return
 	}
 	d.Plan.SetUnknown("provisioned")
-	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Container %d is stopped while its volumes move", d.State.Integer("vmid")),
-		"Proxmox VE cannot move a volume of a running container. It is shut down for the move, and started again.")
+	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Container %d will be stopped while its volumes move", d.State.Integer("vmid")),
+		"Proxmox VE cannot move a volume of a running container. The apply shuts the container down for the move, and starts it again.")
 }
 
 // checkMoves rejects moving volumes that belong to other guests or are configured by ID, and moves
@@ -88,7 +88,7 @@ func (d *containerDraft) checkMoves() {
 				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", real.Volume))
 		case !isElsewhere(real, storage):
 		case settings.IsKnown(given):
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while volume is set",
+			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
 				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", real.Storage()))
 		case d.State.Text("status") == guests.PowerRunning && d.Plan.Text("power") != guests.PowerStopped && !stopsToMove(d.Config, d.Plan, d.State):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",

@@ -25,7 +25,7 @@ func TestVolumeMoves(t *testing.T) {
 	wantRefused(t, guest, with("running", "local-lvm", "shared-nfs"), "mount_points.mp0.storage", "mp0 cannot move while the container runs")
 
 	plan, diagnostics := guest.Plan(t, with("stopped", "shared-nfs", "shared-nfs"))
-	if plan == nil || strings.Contains(diagnostics.String(), "is stopped while its volumes move") {
+	if plan == nil || strings.Contains(diagnostics.String(), "will be stopped while its volumes move") {
 		t.Fatalf("want a plan without a restart, got: %s", diagnostics)
 	}
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
@@ -87,7 +87,7 @@ func TestVolumeMoveRestartsRunningContainer(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().WantContains(t, "Container 20000 is stopped while its volumes move")
+	diagnostics.Warnings().WantContains(t, "Container 20000 will be stopped while its volumes move")
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -106,7 +106,7 @@ func TestVolumeByIDCannotChange(t *testing.T) {
 	apply(t, guest, with(nil))
 	wantRefused(t, guest, with(object{"volume": "local-lvm:vm-20000-disk-7", "size_gib": nil}), "mount_points.mp0.volume", "mp0 already has another volume")
 	wantRefused(t, guest, with(object{"volume": "local-lvm:vm-20000-disk-1", "storage": "shared-nfs", "size_gib": nil}),
-		"mount_points.mp0.storage", "mp0 cannot move to another storage while volume is set")
+		"mount_points.mp0.storage", "mp0 cannot move to another storage while its volume attribute is set")
 }
 
 // When a mount point changes its slot, the data stays in the old volume. The plan warns about that,

@@ -193,7 +193,7 @@ func (d *containerDraft) planUnknownTemplate() {
 	case !guests.IsRestored(d.State):
 		d.Diags.AddAttributeWarning(settings.At("template"), "The container's template is not known until apply",
 			"The plan keeps the container. If the template turns out to differ, the next plan replaces the container, and this apply may fail. "+
-				"Apply what the template depends on first, or configure reinstall.")
+				"First apply the resources that the template depends on (with -target), or set the reinstall attribute.")
 	}
 }
 

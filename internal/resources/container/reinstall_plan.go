@@ -45,7 +45,7 @@ func (d *containerDraft) planReinstall(verb string) {
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
 	d.setVolumesUnknown(func(string) bool { return true })
 	d.Diags.AddAttributeWarning(settings.At("template"), fmt.Sprintf("Container %d %s reinstalled", d.State.Integer("vmid"), verb),
-		"It is stopped, destroyed and recreated under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
+		"A reinstall stops, destroys and recreates the container under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
 			"entries and kept volumes. Its volumes:\n\n"+
 			strings.Join(lines, "\n"))
 }
@@ -191,7 +191,7 @@ func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker
 		return
 	}
 	d.Diags.AddAttributeError(settings.At("ha"), fmt.Sprintf("Cannot reinstall container %d: its HA resource is not configured here", vmid),
-		"A reinstall removes the HA resource and creates it again from ha. Configure ha and apply that first, or remove the container from HA.")
+		"A reinstall removes the HA resource and creates it again from the ha attribute. Configure ha and apply that first, or remove the container from HA.")
 }
 
 // checkACL warns about ACL entries that the token may be unable to restore on the new container.

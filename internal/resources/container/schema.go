@@ -63,7 +63,7 @@ func sourceAttributes() map[string]schema.Attribute {
 		asTemplate: schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. Its VMID is in the provider's `template_range`. " +
-				"Defaults to `false`. Changing this, or a template's node or volumes, **destroys and recreates** it.",
+				"Defaults to `false`. Changing this **destroys and recreates** the container, as does changing the node or volumes of a container that is a template.",
 		},
 		"restore_from": guests.RestoreFrom(kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{

@@ -34,7 +34,7 @@ var table = &settings.Group{
 		guests.Tags("container"), guests.OnBoot("container"), guests.Protection("the container and its volumes (also in a reinstall)"),
 		{
 			Name: "timezone", Key: "timezone", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{timeZone}},
-			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's. Defaults to the template's.",
+			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's time zone. Defaults to the time zone of the OS template.",
 		},
 		{
 			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Kept: true,
@@ -192,16 +192,16 @@ var stopGroup = guests.StopGroup("container", "the container")
 var reinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
 	Doc: "Rebuilds the container under the same VMID when `template` changes: a new root volume is unpacked from the template, the mount points " +
-		"in `keep` keep their data, and its other volumes are destroyed and created again. " +
+		"in `keep` keep their data, and the container's other volumes are destroyed and created again. " +
 		"Firewall, ACL entries, HA, replication and backup jobs stay. Without `reinstall`, a changed template **destroys and recreates** the container.",
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType), Form: settings.TextSet{Spelling: settings.BlankList},
-			Doc: "The mount points whose volumes are kept, such as `[\"mp0\"]`.",
+			Doc: "The mount points whose volumes a reinstall keeps, such as `[\"mp0\"]`.",
 		},
 		{
 			Name: "trigger", Source: settings.Local, Absent: types.StringNull(), Form: settings.Text{},
-			Doc: "Any text: change it to rebuild the container from the same template.",
+			Doc: "Any text whose change triggers a reinstall, which rebuilds the container from the same template.",
 		},
 	},
 }

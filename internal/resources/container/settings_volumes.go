@@ -53,7 +53,7 @@ var mountGroup = &settings.Group{
 		{
 			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.Immediate, Filled: true,
 			Form: settings.Text{Stored: rawLine}, Root: isHostPath,
-			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. In a resource, a path requires root@pam logged in " +
+			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. Configuring a path requires root@pam logged in " +
 				"with a password, and omitting `volume` creates a new volume. A volume of another guest is never resized, moved or deleted.",
 		},
 		{

@@ -94,17 +94,17 @@ func TestBadArchivesLeaveNothing(t *testing.T) {
 		"/cut": xz[:len(xz)-20], "/damaged": xz[:80] + "!" + xz[81:], "/xz": xz, "/qcow2": gzipped(qcow2Disk), "/page": "<html>Please log in</html>",
 	})
 	for want, config := range map[string]protocol.Object{
-		"truncated":                  {"url": server + "/cut"},
-		"it is damaged":              {"url": server + "/damaged"},
-		"or not compressed":          {"url": server + "/page"},
-		"404":                        {"url": server + "/none"},
-		"checksum mismatch":          {"url": server + "/xz", "checksum": sha256of(rawDisk)},
-		`set compression = "xz"`:     {"url": server + "/xz", "compression": "gz"},
-		"ends in .qcow2":             {"url": server + "/qcow2", "compression": "gz"},
-		"still compressed with xz":   {"url": server + "/xz", "compression": nil, "download_by": "provider"},
-		"Omit download_by":           {"url": server + "/xz", "download_by": "node"},
-		"Only the node unpacks lzo":  {"url": server + "/xz", "compression": "lzo"},
-		"To unpack it, set compress": {"url": server + "/a.raw.xz", "compression": nil, "file_name": nil},
+		"truncated":                        {"url": server + "/cut"},
+		"it is damaged":                    {"url": server + "/damaged"},
+		"or not compressed":                {"url": server + "/page"},
+		"404":                              {"url": server + "/none"},
+		"checksum mismatch":                {"url": server + "/xz", "checksum": sha256of(rawDisk)},
+		`set compression = "xz"`:           {"url": server + "/xz", "compression": "gz"},
+		"ends in .qcow2":                   {"url": server + "/qcow2", "compression": "gz"},
+		"still compressed with xz":         {"url": server + "/xz", "compression": nil, "download_by": "provider"},
+		"Omit download_by":                 {"url": server + "/xz", "download_by": "node"},
+		"Only the node unpacks lzo":        {"url": server + "/xz", "compression": "lzo"},
+		"To unpack the file, set compress": {"url": server + "/a.raw.xz", "compression": nil, "file_name": nil},
 	} {
 		all := forImport(protocol.Object{"compression": "xz", "file_name": "bad.raw"})
 		maps.Copy(all, config)

@@ -34,7 +34,7 @@ type filter struct {
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists disk images for import, ISO images and container templates.\n\nA file on a shared storage is listed " +
-			"once. Files have no ownership marker, so all are listed except seeds: import only your own. Anything that cannot be " +
+			"once. Files have no ownership marker, so all are listed except seeds (this provider's cloud-init ISO images): import only your own. Anything that cannot be " +
 			"read, such as an offline node, is reported in a warning.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{

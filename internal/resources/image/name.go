@@ -118,14 +118,14 @@ func (d *draft) checkName() {
 			"An appliance is a container template with a fixed name: set content to vztmpl, and omit file_name.")
 	case !nameForm.MatchString(name.ValueString()):
 		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is not a valid file name", name.ValueString()),
-			"It was derived from the source. Set file_name to a name of letters, digits, underscores, dots and hyphens.")
+			"The name was derived from the source. Set file_name to a name of letters, digits, underscores, dots and hyphens.")
 	case !extensions[content.ValueString()].form.MatchString(name.ValueString()):
 		detail := "Files of content type " + content.ValueString() + " end in " + extensions[content.ValueString()].are + "."
 		switch packed := compressedExtension.FindStringSubmatch(name.ValueString()); {
 		case packed != nil && content.ValueString() != "vztmpl":
-			detail += fmt.Sprintf(" To unpack it, set compression = %q, and omit that extension from file_name.", packed[1])
+			detail += fmt.Sprintf(" To unpack the file, set compression = %q, and omit that extension from file_name.", packed[1])
 		case content.ValueString() == "import":
-			detail += " A cloud image that ends in .img is usually a qcow2 (check with `qemu-img info`): set file_name to the name with .qcow2."
+			detail += " A cloud image that ends in .img is usually a qcow2 (check with `qemu-img info`): set file_name to the name with .qcow2 instead of .img."
 		default:
 			detail += " Set file_name."
 		}

@@ -189,7 +189,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		if there {
 			resp.Diagnostics.AddError("Cannot "+action+": cannot verify that this resource created the file",
-				"The storage did not list the file right after its creation. `terraform apply -refresh-only` tries to verify it. "+replacedFileRemedy)
+				"The storage did not list the file right after its creation. `terraform apply -refresh-only` tries to verify that this resource created the file. "+replacedFileRemedy)
 		}
 		return
 	}

@@ -64,7 +64,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				Optional:   true,
 				Validators: []validator.String{ofURL, stringvalidator.RegexMatches(checksumForm, `must be an algorithm and its checksum in hexadecimal, such as "sha512:…"`)},
 				MarkdownDescription: "The checksum of the download before it is unpacked, such as `sha512:…` (or `md5`, `sha1`, `sha224`, `sha256`, `sha384`). A file that does not match " +
-					"is rejected. Changing this forces replacement.",
+					"is rejected. Changing the checksum forces replacement only if the algorithm stays the same. A value that is unknown during the plan also forces replacement.",
 			},
 			"compression": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("gz", "xz", "zst", "bz2", "lzo")},
@@ -74,7 +74,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"download_by": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{ofURL, stringvalidator.OneOf("node", "provider")},
-				MarkdownDescription: "Who downloads `url`: `node` or `provider`. The provider then uploads the file, which suits nodes without internet access. " +
+				MarkdownDescription: "Who downloads `url`: `node` or `provider`. With `provider`, the machine that runs Terraform downloads the file and uploads it to the node, which suits nodes without internet access. " +
 					"Defaults to `node`, or to `provider` if the node cannot unpack the file.",
 			},
 			"max_size_gib": schema.Int64Attribute{

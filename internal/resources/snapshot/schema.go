@@ -57,7 +57,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"uid": schema.StringAttribute{
 				Optional: true, Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 				Validators:          []validator.String{stringvalidator.LengthAtLeast(1)},
-				MarkdownDescription: "The guest's `uid`. Set it to make sure that the snapshot is not taken of another guest with the same VMID. Changing this takes the snapshot again.",
+				MarkdownDescription: "The `uid` attribute of the guest's `proxmox_vm` or `proxmox_container`, a random id that identifies the guest. Set it to make sure that the snapshot is not taken of another guest with the same VMID. Changing this takes the snapshot again.",
 			},
 			"name": schema.StringAttribute{
 				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},

@@ -66,7 +66,7 @@ func warnOfInlineACLs(m move, old oldState) []*tfprotov6.Diagnostic {
 	}
 	return []*tfprotov6.Diagnostic{{
 		Severity: tfprotov6.DiagnosticSeverityWarning, Summary: fmt.Sprintf("The acl blocks of %s %q are not moved with it", m.From, m.ID),
-		Detail: "They stay in Proxmox VE. To manage them, write a proxmox_acl for each and import it, unless you have done so:\n\n" + strings.Join(blocks, "\n\n"),
+		Detail: "The ACL entries stay in Proxmox VE. To manage them, write a proxmox_acl for each and import it, unless you have done so:\n\n" + strings.Join(blocks, "\n\n"),
 	}}
 }
 

@@ -47,7 +47,7 @@ var (
 	bpgRealm     = named("proxmox_realm", "realm")
 	bpgFirewall  = source{to: "proxmox_firewall", id: firewallID, instead: oneFirewall}
 	nodeSettings = source{instead: "Write a proxmox_node_settings resource. It takes over the configured settings without an import."}
-	repository   = source{instead: "Write a proxmox_apt_repository resource. It takes over the repository with that handle without an import."}
+	repository   = source{instead: "Write a proxmox_apt_repository resource. It takes over the repository with the same handle without an import."}
 )
 
 const oneFirewall = "A single proxmox_firewall manages the options, rules, IP sets and aliases of a scope, so import it only once. " +
