@@ -72,11 +72,11 @@ func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
 			}
 		}
 	}
-	check(s.trust(), insecure, "insecure would apply instead and accept any certificate. Set a value and remove insecure, or omit the empty setting")
+	check(s.trust(), insecure, "the setting insecure would apply instead and accept any certificate. Set a value and remove insecure from the provider's settings, or omit the empty setting")
 	check(s.credentials(), !s.hasCredential(), "set a value, or omit it")
 	if len(ignored) > 0 {
 		diags.AddWarning("Empty provider settings are deprecated",
-			"These settings are set but empty, and are ignored: "+strings.Join(ignored, ", ")+". Unset the variable, or use null for the attribute.")
+			"These settings are set but empty, and are ignored: "+strings.Join(ignored, ", ")+". Unset the environment variable, or use null for the attribute.")
 	}
 }
 

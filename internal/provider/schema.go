@@ -21,7 +21,7 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages [Proxmox VE](https://www.proxmox.com/proxmox-ve) 8.4 and 9 through its API: virtual machines, containers, images, storage, networks, firewalls, backups, high availability, users and certificates.\n\n" +
 			"The provider changes or destroys only guests that it created, or that you adopted with an `adopt:` import or a `moved` block. " +
-			"Fencing, replication and backup jobs, HA rules and some other resources affect unmanaged guests when you configure them to: see Ownership.\n\n" +
+			"Some resources also affect other guests if you configure them to, such as fencing (stopping or isolating a guest), replication jobs, backup jobs and HA rules: see Ownership.\n\n" +
 			"Every setting except `fence_scope` has an environment variable. The provider block takes precedence.",
 		Attributes: map[string]schema.Attribute{
 			"endpoint": schema.StringAttribute{
@@ -37,7 +37,7 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			},
 			"report_inherited_values": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Whether `proxmox_vm` and `proxmox_container` also report the settings that they do not configure, such as `memory.mib` from the template. " +
+				MarkdownDescription: "Whether `proxmox_vm` and `proxmox_container` also report the settings that your configuration omits, such as a `memory.mib` inherited from the template. " +
 					"These values never cause a diff, but make the plan of a new guest longer. Defaults to `false`, which leaves them null. Environment: `PROXMOX_REPORT_INHERITED_VALUES`.",
 			},
 			"insecure": schema.BoolAttribute{
@@ -84,7 +84,7 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			},
 			"password": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: "The user's password. Provider settings are never stored in the state. To keep it out of saved plans too, use the environment variable, " +
+				MarkdownDescription: "The user's password. Provider settings are never stored in the state. To keep the password out of saved plans too, use the environment variable, " +
 					"`password_file` or an ephemeral value. Environment: `PROXMOX_PASSWORD`.",
 			},
 			"password_file": schema.StringAttribute{
@@ -97,9 +97,9 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 				MarkdownDescription: "The expected cluster name, or `standalone:<node>` for a node without a cluster. Each endpoint is checked before its first use, " +
 					"so a configuration that points at the wrong cluster fails before it changes anything. Requires `Sys.Audit` on `/`. Environment: `PROXMOX_CLUSTER`.",
 			},
-			"vmid_range": rangeAttribute("The VMIDs of the guests that the provider manages. It creates, changes and destroys VMs and containers only inside this range. " +
-				"Required by every resource that creates guests. Templates must be outside it, or listed in `except`. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
-			"template_range": rangeAttribute("The VMIDs of the templates that the provider manages. It creates, changes and destroys templates only inside this range, which must not overlap `vmid_range`. " +
+			"vmid_range": rangeAttribute("The VMIDs of the guests that the provider manages. The provider creates, changes and destroys VMs and containers only inside this range. " +
+				"Required by every resource that creates guests. Templates must be outside the range, or listed in `except`. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
+			"template_range": rangeAttribute("The VMIDs of the templates that the provider manages. The provider creates, changes and destroys templates only inside this range, which must not overlap `vmid_range`. " +
 				"Required by `proxmox_template`. Environment: `PROXMOX_TEMPLATE_RANGE`, such as `9000-9099`."),
 			"defaults":    defaultsAttribute(),
 			"limits":      limitsAttribute(),
@@ -155,7 +155,7 @@ func rangeAttribute(description string) schema.Attribute {
 				Optional: true, ElementType: types.Int64Type,
 				Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(validators.VMID())},
 				MarkdownDescription: "VMIDs between `first` and `last` to exclude from the range, such as those of guests and templates that were " +
-					"created outside Terraform. They are never allocated, adopted, listed or changed. The range's environment variable takes them as in `100-9199 except 9000,9001`.",
+					"created outside Terraform. They are never allocated, adopted, listed or changed. In `PROXMOX_VMID_RANGE` or `PROXMOX_TEMPLATE_RANGE`, write them as in `100-9199 except 9000,9001`.",
 			},
 		},
 	}
@@ -201,9 +201,9 @@ func limitsAttribute() schema.Attribute {
 		MarkdownDescription: "Concurrency limits.",
 		Attributes: map[string]schema.Attribute{
 			"requests": limit("Maximum number of concurrent API requests. Defaults to `16`. Environment: `PROXMOX_LIMIT_REQUESTS`."),
-			"tasks_per_node": limit("Maximum number of concurrent heavy tasks, such as clones, on one node. Defaults to an adaptive limit: none at first, halved when Proxmox VE times out " +
+			"tasks_per_node": limit("Maximum number of concurrent Proxmox VE tasks that load a node, such as cloning or destroying a guest, per node. Defaults to an adaptive limit: unlimited at first, halved when Proxmox VE times out " +
 				"on a lock or fails to start a worker, and raised again as tasks succeed. Environment: `PROXMOX_LIMIT_TASKS_PER_NODE`."),
-			"tasks_per_storage": limit("Maximum number of concurrent heavy tasks on one storage. Defaults to the same adaptive limit. Environment: `PROXMOX_LIMIT_TASKS_PER_STORAGE`."),
+			"tasks_per_storage": limit("Maximum number of concurrent Proxmox VE tasks that load a storage, such as clones and uploads, per storage. Defaults to an adaptive limit: unlimited at first, halved when Proxmox VE times out on a lock or fails to start a worker, and raised again as tasks succeed. Environment: `PROXMOX_LIMIT_TASKS_PER_STORAGE`."),
 		},
 	}
 }
@@ -230,13 +230,13 @@ func timeoutsAttribute() schema.Attribute {
 func fenceScopeAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Optional: true,
-		MarkdownDescription: "What fencing may act on besides managed guests: unmanaged guests that it may stop, start or disconnect from the network, and whole nodes. " +
+		MarkdownDescription: "The unmanaged guests and the nodes that may be fenced. Fencing stops, starts or disconnects a guest from the network, or shuts down a node. Managed guests need not be listed. " +
 			"Defaults to none.",
 		Attributes: map[string]schema.Attribute{
 			"vmids": schema.ListAttribute{
 				Optional: true, ElementType: types.Int64Type,
 				Validators:          []validator.List{listvalidator.ValueInt64sAre(validators.VMID())},
-				MarkdownDescription: "VMIDs of unmanaged guests that may be fenced.",
+				MarkdownDescription: "VMIDs of unmanaged guests that may be fenced: stopped, started or disconnected from the network.",
 			},
 			"nodes": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,

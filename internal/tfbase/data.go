@@ -140,7 +140,7 @@ func (d *ProviderData) client(diags *diag.Diagnostics) *proxmox.Client {
 	}
 	diags.AddError("The provider's configuration is not known yet",
 		fmt.Sprintf("%s of the provider block %s on something that does not exist yet, so the provider cannot connect to Proxmox VE. "+
-			"Apply what it depends on first, for example with -target, or set a fixed value.",
+			"Apply what it depends on first, for example with -target, or set a fixed value in the provider block.",
 			strings.Join(d.Unknown, ", "), explain.Plural(len(d.Unknown), "depends", "depend")))
 	return nil
 }

@@ -28,7 +28,7 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 	var all []string
 	for _, each := range nodes {
 		if each.Node == node && !each.Online() {
-			diags.AddAttributeError(at, "Node "+node+" is "+each.Status, "Start it, or choose another node.")
+			diags.AddAttributeError(at, "Node "+node+" is "+each.Status, "Start the node, or choose another node.")
 			return false
 		}
 		if each.Node == node {

@@ -49,12 +49,12 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 	}
 	held, err := client.View.Permissions(ctx)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read its privileges: %w", err)
+		return nil, nil, fmt.Errorf("cannot read its privileges: %w", err)
 	}
 	var version proxmox.Version
 	if slices.ContainsFunc(capability.Needs, func(n privileges.Need) bool { return n.Privilege8 != "" }) {
 		if version, err = client.Cluster.Version(ctx); err != nil {
-			return nil, nil, fmt.Errorf("read the version of Proxmox VE: %w", err)
+			return nil, nil, fmt.Errorf("cannot read the version of Proxmox VE: %w", err)
 		}
 	}
 	_, lacks := privileges.Check(held, capability, u.Scope, version)

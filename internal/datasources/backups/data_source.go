@@ -58,7 +58,7 @@ type backup struct {
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists the backups on all storages of the cluster, and the guests that no backup job covers.\n\n" +
-			"`restore_from` of `proxmox_vm` and `proxmox_container` takes the volume ids. Backups that are still being written are omitted. A storage that is down " +
+			"To restore a backup, set `restore_from` of a `proxmox_vm` or `proxmox_container` to its `volume_id`. Backups that are still being written are omitted. A storage that is down " +
 			"causes a warning, or an error if `storage` names it.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this VMID. Set " +
@@ -72,13 +72,13 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					"kind":       computed.String("The kind of guest that was backed up: `vm` or `container`."),
 					"node":       computed.String("A node that can read the backup."),
 					"created":    computed.String("The creation time (RFC 3339)."),
-					"size_bytes": computed.Int64("The backup's size on the storage."),
-					"notes":      computed.String("The first line of its notes."),
-					"protected":  computed.Bool("Whether it is protected from deletion."),
+					"size_bytes": computed.Int64("The backup's size on the storage, in bytes."),
+					"notes":      computed.String("The first line of the backup's notes."),
+					"protected":  computed.Bool("Whether the backup is protected from deletion."),
 				}},
 			},
-			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID. It changes with every " +
-				"backup, and a new `restore_from` forces replacement: give the restored guest `lifecycle { ignore_changes = [restore_from] }`."),
+			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID. The value changes with every " +
+				"new backup. If you use it as a guest's `restore_from`, add `lifecycle { ignore_changes = [restore_from] }` to that guest, or each new backup forces its replacement."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
 				MarkdownDescription: "The VMIDs of guests that no backup job covers. Disabled jobs count as covering their guests. Null without `Sys.Audit` on `/`.",
@@ -139,7 +139,7 @@ type storages struct {
 func (m *model) readNode(ctx context.Context, client *proxmox.Client, node string, found *storages) error {
 	all, err := client.View.Storages(ctx, node)
 	if err != nil {
-		return fmt.Errorf("storages of node %s: %w", node, err)
+		return fmt.Errorf("cannot list the storages of node %s: %w", node, err)
 	}
 	for _, s := range all {
 		other := !m.Storage.IsNull() && m.Storage.ValueString() != s.Storage
@@ -152,7 +152,7 @@ func (m *model) readNode(ctx context.Context, client *proxmox.Client, node strin
 		}
 		volumes, err := client.Storage.Backups(ctx, node, s.Storage, int(m.VMID.ValueInt64()))
 		if err != nil && !apierrors.IsPermission(err) {
-			return fmt.Errorf("storage %s of node %s: %w", s.Storage, node, err)
+			return fmt.Errorf("cannot list the backups on storage %s of node %s: %w", s.Storage, node, err)
 		}
 		found.read[s.Storage] = bool(s.Shared)
 		for _, v := range volumes {

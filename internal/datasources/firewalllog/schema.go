@@ -55,10 +55,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 func lineAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"number": computed.Int64("The line's number among those in the requested period."),
+		"number": computed.Int64("The line number, counted within the period that `since` and `until` select."),
 		"vmid":   computed.Int64("The VMID that the line concerns. Null for the node itself."),
 		"time":   computed.String("The line's time in UTC (RFC 3339). Null for a line that cannot be parsed."),
-		"chain":  computed.String("The chain that logged it, such as `tap110i0-IN`. Null for a line that cannot be parsed."),
+		"chain":  computed.String("The firewall chain that logged the line, such as `tap110i0-IN`. Null for a line that cannot be parsed."),
 		"text":   computed.String("The message, or the whole line if it cannot be parsed."),
 	}
 }

@@ -38,7 +38,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			},
 			"marked": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "Only guests with this provider's ownership marker (`true`), or only those without " +
-					"it (`false`). Setting it reads every guest's configuration.",
+					"it (`false`). The marker identifies guests that the provider created or adopted. This filter reads every guest's configuration.",
 			},
 			"details": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "Whether to read each guest's configuration, with one call per guest. Unless this is `true` or the filter `marked` is set, each guest's `marked`, `uid`, `holds_volumes_of`, `onboot` and `nics` are null.",
@@ -54,25 +54,25 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 func guestAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"vmid": computed.Int64("The guest's VMID."),
-		"kind": computed.String("`vm` or `container`."),
-		"node": computed.String("The node that it is on."),
+		"kind": computed.String("The kind of guest: `vm` or `container`."),
+		"node": computed.String("The node that the guest is on."),
 		"name": computed.String("The guest's name. Empty for a moment after its creation."),
 		"status": computed.String("The power state: `running`, `stopped`, or `unknown` if the guest's node has not reported yet. While a backup, migration or " +
 			"rollback locks the guest, this is the state that the guest will have afterward, or `unknown`."),
-		"pool":             computed.String("Its pool, or empty if it has none."),
-		"tags":             computed.StringList("Its tags."),
+		"pool":             computed.String("The guest's pool, or empty if it has none."),
+		"tags":             computed.StringList("The guest's tags."),
 		"ha_state":         computed.String("The guest's HA state, such as `started` or `ignored`. Empty if it is not an HA resource."),
 		"ha_requested":     computed.String("The requested HA state: `started`, `stopped`, `disabled` or `ignored`. Empty if the guest is not an HA resource. Null without Sys.Audit on `/`."),
-		"marked":           computed.Bool("Whether it has this provider's ownership marker."),
+		"marked":           computed.Bool("Whether the guest has the ownership marker that this provider puts on the guests that it creates or adopts."),
 		"uid":              computed.String("The unique id in the guest's ownership marker. Null if `marked` is not `true`."),
 		"holds_volumes_of": computed.Int64("Set only for a temporary container that holds another container's volumes during a reinstall: the VMID of that other container. The temporary container has `marked = false`, and is removed automatically."),
-		"onboot":           computed.Bool("Whether it starts with its node."),
+		"onboot":           computed.Bool("Whether the guest starts when its node boots."),
 		"nics": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The guest's network devices by slot, such as `net0`.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"mac":     computed.String("The MAC address."),
-				"bridge":  computed.String("The bridge or VNet that it is attached to."),
-				"link_up": computed.Bool("Whether its link is up."),
+				"bridge":  computed.String("The bridge or VNet that the network device is attached to."),
+				"link_up": computed.Bool("Whether the network device's link is up."),
 			}},
 		},
 	}

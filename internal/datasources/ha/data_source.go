@@ -54,8 +54,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Computed: true, MarkdownDescription: "The guests that HA manages, by VMID.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"vmid":            computed.Int64("The guest's VMID."),
-					"type":            computed.String("`vm`, or `ct` for a container."),
-					"node":            computed.String("The node that it is on."),
+					"type":            computed.String("The kind of guest: `vm`, or `ct` for a container."),
+					"node":            computed.String("The node that the guest is on."),
 					"requested_state": computed.String("The requested state: `started`, `stopped`, `disabled` or `ignored`."),
 					"state":           computed.String("The current state: `started`, `stopped`, `migrate`, `fence`, `recovery`, `error` …, or `queued` before the HA manager has processed the guest."),
 				}},

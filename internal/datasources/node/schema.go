@@ -45,10 +45,10 @@ func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 // nodeAttributes returns the attributes of a node. Each is null if its value is not known.
 func nodeAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
-		"status":          computed.String("`online`, `offline` or `unknown`, as the cluster sees it."),
+		"status":          computed.String("The node's status as the cluster sees it: `online`, `offline` or `unknown`."),
 		"answers_api":     computed.Bool("Whether this node serves the provider's API requests. Null without `Sys.Audit` on `/`."),
 		"version":         computed.String("The version of Proxmox VE on the node, such as `9.2.11`. Null when the node does not respond."),
-		"tls_fingerprint": computed.String("The SHA-256 fingerprint of the node's certificate, as the provider's `tls_fingerprint` takes it. Null when it is not known."),
+		"tls_fingerprint": computed.String("The SHA-256 fingerprint of the node's certificate, in the format of the provider's `tls_fingerprint` setting. Null when the fingerprint is not known."),
 		"bridges": schema.MapNestedAttribute{
 			Computed: true,
 			MarkdownDescription: "The bridges and VNets that guests can be attached to, by name. Includes only those that the token may " +
@@ -67,18 +67,18 @@ func nodeAttributes() map[string]schema.Attribute {
 }
 
 func sizeAttributes() map[string]schema.Attribute {
-	const audit = " Null without `Sys.Audit` on the node, or when it is offline."
+	const audit = " Null without `Sys.Audit` on the node, or when the node is offline."
 	return map[string]schema.Attribute{
 		"cpus":              computed.Int64("The number of logical processors." + audit),
-		"memory_bytes":      computed.Int64("The total memory." + audit),
-		"memory_used_bytes": computed.Int64("The memory in use." + audit),
+		"memory_bytes":      computed.Int64("The node's total memory, in bytes." + audit),
+		"memory_used_bytes": computed.Int64("The node's memory in use, in bytes." + audit),
 	}
 }
 
 func bridgeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"type":       computed.String("`bridge`, `OVSBridge` or `vnet`."),
-		"active":     computed.Bool("Whether it is up."),
+		"type":       computed.String("The kind of bridge: `bridge`, `OVSBridge` or `vnet`."),
+		"active":     computed.Bool("Whether the bridge is up."),
 		"cidr":       computed.String("The node's own IPv4 address on the bridge, in CIDR notation. Null when it has none."),
 		"vlan_aware": computed.Bool("Whether the bridge is VLAN-aware."),
 	}
@@ -88,9 +88,9 @@ func storageAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"type":            computed.String("The kind of storage, such as `dir`, `lvmthin` or `nfs`."),
 		"content_types":   computed.StringSet("The allowed content types: `images` (VM disks), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets`, `import`."),
-		"enabled":         computed.Bool("Whether it is enabled."),
-		"active":          computed.Bool("Whether the node can use it now."),
-		"shared":          computed.Bool("Whether all nodes see the same content."),
-		"available_bytes": computed.Int64("The free space. Null when the storage is not active."),
+		"enabled":         computed.Bool("Whether the storage is enabled."),
+		"active":          computed.Bool("Whether the node can use the storage now."),
+		"shared":          computed.Bool("Whether the storage is shared: all nodes see the same content."),
+		"available_bytes": computed.Int64("The free space, in bytes. Null when the storage is not active."),
 	}
 }

@@ -67,13 +67,13 @@ func (e *notFoundError) Error() string { return e.why }
 func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig.Config, error) {
 	guests, err := client.View.Guests(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list the guests: %w", err)
+		return nil, fmt.Errorf("cannot list the guests: %w", err)
 	}
 	var candidates, templates []*guestconfig.Config
 	for _, guest := range guests {
 		if w.vmid == 0 && w.mayMatch(guest) {
 			if guest, err = client.View.Current(ctx, guest); err != nil {
-				return nil, fmt.Errorf("list the VMs of node %s: %w", guest.Node, err)
+				return nil, fmt.Errorf("cannot list the VMs of node %s: %w", guest.Node, err)
 			}
 		}
 		if !w.matches(guest) {
@@ -84,7 +84,7 @@ func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig
 		}
 		config, err := client.View.VMConfig(ctx, guest.Node, guest.VMID)
 		if err != nil {
-			return nil, fmt.Errorf("read VM %d: %w", guest.VMID, err)
+			return nil, fmt.Errorf("cannot read VM %d: %w", guest.VMID, err)
 		}
 		candidates = append(candidates, config)
 		if config.Template() {
@@ -98,7 +98,7 @@ func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig
 		return nil, &notFoundError{fmt.Sprintf("%d templates match: %s. Select one by vmid, or by node if they are on different nodes. To use the newest, set most_recent = true.",
 			len(templates), listed(templates))}
 	case len(candidates) > 0:
-		return nil, &notFoundError{listed(candidates) + " is not a template. `qm template` converts a VM to one; that cannot be undone."}
+		return nil, &notFoundError{listed(candidates) + " is not a template. `qm template` converts a VM to a template; that cannot be undone."}
 	default:
 		return nil, w.explainNotFound(ctx, client)
 	}
@@ -129,7 +129,7 @@ func (w criteria) explainNotFound(ctx context.Context, client *proxmox.Client) e
 	}
 	free, err := client.Cluster.VMIDFree(ctx, w.vmid)
 	if err != nil {
-		return fmt.Errorf("check whether the VMID is in use: %w", err)
+		return fmt.Errorf("cannot check whether the VMID is in use: %w", err)
 	}
 	if free {
 		return &notFoundError{fmt.Sprintf("No guest in the cluster has the id %d.", w.vmid)}

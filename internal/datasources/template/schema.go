@@ -52,8 +52,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				MarkdownDescription: "The template's disks by slot, without CD-ROM and cloud-init drives.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"volume_id": computed.String("The volume's id, such as `local-lvm:base-9000-disk-0`."),
-					"storage":   computed.String("The storage that it is on."),
-					"size_gib":  computed.Float64("Its size in GiB. Null when the template's configuration does not include it."),
+					"storage":   computed.String("The storage that the disk is on."),
+					"size_gib":  computed.Float64("The disk's size in GiB. Null when the template's configuration does not include it."),
 				}},
 			},
 			"network": schema.MapNestedAttribute{
@@ -61,11 +61,11 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				MarkdownDescription: "The template's network interfaces by slot. A clone gets the same interfaces with new MAC addresses.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"model":  computed.String("The model, such as `virtio`."),
-					"bridge": computed.String("The bridge that it is attached to. Null when it is attached to none."),
+					"bridge": computed.String("The bridge that the interface is attached to. Null when it is attached to none."),
 				}},
 			},
 			"cloud_init": computed.Bool("Whether the template has a cloud-init drive. If it has none, `proxmox_vm` adds one to a clone that sets `cloud_init`."),
-			"shared": computed.Bool("Whether all its disks are on shared storages, so that it can be cloned to another node directly. " +
+			"shared": computed.Bool("Whether all of the template's disks are on shared storages, so that it can be cloned to another node directly. " +
 				"Null when the token may not see one of the storages."),
 		},
 	}

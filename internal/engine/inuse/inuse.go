@@ -94,10 +94,10 @@ func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, 
 // MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.
 func MoveGuestsFirst(c *objects.Change) string {
 	if !c.Plan.Exists() {
-		return "\n\nChange these guests first, unless this run also destroys or changes them."
+		return "\n\nChange these guests first so that they no longer use it, unless this run also destroys or changes them."
 	}
-	return "\n\nFor a rename, reference this resource in the guests' configuration and give it `lifecycle { create_before_destroy = true }`, so that the " +
-		"guests move to the new object before the old one is deleted. That does not work if both have the same name."
+	return "\n\nFor a rename, reference this resource in the guests' configuration and give this resource `lifecycle { create_before_destroy = true }`, so that the " +
+		"guests move to the new object before the old one is deleted. That does not work if the old and the new object have the same name."
 }
 
 // RemovedNodes returns a predicate for the nodes that a change of the "nodes" attribute removes the

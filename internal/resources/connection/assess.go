@@ -110,7 +110,7 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 		return false
 	case known != "" && known != a.identity:
 		a.diags.AddWarning("The node has joined a cluster",
-			fmt.Sprintf("It was %s, and is now part of %s. It is treated as the same cluster.", known, clusterOf(status)))
+			fmt.Sprintf("This connection was created for %s. That node is now part of %s. It is treated as the same cluster.", known, clusterOf(status)))
 	}
 	a.met("cluster", a.identity)
 	// Only a node with quorum is queried, so the response proves quorum.

@@ -28,7 +28,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Checks a configuration's prerequisites: the cluster's identity, the token's privileges, and the storages and bridges on every node.\n\n" +
 			"The checks run at each apply and refresh, and all failures are reported together. The resource also creates the pool that holds the provider's guests " +
-			"and VMID reservations.\n\nDestroying it changes nothing in Proxmox VE: the pool stays, since it records which VMIDs were used.",
+			"and its record of used VMIDs (VMID reservations).\n\nDestroying this resource changes nothing in Proxmox VE: the pool stays, since it records which VMIDs were used.",
 		Attributes: attributes,
 	}
 }
@@ -43,7 +43,7 @@ func requirementAttributes() map[string]schema.Attribute {
 		},
 		"pool": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.PoolName()},
-			MarkdownDescription: "The pool for the provider's guests and VMID reservations. Use the same name as in the provider's `defaults.pool`. It is created if it does not exist, and never deleted.",
+			MarkdownDescription: "The pool for the provider's guests and for its record of used VMIDs (VMID reservations). Use the same name as in the provider's `defaults.pool`. The pool is created if it does not exist, and never deleted.",
 		},
 		"capabilities": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
@@ -81,7 +81,7 @@ func requirementAttributes() map[string]schema.Attribute {
 		},
 		"require_ready": schema.BoolAttribute{
 			Optional: true, Computed: true, // ModifyPlan sets the default.
-			MarkdownDescription: "Whether the apply fails if a condition is unmet. With `false`, unmet conditions are only reported in `conditions`. Defaults to `true`.",
+			MarkdownDescription: "Whether the apply fails if one of this resource's checks finds an unmet condition. With `false`, unmet conditions are only reported in `conditions`. Defaults to `true`.",
 		},
 	}
 }
@@ -102,9 +102,9 @@ func resultAttributes() map[string]schema.Attribute {
 		},
 		"failure_domains": computed.StringList("The sorted names of the online nodes, each of which counts as one failure domain."),
 		"privileges": schema.MapNestedAttribute{
-			Computed: true, MarkdownDescription: "For each of the `capabilities`, whether the token has the privileges that it requires.",
+			Computed: true, MarkdownDescription: "For each named set of privileges in `capabilities`, whether the token has those privileges.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"state":    computed.String("`proven`: the privileges are granted on all objects that this resource names or, if it names none, on all objects of that kind. `inferred`: granted on some objects only. `missing`: not granted."),
+				"state":    computed.String("Whether the token has the privileges. `proven`: the privileges are granted on all objects that this resource names or, if it names none, on all objects of that kind. `inferred`: granted on some objects only. `missing`: not granted."),
 				"missing":  computed.StringList("The missing privileges, such as `VM.Clone on /vms/9000`."),
 				"inferred": computed.StringList("The privileges that are granted on some objects only."),
 			}},
@@ -114,8 +114,8 @@ func resultAttributes() map[string]schema.Attribute {
 			Computed: true, MarkdownDescription: "All conditions that were checked, the unmet ones first.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"type":    computed.String("The kind of check: `cluster`, `quorum`, `version`, `node`, `clock`, `pool`, `capability`, `storage`, `network` or `template`."),
-				"subject": computed.String("The node, capability, label or VMID that was checked."),
-				"status":  computed.String("`met`, `unmet`, or `unknown` if the token lacks a privilege for the check or the node does not respond."),
+				"subject": computed.String("What was checked, such as a node's name, an entry of `capabilities`, a key of `storage_classes` or `network_classes`, or a template's VMID."),
+				"status":  computed.String("The result of the check: `met`, `unmet`, or `unknown` if the token lacks a privilege for the check or the node does not respond."),
 				"reason":  computed.String("Why the condition is unmet or, if it is unknown, which privilege the check requires."),
 			}},
 		},

@@ -144,7 +144,7 @@ func (c *check) takeover(ctx context.Context) {
 	if foreign > 0 {
 		c.diags.AddAttributeWarning(path.Root("rules"), fmt.Sprintf("%s of %s will be removed", countRules(foreign), c.scope),
 			"This resource manages the whole list of rules, and these rules are not in the configuration. To keep them, set ownership = "+
-				"\"tagged\". To see them, import the firewall.")
+				"\"tagged\". To see them, import the firewall into this resource and plan again.")
 	}
 }
 
@@ -163,7 +163,7 @@ func (c *check) nodeLockout(ctx context.Context) {
 		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
 		if !a.allowedBy(c.want.rules, actionAccept) {
 			c.diags.AddAttributeWarning(path.Root("rules"), "The node's rules may lock the provider out",
-				fmt.Sprintf("They block TCP port %d for %s, where the provider runs, or pass that traffic to a security group. Add a rule before them that accepts it. If something else keeps the node reachable, set accept_lockout_risk = true.", a.port, from))
+				fmt.Sprintf("The rules block TCP port %d for %s, where the provider runs, or pass that traffic to a security group. Add a rule before them that accepts this traffic. If something else keeps the node reachable, set accept_lockout_risk = true.", a.port, from))
 			return
 		}
 	}
@@ -196,7 +196,7 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockoutSummary, "The apply will fail. "+why)
 	case why != "":
 		c.diags.AddWarning("This change of the cluster's firewall may lock the provider out",
-			fmt.Sprintf("The firewall is enabled, and after this change to %s, %s. Keep that address in the rule, IP set or alias that "+
+			fmt.Sprintf("The firewall is enabled, and after this change to %s, %s. Keep the provider's address in the rule, IP set or alias that "+
 				"allows it now, or first add a new rule for it in a separate apply. If something else keeps the nodes reachable, set accept_lockout_risk = true.", c.scope, why))
 	}
 }

@@ -129,7 +129,7 @@ func (j *job) takeComment(on subject) string {
 func (j *job) writeComments(ctx context.Context) error {
 	for on, comment := range j.unwritten {
 		if err := j.writeComment(ctx, on, comment); err != nil {
-			return fmt.Errorf("write the comment %q: %w", comment, err)
+			return fmt.Errorf("cannot write the comment %q: %w", comment, err)
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	defer cancel()
 	err = j.exists(ctx)
 	if err == nil && uid != "" && uid != j.guest.UID {
-		err = fmt.Errorf("%s is not the requested guest: its marker has the uid %s", j.guest, j.guest.UID)
+		err = fmt.Errorf("%s is not the requested guest: its ownership marker has the uid %s", j.guest, j.guest.UID)
 	}
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err)
@@ -82,7 +82,7 @@ func (j *job) exists(ctx context.Context) error {
 func parseID(id string) (scope proxmox.FirewallScope, tag string, err error) {
 	place, tag, tagged := strings.Cut(id, ":")
 	if tagged && !lowerName.MatchString(tag) {
-		return scope, "", fmt.Errorf("%q is not a valid tag", tag)
+		return scope, "", fmt.Errorf("%q is not a valid tag: use two or more lower-case letters, digits, hyphens and underscores, beginning with a letter", tag)
 	}
 	kind, name, named := strings.Cut(place, "/")
 	scope.Kind = proxmox.FirewallKind(kind)

@@ -115,7 +115,7 @@ func (j *job) checkNICs(config *guestconfig.Config) {
 func warnUnfilteredNICs(scope proxmox.FirewallScope, config *guestconfig.Config, diags *diag.Diagnostics) {
 	if slots := config.UnfilteredNICs(); len(slots) > 0 {
 		diags.AddWarning(fmt.Sprintf("The firewall of %s does not filter %s", scope, strings.Join(slots, ", ")),
-			"A guest's firewall applies only to network devices that have it enabled: set firewall = true in the guest's network.")
+			"A guest's firewall applies only to network devices that have it enabled: set firewall = true in the guest's network attribute, for each of these devices.")
 	}
 }
 

@@ -35,7 +35,7 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.List
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists the firewalls of the provider's own VMs and containers in `vmid_range`.\n\n" +
-			"A firewall without rules and options is not listed. The query reads the configuration of each guest in the range that matches the filters, and then, " +
+			"A firewall without rules and options is not listed. The query reads the configuration of each guest in `vmid_range` that matches the filters, and then, " +
 			"for each guest with the provider's ownership marker, its rules and, if needed, its options.",
 		Attributes: attributes,
 	}

@@ -77,7 +77,7 @@ type missingError []proxmox.FirewallName
 
 func (e missingError) Error() string {
 	return "Its rules or IP sets refer to " + join(e) + ", which does not exist or is being removed. Nothing was changed.\n\n" +
-		"Add it to the configuration. If another resource creates it, add that resource to depends_on. If that creates a dependency cycle, because the cluster's rules use a " +
+		"Add it to the configuration. If another resource creates it, add that resource to depends_on.\n\nIf depends_on creates a dependency cycle, because the cluster's rules use a " +
 		"security group that uses the cluster's IP sets or aliases, split the cluster's firewall in two resources with scope = { cluster = true }: one with " +
 		"ip_sets and aliases, on which the group depends, and one with rules and options, which depends on the group."
 }

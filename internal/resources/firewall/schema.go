@@ -21,11 +21,11 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages the firewall of a guest, a node or the cluster, or a security group: options, ordered rules, IP " +
 			"sets and aliases.\n\nThe resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change " +
-			"with the fewest calls, in an order that never allows traffic which neither the old nor the new list allows: " +
-			"restrictions first and relaxations last; in between, it adds rules from first to last and removes them from last to " +
+			"with the fewest calls, in an order that never allows traffic which neither the old nor the new list allows. " +
+			"Restrictions come first and relaxations last. In between, the resource adds rules from first to last and removes them from last to " +
 			"first. The firewall is enabled last and disabled first. If someone else changes the firewall meanwhile, the provider " +
 			"detects that from Proxmox VE's digest, reads the firewall again and continues.\n\nA guest's firewall is changed only if the guest has this " +
-			"provider's ownership marker. Anything that is not configured is left unchanged: options, other IP sets and aliases, and the " +
+			"provider's ownership marker, which the provider puts on guests that it creates or adopts. Anything that is not configured is left unchanged: options, other IP sets and aliases, and the " +
 			"rules if `rules` is omitted. When the guest is replaced, the same apply writes the firewall of the new one.\n\nProxmox " +
 			"VE stores each firewall in a file of at most 1 MiB. The cluster's file also contains all security groups. The plan " +
 			"fails if the resource's configuration cannot fit in that size.",
@@ -41,7 +41,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"ownership": schema.StringAttribute{
 				Optional: true, Computed: true,
 				Validators: []validator.String{stringvalidator.OneOf(ownsAll, ownsTagged)},
-				MarkdownDescription: "`exclusive` manages the whole list of rules and removes all others. `tagged` manages only the rules whose comment ends with the `tag`, and leaves the " +
+				MarkdownDescription: "Which rules this resource manages. `exclusive` manages the whole list of rules and removes all others. `tagged` manages only the rules whose comment ends with the `tag`, and leaves the " +
 					"others and their order unchanged. Defaults to `exclusive`.",
 			},
 			"tag": schema.StringAttribute{
@@ -76,12 +76,12 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"spoof_protection": schema.MapAttribute{
 				Optional: true, Computed: true, ElementType: membersType,
 				MarkdownDescription: "The source addresses that a guest may use, by network device (`net0`). Packets from other addresses, and frames with another MAC address than the " +
-					"device's, are dropped. This manages Proxmox VE's IP set `ipfilter-net0` and relies on its MAC filter.",
+					"device's, are dropped. This manages Proxmox VE's IP set `ipfilter-net0` and relies on the MAC filter (`options.mac_filter`).",
 			},
 			"accept_lockout_risk": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Whether to enable the cluster's firewall even if no rule is known to keep the API (port 8006) and SSH reachable from where the provider runs. Access " +
-					"then depends on Proxmox VE's built-in exceptions for the nodes' local network and the IP set `management`.",
+					"then depends on Proxmox VE's built-in exceptions for the nodes' local network and the IP set `management`. `true` also turns off the lockout warnings for changes to the cluster's firewall, a node's rules or a security group.",
 			},
 		},
 	}

@@ -59,7 +59,7 @@ func (v *validation) ofGuest() bool { return proxmox.FirewallScope{Kind: v.kind}
 func (v *validation) ownership() {
 	m := v.model
 	if !v.ofGuest() && !m.Foreign.IsUnknown() && !m.Foreign.ValueBool() {
-		v.reject(path.Root("foreign"), "must be true: this firewall belongs to none of the provider's guests")
+		v.reject(path.Root("foreign"), "must be true: this firewall belongs to none of the provider's guests, so confirm that you intend to change it")
 	}
 	tagged := m.Ownership.ValueString() == ownsTagged
 	switch {
