@@ -69,7 +69,7 @@ func NewImage(f Files) (*Image, error) {
 	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.name, b.name) })
 	head, err := layOut(files)
 	if err != nil {
-		return nil, fmt.Errorf("build the seed's ISO file system: %w", err)
+		return nil, fmt.Errorf("cannot build the seed's ISO file system: %w", err)
 	}
 	return &Image{head: head, files: files}, nil
 }

@@ -59,7 +59,7 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 		case "runcmd", "bootcmd", "write_files":
 			in.list(key, value)
 		case "network":
-			in.warn(key.Line, "cloud-init does not read the network configuration from a cloud-config", "Use network_config or interfaces instead")
+			in.warn(key.Line, "cloud-init does not read the network configuration from a cloud-config", "Use the seed's network_config or interfaces attribute instead")
 		}
 	}
 }

@@ -125,11 +125,11 @@ func (l Login) conflict(config *yaml.Node, named bool) *InputError {
 		return said("chpasswd with users")
 	case !named && valueOf(config, "user") == nil && lacksDefault(valueOf(config, "users")):
 		return &InputError{
-			Problem: "users in the user data does not include default, so there is no user for this attribute to apply to",
-			Remedy:  "Add default to users, or set the user attribute",
+			Problem: "the list of users in the user data does not include default, so there is no user for this attribute to apply to",
+			Remedy:  "Add default to users in the user data, or set the user attribute",
 		}
 	case (l.User != "" || l.Password != "") && isOff(valueOf(config, "vendor_data")):
-		return &InputError{Problem: "the user data disables vendor_data, which is how this attribute reaches the guest", Remedy: "Remove that setting"}
+		return &InputError{Problem: "the user data disables vendor_data, which is how this attribute reaches the guest", Remedy: "Remove the vendor_data key from the user data"}
 	}
 	return nil
 }

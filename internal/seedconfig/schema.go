@@ -51,7 +51,7 @@ func (f Form) Attributes() map[string]schema.Attribute {
 		},
 		"interfaces": f.interfaces(),
 		"dns": schema.SingleNestedAttribute{
-			Optional: true, MarkdownDescription: "The DNS settings of all `interfaces`.",
+			Optional: true, MarkdownDescription: "The guest's DNS settings, applied to every entry of `interfaces`.",
 			Attributes: map[string]schema.Attribute{
 				"servers": schema.ListAttribute{
 					Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())},
@@ -125,8 +125,8 @@ func addNetworkConfig(attributes map[string]schema.Attribute) {
 	checks := []validator.Dynamic{networkConfig, dynamicvalidator.ConflictsWith(sibling("interfaces"), sibling("dns"))}
 	attributes[name] = schema.DynamicAttribute{
 		Optional: true, Validators: append(slices.Clone(checks), dynamicvalidator.ConflictsWith(sibling(secret))),
-		MarkdownDescription: "The network configuration, version 2 (netplan) or 1: an object such as `{ version = 2, ethernets = { … } }`, or its YAML. `interfaces` is shorter for " +
-			"simple cases. With neither, cloud-init uses DHCP on the first interface.",
+		MarkdownDescription: "The network configuration, in cloud-init's version 2 (netplan) or version 1 format: an object such as `{ version = 2, ethernets = { … } }`, or its YAML. The `interfaces` attribute is shorter for " +
+			"simple cases. If neither attribute is set, cloud-init uses DHCP on the first interface.",
 	}
 	attributes[secret] = schema.DynamicAttribute{
 		Optional: true, WriteOnly: true, Validators: append(checks, dynamicvalidator.AlsoRequires(sibling(version(secret)))),
@@ -159,10 +159,10 @@ func (f Form) interfaces() schema.Attribute {
 		"ipv6": address("IPv6", validators.IPv6CIDR(), validators.IPv6(), "2001:db8::11/64", methodStatic, methodDHCP, methodAuto),
 	}
 	keys := validators.Slot(guestconfig.NetworkSlots)
-	doc := "The addresses, by network device: `net0` is the guest's `eth0`, found by its MAC address."
+	doc := "The guest's IP configuration, keyed by the VM's network device, such as `net0`. In the guest, `net0` is matched by its MAC address and named `eth0`."
 	if !f.OfGuest {
 		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "must be an interface name in the guest, such as eth0")
-		doc = "The addresses, by the interface's name in the guest, such as `eth0`. The interface is matched by its MAC address and given this name."
+		doc = "The guest's IP configuration, keyed by the interface's name in the guest, such as `eth0`. The interface is matched by its MAC address and given this name."
 		attributes["mac_address"] = schema.StringAttribute{
 			Required: true, Validators: []validator.String{validators.MAC()},
 			MarkdownDescription: "The MAC address of the network device.",
@@ -188,7 +188,7 @@ func address(family string, cidr, ip validator.String, example string, methods .
 		doc = "How the address is assigned: `static` (implied if `address` is set), `dhcp`, or `auto` (SLAAC)."
 	}
 	return schema.SingleNestedAttribute{
-		Optional: true, MarkdownDescription: "The " + family + " configuration. Defaults to none.",
+		Optional: true, MarkdownDescription: "The " + family + " configuration of the interface. If omitted, the seed configures no " + family + " address.",
 		Attributes: map[string]schema.Attribute{
 			"address": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{cidr},

@@ -172,6 +172,6 @@ func (method) ValidateString(ctx context.Context, req validator.StringRequest, r
 	case static && address.IsNull():
 		resp.Diagnostics.AddAttributeError(req.Path, "No address is configured", "The method is static: set address, with its prefix length.")
 	case !static && !address.IsNull():
-		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires method = \"static\". Remove address or method.")
+		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires method = \"static\". Remove either the address or the method attribute.")
 	}
 }

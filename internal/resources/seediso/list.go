@@ -113,7 +113,7 @@ func (c *inventory) candidates(ctx context.Context) ([]listing.Candidate, error)
 		}
 	}
 	if len(doubtful) > 0 {
-		err := fmt.Errorf("%s may be the seeds of VMs that cannot be read: %w", strings.Join(doubtful, ", "), reason)
+		err := fmt.Errorf("%s may be the seeds of VMs that cannot be read, and are not listed: %w", strings.Join(doubtful, ", "), reason)
 		candidates = slices.Insert(candidates, len(gaps), listing.Gap(err))
 	}
 	return candidates, nil

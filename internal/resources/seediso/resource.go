@@ -91,7 +91,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // drifted records that the uploaded image is missing or was changed.
 func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *resource.ReadResponse) {
 	held, _ := state.current()
-	summary, detail := "The seed "+held.VolID+" is gone", "The next apply uploads a new one."
+	summary, detail := "The seed "+held.VolID+" is gone", "The next apply uploads a new seed image."
 	if size != 0 {
 		summary = "The seed " + held.VolID + " was changed outside Terraform"
 		outdated := append(loadOutdated(ctx, resp.Private, &resp.Diagnostics), held)

@@ -127,7 +127,7 @@ func (k imageStore) orphans(ctx context.Context, state model, known []image) []i
 	node := state.Node.ValueString()
 	images, err := k.client.Storage.Content(ctx, node, state.Storage.ValueString(), "iso")
 	if err != nil && !apierrors.IsNoStorage(err) {
-		explain.AddWarning(k.diags, "check for images left by an interrupted run", err)
+		explain.AddWarning(k.diags, "check for images left by an interrupted run of Terraform", err)
 	}
 	var strays []image
 	for _, each := range images {

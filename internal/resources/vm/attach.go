@@ -20,7 +20,7 @@ import (
 func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Value) {
 	for _, name := range []string{"size_gib", "storage", "format"} {
 		if !settings.IsNull(disk[name]) {
-			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("Cannot change %s of %s while attaching its volume", name, slot), "Attach the volume first, and set this attribute in a later apply.")
+			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("Cannot change %s of %s while attaching its volume", name, slot), "Remove the "+name+" attribute and apply to attach the volume. Then set "+name+" and apply again.")
 		}
 	}
 	volume := settings.TextOf(disk["attach"])
@@ -71,7 +71,7 @@ func (d *vmDraft) checkHostDevice(at path.Path, slot string, real codec.Disk, di
 	}
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach"} {
 		if !settings.IsNull(disk[name]) {
-			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a host device, which does not support %s", slot, name), "Remove "+name+".")
+			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a host device, which does not support %s", slot, name), "Remove the "+name+" attribute from this disk.")
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (d *vmDraft) checkHostDeviceOptions(c *guests.Checker) {
 		}
 		if slot := string(steps[1].(path.PathStepElementKeyString)); vmsettings.IsHostDevice(d.Device(slot)) {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can set %s", at),
-				slot+" is a host device. Log in as root@pam with its password, or change it on the node.")
+				slot+" is a host device. Log in as root@pam with its password, or change this setting on the node, outside Terraform.")
 		}
 	})
 }

@@ -21,7 +21,7 @@ import (
 // checkDrives rejects CD-ROM drives in slots that are used for something else.
 func (d *vmDraft) checkDrives() {
 	if slot := settings.TextOf(settings.Fields(d.Config.Values["seed"])["slot"]); !settings.IsNull(settings.Entries(d.Config.Values["cdrom"])[slot]) {
-		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove it from cdrom, or give the seed another slot.")
+		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove this slot from the cdrom attribute, or set seed.slot to another slot.")
 	}
 	if seed := d.Config.Values["seed"]; settings.IsKnown(seed) && settings.IsNull(settings.Fields(seed)["slot"]) && !slices.ContainsFunc(cloudInitSlots, d.isUnclaimed) {
 		d.Diags.AddAttributeError(settings.At("seed"), "There is no free drive for the seed",

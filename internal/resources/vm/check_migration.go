@@ -72,8 +72,8 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 	}
 	replicated := slices.Contains(targets, d.Plan.Text("node"))
 	if bool(migration.Running) && len(targets) > 0 && !replicated {
-		return fmt.Sprintf("a running VM that is replicated migrates only to a replication target (%s), so add the new node to "+
-			"replication first, or stop the VM", strings.Join(targets, ", ")), nil
+		return fmt.Sprintf("a running VM that is replicated migrates only to a replication target (%s), so add the new node to the VM's "+
+			"replication attribute first, or stop the VM", strings.Join(targets, ", ")), nil
 	}
 	storages, err := c.Client.View.Storages(ctx, d.State.Text("node"))
 	if err != nil {

@@ -103,7 +103,7 @@ func (d *vmDraft) checkPrerequisites(has attr.Value) {
 	for slot, device := range d.Elements("pci") {
 		if settings.IsTrue(device["pcie"]) && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35") {
 			d.Diags.AddAttributeError(settings.At("pci").AtMapKey(slot).AtName("pcie"), "PCI Express requires the q35 machine type",
-				`With another machine type the VM would not start. Set machine = { type = "q35" }, or remove pcie.`)
+				`With another machine type the VM would not start. Set machine = { type = "q35" }, or remove the pcie attribute.`)
 		}
 	}
 	devices, configured := settings.Fields(has)["network"], settings.Entries(d.Config.Values["network"])
@@ -116,7 +116,7 @@ func (d *vmDraft) checkPrerequisites(has attr.Value) {
 		_, held := settings.Entries(devices)[slot]
 		if _, there := real[slot]; !given && !held && !there {
 			d.Diags.AddAttributeError(settings.At("cloud_init").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
-				fmt.Sprintf("Configure network.%s, or remove it from cloud_init.interfaces.", slot))
+				fmt.Sprintf("Configure network.%s, or remove %[1]s from cloud_init.interfaces.", slot))
 		}
 	}
 }

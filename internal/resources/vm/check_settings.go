@@ -19,7 +19,7 @@ func (d *vmDraft) checkHardware() {
 	d.EachChange(func(s *settings.Setting, at path.Path, _, held attr.Value) {
 		if s.Fixed && settings.IsKnown(held) && len(d.Replaces) == 0 {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
-				"To change it, remove the device from the configuration, apply, and add it again. Its content is lost.")
+				"To change it, remove the device from the configuration, apply, and add it again. The data on the device is lost when you do so.")
 		}
 	})
 	for slot, disk := range d.Elements("disks") {
@@ -88,7 +88,7 @@ func (d *vmDraft) checkLimits(at path.Path, limits map[string]attr.Value) {
 
 func (d *vmDraft) checkLimitRequires(at path.Path, limits map[string]attr.Value, name, needed string) {
 	if !isZero(limits[name]) && isZero(limits[needed]) && !isUnknown(limits[needed]) {
-		d.Diags.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set that too.")
+		d.Diags.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set "+needed+" too.")
 	}
 }
 
@@ -104,7 +104,7 @@ func (d *vmDraft) checkSource(at path.Path, device map[string]attr.Value) {
 	mapping, host := device["mapping"], device["host"]
 	switch {
 	case settings.IsNull(mapping) && settings.IsNull(host):
-		d.Diags.AddAttributeError(at, "Missing mapping or host", "Set mapping to the name of a resource mapping, or host to a device of the node.")
+		d.Diags.AddAttributeError(at, "Missing mapping or host for a passthrough device", "Set mapping to the name of a resource mapping, or set host to a device of the node.")
 	case !settings.IsNull(mapping) && !settings.IsNull(host):
 		d.Diags.AddAttributeError(at.AtName("host"), "mapping and host are mutually exclusive", "Set only one of them.")
 	}
@@ -160,7 +160,7 @@ func (d *vmDraft) checkBootOrder() {
 		for _, slot := range guests.Removed(name, d.Applied, d.Config) {
 			_, isDisk := settings.Entries(d.Config.Values["disks"])[slot]
 			if len(d.Replaces) == 0 && !isDisk && slices.Contains(d.Config.List("boot_order"), slot) {
-				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in "+name+".")
+				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in the "+name+" attribute.")
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		switch {
 		case device && held:
 			d.Diags.AddAttributeError(at, "Cannot restore "+slot+" to a host device", "PVE restores it from the backup as a volume. "+
-				"Remove host_device, and set storage for the VM.")
+				"Remove host_device from this disk, and set the VM's storage attribute.")
 		case device:
 			d.Diags.AddAttributeWarning(at, slot+" is not restored: it is a host device", "The device is attached with its current content. Two "+
 				"running VMs that share a device destroy its data: keep the original VM stopped.")
@@ -108,7 +108,7 @@ func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int)
 	here := settings.At("template")
 	if c.Bounds.Contains(vmid) {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Template %d is inside the vmid_range", vmid),
-			fmt.Sprintf("The range %s is for guests that the provider creates and destroys. Add %d to vmid_range.except, or move the template.", c.Bounds, vmid))
+			fmt.Sprintf("The range %s is for guests that the provider creates and destroys. Add %d to vmid_range.except, or use a template whose VMID is outside that range.", c.Bounds, vmid))
 		return nil, false
 	}
 	config, err := readTemplate(ctx, c.Client, vmid)

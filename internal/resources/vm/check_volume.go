@@ -104,7 +104,7 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Pa
 	storage := storageIn(storages, cmp.Or(settings.TextOf(volume["storage"]), otherwise))
 	if storage.Allows(kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
 		d.Diags.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
-			fmt.Sprintf("It is of type %s and supports %s. Remove format, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
+			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
 	}
 }
 

@@ -87,7 +87,7 @@ func (d *vmDraft) planLinked() {
 		d.Plan.Values[name] = config
 		if isLinked(d.Config) && !settings.IsNull(d.Config.Values["storage"]) {
 			d.Diags.AddAttributeError(settings.At("storage"), "storage cannot be set for a linked clone",
-				"Its disks stay on the template's storage. Remove storage or linked_clone.")
+				"A linked clone's disks stay on the template's storage. Remove either the storage attribute or linked_clone.")
 		}
 	case settings.IsNull(config) || d.Undecided(config):
 	default:

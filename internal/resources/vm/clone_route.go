@@ -108,7 +108,7 @@ func checkCopy(template *guestconfig.Config, slot string, found cloneRoute, stor
 	case to.Storage == "" && storage != "":
 		return nil // The general storage check reports a storage that is misspelled or missing on that node.
 	case !to.Allows(kind.Content):
-		return fmt.Errorf("the target node has no storage %s for disks, so set storage to one of that node's storages", disk.Storage())
+		return fmt.Errorf("the target node has no storage %s for disks, so set the VM's storage attribute to one of that node's storages", disk.Storage())
 	case (from.Type == "zfspool") != (to.Type == "zfspool"):
 		return fmt.Errorf("PVE copies disks from ZFS only to ZFS, and to ZFS only from ZFS, but the target storage %s is of type %s", to.Storage, to.Type)
 	}

@@ -70,7 +70,7 @@ func movesCloudInitDrive(config, state settings.Document) bool {
 func (d *vmDraft) checkCloudInitDrive() {
 	slot, here := driveLocationIn(d.Config).slot, settings.At(vmsettings.CloudInitGroup.Name)
 	if slot != "" && !d.isUnclaimed(slot) {
-		d.Diags.AddAttributeError(here.AtName(vmsettings.DriveSlotName), slot+" is configured twice", "It is also in disks or cdrom. Choose a free slot for the cloud-init drive.")
+		d.Diags.AddAttributeError(here.AtName(vmsettings.DriveSlotName), slot+" is configured twice", "The cloud-init drive's slot is also in the disks or cdrom attribute. Choose a free slot for the cloud-init drive.")
 		return
 	}
 	if len(d.Replaces) > 0 {
@@ -122,7 +122,7 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 		return proxmox.ConfigUpdate{Delete: []string{held.slot}}, nil
 	})
 	if err != nil {
-		return fmt.Errorf("remove the cloud-init drive from %s: %w", held.slot, err)
+		return fmt.Errorf("cannot remove the cloud-init drive from %s: %w", held.slot, err)
 	}
 	return nil
 }

@@ -230,7 +230,7 @@ func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, er
 	case err != nil, settings.TextOf(planned["bridge"]) != "":
 		return device, err
 	case a.Defaults.Bridge == "":
-		return "", fmt.Errorf("the new device %s needs a bridge: set it, or the provider's defaults.bridge", slot)
+		return "", fmt.Errorf("the new device %s needs a bridge: set its bridge attribute, or the provider's defaults.bridge", slot)
 	}
 	return settings.Prop{Name: "bridge"}.Put(device, a.Defaults.Bridge)
 }

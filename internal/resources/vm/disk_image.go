@@ -168,11 +168,11 @@ func (d *vmDraft) findStorage(ctx context.Context, c *guests.Checker, name, cont
 // rejectMissingImage reports an image that is missing on the VM's node.
 func (d *vmDraft) rejectMissingImage(at path.Path, volid, node string, shared bool) {
 	storage, _, _ := strings.Cut(volid, ":")
-	detail := "Upload it, or choose another."
+	detail := "Upload the image, or choose another image."
 	if !shared {
 		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage.", storage, node)
 	}
-	detail += " If a proxmox_image creates it, refer to its volume_id."
+	detail += " If a proxmox_image creates the image, refer to its volume_id."
 	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail)
 }
 

@@ -75,7 +75,7 @@ func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
 		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.Integer("vmid")) && data.Volumes.Keep(volid) {
 			d.Diags.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
 				fmt.Sprintf("%s has the volume in %s, and Terraform would delete the volume before it updates the VM. Detach the volume "+
-					"in a separate apply, or destroy the VM too.", kind.Describe(d.State), slot))
+					"in a separate apply first, by removing it from the VM's disks attribute, or destroy the VM too.", kind.Describe(d.State), slot))
 		}
 	}
 	for slot, volid := range heldVolumes(d.Config) {
@@ -177,7 +177,7 @@ func (d *vmDraft) checkVolumeReachable(ctx context.Context, c *guests.Checker, s
 func (d *vmDraft) rejectLocal(c *guests.Checker, slot, node string) {
 	if conflict := d.localConflict(c, node); conflict != "" {
 		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot use a volume on a local storage with %s", conflict),
-			fmt.Sprintf("Only node %s has the volume of %s, and Proxmox VE neither migrates nor replicates it with the VM. Keep the VM on %[1]s, without ha and replication, or put the volume on a shared storage.", node, slot))
+			fmt.Sprintf("Only node %s has the volume of %s, and Proxmox VE neither migrates nor replicates it with the VM. Keep the VM on %[1]s, without the ha and replication attributes, or put the volume on a shared storage.", node, slot))
 	}
 }
 
@@ -202,7 +202,7 @@ func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData
 	case len(volumes) == 0:
 	case len(disks) > len(volumes):
 		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice",
-			fmt.Sprintf("More disks refer to a new proxmox_volume than this plan creates volumes: %s. Attaching a volume twice corrupts "+
+			fmt.Sprintf("This plan creates fewer proxmox_volume resources than there are disks that refer to a new one: %s. Attaching a volume twice corrupts "+
 				"its data. Use a separate volume for each disk.", strings.Join(disks, ", ")))
 	case !slices.ContainsFunc(volumes, fits):
 		d.rejectLocal(c, slot, volumes[0].Node)
@@ -242,7 +242,7 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 func (a *vmApply) recordVolumeUser(ctx context.Context) error {
 	for _, volid := range a.newHeld() {
 		if err := lifecycle.NoteVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
-			return fmt.Errorf("record that the VM uses %s: %w", volid, err)
+			return fmt.Errorf("cannot record that the VM uses %s: %w", volid, err)
 		}
 	}
 	return nil

@@ -81,7 +81,7 @@ func (a *vmApply) skipUnsupportedUpgrade(refusal error) bool {
 		return false
 	}
 	a.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name).AtName("upgrade"), "The node does not support cloud_init.upgrade",
-		"All other settings were written. Cloud-init decides by itself whether to upgrade packages, and plans show this diff until the node is upgraded.")
+		"All other settings were written. Cloud-init decides by itself whether to upgrade packages, and plans show this diff until Proxmox VE on the node is upgraded.")
 	a.withoutUpgrade = true
 	return true
 }
@@ -113,12 +113,12 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 	d.eachVolume(func(_ string, at path.Path, volume map[string]attr.Value) {
 		volumes++
 		if settings.IsNull(volume["storage"]) && d.storage() == "" && !isUnknown(d.Config.Values["storage"]) {
-			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Set storage here or for the whole VM, or the provider's defaults.storage.")
+			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Set the storage attribute of this volume or of the VM, or set the provider's defaults.storage.")
 		}
 	})
 	if !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && settings.IsNull(settings.Fields(d.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
 		!isUnknown(d.Config.Values["storage"]) && !isUnknown(d.Config.Values["disks"]) {
-		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set storage for the VM, or the provider's defaults.storage.")
+		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set the VM's storage attribute, or the provider's defaults.storage.")
 	}
 	d.checkSystem()
 }

@@ -75,7 +75,7 @@ func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	}
 	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
-		return fmt.Errorf("discard the disks of an unfinished reinstall: %w", err)
+		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
 	if !a.reinstalls.wanted {
 		return nil
@@ -85,7 +85,7 @@ func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 		err = lifecycle.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
 	}
 	if err != nil {
-		return fmt.Errorf("create the new disks: %w", err)
+		return fmt.Errorf("cannot create the new disks: %w", err)
 	}
 	return nil
 }

@@ -220,7 +220,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	boot, _ := d.vm.BootDisk()
 	switch template := d.reinstallFrom; {
 	case slices.Contains(keptDisks(d.Plan), boot):
-		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. Remove it from keep.")
+		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. Remove that disk from reinstall.keep.")
 	case d.sourcesKnown && !d.replacesDisk(boot):
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
 	case template != nil && template.Node != c.Node:
@@ -230,7 +230,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	case d.vm.Get("protection") == "1":
 		reject("it is protected", "Set protection = false first, in a separate apply.")
 	case d.vm.Lock() == "suspended":
-		reject("it is hibernated", "Start it first.")
+		reject("it is hibernated", "Start the VM first.")
 	case len(lifecycle.SpareSlots(d.vm)) < len(d.sources) && !lifecycle.HasStaged(d.vm):
 		reject("it has too few free slots", strings.ToUpper(lifecycle.ErrNoSpareSlot.Error()[:1])+lifecycle.ErrNoSpareSlot.Error()[1:]+".")
 	}

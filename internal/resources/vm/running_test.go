@@ -25,7 +25,7 @@ func TestAttach(t *testing.T) {
 	const volume = "local-lvm:vm-20000-disk-0"
 	d.has(t, map[string]string{"scsi1": "", "unused0": volume})
 	d.wantPlanError(t, with(block{"scsi2": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "Its unused volumes are: "+volume)
-	d.wantPlanError(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "Cannot change size_gib of scsi2 while attaching", "set this attribute in a later apply")
+	d.wantPlanError(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "Cannot change size_gib of scsi2 while attaching", "and apply to attach the volume")
 	d.wantPlanError(t, config(block{"power": nil, "disks": block{"scsi0": block{"attach": volume}}}), "scsi0 already has a volume")
 
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "ssd": true}}))

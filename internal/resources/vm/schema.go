@@ -36,7 +36,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"A setting that you remove from the configuration is reset to PVE's default.\n\n" +
 			"A marker line in the VM's notes proves ownership: a VM without it is never changed or deleted. " +
 			"If Terraform is killed during creation, the next apply reports the incomplete VM, which you can import or destroy. " +
-			"If it is killed after the VM is complete but before the state is saved, the next apply creates another VM and warns about the first.",
+			"If Terraform is killed after the VM is complete but before the state is saved, the next apply creates another VM and warns about the first.",
 		Version:    guests.SchemaVersion,
 		Attributes: attributes,
 	}
@@ -63,12 +63,12 @@ func placeAttributes() map[string]schema.Attribute {
 		"storage": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.StorageName()},
 			MarkdownDescription: "The storage for the clone and for new disks. " +
-				"Defaults to the provider's `defaults.storage`, else the template's storage or, without a template, that of the first disk that sets one. " +
+				"Defaults to the provider's `defaults.storage`, else the template's storage or, without a template, the `storage` of the first disk that has this attribute. " +
 				"Changing this does not move existing disks: set a disk's own `storage` for that.",
 		},
 		"power": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf(guests.PowerRunning, guests.PowerStopped, guests.PowerPaused)},
-			MarkdownDescription: "The power state: `running`, `stopped` or `paused`. It is applied when the value changes. " +
+			MarkdownDescription: "The power state: `running`, `stopped` or `paused`. The provider starts, stops or pauses the VM when this value changes. " +
 				"If omitted, the VM is started once after creation and then left alone. `status` shows the actual state.",
 		},
 	}

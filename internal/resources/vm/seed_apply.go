@@ -54,7 +54,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 	}
 	made, err := given.Image(seedconfig.Context{Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Text("name"), MACs: a.seedMACs(config, given)})
 	if err != nil {
-		return fmt.Errorf("build the seed: %w", err)
+		return fmt.Errorf("cannot build the seed: %w", err)
 	}
 	name := seedconfig.Name{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
 	wanted.SetImage(name, made.InstanceID, made.Size())
@@ -62,7 +62,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 	a.seed.note.CTime = 0
 	stored, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, made)
 	if err != nil {
-		return fmt.Errorf("upload the seed: %w", err)
+		return fmt.Errorf("cannot upload the seed: %w", err)
 	}
 	a.seed.note.CTime = int64(stored.CTime)
 	return nil
@@ -272,7 +272,7 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 		return update, nil
 	})
 	if err != nil {
-		err = fmt.Errorf("eject the seed to migrate the VM: %w", err)
+		err = fmt.Errorf("cannot eject the seed to migrate the VM: %w", err)
 	}
 	return ejected, err
 }

@@ -77,7 +77,7 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	for slot := range given.Interfaces.Elements() {
 		if _, configured := devices[slot]; !configured && macs[slot] == "" {
 			d.Diags.AddAttributeError(settings.At("seed").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
-				fmt.Sprintf("Configure network.%s, or remove it from seed.interfaces.", slot))
+				fmt.Sprintf("Configure network.%s, or remove %[1]s from seed.interfaces.", slot))
 		}
 	}
 }

@@ -59,7 +59,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		}
 		return
 	}
-	f.Diags.AddWarning(problem, "The next apply restores it.")
+	f.Diags.AddWarning(problem, "The next apply restores the VM's cloud-init seed.")
 	// The image is dropped from the state but may still exist, so list it for deletion.
 	lost := seedImage{cmp.Or(note.Node, f.Inspection.Node), volid}
 	if !slices.Contains(note.Outdated, lost) {

@@ -189,7 +189,7 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	if strings.HasPrefix(req.ID, "adopt:") {
 		resp.Diagnostics.AddError("Cannot adopt an unmanaged template", "A template that this provider did not create can be cloned "+
-			"without importing it: set each VM's template to its VMID.")
+			"without importing it: set the template attribute of each proxmox_vm to the template's VMID.")
 		return
 	}
 	r.Import(ctx, req, resp)

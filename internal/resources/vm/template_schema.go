@@ -51,7 +51,7 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
-			MarkdownDescription: "The template's VMID, inside the provider's `template_range`. Defaults to the next free one. " + guests.Recreates("template"),
+			MarkdownDescription: "The template's VMID, inside the provider's `template_range`. Defaults to the next free VMID in that range. " + guests.Recreates("template"),
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
@@ -67,7 +67,7 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			MarkdownDescription: "The pool to create the template in. Defaults to the provider's `defaults.pool`. " + guests.Recreates("template"),
 		},
 		"uid":         computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
-		"provisioned": computed.Bool("Whether the template is complete. While this is `false`, the next apply resumes the work."),
+		"provisioned": computed.Bool("Whether the provider has finished building the template. While this is `false`, the next apply resumes the build."),
 		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration. A setting that " +
 			"is later removed from the configuration is reset to PVE's default."),
 		"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),

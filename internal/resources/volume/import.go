@@ -35,7 +35,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 	if _, _, err := codec.SplitVolID(volid); err != nil || codec.VolumeOwner(volid) == 0 {
 		diags.AddError(fmt.Sprintf("Invalid import id %q", id), "Use the id of a VM's volume, such as ceph:vm-20001-disk-0, or "+
-			"adopt:ceph:vm-20001-disk-0 if the VM is unmanaged.")
+			"adopt:ceph:vm-20001-disk-0 if the VM is unmanaged (not created by this provider).")
 	}
 	client := r.Client(diags)
 	if diags.HasError() || !r.Data.RequireVMIDRange(diags) {

@@ -87,7 +87,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		where.Node = plan.Node.ValueString()
 	}
 	r.Data.Volumes.Create(plan.Name.ValueString(), where)
-	explain.AddError(diags, "find a VMID for the holder VM of "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
+	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
 	return plan
 }
 
@@ -135,7 +135,7 @@ func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Di
 	}
 	if format := plan.Format.ValueString(); format != "" && storage.Type != "" && !slices.Contains(storage.Formats.Supported(), format) {
 		diags.AddAttributeError(path.Root("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
-			fmt.Sprintf("It is of type %s and supports %s. Remove format, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
+			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
 	}
 	use := tfbase.Use{Capability: "volume", Action: "manage " + plan.String(), Scope: privileges.Scope{"images": {storage.Storage}}}
 	if settings.IsKnown(plan.HolderVMID) {
@@ -209,9 +209,9 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 	if ok && !plan.Node.Equal(state.Node) {
 		if !bool(storage.Shared) {
 			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot move %s to another node: its storage is local", state),
-				fmt.Sprintf("Its data is on %s of %s. Set node = %[2]q.", storage.Storage, state.Node.ValueString()))
+				fmt.Sprintf("Its data is on storage %s of node %s. Set node = %[2]q.", storage.Storage, state.Node.ValueString()))
 		}
-		tfbase.Use{Capability: "vm.migrate", Action: "migrate the holder of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
+		tfbase.Use{Capability: "vm.migrate", Action: "migrate the helper VM that owns " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
 	}
 	if settings.IsKnown(plan.SizeGiB) && !plan.SizeGiB.Equal(state.SizeGiB) {
 		checkGrowth(ctx, client, v, plan, state, diags)
@@ -235,7 +235,7 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVo
 }
 
 var errUnmarked = errors.New("its holder VM, the stopped VM that owns it, has no marker in its notes. Apply once with the volume in the configuration, which writes " +
-	"the marker, or remove the volume from the state")
+	"the marker, or remove the volume from the Terraform state")
 
 // checkDelete rejects deleting a volume that a guest uses and will keep using.
 func (r *Resource) checkDelete(ctx context.Context, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
@@ -286,5 +286,5 @@ func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
 		return
 	}
 	diags.AddError(fmt.Sprintf("Cannot delete %s: it is in use", state),
-		inUse.Error()+". Detach it, and delete the snapshots that refer to it, in a separate apply; or destroy the guest too.")
+		inUse.Error()+". Detach the volume and delete the snapshots that refer to it in a separate apply first, or destroy the guest that uses it too.")
 }

@@ -155,11 +155,11 @@ func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume,
 			v.Holder.UID = codec.NewUID()
 		}
 		if v.Holder.UID, err = lifecycle.AdoptVolume(ctx, client, v); err != nil {
-			return uid, fmt.Errorf("mark the VM that owns it: %w", err)
+			return uid, fmt.Errorf("cannot add a marker to the notes of the VM that owns the volume: %w", err)
 		}
 	}
 	if err := lifecycle.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
-		return uid, fmt.Errorf("protect the VM that owns it: %w", err)
+		return uid, fmt.Errorf("cannot protect the VM that owns the volume: %w", err)
 	}
 	if !plan.SizeGiB.Equal(state.SizeGiB) {
 		if err := lifecycle.GrowVolume(ctx, client, v, plan.size()); err != nil {

@@ -32,7 +32,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"name": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.DNSName(), stringvalidator.LengthAtMost(longestName)},
 				MarkdownDescription: "The volume's name: letters, digits, dots and hyphens. It must be unique in the configuration, and should be unique among the volumes " +
-					"in `vmid_range`: after an interrupted apply, the next one finds the volume by its name.",
+					"in `vmid_range`: after an interrupted apply, the next apply finds the volume by its name.",
 			},
 			"storage": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.StorageName()},
@@ -46,8 +46,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
-				MarkdownDescription: "The node of the holder VM and, on a local storage, of the data. Defaults to the provider's " +
-					"`defaults.node`, or else to the first node that has the shared storage. It can be changed only if the " +
+				MarkdownDescription: "The node of the holder VM, the stopped helper VM that owns the volume. On a local storage, the data is on this node too. Defaults to the provider's " +
+					"`defaults.node`, or else to the first node that has the shared storage. The node can be changed only if the " +
 					"storage is shared; the holder VM is then migrated.",
 			},
 			"format": schema.StringAttribute{
@@ -56,9 +56,9 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 					"format. Changing this **destroys the volume and its data**, and creates an empty one.",
 			},
 			"volume_id":   computed.String("The volume's id, such as `ceph:vm-20001-disk-0`, for `disks.*.volume` of a VM."),
-			"holder_vmid": computed.Int64("The VMID of the holder VM, which owns the volume."),
-			"uid":         computed.String("The random id in the holder VM's marker, the line in its notes that proves that this resource owns it."),
-			"protected": computed.Bool("Whether the holder VM has its marker, is protected, does not start at boot, and excludes the " +
+			"holder_vmid": computed.Int64("The VMID of the holder VM, the stopped helper VM that owns the volume."),
+			"uid":         computed.String("The random id in the marker, a line in the notes of the volume's holder VM (the stopped helper VM that owns the volume). The marker proves that this resource manages that VM."),
+			"protected": computed.Bool("Whether the stopped helper VM that owns the volume has its ownership marker in its notes, is protected, does not start at boot, and excludes the " +
 				"volume from its backups. While this is `false`, the next apply restores these settings."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
