@@ -78,11 +78,11 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 	remedy := createFirst
 	if k.id(c.Plan) == k.id(c.State) {
 		remedy = "The replacement has the same name, so create_before_destroy cannot help. Either give the replacement another name and " +
-			"set create_before_destroy, or replace the dependent resources in the same run (replace_triggered_by)."
+			"set create_before_destroy, or replace the dependent resources in the same run (add replace_triggered_by to them)."
 	}
 	outcome := cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")
 	c.Diags.AddWarning("Replacing "+k.withArticle()+" that is in use",
-		fmt.Sprintf("The %s is used by %s. Terraform deletes it before updating the resources that depend on it. %s\n\n%s",
+		fmt.Sprintf("The %s is used by %s. Terraform would delete it before updating the resources that depend on it. %s\n\n%s",
 			k.describe(c.State), JoinNames(users), outcome, cmp.Or(k.Deletion.Remedy, remedy)))
 }
 
@@ -105,7 +105,7 @@ func (k *Kind) addDeleteError(ctx context.Context, client *proxmox.Client, state
 		users, _ := k.Deletion.UsedBy(ctx, &Change{Client: client, State: state, Diags: diags, Deletes: true, kind: k})
 		if len(users) > 0 {
 			diags.AddError("Cannot "+action+": it is in use",
-				fmt.Sprintf("%v\n\nIt is used by %s. To destroy it, remove these first. To rename or replace it: %s",
+				fmt.Sprintf("%v\n\nIt is used by %s. To destroy it, first remove the objects that use it. To rename or replace it: %s",
 					refusal, JoinNames(users), cmp.Or(k.Deletion.Remedy, createFirst)))
 			return
 		}

@@ -150,7 +150,7 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 		}
 		if version, err := c.Client.Cluster.Version(ctx); err == nil && !s.SupportedIn(version) {
 			c.Diags.AddAttributeError(at, "Attribute not supported by this version of Proxmox VE",
-				fmt.Sprintf("%s needs Proxmox VE %s or later, and this is %s. Remove it, or upgrade the cluster.", at, s.Since, version))
+				fmt.Sprintf("%s needs Proxmox VE %s or later, and the cluster runs %s. Remove the attribute, or upgrade the cluster.", at, s.Since, version))
 		}
 	})
 }
@@ -176,6 +176,6 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 	}
 	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)
 	if err == nil && !r.Data.Claim(r.Kind.describe(change.Plan)) {
-		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources would create the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be managed by one resource only. Remove one of them.")
+		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources would create the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be managed by one resource only. Remove one of the two resources.")
 	}
 }

@@ -202,7 +202,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if changed := r.Kind.changedSince(state, r.Kind.read(state, found, false, &resp.Diagnostics)); len(changed) > 0 {
 		resp.Diagnostics.AddError("Cannot "+action+": it was changed since it was last read",
-			"It was changed or recreated outside Terraform: "+strings.Join(changed, ", ")+". Nothing was deleted. Apply again to plan with its current settings.")
+			"It was changed or recreated outside Terraform. These attributes differ: "+strings.Join(changed, ", ")+". Nothing was deleted. Run Terraform again, so that the plan uses the object's current settings.")
 		return
 	}
 	allowed, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateAllowed, &resp.Diagnostics)
@@ -294,7 +294,7 @@ func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan set
 
 func (k *Kind) addExists(diags *diag.Diagnostics, plan settings.Document) {
 	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("Cannot create %s: it already exists", k.describe(plan)),
-		"The provider never takes over an existing object.\n\nIf it is the one you want, for example because the run that created it was killed, import it with the address of this resource:\n"+
+		"The provider never takes over an existing object.\n\nIf the existing object is the one you want, for example because the run that created it was killed, import it with the address of this resource:\n"+
 			"  terraform import <address> '"+k.id(plan)+"'\n"+
 			"If its resource was renamed, add a moved block. Otherwise choose another name.")
 }

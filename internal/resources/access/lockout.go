@@ -119,7 +119,7 @@ func rejectLockout(ctx context.Context, c *objects.Change, at, privilege string,
 }
 
 func addLockout(c *objects.Change, why string) {
-	c.Diags.AddError("This change of access control would lock the provider out", why+" First grant the provider's user or token other permissions "+
+	c.Diags.AddError("This change of access control would lock the provider out", why+" First grant the provider's user or token permissions that do not depend on this resource, "+
 		"in a separate apply, or apply this change with other credentials.")
 }
 

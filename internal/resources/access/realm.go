@@ -38,10 +38,10 @@ var realm = objects.Kind{
 				realmVersion("client_key_wo"),
 				{
 					Name: "username_claim", Key: "username-claim", Place: settings.Whole{}, Fixed: true, Form: rows.Formatted(realmValue),
-					Doc: "The claim that names the user, such as `email`. Defaults to `sub`.",
+					Doc: "The OpenID claim that is used as the user name, such as `email`. Defaults to `sub`.",
 				},
 				realmText("scopes", "scopes", "The scopes to request, separated by spaces. Defaults to `email profile`."),
-				realmText("groups_claim", "groups-claim", "The claim that names the user's groups.", realmShort, settings.Matching(`[\w.-]+`, "a name of ASCII letters, digits, dots, hyphens and underscores")),
+				realmText("groups_claim", "groups-claim", "The OpenID claim that lists the user's groups.", realmShort, settings.Matching(`[\w.-]+`, "a name of ASCII letters, digits, dots, hyphens and underscores")),
 				realmFlag("query_userinfo", "query-userinfo", true, "Whether to also query the OpenID provider's userinfo endpoint for claims."),
 				realmFlag("autocreate", "autocreate", false, "Whether users are created at their first login."),
 				realmFlag("groups_autocreate", "groups-autocreate", false, "Whether the groups in `groups_claim` are created at login."),
@@ -49,7 +49,7 @@ var realm = objects.Kind{
 			}},
 			{Name: "ldap", Doc: "An LDAP directory.", Settings: append([]settings.Setting{
 				realmRequired("base_dn", "base_dn", "The base DN below which users are searched, such as `ou=people,dc=example,dc=com`.", realmShort),
-				realmRequired("user_attr", "user_attr", "The attribute that names a user, such as `uid`.", realmShort, rows.Unspaced, settings.Matching(`.{2,}`, "at least two characters long")),
+				realmRequired("user_attr", "user_attr", "The LDAP attribute that contains the user name, such as `uid`.", realmShort, rows.Unspaced, settings.Matching(`.{2,}`, "at least two characters long")),
 			}, directory...)},
 			{Name: "ad", Doc: "Active Directory.", Settings: append([]settings.Setting{
 				realmRequired("domain", "domain", "The domain, such as `example.com`.", realmShort, rows.Unspaced),
@@ -62,7 +62,7 @@ var realm = objects.Kind{
 var directory = []settings.Setting{
 	realmRequired("server", "server1", "The server's name or address.", rows.HostAddress),
 	realmText("fallback_server", "server2", "The server to use if the first does not respond.", rows.HostAddress),
-	{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of `mode`."},
+	{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of the protocol set in `mode`."},
 	{
 		Name: "mode", Key: "mode", Place: settings.Whole{}, Absent: types.StringValue("ldap"), Form: settings.Choice("ldap", "ldaps", "ldap+starttls"),
 		Doc: "The protocol: `ldap` (not encrypted), `ldaps` or `ldap+starttls`.",

@@ -140,7 +140,7 @@ func checkPassword(c *objects.Change) {
 		return
 	}
 	c.Diags.AddAttributeError(path.Root("password_wo_version"), "The password of "+was+" cannot be changed with the provider's credentials", why+
-		fmt.Sprintf("Set the password on a node (pveum passwd %s) and revert password_wo_version, or let the provider log in as root@pam with a password.", was))
+		fmt.Sprintf("Set the password on a node (pveum passwd %s) and set password_wo_version back to its previous value, or let the provider log in as root@pam with a password.", was))
 }
 
 // changePassword sets the password of an existing user, which has its own request.

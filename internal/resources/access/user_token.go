@@ -37,14 +37,14 @@ var userToken = objects.Kind{
 		},
 		{
 			Name: "privilege_separation", Key: "privsep", Place: settings.Whole{}, Absent: types.BoolValue(true), Form: settings.Boolean{},
-			Doc: "Whether the token is limited to the permissions that `proxmox_acl` grants to the token itself. It never has more than " +
-				"its user. If `false`, the token has all permissions of its user.",
+			Doc: "Whether the token is limited to the permissions that `proxmox_acl` grants to the token itself. A token never has more " +
+				"permissions than its user. If `false`, the token has all permissions of its user.",
 		},
 		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: timestamp, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the token is for."},
 		{
 			Name: "rotate_when", Source: settings.Local, Fixed: true, Form: settings.Text{},
-			Doc: "Any text; change it to rotate the secret. The old token's ACL entries are deleted with it, and each `proxmox_acl` whose `principal` refers to `token_id` is recreated.",
+			Doc: "An arbitrary value; changing it recreates the token with a new secret. Proxmox VE deletes the old token's ACL entries, and each `proxmox_acl` whose `principal` refers to `token_id` is recreated.",
 		},
 		{
 			Name: "secret_file", Source: settings.Local, Fixed: true, Form: settings.Text{},
@@ -84,7 +84,7 @@ func planSecret(config, planned, held map[string]attr.Value) {
 func checkToken(ctx context.Context, c *objects.Change) {
 	file := c.Plan.Text("secret_file")
 	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil {
-		c.Diags.AddAttributeError(path.Root("secret_file"), "The directory of secret_file does not exist", err.Error()+". Create it first.")
+		c.Diags.AddAttributeError(path.Root("secret_file"), "The directory of secret_file does not exist", err.Error()+". Create the directory first.")
 	} else if file != "" && file != c.State.Text("secret_file") && !mayOverwrite(file) {
 		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file would overwrite an unrelated file", file+" does not contain a token secret, and is not overwritten. "+
 			"Set secret_file to another path, or delete the file.")
@@ -141,7 +141,7 @@ func saveSecret(token settings.Document, told proxmox.Object) error {
 		return fmt.Errorf("%s does not contain a token secret, and is not overwritten: recreate the token with another secret_file", file)
 	}
 	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {
-		return fmt.Errorf("write the secret: %w", err) // Writing to an existing file would keep its mode.
+		return fmt.Errorf("cannot write the secret: %w", err) // Writing to an existing file would keep its mode.
 	}
 	return os.WriteFile(file, []byte(told["value"]+"\n"), 0o600)
 }

@@ -51,7 +51,7 @@ var clusterOptions = objects.Kind{
 			{Name: "replication", Doc: "How volumes are replicated. Needs Proxmox VE 9 or later.", Settings: transport("replication", "9.0")},
 			{Name: "next_id", Doc: "The range from which Proxmox VE suggests VMIDs. The provider uses its own `vmid_range` instead.", Settings: []settings.Setting{
 				property("next-id", "lower", settings.Integer{Least: validators.MinVMID}, "The lowest VMID, inclusive. Defaults to `100`."),
-				property("next-id", "upper", settings.Integer{Least: validators.MinVMID}, "The upper limit, exclusive. Defaults to `1000000`."),
+				property("next-id", "upper", settings.Integer{Least: validators.MinVMID}, "The upper limit of the suggested VMIDs, exclusive. Defaults to `1000000`."),
 			}},
 			{Name: "ha", Doc: "Settings of the HA manager.", Settings: []settings.Setting{
 				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What happens to HA-managed guests when their node shuts "+
@@ -63,9 +63,9 @@ var clusterOptions = objects.Kind{
 					"an HA-managed guest starts."),
 			}},
 			{Name: "bandwidth_kib", Doc: "Bandwidth limits in KiB/s.", Settings: []settings.Setting{
-				property("bwlimit", "default", settings.Number{}, "The limit for operations that have no specific limit."), property("bwlimit", "clone", settings.Number{}, "The limit for cloning disks."),
-				property("bwlimit", "migration", settings.Number{}, "The limit for migrations."), property("bwlimit", "move", settings.Number{}, "The limit for moving disks to another storage."),
-				property("bwlimit", "restore", settings.Number{}, "The limit for restoring backups."),
+				property("bwlimit", "default", settings.Number{}, "The bandwidth limit in KiB/s for operations that have no specific limit."), property("bwlimit", "clone", settings.Number{}, "The bandwidth limit in KiB/s for cloning disks."),
+				property("bwlimit", "migration", settings.Number{}, "The bandwidth limit in KiB/s for migrations."), property("bwlimit", "move", settings.Number{}, "The bandwidth limit in KiB/s for moving disks to another storage."),
+				property("bwlimit", "restore", settings.Number{}, "The bandwidth limit in KiB/s for restoring backups."),
 			}},
 			{Name: "tag_style", Doc: "How tags are shown.", Settings: []settings.Setting{
 				property("tag-style", "shape", settings.Choice("full", "circle", "dense", "none"), "The shape of tags in the resource tree: `full`, `circle`, `dense` or `none`."),
@@ -74,15 +74,15 @@ var clusterOptions = objects.Kind{
 				property("tag-style", "color-map", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, tagColors)}, "Tag colours, each as tag, background colour and optional text colour: `prod:ff0000:ffffff`."),
 			}},
 			{Name: "user_tag_access", Doc: "Which tags users without `Sys.Modify` on `/` can set.", Settings: []settings.Setting{
-				property("user-tag-access", "user-allow", settings.Choice("none", "list", "existing", "free"), "`free` allows any tag, `existing` those in use or in `user_allow_list`, `list` only those in `user_allow_list`, and `none` no tag. Defaults to `free`."),
-				property("user-tag-access", "user-allow-list", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, plainTag)}, "The tags that users can set in the modes `list` and `existing`."),
+				property("user-tag-access", "user-allow", settings.Choice("none", "list", "existing", "free"), "Which tags users without `Sys.Modify` on `/` can set. `free` allows any tag, `existing` those in use or in `user_allow_list`, `list` only those in `user_allow_list`, and `none` no tag. Defaults to `free`."),
+				property("user-tag-access", "user-allow-list", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, plainTag)}, "The tags that users can set if `user_allow` is `list` or `existing`."),
 			}},
 			{Name: "webauthn", Doc: "Settings of WebAuthn two-factor authentication.", Settings: []settings.Setting{
 				property("webauthn", "rp", rows.Formatted(settings.OneLine|settings.Latin1), "The display name of the relying party."),
 				property("webauthn", "origin", rows.Formatted(settings.OneLine|settings.Latin1), "The origin: the URL of the web interface that users open."),
 				property("webauthn", "id", rows.Formatted(settings.OneLine|settings.Latin1), "The relying party id: the domain name in `origin`. Changing "+
 					"it invalidates all registered WebAuthn keys."),
-				property("webauthn", "allow-subdomains", settings.Boolean{}, "Whether the origin can be a subdomain. Defaults to `true`."),
+				property("webauthn", "allow-subdomains", settings.Boolean{}, "Whether WebAuthn also accepts subdomains of `origin`. Defaults to `true`."),
 			}},
 		},
 	},
@@ -117,7 +117,7 @@ func transport(key, since string) []settings.Setting {
 			Name: "network", Key: key, Place: transportNetwork{settings.Prop{Name: "network", Head: &typ}}, Form: rows.Formatted(settings.OneLine, transportCIDR), Since: since,
 			Doc: "The network to use, such as `10.0.0.0/24`.",
 		},
-		{Name: "type", Key: key, Place: typ, Since: since, Form: settings.Choice("secure", "insecure"), Doc: "`secure` uses an SSH tunnel; `insecure` is faster and not encrypted. Defaults to `secure`."},
+		{Name: "type", Key: key, Place: typ, Since: since, Form: settings.Choice("secure", "insecure"), Doc: "How the traffic between nodes is sent: `secure` uses an SSH tunnel; `insecure` is faster and not encrypted. Defaults to `secure`."},
 	}
 }
 

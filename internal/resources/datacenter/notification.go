@@ -43,7 +43,7 @@ var notificationTarget = objects.Kind{
 			{Name: "smtp", Doc: "Sends email through an SMTP server.", Settings: slices.Concat(recipients(), []settings.Setting{
 				notificationRequired("server", "server", "Name or address of the server."), notificationRequired("from", "from-address", "The sender's address."),
 				{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("insecure", "starttls", "tls"), Absent: types.StringValue("tls"), Doc: "Encryption: `tls`, `starttls` or `insecure`. Defaults to `tls`."},
-				{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of `mode`."},
+				{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port for the encryption set in `mode`."},
 				notificationText("username", "username", "The user to log in as. Defaults to no login."),
 			}, notificationSecret("password", "The user's password"))},
 			{Name: "webhook", Doc: "Sends an HTTP request. `url`, `body` and the values of `headers` are templates.", Settings: webhookSettings},
@@ -58,7 +58,7 @@ var webhookSettings = []settings.Setting{
 	{
 		Name: "body", Key: "body", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Base64, Fold: func(body string) string { return body }},
 		Doc: "The body as plain text, in which `{{ title }}`, `{{ message }}`, `{{ severity }}`, `{{ timestamp }}`, `{{ fields.NAME }}` and `{{ secrets.NAME }}` are replaced. " +
-			"In JSON use `{{ json message }}` or `{{ escape message }}`. The provider encodes it in base64 for Proxmox VE, unless it is encoded already.",
+			"In JSON use `{{ json message }}` or `{{ escape message }}`. The provider encodes the body in base64 for Proxmox VE, unless it is encoded already.",
 	},
 	{
 		Name: "headers", Key: "header", Place: settings.Whole{}, Repeated: true, OnlyIfSet: true,
@@ -75,7 +75,7 @@ var webhookSettings = []settings.Setting{
 			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
 		}},
 		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are not stored in the state or the plan. They are sent when " +
-			"the target is created and when `secrets_wo_version` changes. Sending `{}` deletes all.",
+			"the target is created and when `secrets_wo_version` changes. Sending `{}` deletes all secrets of the target.",
 	},
 	{Name: "secrets_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `secrets_wo` again."},
 }
@@ -117,7 +117,7 @@ func notificationSecret(key, doc string) []settings.Setting {
 func recipients() []settings.Setting {
 	recipient := settings.Matching(`.{2,64}`, "from 2 to 64 characters long in each element")
 	return []settings.Setting{
-		stringSet("to", "mailto", "The recipients' addresses. Set this, `to_users` or both.", recipient,
+		stringSet("to", "mailto", "The recipients' addresses. Set `to`, `to_users` or both.", recipient,
 			settings.Matching(`[\pL\w+~.-]+(@[A-Za-z0-9.-]+)?`, "a set of email addresses or local user names")),
 		stringSet("to_users", "mailto-user", "Proxmox VE users to notify, at the email addresses of their accounts.", recipient,
 			settings.Matching(`[^\s:/]+@[A-Za-z][\w.-]+`, `a set of users with their realm, such as "root@pam"`)),

@@ -23,7 +23,7 @@ var notificationMatcher = objects.Kind{
 	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
 	Decode: decodeMatcher, Encode: encodeMatcher, Check: checkMatcher,
 	Settings: settings.Group{Settings: append(notificationSettings(),
-		stringSet("targets", "target", "Names of the targets, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
+		stringSet("targets", "target", "The names of the notification targets that receive the matching notifications, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
 		matchFields(),
 		settings.Setting{
 			// Always sent, because several directives change their meaning with the mode.
@@ -32,7 +32,7 @@ var notificationMatcher = objects.Kind{
 				settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
 			Doc: "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
 		},
-		stringSet("match_calendars", "match-calendar", "Time windows, such as `mon..fri 8-17`. Each is a separate condition.",
+		stringSet("match_calendars", "match-calendar", "The time windows in which notifications match, such as `mon..fri 8-17`. Each window is a separate condition.",
 			settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
 		settings.Setting{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
 		settings.Setting{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to invert the match, so that only notifications " +
@@ -47,7 +47,7 @@ var (
 )
 
 func matchFields() settings.Setting {
-	s := stringSet("match_fields", "match-field", "Conditions on fields, such as `exact:type=vzdump,replication` (any of these values) or `regex:hostname=^web`.",
+	s := stringSet("match_fields", "match-field", "Conditions on a notification's metadata fields, such as `exact:type=vzdump,replication` (any of these values) or `regex:hostname=^web`.",
 		settings.Matching(`(exact|regex):\w[\w.-]*=.*`, `a set of conditions such as "exact:type=vzdump" or "regex:hostname=^web"`))
 	form := s.Form.(settings.TextSet)
 	form.Spelling.Fold = func(condition string) string {

@@ -47,7 +47,7 @@ var haRule = objects.Kind{
 		{
 			Name: "affinity", Key: "affinity", Place: settings.Whole{},
 			Form: settings.Text{Words: affinities, Validators: []validator.String{stringvalidator.OneOf(affinities...), stringvalidator.ExactlyOneOf(path.MatchRoot("nodes"))}},
-			Doc:  "`positive` keeps the guests on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. Switching between `affinity` and `nodes` forces replacement.",
+			Doc:  "Whether the guests run together or apart: `positive` keeps them on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. Switching between `affinity` and `nodes` forces replacement.",
 		},
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
 		rows.Comment(ruleComment),
@@ -59,11 +59,11 @@ var haGroup = objects.Kind{
 	Name: "ha_group", Noun: "HA group", ID: "{name}",
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
-	Versions: objects.Versions{Until: 8, Instead: "The upgrade has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
+	Versions: objects.Versions{Until: 8, Instead: "The upgrade to Proxmox VE 9 has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
 	Check:    checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
 	Settings: settings.Group{Settings: []settings.Setting{
 		haName("group", "The group's name."),
-		haNodes("The nodes with their priorities. Guests run on the available nodes with the highest priority."),
+		haNodes("The group's nodes, as a map of node name to priority. Guests run on the available nodes with the highest priority."),
 		{
 			Name: "restricted", Key: "restricted", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",

@@ -63,7 +63,7 @@ func (m mappingUse) byGuests(name string) inuse.GuestUse {
 // warnOfDeletion warns of the VMs that cannot start without the mapping.
 func (m mappingUse) warnOfDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	m.byGuests(name).Warn(ctx, c, "Deleting a mapping that guests use", m.noun+" "+name, "They do not start without it."+inuse.MoveGuestsFirst(c))
+	m.byGuests(name).Warn(ctx, c, "Deleting a mapping that guests use", m.noun+" "+name, "These guests cannot start once the mapping is deleted."+inuse.MoveGuestsFirst(c))
 }
 
 // check rejects two entries for one node where only one is allowed, and warns of VMs on nodes that
@@ -82,7 +82,7 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	}
 	use := m.byGuests(c.State.Text("name"))
 	use.OnNode = func(node string) bool { return slices.Contains(dropped, node) }
-	use.Warn(ctx, c, "Removing a mapping from nodes where it is in use", m.noun+" "+c.State.Text("name"), "They cannot start on the removed nodes. Migrate them first.")
+	use.Warn(ctx, c, "Removing a mapping from nodes where it is in use", m.noun+" "+c.State.Text("name"), "After this change they cannot start on the nodes removed from the mapping. Migrate them first.")
 }
 
 // checkPCIMapping compares the entries with the nodes' devices. PVE creates a mapping without

@@ -112,7 +112,7 @@ func lockNetwork(ctx context.Context, client *proxmox.Client, node string) (end 
 	case turn <- struct{}{}:
 		return func() { <-turn }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("wait for other changes of the network of node %s: %w", node, ctx.Err())
+		return nil, fmt.Errorf("stopped waiting for other changes of the network of node %s: %w", node, ctx.Err())
 	}
 }
 

@@ -144,7 +144,7 @@ func checkOVSPort(c *objects.Change) {
 			case own[key] != "":
 				why = "Proxmox VE manages this option itself. Set " + own[key] + " instead."
 			case seen[key]:
-				why = "Proxmox VE keeps one value for each key. Set it once."
+				why = "Proxmox VE keeps one value for each key. Set this key only once."
 			}
 			if seen[key] = true; why != "" {
 				c.Diags.AddAttributeError(path.Root(kind).AtName("options"), "Invalid option of Open vSwitch", fmt.Sprintf("%q: %s", word, why))
@@ -168,8 +168,8 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 		for _, other := range network.Interfaces {
 			if name := other["iface"]; other[key] != "" && name != c.Plan.Text("name") && name != c.State.Text("name") {
 				c.Diags.AddAttributeWarning(path.Root(group).AtName("gateway"), "The node has a default gateway already",
-					name+" has a default gateway, and Proxmox VE rejects a second. Omit this gateway, or remove the other first (to do "+
-						"both in one run, add depends_on for the other interface).")
+					name+" has a default gateway, and Proxmox VE rejects a second. Omit this gateway, or first remove the gateway from that interface "+
+						"(to move the gateway in one run, make this resource depend on that interface with depends_on).")
 			}
 		}
 	}
@@ -206,14 +206,14 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	bridge := "bridge " + name + " of node " + node
 	use := inuse.AttachedTo(name)
 	use.OnNode = func(other string) bool { return other == node }
-	use.Warn(ctx, c, summary, bridge, "Running guests lose their network until they are restarted, and none starts without the bridge."+inuse.MoveGuestsFirst(c))
+	use.Warn(ctx, c, summary, bridge, "Running guests would lose their network until they are restarted, and none of these guests can start without the bridge."+inuse.MoveGuestsFirst(c))
 
 	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool {
 		return zone["bridge"] == name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), node))
 	})
 	explain.AddWarning(c.Diags, "check which SDN zones use "+bridge, err)
 	if len(zones) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. The VNets of these zones stop working on this node. Move the "+
+		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. The VNets of these zones would stop working on this node. Move the "+
 			"zones to another bridge first.", bridge, objects.JoinNames(zones)))
 	}
 	network, _ := c.Client.View.NetworkConfig(ctx, node) // Cached by the refresh.

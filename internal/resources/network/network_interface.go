@@ -27,7 +27,7 @@ var networkInterface = objects.Kind{
 		"This resource writes a change, applies it and checks the interface; if that fails, it reverts the change. " +
 		"It changes nothing while the node has pending changes by others.\n\n" +
 		"A plan that might cut the provider off from the node, or the node off from its cluster (a corosync link), is refused. " +
-		"Refer to other interfaces by their resources, so that they are created first.",
+		"Name other interfaces by a reference to their resource, such as `proxmox_network_interface.uplink.name`, so that Terraform creates them first.",
 	List: networkPath, Item: interfacePath, Scopes: map[string]string{"node": "node"},
 	Types: []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"},
 	Calls: &objects.Calls{Read: readInterfaces, Write: writeInterface, Delete: deleteInterface},
@@ -50,7 +50,7 @@ var networkInterface = objects.Kind{
 			},
 			{
 				Name: "autostart", Key: "autostart", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-				Doc: "Whether the interface is up, now and after a restart of the node.",
+				Doc: "Whether the interface is brought up, both by the apply and when the node boots.",
 			},
 			{
 				Name: "allow_lockout", Source: settings.Local, Form: settings.Boolean{},
@@ -80,7 +80,7 @@ var networkInterface = objects.Kind{
 					},
 					{
 						Name: "vlans", Key: "bridge_vids", Place: settings.Whole{}, Absent: settings.TextSetOf("2-4094"), Form: rows.SetOf(settings.BlankList, vlanRange),
-						Doc: "The VLANs of a bridge that is `vlan_aware`, such as `[\"10\", \"20-29\"]`. Defaults to all.",
+						Doc: "The VLAN ids allowed on a bridge with `vlan_aware = true`, such as `[\"10\", \"20-29\"]`. Defaults to all.",
 					},
 				},
 			},

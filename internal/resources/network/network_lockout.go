@@ -23,7 +23,7 @@ func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxm
 	if was := network.Interface(c.State.Text("name")); was != nil && !c.Deletes && losesAddress(c, was) {
 		c.Diags.AddAttributeError(path.Root("name"), was["iface"]+" would lose its DHCP address",
 			"The Proxmox VE API supports only static addresses, and any change removes DHCP from the interface. Configure a static "+
-				"address, leave the interface unchanged, or edit /etc/network/interfaces on the node. If it needs no address, set "+
+				"address, leave the interface unchanged, or edit /etc/network/interfaces on the node. If the interface needs no address, set "+
 				"allow_lockout = true.")
 		return
 	}
@@ -78,10 +78,10 @@ func (l vitalLink) refuse(c *objects.Change, node, lead string) {
 		"node's console. If the node stays reachable in another way"
 	if l.corosync {
 		summary = "This network change may cut node " + node + " off from its cluster"
-		remedy = "A node without a corosync link loses quorum, and with HA active it resets itself with all its guests. " +
-			"Move the link in /etc/pve/corosync.conf first. If another link stays up, or the address stays reachable"
+		remedy = "A node without a corosync link loses quorum, and with HA active it resets itself, which stops all its guests. " +
+			"First move the link to another address in /etc/pve/corosync.conf. If another link stays up, or the address stays reachable"
 	}
-	c.Diags.AddAttributeError(path.Root("name"), summary, lead+l.why+".\n\n"+remedy+", set allow_lockout = true. To destroy the interface, apply that setting first.")
+	c.Diags.AddAttributeError(path.Root("name"), summary, lead+l.why+".\n\n"+remedy+", set allow_lockout = true. To destroy the interface, apply that setting first, and destroy it in a second run.")
 }
 
 // vitalInterfaces returns the interfaces with an address through which the provider, its endpoint

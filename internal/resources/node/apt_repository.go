@@ -76,14 +76,14 @@ func readSources(ctx context.Context, client *proxmox.Client, node string) (sour
 			Status any    `json:"status"`
 		}
 		if err := json.Unmarshal([]byte(line), &each); err != nil {
-			return found, fmt.Errorf("read the package repositories of node %s: %w", node, err)
+			return found, fmt.Errorf("cannot parse the package repositories of node %s: %w", node, err)
 		}
 		found.standard[each.Handle] = isOn(each.Status)
 	}
 	for line := range strings.Lines(response[0]["files"]) {
 		var file sourcesFile
 		if err := json.Unmarshal([]byte(line), &file); err != nil {
-			return found, fmt.Errorf("read the package repositories of node %s: %w", node, err)
+			return found, fmt.Errorf("cannot parse the package repositories of node %s: %w", node, err)
 		}
 		found.files = append(found.files, file)
 	}

@@ -32,7 +32,7 @@ var certificate = objects.Kind{
 	Name: "certificate", Noun: "certificate of node", ID: "{node}",
 	Doc: "Manages the TLS certificate of a node's web interface and API, either uploaded or ordered by ACME.\n\nDestroying it " +
 		"returns the node to the certificate that the cluster's CA has signed. Each change restarts the node's API. If this " +
-		"node is the provider's endpoint, the provider has to trust the new certificate, and after a destroy the one signed by " +
+		"node is the provider's endpoint, the provider has to trust the new certificate, and after a destroy the certificate signed by " +
 		"the cluster's CA. The provider's `ca_file` and `ca_pem` replace the system's CAs, and its `tls_fingerprint` pins " +
 		"certificates. The plan warns if these settings would reject the next certificate.",
 	List: certificatesPath, Item: certificatesPath, Scopes: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
@@ -87,7 +87,7 @@ var certificateDomain = settings.Group{Settings: []settings.Setting{
 		Name: "domain", Place: settings.Prop{Name: "domain", Bare: true}, Source: settings.Required, Form: settings.Text{Fold: strings.ToLower, Validators: []validator.String{rows.NotBlank}},
 		Doc: "The domain. Proxmox VE cannot order wildcard certificates.",
 	}, settings.Matching(`[a-zA-Z0-9][\w-]*(\.[a-zA-Z0-9][\w-]*)+`, "a domain with a dot, in ASCII and without a wildcard")),
-	rows.Checked(rows.Optional("plugin", "plugin", "The `proxmox_acme_plugin` that validates the domain. Defaults to a web server on port 80 of the node."), rows.ConfigName),
+	rows.Checked(rows.Optional("plugin", "plugin", "The `proxmox_acme_plugin` that validates the domain. If omitted, the domain is validated by a web server on port 80 of the node (HTTP-01 challenge)."), rows.ConfigName),
 	rows.Checked(rows.Optional("alias", "alias", "An alias domain for the DNS challenge: the challenge record is written to the alias's "+
 		"DNS zone instead of the zone of `domain`."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
 }}

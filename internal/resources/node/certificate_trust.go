@@ -67,9 +67,9 @@ func warnOfOrder(ctx context.Context, c *objects.Change) {
 	case trust == proxmox.TrustAny:
 		return
 	case trust == proxmox.TrustFingerprint:
-		why, remedy = "The provider pins certificates with tls_fingerprint, and each ACME order and renewal changes the fingerprint.", "Remove tls_fingerprint once the node has the certificate, and use one of the domains as endpoint."
+		why, remedy = "The provider pins certificates with tls_fingerprint, and each ACME order and renewal changes the fingerprint.", "Remove tls_fingerprint once the node has the certificate, and use one of the certificate's domains as the provider's endpoint."
 	case known && ordered.VerifyHostname(c.Client.EndpointName()) != nil:
-		why, remedy = "The certificate will not have that name.", "Use one of the domains as endpoint once the node has the "+
+		why, remedy = "The certificate will not have that name.", "Use one of the certificate's domains as the provider's endpoint once the node has the "+
 			"certificate. If you set ca_file or ca_pem, add the root certificate of the ACME authority to it."
 	case trust == proxmox.TrustCA && !sameAuthority:
 		why, remedy = "The provider trusts only the CAs in ca_file or ca_pem, not those of the system, and the certificate will be "+

@@ -23,7 +23,7 @@ import (
 var nodeSettings = objects.Kind{
 	Name: "node_settings", Noun: "settings of node", ID: "{node}",
 	Doc: "Manages the DNS settings, time zone, `/etc/hosts` entries and options of a node.\n\nOnly the configured settings are read and changed. " +
-		"Removing one resets it to the default of Proxmox VE; DNS settings and the time zone have no default, and stay as they are.",
+		"Removing a setting from the configuration resets it to the default of Proxmox VE; DNS settings and the time zone have no default, and stay as they are.",
 	Sections: []objects.Section{
 		{Path: "/nodes/{node}/dns", Keys: []string{"search", "dns"}},
 		{Path: "/nodes/{node}/time", Keys: []string{"timezone"}},
@@ -43,7 +43,7 @@ var nodeSettings = objects.Kind{
 			},
 			{
 				Name: "hosts", Key: "data", Place: hostsBlock{}, AlwaysSent: true, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
-				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between two marker comments, and other lines are left alone.",
+				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between the comments `# BEGIN terraform` and `# END terraform`, and other lines are left alone.",
 			},
 		},
 		Groups: []*settings.Group{
@@ -66,7 +66,7 @@ var nodeSettings = objects.Kind{
 				},
 				{
 					Name: "ballooning_target_percent", Key: "ballooning-target", Place: settings.Whole{}, Form: settings.Integer{Most: 100},
-					Doc: "The memory usage of the node above which ballooning reclaims memory from VMs. Defaults to `80`.",
+					Doc: "The node's memory usage, in percent, above which ballooning reclaims memory from VMs. Defaults to `80`.",
 				},
 			}},
 		},

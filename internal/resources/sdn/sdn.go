@@ -37,10 +37,10 @@ var (
 				{
 					Name: "ipam", Key: "ipam", Place: settings.Whole{}, Kept: true, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{pluginName}, Validators: []validator.String{rows.NotBlank}},
 					Doc: "The IPAM that assigns addresses, or `none`. Defaults to `pve` for a new zone; removing the attribute keeps " +
-						"the current one. It cannot change while the zone has subnets.",
+						"the current IPAM. The IPAM cannot change while the zone has subnets.",
 				},
 				rows.Checked(rows.Text("dns", "dns", "The SDN DNS plugin in which host names are registered."), pluginName),
-				rows.Checked(rows.Text("dns_zone", "dnszone", "The DNS zone for the host names. It requires `dns`."), settings.Matching(rows.HostName, "a DNS name")),
+				rows.Checked(rows.Text("dns_zone", "dnszone", "The DNS zone in which the host names of guests are registered. Requires the `dns` attribute."), settings.Matching(rows.HostName, "a DNS name")),
 				rows.Checked(rows.Text("reverse_dns", "reversedns", "The SDN DNS plugin for reverse DNS records."), pluginName),
 			},
 			Groups: []*settings.Group{
@@ -95,7 +95,7 @@ var (
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{
 			sdnName("vnet", shortName, "The VNet's name: two to eight letters and digits. No node may have a bridge of that name."),
-			rows.Checked(rows.Required("zone", "zone", "The name of the VNet's zone. It cannot change while the VNet has subnets."), sdnReference),
+			rows.Checked(rows.Required("zone", "zone", "The name of the VNet's zone. A VNet cannot move to another zone while it has subnets."), sdnReference),
 			{
 				Name: "alias", Key: "alias", Place: settings.Whole{}, Doc: "A descriptive name of at most 256 ASCII characters. Proxmox " +
 					"VE drops an alias with non-ASCII characters. Quotes, backticks and `! # $ % & { | } ~` are not allowed.",

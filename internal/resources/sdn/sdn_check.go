@@ -92,10 +92,10 @@ func checkZone(ctx context.Context, c *objects.Change) {
 		return !settings.IsSame(c.Plan.Values[attribute], c.State.Values[attribute])
 	}
 	if c.Plan.Text("dns_zone") != "" && settings.IsNull(c.Plan.Values["dns"]) && (changes("dns_zone") || c.Deletes) {
-		c.Diags.AddAttributeError(path.Root("dns_zone"), "Missing DNS server of an SDN zone", "Proxmox VE rejects dns_zone without dns. Set dns, or remove dns_zone.")
+		c.Diags.AddAttributeError(path.Root("dns_zone"), "Missing DNS server of an SDN zone", "Proxmox VE rejects dns_zone without dns. Set the dns attribute, or remove dns_zone.")
 	}
 	if hasDHCP(c.Plan) && c.Config.Text("ipam") == noIPAM {
-		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without one guests get no addresses. Set ipam = "pve", or remove dhcp.`)
+		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without an IPAM, guests get no addresses. Set ipam = "pve", or remove dhcp.`)
 	}
 	if !c.State.Exists() || c.Deletes {
 		c.Client.View.Expect("SDN zone", name)
@@ -106,7 +106,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	if dropped := inuse.RemovedNodes(c); dropped != nil && len(vnets) > 0 {
 		use := inuse.AttachedTo(vnets...)
 		use.OnNode = dropped
-		use.Warn(ctx, c, "Removing an SDN zone from nodes where it is in use", "SDN zone "+name, "They lose their network on the removed nodes. Migrate them first.")
+		use.Warn(ctx, c, "Removing an SDN zone from nodes where it is in use", "SDN zone "+name, "They would lose their network on the nodes removed from the zone. Migrate them first.")
 	}
 	if !changesIPAM(ctx, c) {
 		return
@@ -214,7 +214,7 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 		warnOfSubnets(c, subnets, "move VNet "+name+" to another zone", "proxmox_sdn_vnet.<name>.zone")
 	}
 	if turnsAware && len(subnets) > 0 {
-		c.Diags.AddWarning("This SDN change fails while subnets exist", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.JoinNames(subnets)+". Destroy them, or remove vlan_aware.")
+		c.Diags.AddWarning("This SDN change fails while subnets exist", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.JoinNames(subnets)+". Destroy these subnets first, or remove vlan_aware.")
 	}
 }
 
@@ -235,9 +235,9 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	}
 	switch {
 	case kind == "simple" && settings.IsKnown(tag):
-		refuse("tag", "a VNet cannot have a tag. Remove tag")
+		refuse("tag", "a VNet cannot have a tag. Remove the tag attribute")
 	case (kind == "vlan" || kind == "vxlan" || kind == "evpn") && settings.IsNull(tag):
-		refuse("tag", "a VNet needs a tag. Set one")
+		refuse("tag", "a VNet needs a tag. Set the tag attribute")
 	case (kind == "vlan" || kind == "qinq") && c.Plan.Integer("tag") > maxVLAN:
 		refuse("tag", fmt.Sprintf("the tag is a VLAN id and must be at most %d", maxVLAN))
 	case kind == "evpn" && settings.IsTrue(c.Plan.Values["vlan_aware"]):
@@ -248,9 +248,9 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 var subnetDeletion = objects.Deletion{
 	Warn: func(ctx context.Context, c *objects.Change) {
 		inuse.AttachedTo(c.State.Text("vnet")).Warn(ctx, c, "Deleting an SDN subnet that guests may use", "VNet "+c.State.Text("vnet"),
-			"Guests in "+c.State.Text("cidr")+" lose the subnet's gateway and DHCP. Proxmox VE rejects the deletion while the IPAM has a "+
-				"guest's address in the subnet, even with create_before_destroy. Detach the guests first, or remove their "+
-				"addresses under Datacenter > SDN > IPAM.")
+			"Guests in "+c.State.Text("cidr")+" would lose the subnet's gateway and DHCP. Proxmox VE rejects the deletion while the IPAM has a "+
+				"guest's address in the subnet, even with create_before_destroy. First remove the guests' network devices from the VNet, or delete "+
+				"their addresses in the web interface under Datacenter > SDN > IPAM.")
 	},
 }
 

@@ -46,8 +46,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"updated.\n\nProxmox VE keeps changes of zones, VNets, subnets and controllers pending until they are applied. It " +
 			"applies all pending SDN changes, whoever made them, and reloads the network of every node, including pending " +
 			"interface changes. Any pending SDN change shows as a diff.\n\nIn a destroy, this resource is destroyed before " +
-			"those in `triggers`, so their deletion would stay pending. Make them depend on a second `proxmox_sdn_apply`, " +
-			"which is destroyed last.",
+			"those in `triggers`, so their deletion would stay pending. To apply the deletion too, add a second `proxmox_sdn_apply` and list it in " +
+			"`depends_on` of those resources, so that it is destroyed last.",
 		Attributes: map[string]schema.Attribute{
 			"triggers": schema.DynamicAttribute{
 				Optional: true, MarkdownDescription: "The resources to wait for; a change of any of them applies the SDN again. For example `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
@@ -89,7 +89,7 @@ func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.D
 		}
 		if network, err := client.View.NetworkConfig(ctx, node.Node); err == nil && network.PendingDiff != "" {
 			diags.AddWarning("Pending interface changes on node "+node.Node+" are applied with the SDN",
-				"To avoid that, revert them in the web interface under System > Network of the node. The pending changes are:\n"+network.PendingDiff)
+				"Applying the SDN reloads the node's network, which activates its pending interface changes. To avoid that, revert them in the web interface under System > Network of the node. The pending changes are:\n"+network.PendingDiff)
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 var backupJob = objects.Kind{
 	Name: "backup_job", Noun: "backup job", ID: "{id}",
-	Doc: "Manages a scheduled backup job for the guests in `guests`, in a `pool`, or for `all`.\n\nDestroying the job deletes no backups.",
+	Doc: "Manages a scheduled backup job for a list of guests (`guests`), the guests of a pool (`pool`), or all guests (`all`).\n\nDestroying the job deletes no backups.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
@@ -41,7 +41,7 @@ var backupJob = objects.Kind{
 				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the backups.",
 			},
 			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},
-			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of guests to exclude from `all`."},
+			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of guests to skip when `all = true`."},
 			{
 				Name: "pool", Key: "pool", Place: settings.Whole{}, Doc: "The pool whose guests are backed up.",
 				Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
@@ -84,7 +84,7 @@ var backupJob = objects.Kind{
 				Name: "fleecing", Doc: "Backup fleecing: VMs buffer changed blocks on a fast storage during a backup, so that a slow backup storage does not slow them down.",
 				Settings: []settings.Setting{
 					{Name: "enabled", Key: "fleecing", Place: settings.Prop{Name: "enabled"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether fleecing is enabled."},
-					{Name: "storage", Key: "fleecing", Place: settings.Prop{Name: "storage"}, Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the fleecing images, preferably a fast local one. Required with `enabled`."},
+					{Name: "storage", Key: "fleecing", Place: settings.Prop{Name: "storage"}, Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the fleecing images, preferably a fast local one. Required if fleecing is enabled."},
 				},
 			},
 		},
@@ -161,7 +161,7 @@ func checkBackupJob(_ context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("exclude"), "Invalid backup job: exclude requires all = true", "Set all = true, or remove exclude.")
 	}
 	if fleecing := settings.Fields(c.Plan.Values["fleecing"]); settings.IsTrue(fleecing["enabled"]) && settings.IsNull(fleecing["storage"]) {
-		c.Diags.AddAttributeError(path.Root("fleecing"), "Missing storage for fleecing", "Set fleecing.storage, or enabled = false.")
+		c.Diags.AddAttributeError(path.Root("fleecing"), "Missing storage for fleecing", "Set fleecing.storage, or set fleecing.enabled = false.")
 	}
 	checkJobRetention(c)
 }

@@ -26,7 +26,8 @@ import (
 
 var replicationJob = objects.Kind{
 	Name: "replication_job", Noun: "replication job", ID: "{id}",
-	Doc: "Manages a storage replication job for a guest that this provider does not manage.\n\nFor managed guests use their `replication` attribute. Only volumes on ZFS are replicated. " +
+	Doc: "Manages a storage replication job for a guest that this provider does not manage.\n\nFor a guest managed by `proxmox_vm` or " +
+		"`proxmox_container`, use that resource's `replication` attribute. Only volumes on ZFS are replicated. " +
 		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
 	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Guests: guestOfReplication,

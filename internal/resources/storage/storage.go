@@ -20,9 +20,9 @@ const storagesPath = "/storage"
 var storage = objects.Kind{
 	Name: "storage", Noun: "storage", ID: "{name}",
 	Doc: "Manages a storage of the cluster.\n\nConfigure exactly one type, such as `dir`, `nfs` or `pbs`. Destroying or replacing a " +
-		"storage deletes no volume and no backup. Proxmox VE does delete its password or keyring, its ACL entries and its pool " +
-		"memberships, and guests with volumes on it cannot start: the plan warns of all these. It also **erases the encryption " +
-		"key** of a `pbs` storage, so the provider rejects that unless `allow_encryption_key_deletion` is set.",
+		"storage deletes no volume and no backup. Proxmox VE does delete the storage's password or keyring, ACL entries and pool " +
+		"memberships, and guests with volumes on the storage can no longer start. The plan warns of these effects. Deleting a `pbs` storage also **erases its " +
+		"encryption key**, so the provider rejects deleting a storage that has a key unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
 	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: encodeStorage, Deletion: storageDeletion,
@@ -43,8 +43,8 @@ var storage = objects.Kind{
 			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the storage is enabled."},
 			{
 				Name: "shared", Key: "shared", Place: settings.Whole{}, Form: settings.Boolean{}, Kept: true,
-				Doc: "Marks a storage whose content is the same on all nodes, such as a `dir` on a cluster file system or an `lvm` on a SAN. It does not share anything by itself. " +
-					"For `dir`, `btrfs`, `lvm` and `esxi`; network storages are always shared, `lvmthin` and `zfspool` never.",
+				Doc: "Marks a storage whose content is the same on all nodes, such as a `dir` on a cluster file system or an `lvm` on a SAN. Setting it does not share anything by " +
+					"itself. Only for `dir`, `btrfs`, `lvm` and `esxi`; network storages are always shared, `lvmthin` and `zfspool` never.",
 			},
 			{
 				Name: "max_protected_backups", Key: "max-protected-backups", Place: settings.Whole{}, Form: settings.Integer{Least: -1, Most: math.MaxInt32},
@@ -88,7 +88,7 @@ var storage = objects.Kind{
 					Name: "base", Key: "base", Place: settings.Whole{}, Fixed: true, Kept: true,
 					Form: settings.Text{Stored: rows.SectionText, Formats: []settings.Format{settings.Matching(`[a-zA-Z][\w.-]*:\S+`, "a volume id, such as san:0.0.1.scsi-3600")}},
 					Doc: "The volume id of the `iscsi` LUN that the volume group is on. Proxmox VE activates the LUN first, and " +
-						"**creates the volume group on it** if the group does not exist. Removing the attribute changes nothing.",
+						"**creates the volume group on it** if the group does not exist. Removing the attribute from the configuration leaves the storage unchanged.",
 				},
 				{Name: "wipe_removed", Key: "saferemove", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether volumes are overwritten when they are deleted."},
 			}},

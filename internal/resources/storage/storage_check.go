@@ -85,7 +85,7 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 	}
 	for _, option := range slices.Sorted(maps.Keys(given)) {
 		if given[option] && !slices.Contains(strings.Fields(kind.options), option) {
-			diags.AddAttributeError(path.Root(option), "Unsupported option for this type of storage", fmt.Sprintf("Proxmox VE rejects %s for a storage of type %s. Remove it.", option, name))
+			diags.AddAttributeError(path.Root(option), "Unsupported option for this type of storage", fmt.Sprintf("Proxmox VE rejects %s for a storage of type %s. Remove the attribute.", option, name))
 		}
 	}
 	if config.Text("name") == "local" && len(config.List("nodes")) > 0 {
@@ -209,7 +209,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 
 var storageDeletion = objects.Deletion{
 	Refuse: refuseErasingKey, AllowedBy: "allow_encryption_key_deletion", Warn: warnOfStorageDeletion, UsedBy: storagesOn,
-	Remedy: "An LVM storage cannot change its base, so create_before_destroy cannot help: replace the LVM storage in the same run (replace_triggered_by).",
+	Remedy: "The base attribute of an LVM storage cannot change, so create_before_destroy cannot help: replace the LVM storage in the same run (add replace_triggered_by to it).",
 }
 
 // refuseErasingKey rejects deleting a PBS storage with an encryption key, because PVE erases the
@@ -227,7 +227,7 @@ func refuseErasingKey(ctx context.Context, c *objects.Change) {
 	c.Diags.AddError("Cannot delete or replace storage "+name+": that erases its encryption key", fmt.Sprintf(
 		"Proxmox VE erases the encryption key with the storage. Without a copy, no backup encrypted with it can be restored. A new "+
 			"storage has no key, so its backups are not encrypted.\n\nCopy /etc/pve/priv/storage/%[1]s.enc to a safe place and set "+
-			"allow_encryption_key_deletion = true. To destroy the storage, apply that setting first. To give the key to a new "+
+			"allow_encryption_key_deletion = true. To destroy the storage, apply that setting first, and destroy it in a second run. To give the key to a new "+
 			"storage, run `pvesm set %[1]s --encryption-key FILE` on a node. To stop managing the storage without deleting it, "+
 			"use a removed block with destroy = false.", name))
 }
