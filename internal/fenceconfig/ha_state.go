@@ -20,5 +20,5 @@ func WarnHAStateChanged(before fencing.Before, diags *diag.Diagnostics) {
 	for i, g := range wanted {
 		names[i] = g.String()
 	}
-	diags.AddWarning("The fence changed the requested HA state of these guests", fmt.Sprintf("%s.\n\nThe HA manager was asked to stop them, so their requested state is now stopped. Starting them, as undoing the fence does, sets it to started again.", strings.Join(names, ", ")))
+	diags.AddWarning("The fence changed the requested HA state of these guests", fmt.Sprintf("%s.\n\nThe HA manager was asked to stop them, so their requested state is now stopped. It returns to started when you start the guests or undo the fence.", strings.Join(names, ", ")))
 }

@@ -52,13 +52,14 @@ const (
 // Docs has the attribute descriptions, by name.
 var Docs = map[string]string{
 	"action": "The kind of fence: `vm.stop` stops a VM at once; `vm.link-down` disconnects network devices of a VM while it keeps running; `node.stop-guests` stops " +
-		"all VMs and containers of a node; `node.shutdown` does that and shuts the node down.",
-	"node": "The node that the VM must be on, or the node to fence. A node cannot be fenced through its own API: use another node as `endpoint`.",
-	"vmid": "The VMID, for the `vm.*` actions.",
+		"all VMs and containers of a node; `node.shutdown` stops them and then shuts the node down.",
+	"node": "The node to fence, or, for the `vm.*` actions, the node that the VM must be on. A node cannot be fenced through its own API: " +
+		"set the provider's `endpoint` to another node.",
+	"vmid": "The VMID of the VM to fence. Required for `vm.stop` and `vm.link-down`.",
 	"uid": "The `uid` of the `proxmox_vm`, for a managed VM. If set, the fence fails for a VM with another uid. If omitted, any VM " +
 		"managed by this provider is accepted.",
-	"nics":    "The network devices to take down, such as `net0`.",
-	"foreign": "Whether to allow fencing unmanaged guests. The VMID or the node must be listed in the provider's `fence_scope`. Must be `true` to fence a node.",
+	"nics":    "The network devices that `vm.link-down` disconnects, such as `net0`.",
+	"foreign": "Whether to allow fencing guests that this provider does not manage. The VMID or the node must be listed in the provider's `fence_scope`. Must be `true` to fence a node.",
 	"timeout": "The timeout for performing and verifying the fence, or for undoing it. Defaults to `" + DefaultTimeout + "`.",
 	"guest_timeout": "How long each guest of a node may take to shut down before it is stopped by force. This also applies to guests that HA manages. Defaults to `" + DefaultGuestTimeout +
 		"`.",
@@ -72,7 +73,7 @@ var Docs = map[string]string{
 }
 
 // QuorumDeprecation is the deprecation message of the quorum attribute.
-const QuorumDeprecation = "A fence always requires a node with quorum. Remove quorum from the precondition: its value has no effect."
+const QuorumDeprecation = "A fence always requires a node with quorum. Remove the quorum attribute from precondition: its value has no effect."
 
 // ActionNames validates the name of an action.
 func ActionNames() validator.String {
@@ -111,13 +112,13 @@ func (r Request) CheckScope(scope proxmox.FenceScope, diags *diag.Diagnostics) {
 	switch {
 	case action.IsNodeAction() && !r.Foreign.ValueBool():
 		diags.AddAttributeError(path.Root("foreign"), "Fencing a node requires foreign = true",
-			"Fencing a node stops unmanaged guests too. Nothing was stopped.")
+			"Fencing a node also stops guests that this provider does not manage. Nothing was stopped.")
 	case action.IsNodeAction() && !slices.Contains(scope.Nodes, r.Node.ValueString()):
 		diags.AddAttributeError(path.Root("node"), "The node is not in the fence scope", fmt.Sprintf(
 			"List it in the provider block: fence_scope = { nodes = [%q] }. Nothing was stopped.", r.Node.ValueString()))
 	case !action.IsNodeAction() && r.Foreign.ValueBool() && !slices.Contains(scope.VMIDs, int(r.VMID.ValueInt64())):
 		diags.AddAttributeError(path.Root("vmid"), "The VM is not in the fence scope", fmt.Sprintf(
-			"List it in the provider block: fence_scope = { vmids = [%d] }, or omit foreign if the provider manages the VM. Nothing was stopped.", r.VMID.ValueInt64()))
+			"List it in the provider block: fence_scope = { vmids = [%d] }, or omit the foreign attribute if the provider manages the VM. Nothing was stopped.", r.VMID.ValueInt64()))
 	}
 }
 

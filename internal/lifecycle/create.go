@@ -107,7 +107,7 @@ func (e *UnfinishedError) Error() string {
 // guest was or may have been left behind.
 func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, error) {
 	if bounds := c.VMIDRange(); bounds.Contains(s.Template) {
-		return Created{}, fmt.Errorf("template %d is inside the VMID range %s, which is reserved for guests that the provider creates", s.Template, bounds)
+		return Created{}, fmt.Errorf("template %d is inside the VMID range %s, which is reserved for guests that the provider creates: use a template outside vmid_range", s.Template, bounds)
 	}
 	kind, capability := guestconfig.KindVM, "vm.create"
 	if s.Kind == guestconfig.KindContainer {

@@ -67,12 +67,12 @@ func (s *unfinishedCheck) names() string {
 func (s *unfinishedCheck) round(ctx context.Context, first bool) error {
 	seen, err := s.scan(ctx, first)
 	if err != nil {
-		return fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
+		return fmt.Errorf("cannot check for an unfinished guest named %q: %w", s.name, err)
 	}
 	s.scanned = seen
 	nodes, err := s.candidates(ctx)
 	if err != nil {
-		return fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
+		return fmt.Errorf("cannot check for an unfinished guest named %q: %w", s.name, err)
 	}
 	open := map[int]bool{}
 	for _, vmid := range slices.Sorted(maps.Keys(nodes)) {
@@ -174,7 +174,7 @@ func (s *unfinishedCheck) examine(ctx context.Context, vmid int, node string) (u
 		s.warnUnreachable(node)
 		return false, nil
 	default:
-		return false, fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
+		return false, fmt.Errorf("cannot check for an unfinished guest named %q: %w", s.name, err)
 	}
 }
 
@@ -187,7 +187,7 @@ func (s *unfinishedCheck) examineElsewhere(ctx context.Context, vmid int, node s
 		s.warnUnreachable(node)
 		return false, nil
 	case err != nil:
-		return false, fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
+		return false, fmt.Errorf("cannot check for an unfinished guest named %q: %w", s.name, err)
 	case config == nil:
 		return false, nil
 	}

@@ -227,7 +227,7 @@ func (d *destruction) stop(ctx context.Context, running error) (again bool, _ er
 	if err == nil || errors.As(err, &refused) || apierrors.IsNotFound(err) && d.firstNotFound() {
 		return true, running
 	}
-	return false, fmt.Errorf("stop the guest: %w", err)
+	return false, fmt.Errorf("cannot stop the guest: %w", err)
 }
 
 // firstNotFound records a "does not exist" error and reports whether it is the first, which is worth another

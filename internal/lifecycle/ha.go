@@ -81,7 +81,7 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 		return remove(ctx, own)
 	})
 	if err != nil {
-		return fmt.Errorf("remove the guest from HA: %w", err)
+		return fmt.Errorf("cannot remove the guest from HA: %w", err)
 	}
 	look := func() (haProgress, error) {
 		if _, listed, err := service(); err != nil || listed {

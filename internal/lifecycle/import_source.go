@@ -36,7 +36,7 @@ func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid strin
 	observed, err := c.Gate.Observe(ctx, proxmox.Guest{VMID: owner, Node: node})
 	switch {
 	case err != nil:
-		return false, fmt.Errorf("read VM %d, the owner of %s: %w", owner, volid, err)
+		return false, fmt.Errorf("cannot read VM %d, the owner of %s: %w", owner, volid, err)
 	case observed.Ownership() == proxmox.Gone, observed.Ownership() == proxmox.Unreadable && isBase: // A template never runs.
 		return false, nil
 	case observed.Ownership() == proxmox.Unreadable:

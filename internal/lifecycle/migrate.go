@@ -42,7 +42,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			err = awaitMove(ctx, c, guest, target)
 		}
 		if err != nil {
-			return fmt.Errorf("migrate to %s: %w", target, err)
+			return fmt.Errorf("cannot migrate to %s: %w", target, err)
 		}
 		return nil
 	})
@@ -50,7 +50,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	if restarts && errors.As(err, &failed) {
 		// PVE restarts the container itself, unless the task dies or fails before its first phase.
 		if _, stopped := Power(ctx, c, guest, nil, PowerRunning, o); stopped != nil {
-			err = errors.Join(err, fmt.Errorf("restart the container: %w", stopped))
+			err = errors.Join(err, fmt.Errorf("cannot restart the container: %w", stopped))
 		}
 	}
 	return before, err

@@ -36,7 +36,7 @@ func findMarked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, v
 	}
 	return proxmox.Guest{}, &proxmox.OwnershipError{
 		Ownership: proxmox.Unmanaged, Kind: kind, VMID: vmid, Node: guest.Node, UID: uid,
-		Detail: "it has the marker of a different guest, uid " + guest.UID,
+		Detail: "its description has the ownership marker of a different guest, uid " + guest.UID,
 	}
 }
 
@@ -50,7 +50,7 @@ func runOnce(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, typ str
 	node, filter := own.Node(), proxmox.TaskFilter{VMID: own.VMID(), TypeFilter: typ}
 	before, err := c.Tasks.List(ctx, node, filter)
 	if err != nil {
-		return fmt.Errorf("list the tasks of node %s: %w", node, err)
+		return fmt.Errorf("cannot list the tasks of node %s: %w", node, err)
 	}
 	upid, err := call(own)
 	for look := 0; apierrors.IsLostResponse(err) && look < lostTaskPolls; look++ {

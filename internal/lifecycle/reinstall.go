@@ -166,7 +166,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 		return err
 	}
 	if _, err := stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
-		return fmt.Errorf("stop the container: %w", err)
+		return fmt.Errorf("cannot stop the container: %w", err)
 	}
 	for _, slot := range r.spec.Keep {
 		if err := r.move(ctx, r.guest, r.holder, slot); err != nil {
@@ -200,7 +200,7 @@ func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Co
 		return proxmox.ConfigUpdate{Revert: waiting(config)}, nil
 	})
 	if err != nil {
-		return fmt.Errorf("revert the pending changes to %s: %w", strings.Join(waiting(config), ", "), err)
+		return fmt.Errorf("cannot revert the pending changes to %s: %w", strings.Join(waiting(config), ", "), err)
 	}
 	return nil
 }
@@ -226,7 +226,7 @@ type KeptVolumeMissingError struct {
 }
 
 func (e *KeptVolumeMissingError) Error() string {
-	return e.Slot + " is in reinstall.keep, but neither the container nor the temporary container that holds its volumes during a reinstall has it"
+	return e.Slot + " is in reinstall.keep, but its volume is in neither the container nor the temporary container that holds the kept volumes during a reinstall"
 }
 
 // checkKeptVolumes returns an error if a kept mount point is missing or is not a volume.
@@ -333,7 +333,7 @@ func (r *reinstallation) mountForeign(ctx context.Context) error {
 		return proxmox.ConfigUpdate{Set: missing}, nil
 	})
 	if err != nil {
-		return fmt.Errorf("mount the volumes of other guests again: %w", err)
+		return fmt.Errorf("cannot mount the volumes of other guests again: %w", err)
 	}
 	return nil
 }
@@ -346,7 +346,7 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 		return err
 	}
 	if _, err := stop(ctx, r.c, from, nil, r.spec.Power); err != nil {
-		return fmt.Errorf("stop %s: %w", from, err)
+		return fmt.Errorf("cannot stop %s: %w", from, err)
 	}
 	return moveVolume(ctx, r.c, from, to, slot)
 }

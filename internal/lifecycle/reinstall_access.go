@@ -63,7 +63,7 @@ func readAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (gu
 		_, err = c.Gate.Own(ctx, guest)
 	}
 	if err != nil {
-		return guestAccess{}, fmt.Errorf("read the firewall and the ACL of %s: %w", guest, err)
+		return guestAccess{}, fmt.Errorf("cannot read the firewall and the ACL of %s: %w", guest, err)
 	}
 	return a, nil
 }
@@ -114,7 +114,7 @@ func writeAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, wa
 		return apierrors.CanRetryGuardedChange(w.err), w.err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("copy the firewall and the ACL to %s: %w", guest, err)
+		return nil, fmt.Errorf("cannot copy the firewall and the ACL to %s: %w", guest, err)
 	}
 	return warnings, nil
 }

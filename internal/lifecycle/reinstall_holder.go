@@ -135,7 +135,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			continue
 		}
 		if err != nil {
-			doubt = fmt.Errorf("check whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
+			doubt = fmt.Errorf("cannot check whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
 			continue
 		}
 		running, keeps := parseKeepsLine(guest, config.Description())
@@ -207,7 +207,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 			continue
 		}
 		if len(holder.Slots) > 0 {
-			return fmt.Errorf("both %s and %s hold volumes of %s", r.holder, holder.Guest, r.guest)
+			return fmt.Errorf("two temporary reinstall containers, %s and %s, both hold volumes of %s", r.holder, holder.Guest, r.guest)
 		}
 		empty = append(empty, holder.Guest)
 	}
@@ -287,7 +287,7 @@ func (r *reinstallation) createHolder(ctx context.Context) error {
 		return r.adoptHolder(ctx, err)
 	}
 	if err != nil {
-		return fmt.Errorf("create a temporary container for the kept volumes: %w", err)
+		return fmt.Errorf("cannot create a temporary container for the kept volumes: %w", err)
 	}
 	r.holder = created.Guest
 	return nil

@@ -74,7 +74,7 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 	here, there := source.Config().Get(slot), target.Config().Get(slot)
 	switch {
 	case here != "" && (protected(source.Config()) || protected(target.Config())):
-		return fmt.Errorf("move %s from %s to %s: %w", slot, from, to, errProtectedMove)
+		return fmt.Errorf("cannot move %s from %s to %s: %w", slot, from, to, errProtectedMove)
 	case here == "" && there != "":
 		return nil
 	case here == "":
@@ -91,7 +91,7 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
 	}
 	if err != nil {
-		return fmt.Errorf("move %s to %s: %w", slot, to, err)
+		return fmt.Errorf("cannot move %s to %s: %w", slot, to, err)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func replicasIn(description string) []replica {
 func (r *reinstallation) findReplicas(ctx context.Context) error {
 	jobs, err := r.c.Replication.Jobs(ctx)
 	if err != nil {
-		return fmt.Errorf("list the replication jobs: %w", err)
+		return fmt.Errorf("cannot list the replication jobs: %w", err)
 	}
 	r.replicas = nil
 	for _, job := range jobs {
@@ -90,7 +90,7 @@ func (r *reinstallation) restoreReplicas(ctx context.Context) error {
 			return r.c.Replication.Create(ctx, own, job.number, job.target, proxmox.ConfigUpdate{Set: job.settings})
 		})
 		if err != nil {
-			return fmt.Errorf("recreate the replication job to %s: %w", job.target, err)
+			return fmt.Errorf("cannot recreate the replication job to %s: %w", job.target, err)
 		}
 	}
 	return nil

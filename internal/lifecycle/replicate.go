@@ -35,7 +35,7 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 			case err != nil:
 				return err
 			case !exists && target == guest.Node:
-				return fmt.Errorf("%s is already on that node", guest)
+				return fmt.Errorf("%s is already on that node, and the replication target must be another node", guest)
 			case !exists:
 				return c.Replication.Create(ctx, own, freeNumber(all, guest.VMID), target, update)
 			case isEmptyUpdate(update):
@@ -47,7 +47,7 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 			err = AwaitRemoval(ctx, c, guest, leaving)
 		}
 		if err != nil {
-			return fmt.Errorf("replicate the guest to %s: %w", target, err)
+			return fmt.Errorf("cannot replicate the guest to %s: %w", target, err)
 		}
 		if leaving == nil {
 			return nil
@@ -94,7 +94,7 @@ func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 			return c.Replication.Remove(ctx, own, job.Number())
 		})
 		if err != nil {
-			return fmt.Errorf("stop the guest's replication to %s: %w", target, err)
+			return fmt.Errorf("cannot stop the guest's replication to %s: %w", target, err)
 		}
 	}
 	return AwaitRemoval(ctx, c, guest, marked)

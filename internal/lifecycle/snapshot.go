@@ -118,7 +118,7 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 		return err
 	}
 	if _, err = Power(ctx, c, guest, nil, PowerRunning, PowerOptions{Progress: progress}); err != nil {
-		return fmt.Errorf("restart the guest: %w", err)
+		return fmt.Errorf("cannot restart the guest: %w", err)
 	}
 	return nil
 }

@@ -224,7 +224,7 @@ func checkSwappable(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	}
 	snapshots, err := c.VMs.Snapshots(ctx, config.Node, config.VMID)
 	if err == nil && len(snapshots) > 0 {
-		err = fmt.Errorf("the VM's snapshots refer to the old disks: delete %s first", strings.Join(proxmox.SnapshotNames(snapshots), ", "))
+		err = fmt.Errorf("the VM's snapshots refer to the old disks: delete the snapshots %s first", strings.Join(proxmox.SnapshotNames(snapshots), ", "))
 	}
 	return err
 }
@@ -242,7 +242,7 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 			old, err := codec.ParseDisk(config.Wanted(slot))
 			if err != nil || !slices.Contains(swap.Old, old.Volume) {
 				return proxmox.ConfigUpdate{}, fmt.Errorf("the disk in %s changed since the reinstall started, so it was not replaced: "+
-					"remove the new disk %s in Proxmox VE and apply again", slot, spare)
+					"remove the new disk in slot %s in Proxmox VE and apply again", slot, spare)
 			}
 			for _, name := range []string{"", "file", "size", "format"} {
 				old.Delete(name)

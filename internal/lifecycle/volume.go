@@ -258,7 +258,7 @@ func onlyHolds(config *guestconfig.Config, v HeldVolume) error {
 	maps.Copy(disks, config.Unused())
 	for slot, disk := range disks {
 		if disk.Volume != v.ID() && !codec.IsForeign(disk.Volume, config.VMID) {
-			return fmt.Errorf("the VM that owns the volume also owns %s in %s", disk.Volume, slot)
+			return fmt.Errorf("the helper VM that owns the volume is not destroyed, because it also owns %s in %s", disk.Volume, slot)
 		}
 	}
 	return nil

@@ -154,7 +154,7 @@ func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build fu
 	_, err := Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		now, found := FindVolume(config, v.ID(), "")
 		if !found {
-			return proxmox.ConfigUpdate{}, fmt.Errorf("%s no longer holds %s", v.Holder, v.ID())
+			return proxmox.ConfigUpdate{}, fmt.Errorf("%s, the helper VM that owned volume %s, no longer has it", v.Holder, v.ID())
 		}
 		return build(config, now)
 	})

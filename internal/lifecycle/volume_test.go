@@ -65,7 +65,7 @@ func TestSecondUserOfAVolumeIsRefusedAfterARace(t *testing.T) {
 	asRoot(t, lab, "DELETE", "/nodes/pve1/qemu/20001")
 	pvetest.NoError(t, NoteVolumeUser(t.Context(), c, v.ID(), 20002))
 	asRoot(t, lab, "POST", "/nodes/pve1/qemu/20000/status/start")
-	wantInUse(t, CheckVolumeFree(t.Context(), labClient(t, lab), v, 20002), "the volume's holder, which must stay stopped")
+	wantInUse(t, CheckVolumeFree(t.Context(), labClient(t, lab), v, 20002), "the helper VM that owns the volume, which must stay stopped")
 	for _, volid := range []string{"local:iso/a.iso", "local-lvm:vm-100-disk-0", "local-lvm:vm-20002-disk-0", "local-lvm:vm-20007-disk-0"} {
 		if _, err := LookUpVolume(t.Context(), c, volid); err == nil {
 			t.Errorf("%s is treated as a managed volume, want an error", volid)

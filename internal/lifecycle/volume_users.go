@@ -146,7 +146,7 @@ func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid 
 		return err
 	}
 	if holder.Running() && holder.Lock == "" { // A backup starts a stopped VM in the paused state.
-		users = append(users, VolumeUser{Guest: proxmox.Guest{VMID: v.Holder.VMID, Node: v.Holder.Node}, Name: holder.Name, Slot: "the volume's holder, which must stay stopped"})
+		users = append(users, VolumeUser{Guest: proxmox.Guest{VMID: v.Holder.VMID, Node: v.Holder.Node}, Name: holder.Name, Slot: "the helper VM that owns the volume, which must stay stopped"})
 	}
 	if users = slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == vmid }); len(users) > 0 {
 		return &VolumeInUseError{Volume: v.ID(), Users: users}

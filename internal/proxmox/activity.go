@@ -76,7 +76,7 @@ const activeTaskLimit = 10000
 func (c *Client) Operations(ctx context.Context, node string) (Operations, error) {
 	tasks, err := c.Tasks.List(ctx, node, TaskFilter{Source: TasksActive, Limit: activeTaskLimit})
 	if err != nil {
-		return nil, fmt.Errorf("list the running tasks of node %s: %w", node, err)
+		return nil, fmt.Errorf("cannot list the running tasks of node %s: %w", node, err)
 	}
 	all := Operations{}
 	for _, task := range tasks {
@@ -87,7 +87,7 @@ func (c *Client) Operations(ctx context.Context, node string) (Operations, error
 		op := operation{what: operationByTask[task.UPID.Type], task: task.UPID}
 		if task.UPID.Type == "vzdump" {
 			if vmid, op, err = c.backupProgress(ctx, task.UPID); err != nil {
-				return nil, fmt.Errorf("read the log of the backup job on node %s: %w", node, err)
+				return nil, fmt.Errorf("cannot read the log of the backup job on node %s: %w", node, err)
 			}
 		}
 		if had := all[vmid].what; op.what != "" && (had == "" || had == OperationStart || op.what == OperationBackup) {

@@ -127,7 +127,7 @@ func (a *Allocator) target(ctx context.Context, upid codec.UPID) (int, error) {
 	}
 	lines, _, err := a.c.Tasks.Log(ctx, upid, 0, 10)
 	if err != nil {
-		return 0, fmt.Errorf("read the target VMID of the running clone %s: %w", upid, err)
+		return 0, fmt.Errorf("cannot read the target VMID of the running clone %s: %w", upid, err)
 	}
 	if vmid = cloneTarget(lines); vmid != 0 {
 		a.mu.Lock()

@@ -21,7 +21,7 @@ type FenceScope struct {
 }
 
 // ErrFenceScope reports that a guest or node is outside the client's fence scope.
-var ErrFenceScope = errors.New("not in the fence scope: the provider stops what it does not manage only if fence_scope lists it")
+var ErrFenceScope = errors.New("not in the fence scope: the provider stops a node or an unmanaged guest only if fence_scope in the provider block lists it")
 
 // FenceTarget is a single-use permission to stop, start or change the network links of a guest in
 // the fence scope, regardless of who owns it.

@@ -390,13 +390,13 @@ func (c *Client) endpointRoute(ctx context.Context) (local, remote netip.Addr, e
 	// Dialing UDP sends nothing; it only looks up the route in the kernel.
 	conn, err := (&net.Dialer{}).DialContext(ctx, "udp", c.wire.Host())
 	if err != nil {
-		return local, remote, fmt.Errorf("find the route to %s: %w", c.wire.Host(), err)
+		return local, remote, fmt.Errorf("cannot find the route to %s: %w", c.wire.Host(), err)
 	}
 	defer func() { _ = conn.Close() }()
 	from, ok := conn.LocalAddr().(*net.UDPAddr)
 	to, ok2 := conn.RemoteAddr().(*net.UDPAddr)
 	if !ok || !ok2 {
-		return local, remote, fmt.Errorf("find the route to %s: unexpected addresses %s (local) and %s (remote)", c.wire.Host(), conn.LocalAddr(), conn.RemoteAddr())
+		return local, remote, fmt.Errorf("cannot find the route to %s: unexpected addresses %s (local) and %s (remote)", c.wire.Host(), conn.LocalAddr(), conn.RemoteAddr())
 	}
 	return from.AddrPort().Addr().Unmap(), to.AddrPort().Addr().Unmap(), nil
 }

@@ -166,7 +166,7 @@ func (g *Gate) CheckRange(guest Guest) error {
 	case !bounds.Configured():
 		return ErrNoRange
 	}
-	return g.Refusal(guest, Observation{ownership: OutOfRange, detail: "the range is " + bounds.String()})
+	return g.Refusal(guest, Observation{ownership: OutOfRange, detail: "the VMID range is " + bounds.String()})
 }
 
 // Grant turns an observation of a guest into a permission, or returns why it cannot.

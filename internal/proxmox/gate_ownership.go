@@ -84,7 +84,7 @@ func (e *OwnershipError) text() string {
 	line := codec.Marker{UID: e.UID, VMID: e.VMID}.String()
 	switch e.Ownership {
 	case Damaged:
-		return guest + " is managed by this provider according to " + describeFallbackIdentity(e.Kind) + ", but the marker is missing from its description; it is " +
+		return guest + " is managed by this provider according to " + describeFallbackIdentity(e.Kind) + ", but the ownership marker is missing from its description; the guest is " +
 			"left alone until this line is restored to the description: " + line
 	case Stub:
 		return guest + " is being cloned or destroyed, so its ownership cannot be checked; it is left alone"
@@ -176,9 +176,9 @@ func classify(guest Guest, config *guestconfig.Config) Observation {
 	case IsStub(guest, config):
 		s.ownership, s.detail = Stub, "lock: "+config.Lock()
 	case codec.HasMarker(config.Description()):
-		s.ownership, s.detail = Unmanaged, "its marker is a copy of another guest's"
+		s.ownership, s.detail = Unmanaged, "the ownership marker in its description is a copy of another guest's marker"
 	default:
-		s.ownership, s.detail = Unmanaged, "it has no marker"
+		s.ownership, s.detail = Unmanaged, "it has no marker in its description"
 	}
 	return s
 }

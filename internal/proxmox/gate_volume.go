@@ -98,7 +98,7 @@ func (g *Gate) checkOwner(ctx context.Context, config *guestconfig.Config, slot 
 		// Third-party storage plugins name volumes in their own way, and list the owner.
 		listed, _, err := g.c.Storage.Volume(ctx, config.Node, volid)
 		if err != nil {
-			return fmt.Errorf("find the owner of %s: %w", volid, err)
+			return fmt.Errorf("cannot find the owner of %s: %w", volid, err)
 		}
 		owner = int(listed.VMID)
 	}

@@ -298,7 +298,7 @@ func (s *GuestService) SnapshotsByVolume(ctx context.Context, node string, vmid 
 	for _, snapshot := range snapshots {
 		var values map[string]json.RawMessage
 		if err := s.c.get(ctx, s.path(node, vmid, "snapshot", snapshot.Name, "config"), nil, &values); err != nil {
-			return nil, fmt.Errorf("read snapshot %s: %w", snapshot.Name, err)
+			return nil, fmt.Errorf("cannot read snapshot %s: %w", snapshot.Name, err)
 		}
 		for slot, raw := range values {
 			value, err := codec.Scalar(raw)

@@ -109,7 +109,7 @@ func (c *Client) FindByUID(ctx context.Context, kind guestconfig.Kind, uid strin
 	search := &search{c: c, kind: kind, uid: uid}
 	readEach(resources, func(r Resource) { search.read(ctx, r) })
 	if len(search.found) == 0 && len(search.errs) > 0 {
-		return nil, fmt.Errorf("find the guest with uid %s: %w", uid, errors.Join(search.errs...))
+		return nil, fmt.Errorf("cannot find the guest with uid %s: %w", uid, errors.Join(search.errs...))
 	}
 	return search.found, nil
 }
@@ -130,7 +130,7 @@ func (s *search) read(ctx context.Context, r Resource) {
 	defer s.mu.Unlock()
 	if err != nil {
 		if !apierrors.IsNotFound(err) {
-			s.errs = append(s.errs, fmt.Errorf("read %s: %w", NameGuest(s.kind, r.VMID, r.Name, r.Node), err))
+			s.errs = append(s.errs, fmt.Errorf("cannot read %s: %w", NameGuest(s.kind, r.VMID, r.Name, r.Node), err))
 		}
 		return
 	}

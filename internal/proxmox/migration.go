@@ -72,9 +72,9 @@ func (m Migration) Refusal(target, storage string) string {
 	case len(refused.UnavailableStorages) > 0 && storage != "":
 		return ""
 	case len(refused.UnavailableStorages) > 0:
-		return "that node has no storage " + strings.Join(refused.UnavailableStorages, ", ")
+		return "the target node has no storage " + strings.Join(refused.UnavailableStorages, ", ")
 	case len(refused.UnavailableResources) > 0:
-		return "that node is not in the resource mapping of " + strings.Join(refused.UnavailableResources, ", ")
+		return "the target node is not in the resource mapping of " + strings.Join(refused.UnavailableResources, ", ")
 	case known:
 		return "Proxmox VE does not allow it on that node (HA rules may restrict it to other nodes)"
 	}

@@ -110,7 +110,7 @@ func objects(response json.RawMessage) ([]Object, error) {
 		response = slices.Concat([]byte("["), response, []byte("]"))
 	}
 	if err := json.Unmarshal(response, &raw); err != nil {
-		return nil, fmt.Errorf("decode the objects in Proxmox VE's response: %w", err)
+		return nil, fmt.Errorf("cannot decode the objects in Proxmox VE's response: %w", err)
 	}
 	all := make([]Object, len(raw))
 	for i, each := range raw {

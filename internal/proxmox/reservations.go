@@ -127,11 +127,11 @@ func (l *reservations) reserve(ctx context.Context, vmid int, known []int) (book
 	case apierrors.IsNotFound(err):
 		return false, nil, fmt.Errorf("%w: %w", &ReservationPoolError{Pool: l.pool}, err)
 	default:
-		return false, nil, fmt.Errorf("reserve VMID %d: %w", vmid, err)
+		return false, nil, fmt.Errorf("cannot reserve VMID %d: %w", vmid, err)
 	}
 	now, err = l.lists.do(ctx, l.list)
 	if err != nil {
-		return false, nil, fmt.Errorf("verify the reservation of VMID %d: %w", vmid, err)
+		return false, nil, fmt.Errorf("cannot verify the reservation of VMID %d: %w", vmid, err)
 	}
 	if !slices.Contains(now, vmid) {
 		return false, nil, &ReservationPoolError{Pool: l.pool, Hidden: true}
@@ -169,7 +169,7 @@ func (l *reservations) reserveConfigured(ctx context.Context, vmid int, known []
 	if err == nil || apierrors.IsExists(err) || apierrors.IsPermission(err) {
 		return nil
 	}
-	return fmt.Errorf("reserve VMID %d: %w", vmid, err)
+	return fmt.Errorf("cannot reserve VMID %d: %w", vmid, err)
 }
 
 // prune deletes lower entries in ascending order once enough have accumulated. It keeps those that a

@@ -200,7 +200,7 @@ func (s *StorageService) awaitOthers(ctx context.Context, to File, progress func
 		}
 		var failed *apierrors.TaskError
 		if err != nil && !errors.As(err, &failed) {
-			return nil, fmt.Errorf("wait for the task %s, which writes a file of the same name: %w", task.UPID, err)
+			return nil, fmt.Errorf("while waiting for the task %s, which writes a file of the same name: %w", task.UPID, err)
 		}
 	}
 	return tasks, nil

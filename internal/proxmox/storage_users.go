@@ -102,7 +102,7 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil && !apierrors.IsPermission(err) && !apierrors.IsNotFound(err) {
-			errs = append(errs, fmt.Errorf("read the snapshots of %s: %w", name, err))
+			errs = append(errs, fmt.Errorf("cannot read the snapshots of %s: %w", name, err))
 		}
 		for _, snapshot := range slices.Compact(snapshots[volid]) {
 			users = append(users, fmt.Sprintf("snapshot %q of %s", snapshot, name))

@@ -131,7 +131,7 @@ func (s *TaskService) List(ctx context.Context, node string, f TaskFilter) ([]Ta
 func (s *TaskService) Running(ctx context.Context, node, kind string) ([]codec.UPID, error) {
 	tasks, err := s.List(ctx, node, TaskFilter{TypeFilter: kind, Source: TasksActive})
 	if err != nil {
-		return nil, fmt.Errorf("list the running tasks on %s: %w", node, err)
+		return nil, fmt.Errorf("cannot list the running tasks on %s: %w", node, err)
 	}
 	var running []codec.UPID
 	for _, task := range tasks {

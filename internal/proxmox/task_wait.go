@@ -63,7 +63,7 @@ func (s *TaskService) Wait(ctx context.Context, upid codec.UPID, o WaitOptions) 
 		case ctx.Err() != nil:
 			return TaskResult{}, &apierrors.InterruptedError{UPID: upid, Err: ctx.Err()}
 		case err != nil && !apierrors.CanKeepPolling(err):
-			return TaskResult{}, fmt.Errorf("waiting for task %s: %w", upid, err)
+			return TaskResult{}, fmt.Errorf("while waiting for task %s: %w", upid, err)
 		}
 		w.progress(ctx)
 		if err := s.c.Clock.Sleep(ctx, w.pause()); err != nil {

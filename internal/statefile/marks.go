@@ -45,7 +45,7 @@ func RemoveStaleMarks(state, plan []byte) (updated []byte, removed int, err erro
 	for _, resource := range resources {
 		n, err := removeFromResource(resource, planned)
 		if err != nil {
-			return nil, 0, fmt.Errorf("reading %s.%s in the state: %w", text(resource["type"]), text(resource["name"]), err)
+			return nil, 0, fmt.Errorf("cannot read %s.%s in the state: %w", text(resource["type"]), text(resource["name"]), err)
 		}
 		removed += n
 	}
@@ -54,7 +54,7 @@ func RemoveStaleMarks(state, plan []byte) (updated []byte, removed int, err erro
 	}
 	serial, err := strconv.ParseUint(string(file["serial"]), 10, 64)
 	if err != nil {
-		return nil, 0, fmt.Errorf("reading the state's serial: %w", err)
+		return nil, 0, fmt.Errorf("cannot read the state's serial: %w", err)
 	}
 	file["serial"] = strconv.AppendUint(nil, serial+1, 10)
 	if file["resources"], err = json.Marshal(resources); err != nil {

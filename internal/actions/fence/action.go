@@ -47,7 +47,7 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Fences a VM or a node once: stops the VM, disconnects its network, or stops all guests of the node, and verifies the result.\n\n" +
-			"The resource `proxmox_fence_action` does the same and keeps the result in the state. All checks run before anything is stopped.",
+			"The resource `proxmox_fence_action` does the same and keeps the result in the Terraform state. Both check their preconditions before they stop anything.",
 		Attributes: map[string]schema.Attribute{
 			"action": required(text("action", fenceconfig.ActionNames())),
 			"node":   required(text("node", validators.NodeName())),

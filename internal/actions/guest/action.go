@@ -57,7 +57,7 @@ func (a *guestAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 			Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VMID of the VM or container, which must be inside the provider's `vmid_range`.",
 		},
 		"uid": schema.StringAttribute{
-			Optional: true, MarkdownDescription: "The guest's `uid`. If set, the action fails when another guest has the VMID. If " +
+			Optional: true, MarkdownDescription: "The `uid` attribute of the guest's `proxmox_vm` or `proxmox_container`. If set, the action fails when another guest has the VMID. If " +
 				"omitted, any guest managed by this provider is accepted.",
 		},
 		"timeout": schema.StringAttribute{

@@ -43,7 +43,8 @@ var backup = &operation{
 		},
 		"mode": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.OneOf("snapshot", "suspend", "stop")},
-			MarkdownDescription: "`snapshot` keeps the guest running, `suspend` pauses it, and `stop` shuts it down during the backup, which is the most consistent. A container on a " +
+			MarkdownDescription: "The backup mode: `snapshot` keeps the guest running, `suspend` pauses it, and `stop` shuts it down. `stop` gives the most consistent backup. " +
+				"In `snapshot` mode, a container on a " +
 				"storage without snapshots is suspended. Defaults to `snapshot`.",
 		},
 		"compress": schema.StringAttribute{
@@ -58,7 +59,7 @@ var backup = &operation{
 		"keep": schema.SingleNestedAttribute{
 			Optional: true, Attributes: keepAttributes(),
 			MarkdownDescription: "How many of the guest's backups to keep on the storage, counting the new backup. All others are pruned, except protected ones. Requires `Datastore.Allocate` " +
-				"on the storage. Defaults to the storage's retention.",
+				"on the storage. Defaults to the storage's backup retention settings.",
 		},
 	},
 	uses: func(ctx context.Context, config tfsdk.Config, _ *proxmox.Guest) []tfbase.Use {

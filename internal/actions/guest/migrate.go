@@ -39,8 +39,8 @@ var migrate = &operation{
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.StorageName()},
-			MarkdownDescription: "The target storage for volumes that are not on a shared storage. Defaults to the storage of the same name on the target node. " +
-				"Proxmox VE ignores this attribute for a guest that HA manages, so the action fails if such a guest has a local volume on any other storage.",
+			MarkdownDescription: "The target storage for volumes that are not on a shared storage. By default, each volume moves to the storage of the same name on the target node. " +
+				"Proxmox VE ignores this attribute for a guest that HA manages, so the action fails if such a guest has a local volume that is not already on this storage.",
 		},
 	},
 	uses: func(_ context.Context, _ tfsdk.Config, guest *proxmox.Guest) []tfbase.Use {
@@ -105,7 +105,7 @@ func checkTargetStorage(ctx context.Context, client *proxmox.Client, guest proxm
 	for _, volid := range slices.Sorted(maps.Values(config.Volumes())) {
 		name, _, _ := codec.SplitVolID(volid)
 		if name != storage && !slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name && bool(s.Shared) }) {
-			return fmt.Errorf("the migration ignores storage for a guest that HA manages, so %s would not be moved to %s; omit storage, or "+
+			return fmt.Errorf("the migration ignores the storage attribute for a guest that HA manages, so %s would not be moved to %s; omit that attribute, or "+
 				"remove the guest from HA for the migration", volid, storage)
 		}
 	}

@@ -114,7 +114,7 @@ func TestMigrateHAGuestToStorage(t *testing.T) {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "stopped"}, nil))
 	}
 	lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve2", "storage": "local-zfs"}).Errors().
-		Single(t, "ignores storage for a guest that HA manages", "local-lvm:vm-20001-disk-0")
+		Single(t, "ignores the storage attribute for a guest that HA manages", "local-lvm:vm-20001-disk-0")
 	if d := lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": vm, "node": "pve2", "storage": "local-zfs"}); len(d) != 0 {
 		t.Errorf("with shared volumes only: want no diagnostics, got: %s", d)
 	}

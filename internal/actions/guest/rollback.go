@@ -27,9 +27,9 @@ func NewRollback() action.Action {
 var rollback = &operation{
 	verb: "roll back", timeout: "30m",
 	doc: "Rolls a VM or a container back to a snapshot: **all data written since is lost**.\n\n" +
-		"Disks and configuration are restored. Proxmox VE stops a running guest, and the action starts it again; it resumes where it was if the snapshot " +
+		"Disks and configuration are restored. Proxmox VE stops a running guest, and the action starts it again. The guest resumes where it was if the snapshot " +
 		"includes its memory. Settings that the rollback changes show as drift in the next plan. ZFS, and storages with `snapshot-as-volume-chain`, roll back " +
-		"to the most recent snapshot only, so the plan rejects any other. The action waits for a backup in progress.",
+		"to the most recent snapshot only, so the plan rejects an older snapshot. The action waits for a backup in progress.",
 	attributes: map[string]schema.Attribute{
 		"snapshot": schema.StringAttribute{Required: true, MarkdownDescription: "The snapshot's name."},
 	},
@@ -48,7 +48,7 @@ var rollback = &operation{
 		case err != nil:
 			explain.AddError(diags, "list the snapshots of "+guest.String(), err)
 		case !slices.Contains(names, name):
-			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates it first.")
+			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates the snapshot first.")
 		default:
 			checkMostRecent(ctx, client, guest, all, name, diags)
 		}

@@ -23,8 +23,8 @@ var vm = &kind{
 		"command":    "The power command. One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
 		"vmid":       "The VM's VMID.",
 		"uid":        "The `uid` of the `proxmox_vm`. If set, the action fails when another guest has the VMID. If omitted, any VM managed by this provider is accepted.",
-		"foreign":    "Whether to allow an unmanaged VM that is listed in the provider's `fence_scope`. Such a VM can only be started, stopped and shut down.",
-		"force_stop": "Whether to force a stop if the shutdown times out.",
+		"foreign":    "Whether to allow the command on a VM that this provider does not manage. The VM must be listed in the provider's `fence_scope`. Such a VM can only be started, stopped and shut down.",
+		"force_stop": "Whether to force a stop if the VM has not shut down within `shutdown_timeout`.",
 		"timeout":    "The timeout of the whole action. Defaults to `10m`.",
 	},
 }

@@ -191,7 +191,7 @@ func TestPartialFenceIsResumed(t *testing.T) {
 				diagnostics.Warnings().WantContains(t, "will not be restored", "VM 101, VM 102")
 				return
 			}
-			diagnostics.Warnings().WantContains(t, "continues from here", "VM 101, VM 102", "If the apply ends before")
+			diagnostics.Warnings().WantContains(t, "The old fence is not undone", "VM 101, VM 102", "If the apply ends before")
 			fence.HandTo(b.next(t))
 			ok(t, fence.Apply(t, nil))
 			b.wantPower(t, "restored", 101, "running")

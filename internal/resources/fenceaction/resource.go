@@ -83,7 +83,7 @@ func warnNotUndone(ctx context.Context, state model, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddWarning("Destroying the fence does not undo it",
-		fmt.Sprintf("Destroying this resource only removes it from the state. Guests that the fence stopped stay stopped, and network devices that it disconnected "+
+		fmt.Sprintf("Destroying this resource only removes it from the Terraform state. Guests that the fence stopped stay stopped, and network devices that it disconnected "+
 			"stay disconnected (%s). To undo the fence instead, set unfence_on_destroy = true and apply, then destroy.", formatBefore(readBefore(ctx, state.Before, diags))))
 }
 
@@ -164,7 +164,7 @@ func warn(fence fencing.Request, proof fencing.Proof, diags *diag.Diagnostics) {
 	case fencing.Unknown:
 		diags.AddWarning("Cannot verify that the fence "+what+" is in effect", reasons)
 	case fencing.Lapsed:
-		diags.AddWarning("The fence has lapsed "+what, reasons+"\n\nThe fence is no longer in effect. To perform it again, change triggers or set refence = true.")
+		diags.AddWarning("The fence has lapsed "+what, reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true.")
 	case fencing.Fenced:
 	}
 }
@@ -223,8 +223,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if resumed, _ := tfbase.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
 		r.Data.Fences.Record(state.target(), before)
 		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
-			"The new fence continues from here: undoing it will also restore what the old fence stopped ("+formatBefore(before)+
-				"). If the apply ends before the new fence is created, these guests and links must be restored manually.")
+			"The old fence is not undone. Undoing the new fence will also restore what the old fence stopped ("+formatBefore(before)+
+				"). If the apply ends before the new fence is created, these guests and network links must be restored manually.")
 		return
 	}
 	if !state.UnfenceOnDestroy.ValueBool() {
@@ -232,7 +232,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if r.Data.Fences.WasPerformed(state.target()) {
 		resp.Diagnostics.AddWarning("Guests and links that the replaced fence stopped will not be restored",
-			"Because of create_before_destroy, the new fence is already in effect. Undoing it will restore only what the new fence stopped, "+
+			"Because of create_before_destroy, the new fence was performed before the old one was destroyed. Undoing the new fence will restore only what it stopped, "+
 				"not what the old fence had stopped: "+formatBefore(before))
 		return
 	}

@@ -26,20 +26,21 @@ import (
 func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Fences a VM or a node: stops the VM, disconnects its network, or stops all guests of the node, and verifies the result.\n\n" +
-			"For a failover, make the standby service depend on this resource, so that it starts only once the primary is known to be down. All checks run before anything is " +
-			"stopped, and a result that cannot be verified is `unknown`, never `fenced`.\n\n" +
+			"For a failover, make the standby service depend on this resource, so that it starts only once the primary is known to be down. Preconditions are checked before anything is " +
+			"stopped. If the result cannot be verified, `state` is `unknown`, never `fenced`.\n\n" +
 			"To fence guests that the provider does not manage, set `foreign = true` and list them in the provider's `fence_scope`.\n\n" +
 			"Each refresh verifies the fence again. If somebody or HA has started a guest since, the fence is reported as `lapsed` and not repeated, so that a " +
-			"scheduled apply does not stop a failback. It is performed again when `triggers` change, or with `refence = true`.",
+			"scheduled apply does not stop a failback. To repeat the fence, change a value in `triggers` or set `refence = true`.",
 		Attributes: attributes(),
 	}
 }
 
 func attributes() map[string]schema.Attribute {
 	all := map[string]schema.Attribute{
-		"unfence_on_destroy": flag("Whether destroying this resource restarts the guests that ran before, or reconnects the links, once the node is online and quorate. This also sets " +
-			"HA's requested state back to `started`. Otherwise destroying it only removes it from the state."),
-		"refence": flag("Whether the next apply repeats a fence that has lapsed: a guest runs again, or a link is up."),
+		"unfence_on_destroy": flag("Whether destroying this resource undoes the fence. Undoing waits until the node is online and has quorum, then starts the guests that the fence " +
+			"stopped or reconnects the network devices. The requested HA state of those guests returns to `started`. If `false`, destroying " +
+			"only removes the resource from the Terraform state."),
+		"refence": flag("Whether the next apply repeats the fence when `state` is `lapsed`, meaning that a fenced guest is running or connected again."),
 		"triggers": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType,
 			MarkdownDescription: "Arbitrary values. Changing one performs the fence again.",
@@ -47,11 +48,11 @@ func attributes() map[string]schema.Attribute {
 		"state": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 			MarkdownDescription: "The fence's state. `fenced`: verified, and nothing is known that would undo it. `transient`: verified now, but `reasons` lists what could undo it. `unknown`: cannot be verified, " +
-				"such as for a node that is off. `lapsed`: a guest runs again, or a link is up.",
+				"such as for a node that is off. `lapsed`: a fenced guest is running or connected again.",
 		},
 		"reasons": schema.ListAttribute{
 			Computed: true, ElementType: types.StringType, PlanModifiers: []planmodifier.List{listplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "Why the state is not `fenced`.",
+			MarkdownDescription: "The reasons why the `state` attribute is not `fenced`.",
 		},
 		"checks": schema.MapAttribute{
 			Computed: true, ElementType: types.BoolType, PlanModifiers: []planmodifier.Map{mapplanmodifier.UseStateForUnknown()},
@@ -72,7 +73,7 @@ func attributes() map[string]schema.Attribute {
 func beforeAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Computed: true, PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
-		MarkdownDescription: "The guests that ran and the links that were up before the fence, which `unfence_on_destroy` restores. Null if there were none.",
+		MarkdownDescription: "The guests that were running and the network devices that were connected before the fence. `unfence_on_destroy` restores them. Null if there were none.",
 		Attributes: map[string]schema.Attribute{
 			"guests": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The guests that ran before the fence.",
