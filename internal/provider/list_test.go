@@ -266,7 +266,7 @@ func TestListSeedsWarnsOfUnreadableObjects(t *testing.T) {
 		{func() {}, protocol.Object{"storage": "seeds", "node": "pve1"}, 1, nil},
 		// From here on no request goes to pve2, where the other seed's VM is.
 		{func() { fail("/nodes/pve2/qemu/20002/pending", 595, "No route to host") }, protocol.Object{"storage": "seeds", "node": "pve1"}, 1, nil},
-		{func() { fail("/nodes/pve1/qemu/20006/pending", 595, "No route to host") }, protocol.Object{"storage": "seeds", "node": "pve1"}, 0, []string{"cannot be read: VM 20006 on pve1"}},
+		{func() { fail("/nodes/pve1/qemu/20006/pending", 595, "No route to host") }, protocol.Object{"storage": "seeds", "node": "pve1"}, 0, []string{"cannot be read, and are not listed: VM 20006 on pve1"}},
 	} {
 		step.breaks()
 		found, diagnostics := lab.List(t, "proxmox_seed_iso", step.block, 0, false)

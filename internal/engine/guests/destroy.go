@@ -111,8 +111,8 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		return
 	}
 	if reason := unmanagedServices(ctx, client, state); reason != "" {
-		diags.AddError(summary+"it is under HA or replicated", reason+" This resource does not configure that. Nothing was stopped or destroyed. "+
-			"Remove the HA resource or replication job in Proxmox VE first, or set on_destroy = { purge = true } and apply that first.")
+		diags.AddError(summary+"it is under HA or replicated", reason+" That was set up outside this Terraform resource. Nothing was stopped or destroyed. "+
+			"Either remove the guest from HA and delete its replication jobs in Proxmox VE, or set on_destroy = { purge = true } and apply. Then destroy again.")
 	}
 }
 

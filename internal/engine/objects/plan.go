@@ -169,7 +169,7 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 	}
 	if there {
 		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), "An existing "+r.Kind.Noun+" is planned to be created again",
-			"The "+r.Kind.describe(change.Plan)+" is already in the Terraform state. If this resource is tainted, "+
+			"The "+r.Kind.describe(change.Plan)+" is already in the Terraform state, possibly under another address. If this resource is tainted, "+
 				"the object is destroyed and recreated; `terraform untaint` prevents that. If you renamed or moved the "+
 				"resource, add a moved block, and nothing is recreated.")
 		r.checkForcedReplacement(ctx, change)

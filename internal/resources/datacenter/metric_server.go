@@ -67,6 +67,6 @@ func checkMetricServer(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("opentelemetry"), "OpenTelemetry needs Proxmox VE 9", "The cluster runs "+version.String()+". Use graphite or influxdb, or upgrade the cluster.")
 	} else if settings.IsFalse(c.Plan.Values["enabled"]) {
 		c.Diags.AddAttributeWarning(path.Root("enabled"), "Proxmox VE connects to a disabled OpenTelemetry collector",
-			"It tests the connection at each creation and update, also with enabled = false. The apply fails if the collector does not respond; to stop sending to a collector that is down, destroy the resource.")
+			"It tests the connection at each creation and update, even with enabled = false. The apply fails if the collector does not respond; to stop sending to a collector that is down, destroy the resource.")
 	}
 }

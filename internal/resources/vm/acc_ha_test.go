@@ -121,7 +121,7 @@ func TestAccVM_ha(t *testing.T) {
 		}
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "max_restart": 5}, nil))
 		acctest.EmptyPlan(t, workspace)
-		expectCommandFails(t, workspace, destroyArgs, "The HA manager manages it", "This resource does not configure that")
+		expectCommandFails(t, workspace, destroyArgs, "The HA manager manages it", "set up outside this Terraform resource")
 
 		// Once configured, existing HA and replication are taken over, and deleted with the VM.
 		wantInOutput(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "HA already manages VM")

@@ -114,7 +114,7 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 		}
 	}
 	diags.AddAttributeError(path.Root("node"), "The volume needs a node",
-		fmt.Sprintf("No node has a shared storage %q. Set node to the node of the VM that uses the volume, or set the provider's defaults.node.", storage.ValueString()))
+		fmt.Sprintf("Storage %q is not shared or does not exist, so the provider cannot choose a node. Set node to the node of the VM that uses the volume, or set the provider's defaults.node.", storage.ValueString()))
 	return types.StringUnknown()
 }
 

@@ -86,7 +86,7 @@ var tdxGroup = &settings.Group{
 		},
 		{
 			Name: "attestation", Source: settings.Required, Key: "intel-tdx", Place: settings.Prop{Name: "attestation"}, Root: settings.Always, Form: settings.Boolean{}, Since: "9.1",
-			Doc: "Whether to enable remote attestation, through the node's quote generation service.",
+			Doc: "Whether the VM can prove to a remote party that it runs under TDX (remote attestation). This needs Intel's Quote Generation Service on the node.",
 		},
 		{
 			Name: "vsock_cid", Key: "intel-tdx", Place: settings.Prop{Name: "vsock-cid"}, Root: settings.Always, Form: settings.Integer{Least: 2}, Absent: types.Int64Value(2), Since: "9.1",
