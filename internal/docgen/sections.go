@@ -33,17 +33,6 @@ func subcategoryOf(name string) (string, error) {
 	return "", fmt.Errorf("%s has no subcategory: add it to internal/docgen/sections.go", name)
 }
 
-var sentenceEnd = regexp.MustCompile("\\.(\\s*\n| +[A-Z`*])")
-
-// splitDescription returns the first sentence, which opens a page, and the rest.
-func splitDescription(description string) (opening, rest string) {
-	end := sentenceEnd.FindStringIndex(description)
-	if end == nil {
-		return strings.TrimSpace(description), ""
-	}
-	return description[:end[0]+1], strings.TrimSpace(description[end[0]+1:])
-}
-
 // exampleTitle matches the comment that starts a titled part of an example file. The file remains
 // one valid configuration.
 var exampleTitle = regexp.MustCompile(`(?m)^# Example: (.*)\n`)

@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -22,7 +23,7 @@ func TestSplitDescription(t *testing.T) {
 		"Manages a VM.\n\nIt is cloned. Or not.":  {"Manages a VM.", "It is cloned. Or not."},
 		"Needs PVE 8.4 or `a.b`. `name` is free.": {"Needs PVE 8.4 or `a.b`.", "`name` is free."},
 	} {
-		if opening, rest := splitDescription(description); opening != want[0] || rest != want[1] {
+		if opening, rest := settings.SplitDescription(description); opening != want[0] || rest != want[1] {
 			t.Errorf("%q is split into %q and %q", description, opening, rest)
 		}
 	}

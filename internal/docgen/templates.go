@@ -10,6 +10,7 @@ import (
 
 	tfjson "github.com/hashicorp/terraform-json"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -69,7 +70,7 @@ func sectionsOf(dir, name, description, examples string) (map[string]string, err
 	privileges, errPrivileges := about.privileges()
 	subcategory, errSubcategory := subcategoryOf(name)
 	shown, errExamples := examplesIn(filepath.Join(examples, dir, name), exampleFiles[dir])
-	opening, details := splitDescription(description)
+	opening, details := settings.SplitDescription(description)
 	if details != "" {
 		details = "## How it works\n\n" + verbatim(details) + "\n\n"
 	}

@@ -25,14 +25,15 @@ func (s *Setting) Description() string {
 	return s.Doc + " Defaults to " + value + "."
 }
 
-// sentenceEnd matches a period before the start of another sentence.
-var sentenceEnd = regexp.MustCompile("\\.\\s+[A-Z`]")
+var sentenceEnd = regexp.MustCompile("\\.(\\s*\n| +[A-Z`*])")
 
-func firstSentence(doc string) string {
-	if end := sentenceEnd.FindStringIndex(doc); end != nil {
-		return doc[:end[0]+1]
+// SplitDescription returns a description's first sentence, and the rest.
+func SplitDescription(description string) (opening, rest string) {
+	end := sentenceEnd.FindStringIndex(description)
+	if end == nil {
+		return strings.TrimSpace(description), ""
 	}
-	return doc
+	return description[:end[0]+1], strings.TrimSpace(description[end[0]+1:])
 }
 
 // literal formats a value as Markdown code, or returns "" for an empty one.

@@ -244,11 +244,12 @@ func (g *Group) Effective() *Group {
 func (g *Group) makeReadOnly() {
 	for i := range g.Settings {
 		if s := &g.Settings[i]; s.Source != Reported {
-			s.Source, s.Doc = Reported, firstSentence(s.Doc)
+			s.Source = Reported
+			s.Doc, _ = SplitDescription(s.Doc)
 		}
 	}
 	for _, sub := range g.Groups {
-		sub.Doc = firstSentence(sub.Doc)
+		sub.Doc, _ = SplitDescription(sub.Doc)
 		sub.makeReadOnly()
 	}
 }

@@ -142,7 +142,7 @@ func (c *check) takeover(ctx context.Context) {
 		}
 	}
 	if foreign > 0 {
-		c.diags.AddAttributeWarning(path.Root("rules"), fmt.Sprintf("%s of %s will be removed", countRules(foreign), c.scope),
+		c.diags.AddAttributeWarning(path.Root("rules"), fmt.Sprintf("%d %s of %s will be removed", foreign, explain.Plural(foreign, "rule", "rules"), c.scope),
 			"This resource manages the whole list of rules, and these rules are not in the configuration. To keep them, set ownership = "+
 				"\"tagged\". To see them, import the firewall into this resource and plan again.")
 	}
@@ -253,11 +253,4 @@ func hasUnknown(value attr.Value) bool {
 		return value.IsUnknown() || slices.ContainsFunc(slices.Collect(maps.Values(value.Attributes())), hasUnknown)
 	}
 	return value.IsUnknown()
-}
-
-func countRules(n int) string {
-	if n == 1 {
-		return "1 rule"
-	}
-	return fmt.Sprintf("%d rules", n)
 }
