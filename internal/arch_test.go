@@ -23,7 +23,9 @@ const (
 	root     = ".."
 	module   = "terraform-provider-proxmox"
 	maxLines = 500
-	maxFiles = 40
+
+	// A package is limited by its lines and not by its files, so that splitting a file costs nothing.
+	maxPackageLines = 10000
 )
 
 // arrows lists, for each layer, the layers that its code may import. A layer is a directory of
@@ -126,15 +128,15 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 func TestPackagesAreSmall(t *testing.T) {
 	t.Parallel()
 
-	files := map[string]int{}
+	lines := map[string]int{}
 	for _, file := range goFiles(t) {
 		if !strings.HasSuffix(file, "_test.go") {
-			files[path.Dir(file)]++
+			lines[path.Dir(file)] += bytes.Count(read(t, file), []byte("\n"))
 		}
 	}
-	for dir, n := range files {
-		if n > maxFiles && dir != "pvelab" {
-			t.Errorf("%s has %d files, more than %d: split it by topic", dir, n, maxFiles)
+	for dir, n := range lines {
+		if n > maxPackageLines && dir != "pvelab" {
+			t.Errorf("%s has %d lines, more than %d: split it by topic", dir, n, maxPackageLines)
 		}
 	}
 }
