@@ -1,8 +1,10 @@
 package protocol
 
 import (
+	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
@@ -37,75 +39,149 @@ func (r *Resource) checkHidden(t testing.TB, response string, object tftypes.Val
 	}
 }
 
-// checkPlan checks a plan against its configuration. A configured value must be planned as it is,
-// or as the equivalent value in the state. A configured map must have exactly the configured keys.
-func checkPlan(t testing.TB, at string, config, planned, state tftypes.Value) {
+// invalid returns what the CLI rejects in a plan. An attribute must be planned as it is configured,
+// or as it is in the state; only a computed one that is not configured is free.
+func invalid(t testing.TB, schema []*tfprotov6.SchemaAttribute, config, planned, state tftypes.Value) []string {
 	t.Helper()
 
-	switch {
-	case config.IsNull() || !config.IsKnown() || planned.Equal(config) || planned.Equal(state):
-		return
-	case config.Type().Is(tftypes.List{}) && planned.IsKnown() && !planned.IsNull():
-		checkList(t, at, config, planned)
-		return
-	case !isObject(config) || planned.IsNull() || !planned.IsKnown():
-		t.Errorf("%s is planned as %s, but configured as %s", at, planned, config)
-		return
+	if config.IsNull() != planned.IsNull() {
+		return []string{mismatch(t, "the resource", "configured", config, "planned", planned)}
 	}
-	given, wanted, held := members(t, config), members(t, planned), members(t, state)
-	for name := range wanted {
-		if _, configured := given[name]; !configured {
-			t.Errorf("%s.%s is planned, but not configured", at, name)
-		}
-	}
-	for name, each := range given {
-		after, exists := wanted[name]
-		if !exists {
-			t.Errorf("%s.%s is configured, but not planned", at, name)
-			continue
-		}
-		checkPlan(t, at+"."+name, each, after, held[name])
-	}
+	return invalidAttributes(t, "", schema, config, planned, state)
 }
 
-// checkList is [checkPlan] for a list, whose elements may have their own defaults.
-func checkList(t testing.TB, at string, config, planned tftypes.Value) {
+func invalidAttributes(t testing.TB, at string, schema []*tfprotov6.SchemaAttribute, config, planned, state tftypes.Value) []string {
 	t.Helper()
 
-	given, wanted := elements(t, config), elements(t, planned)
-	if len(given) != len(wanted) {
-		t.Errorf("the plan has %d elements in %s, but the configuration has %d", len(wanted), at, len(given))
-		return
+	var broken []string
+	given, wanted, held := attributesOf(t, config, config.Type()), attributesOf(t, planned, config.Type()), attributesOf(t, state, config.Type())
+	for _, attribute := range schema {
+		name := attribute.Name
+		config, planned, state := given[name], wanted[name], held[name]
+		switch {
+		case attribute.WriteOnly, attribute.Computed && (!attribute.Optional || config.IsNull()):
+		case planned.Equal(config), !config.IsNull() && !state.IsNull() && planned.Equal(state):
+		case attribute.NestedType == nil, config.IsNull(), planned.IsNull(), !planned.IsKnown():
+			broken = append(broken, mismatch(t, at+"."+name, "configured", config, "planned", planned))
+		default:
+			broken = append(broken, invalidNested(t, at+"."+name, attribute.NestedType, config, planned, state)...)
+		}
 	}
-	for i, each := range given {
-		checkPlan(t, at+"."+strconv.Itoa(i), each, wanted[i], tftypes.NewValue(each.Type(), nil))
-	}
+	return broken
 }
 
-// checkApplied checks the applied state against the plan: known values must not change.
-func checkApplied(t testing.TB, at string, planned, applied tftypes.Value) {
+func invalidNested(t testing.TB, at string, schema *tfprotov6.SchemaObject, config, planned, state tftypes.Value) []string {
 	t.Helper()
 
+	if schema.Nesting == tfprotov6.SchemaObjectNestingModeSingle {
+		return invalidAttributes(t, at, schema.Attributes, config, planned, state)
+	}
+	if schema.Nesting == tfprotov6.SchemaObjectNestingModeSet && (!config.IsFullyKnown() || !planned.IsFullyKnown()) {
+		return nil
+	}
+	given, wanted, held := entries(t, config), entries(t, planned), entries(t, state)
+	if !config.IsKnown() || !sameKeys(given, wanted) {
+		return []string{mismatch(t, at, "configured", config, "planned", planned)}
+	}
+	if schema.Nesting == tfprotov6.SchemaObjectNestingModeSet {
+		return nil
+	}
+	var broken []string
+	for key := range given {
+		broken = append(broken, invalidAttributes(t, at+"."+key, schema.Attributes, given[key], wanted[key], held[key])...)
+	}
+	return broken
+}
+
+// incompatible returns the values of a plan that were known and differ in a later plan or in the
+// new state.
+func incompatible(t testing.TB, at string, planned, final tftypes.Value) []string {
+	t.Helper()
+
+	if !planned.IsKnown() || planned.Equal(final) {
+		return nil
+	}
+	promised, kept := entries(t, planned), entries(t, final)
 	switch {
-	case !applied.IsFullyKnown():
-		t.Errorf("%s is not known after apply: %s", at, applied)
-	case !planned.IsKnown() || planned.Equal(applied):
-	case !isObject(planned) || planned.IsNull() || applied.IsNull():
-		t.Errorf("%s is %s after apply, but was planned as %s", at, applied, planned)
-	default:
-		wanted, got := members(t, planned), members(t, applied)
-		if len(wanted) != len(got) {
-			t.Errorf("%s has %d members after apply, but %d were planned", at, len(got), len(wanted))
+	case promised == nil || kept == nil:
+	case planned.Type().Is(tftypes.Set{}):
+		if len(kept) <= len(promised) && correlate(t, promised, kept) {
+			return nil
 		}
-		for name, each := range wanted {
-			after, exists := got[name]
-			if !exists {
-				t.Errorf("%s.%s is missing after apply", at, name)
-				continue
+	case sameKeys(promised, kept):
+		var broken []string
+		for key := range promised {
+			broken = append(broken, incompatible(t, at+"."+key, promised[key], kept[key])...)
+		}
+		return broken
+	}
+	return []string{mismatch(t, at, "planned", planned, "in the end", final)}
+}
+
+// correlate reports whether each element of two sets has a compatible one in the other.
+func correlate(t testing.TB, promised, kept map[string]tftypes.Value) bool {
+	t.Helper()
+
+	fulfilled, foreseen := map[string]bool{}, map[string]bool{}
+	for i, planned := range promised {
+		for j, final := range kept {
+			if len(incompatible(t, "", planned, final)) == 0 {
+				fulfilled[i], foreseen[j] = true, true
 			}
-			checkApplied(t, at+"."+name, each, after)
 		}
 	}
+	return len(fulfilled) == len(promised) && len(foreseen) == len(kept)
+}
+
+func mismatch(t testing.TB, at, first string, a tftypes.Value, second string, b tftypes.Value) string {
+	t.Helper()
+
+	return fmt.Sprintf("%s is %s %v, but %s %v;", strings.TrimPrefix(at, "."), first, decode(t, a), second, decode(t, b))
+}
+
+func sameKeys(a, b map[string]tftypes.Value) bool {
+	return maps.EqualFunc(a, b, func(tftypes.Value, tftypes.Value) bool { return true })
+}
+
+// entries returns the parts of an object, map, list or set by name or index. It returns nil for a
+// primitive, null or unknown value.
+func entries(t testing.TB, of tftypes.Value) map[string]tftypes.Value {
+	t.Helper()
+
+	switch {
+	case of.IsNull() || !of.IsKnown():
+		return nil
+	case isObject(of):
+		return members(t, of)
+	case of.Type().Is(tftypes.List{}), of.Type().Is(tftypes.Set{}), of.Type().Is(tftypes.Tuple{}):
+		byIndex := map[string]tftypes.Value{}
+		for i, each := range elements(t, of) {
+			byIndex[strconv.Itoa(i)] = each
+		}
+		return byIndex
+	}
+	return nil
+}
+
+// attributesOf returns the attributes of an object. Those of a null object are null, and those of
+// an unknown one unknown.
+func attributesOf(t testing.TB, object tftypes.Value, as tftypes.Type) map[string]tftypes.Value {
+	t.Helper()
+
+	if known := members(t, object); known != nil {
+		return known
+	}
+	var content any
+	if !object.IsKnown() {
+		content = tftypes.UnknownValue
+	}
+	all := map[string]tftypes.Value{}
+	if as, ok := as.(tftypes.Object); ok {
+		for name, attribute := range as.AttributeTypes {
+			all[name] = tftypes.NewValue(attribute, content)
+		}
+	}
+	return all
 }
 
 func isObject(v tftypes.Value) bool {

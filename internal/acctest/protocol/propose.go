@@ -12,10 +12,11 @@ import (
 func propose(t testing.TB, schema []*tfprotov6.SchemaAttribute, config, state tftypes.Value) tftypes.Value {
 	t.Helper()
 
-	if config.IsNull() || !config.IsKnown() {
+	if config.IsNull() {
 		return config
 	}
-	given, held := members(t, config), members(t, state)
+	// An unknown element of a map or list is proposed as an object whose attributes are unknown.
+	given, held := attributesOf(t, config, config.Type()), members(t, state)
 	proposed := map[string]tftypes.Value{}
 	for _, attribute := range schema {
 		each := given[attribute.Name]
@@ -57,11 +58,10 @@ func proposeNested(t testing.TB, schema *tfprotov6.SchemaObject, config, state t
 		held := elements(t, state)
 		var proposed []tftypes.Value
 		for i, each := range elements(t, config) {
-			var before tftypes.Value
 			if i < len(held) {
-				before = held[i]
+				each = propose(t, schema.Attributes, each, held[i])
 			}
-			proposed = append(proposed, propose(t, schema.Attributes, each, before))
+			proposed = append(proposed, each)
 		}
 		return tftypes.NewValue(config.Type(), proposed)
 	default:

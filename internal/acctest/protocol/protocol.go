@@ -22,6 +22,8 @@ type Server struct {
 	Schemas *tfprotov6.GetProviderSchemaResponse
 
 	server tfprotov6.ProviderServer
+	// block is the provider's last configuration.
+	block Object
 }
 
 // Diagnostics are the errors and warnings of a response.
@@ -48,6 +50,7 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 	if block == nil {
 		block = Object{}
 	}
+	s.block = block
 	config := encode(t, s.Schemas.Provider.ValueType(), block)
 	validated, err := s.server.ValidateProviderConfig(t.Context(), &tfprotov6.ValidateProviderConfigRequest{Config: config})
 	Must(t, err)

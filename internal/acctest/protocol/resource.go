@@ -14,6 +14,10 @@ import (
 type Resource struct {
 	// State is the state after the last response, or nil if the resource does not exist.
 	State Object
+	// Tainted makes [Resource.Save] plan a replacement. A failed creation sets it.
+	Tainted bool
+	// Deposed is the old object of a create_before_destroy that could not be destroyed.
+	Deposed *Resource
 
 	server  *Server
 	name    string
@@ -33,6 +37,7 @@ type Plan struct {
 
 	resource        *Resource
 	config, planned tftypes.Value
+	replace         []*tftypes.AttributePath
 	private         []byte
 	identity        *tfprotov6.ResourceIdentityData
 }
@@ -94,15 +99,20 @@ func (r *Resource) LosePrivate() { r.private = nil }
 func (r *Resource) Plan(t testing.TB, config Object) (*Plan, Diagnostics) {
 	t.Helper()
 
-	given := tftypes.NewValue(r.schema.ValueType(), nil)
-	proposed := given
+	given := value(t, r.schema.ValueType(), config)
 	if config != nil {
-		given = value(t, r.schema.ValueType(), config)
 		if diagnostics := r.validate(t, given); len(diagnostics.Errors()) != 0 {
 			return nil, diagnostics
 		}
-		proposed = propose(t, r.schema.Block.Attributes, given, r.state)
 	}
+	return r.request(t, given)
+}
+
+// request asks the provider for a plan, and checks it as the CLI does.
+func (r *Resource) request(t testing.TB, given tftypes.Value) (*Plan, Diagnostics) {
+	t.Helper()
+
+	proposed := propose(t, r.schema.Block.Attributes, given, r.state)
 	planned, err := r.server.server.PlanResourceChange(t.Context(), &tfprotov6.PlanResourceChangeRequest{
 		TypeName: r.name, Config: dynamic(t, given), PriorState: dynamic(t, r.state), ProposedNewState: dynamic(t, proposed),
 		PriorPrivate: r.private, PriorIdentity: r.identity,
@@ -113,13 +123,16 @@ func (r *Resource) Plan(t testing.TB, config Object) (*Plan, Diagnostics) {
 	}
 	plan := &Plan{
 		resource: r, config: given, planned: r.decode(t, planned.PlannedState), private: planned.PlannedPrivate, identity: planned.PlannedIdentity,
+		replace: planned.RequiresReplace,
 	}
 	r.checkHidden(t, "plan", plan.planned)
 	plan.After = objectOf(t, plan.planned)
 	for _, each := range planned.RequiresReplace {
 		plan.Replace = append(plan.Replace, each.String())
 	}
-	checkPlan(t, "", hideSecrets(t, r.schema.Block.Attributes, given), plan.planned, r.state)
+	if broken := invalid(t, r.schema.Block.Attributes, given, plan.planned, r.state); len(broken) != 0 {
+		t.Errorf("invalid plan: %s", broken)
+	}
 	return plan, planned.Diagnostics
 }
 
@@ -162,8 +175,13 @@ func (p *Plan) Apply(t testing.TB) Diagnostics {
 	})
 	Must(t, err)
 	r.keep(t, applied.NewState, applied.Private, applied.NewIdentity)
+	if !r.state.IsFullyKnown() {
+		t.Errorf("invalid result: the state has unknown values: %v", r.State)
+	}
 	if len(Diagnostics(applied.Diagnostics).Errors()) == 0 {
-		checkApplied(t, "", p.planned, r.state)
+		if broken := incompatible(t, "", p.planned, r.state); len(broken) != 0 {
+			t.Errorf("inconsistent result after apply: %s", broken)
+		}
 	}
 	return applied.Diagnostics
 }
@@ -175,7 +193,7 @@ func (r *Resource) Replace(t testing.TB, config Object, createFirst bool, next *
 	t.Helper()
 
 	none := tftypes.NewValue(r.schema.ValueType(), nil)
-	successor := &Resource{server: r.server, name: r.name, schema: r.schema, state: none}
+	successor := r.absent(nil, nil)
 	planned, diagnostics := successor.Plan(t, config)
 	if planned == nil {
 		return diagnostics
