@@ -28,6 +28,7 @@ func newAdmin(l *Lab) *admin {
 	mux.HandleFunc("DELETE /counters", a.resetCounters)
 	mux.HandleFunc("POST /faults", a.addFault)
 	mux.HandleFunc("POST /task-faults", a.addTaskFault)
+	mux.HandleFunc("POST /storage-lock-faults", a.addStorageLockFault)
 	mux.HandleFunc("GET /faults/{id}", a.hits)
 	mux.HandleFunc("POST /faults/{id}/release", a.release)
 	mux.HandleFunc("DELETE /faults/{id}", a.removeFault)
@@ -133,6 +134,16 @@ func (a *admin) addTaskFault(w http.ResponseWriter, r *http.Request) {
 	reply(w, map[string]int{"id": id}, err)
 }
 
+func (a *admin) addStorageLockFault(w http.ResponseWriter, r *http.Request) {
+	body := StorageLockFault{}
+	if err := decodeStrict(r, &body); err != nil {
+		reply(w, nil, err)
+		return
+	}
+	id, err := a.lab.faults.AddStorageLock(body)
+	reply(w, map[string]int{"id": id}, err)
+}
+
 func decodeStrict(r *http.Request, into any) error {
 	dec := json.NewDecoder(r.Body)
 	dec.DisallowUnknownFields()
@@ -210,10 +221,11 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 
 func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {
 	body := struct {
-		Full   *bool `json:"full"`
-		Away   *bool `json:"away"`
-		Clones *int  `json:"clones"`
-		Slow   *bool `json:"slow"`
+		Full   *bool     `json:"full"`
+		Away   *bool     `json:"away"`
+		Clones *int      `json:"clones"`
+		Slow   *bool     `json:"slow"`
+		Hold   *duration `json:"lock_hold,omitempty"`
 	}{}
 	err := decodeStrict(r, &body)
 	if err == nil && body.Full != nil {
@@ -224,6 +236,9 @@ func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && body.Slow != nil {
 		err = a.lab.faults.SlowPool(r.PathValue("storage"), *body.Slow)
+	}
+	if err == nil && body.Hold != nil {
+		a.lab.faults.ContendStorage(r.PathValue("storage"), time.Duration(*body.Hold))
 	}
 	if err == nil && body.Clones != nil {
 		a.lab.faults.CrowdStorage(r.PathValue("storage"), *body.Clones)

@@ -18,6 +18,7 @@ type Faults struct {
 	next  int
 	calls []*callFault
 	tasks []*taskFault
+	locks []*storageLockFault
 	full  map[string]bool
 	away  map[string]bool
 	churn churn
@@ -152,6 +153,11 @@ func (f *Faults) Hits(id int) int {
 			return t.hits
 		}
 	}
+	for _, l := range f.locks {
+		if l.id == id {
+			return l.hits
+		}
+	}
 	return 0
 }
 
@@ -171,10 +177,11 @@ func (f *Faults) Remove(id int) {
 		}
 		return t.id == id
 	})
+	f.locks = without(f.locks, func(l *storageLockFault) bool { return l.id == id })
 }
 
-// Clear removes all request and task faults and releases any responses or tasks that they hold. It
-// does not reset offline nodes, full or unreachable storages, or clock skew.
+// Clear removes all request, task and storage lock faults, and releases any responses or tasks that
+// they hold. It does not reset offline nodes, the state of storages, or clock skew.
 func (f *Faults) Clear() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -184,7 +191,7 @@ func (f *Faults) Clear() {
 	for _, c := range f.calls {
 		c.release()
 	}
-	f.calls, f.tasks = nil, nil
+	f.calls, f.tasks, f.locks = nil, nil, nil
 }
 
 func without[T any](all []T, gone func(T) bool) []T {

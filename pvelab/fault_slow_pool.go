@@ -29,17 +29,9 @@ func (f *Faults) PoolTimeouts(id string) int {
 	return 0
 }
 
-// withoutTask runs a step of a handler with the short timeouts of a synchronous call. The step must
-// hold the lab's lock throughout.
-func (c *call) withoutTask(step func() error) error {
-	c.lab.synchronous = !c.instant
-	defer func() { c.lab.synchronous = false }()
-	return step()
-}
-
 // timesOut reports whether an operation on the storage times out, and counts the timeout.
 func (s *storage) timesOut() bool {
-	if !s.slow || !s.lab.synchronous {
+	if w := s.lab.storageLocks.worker; !s.slow || w == nil || w.taskType != "" || w.instant {
 		return false
 	}
 	s.timeouts++

@@ -216,13 +216,11 @@ func (cl *ctCloning) copyMount(t *task, key string, m mount) error {
 }
 
 func (cl *ctCloning) undo(t *task, source *guest) {
+	t.lab.locked(func() { delete(source.conf, "lock") })
+	for _, v := range cl.created {
+		t.do(func() { t.lab.freeOrLog(cl.c.node, v.volid) })
+	}
 	t.lab.locked(func() {
-		delete(source.conf, "lock")
-		for _, v := range cl.created {
-			if err := t.lab.freeVolume(cl.c.node, v.volid); err != nil {
-				t.logf("%s", err)
-			}
-		}
 		delete(t.lab.guests, cl.newid)
 		t.lab.removeFirewall(cl.newid)
 	})

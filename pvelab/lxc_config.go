@@ -46,13 +46,15 @@ func updateCT(c *call) (any, error) {
 		}
 		draft := g.draft()
 		ch.g = draft
-		if err := c.withoutTask(func() error { return ch.run(g) }); err != nil {
-			ch.undo()
-			return err
-		}
-		g.adopt(draft)
-		g.roundTripTexts()
-		return cmp.Or(c.lab.checkArch(g), c.lab.checkCTNICs(g))
+		return c.withoutTask(func() error {
+			if err := ch.run(g); err != nil {
+				ch.undo()
+				return err
+			}
+			g.adopt(draft)
+			g.roundTripTexts()
+			return cmp.Or(c.lab.checkArch(g), c.lab.checkCTNICs(g))
+		})
 	})
 }
 
@@ -88,7 +90,7 @@ func (ch *ctChange) run(g *guest) error {
 
 func (ch *ctChange) undo() {
 	for _, v := range ch.created {
-		_ = ch.c.lab.freeVolume(ch.g.node, v.volid) // A new volume has no dependents.
+		ch.c.lab.freeOrLog(ch.g.node, v.volid)
 	}
 }
 

@@ -155,7 +155,7 @@ func (cr *ctCreation) work(t *task) error {
 		return err
 	}
 	if err != nil {
-		t.lab.locked(cr.undo)
+		t.do(cr.undo)
 		return fmt.Errorf("unable to %s CT %d - %w", cr.verb(), cr.vmid, err)
 	}
 	if cr.start {
@@ -168,7 +168,7 @@ func (cr *ctCreation) work(t *task) error {
 
 func (cr *ctCreation) undo() {
 	for _, v := range cr.created {
-		_ = cr.c.lab.freeVolume(cr.c.node, v.volid) // A new volume has no dependents.
+		cr.c.lab.freeOrLog(cr.c.node, v.volid)
 	}
 	delete(cr.c.lab.guests, cr.vmid)
 }
@@ -329,7 +329,6 @@ func (l *Lab) allocCT(node string, vmid int, storageID string, size int64, log l
 		return nil, err
 	}
 	if format == "raw" {
-		logAlloc(log, v)
 		logMkfs(log, v.size)
 	}
 	return v, nil

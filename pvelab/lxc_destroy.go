@@ -87,14 +87,14 @@ func (d *ctDestruction) free(log logger) error {
 		case name.vmid != g.vmid:
 			log("ignore deletion of '%s', CT %d isn't the owner!", volid, g.vmid)
 		default:
-			err = l.freeLogged(g.node, volid, log)
+			err = l.freeVolume(g.node, volid)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if d.unreferenced {
-		l.freeUnreferenced(g)
+		l.freeUnreferenced(g, log)
 	}
 	g.conf = guestConfig{"lock": "destroyed"}
 	g.pending, g.pendingDelete, g.snapshots = guestConfig{}, map[string]bool{}, map[string]guestConfig{}

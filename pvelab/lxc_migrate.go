@@ -83,8 +83,7 @@ func (m *ctMigration) work(t *task) error {
 		if err := cmp.Or(failure, err); err != nil {
 			return m.abort(t, err)
 		}
-		m.logf(t, "migration finished successfully (duration %s)", m.duration(t))
-		return nil
+		return m.end(t)
 	})
 }
 

@@ -3,6 +3,7 @@ package pvelab
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 )
 
@@ -193,11 +194,13 @@ func (m *volumeMove) copy(t *task, g *guest) error {
 		if errors.Is(err, errTaskLost) {
 			return err
 		}
-		return errors.Join(interrupted(err), t.step(func() error { return t.lab.freeVolume(g.node, to.volid) }))
+		t.do(func() { t.lab.freeOrLog(g.node, to.volid) })
+		return interrupted(err)
 	}
 	return t.step(func() error {
 		if g.isTemplate() {
 			if _, err := t.lab.makeBase(g.node, to.volid); err != nil {
+				t.lab.freeOrLog(g.node, to.volid)
 				return err
 			}
 		}
@@ -205,8 +208,8 @@ func (m *volumeMove) copy(t *task, g *guest) error {
 		mp["volume"] = to.volid
 		mp.setSize(from.size)
 		g.conf[m.key] = mp.print()
-		if m.removeSource {
-			return t.lab.freeVolume(g.node, from.volid)
+		if m.removeSource && t.lab.freeOrLog(g.node, from.volid) {
+			return nil
 		}
 		_, err := g.conf.addUnused(from.volid)
 		return err
@@ -396,6 +399,8 @@ func (l *Lab) convertCT(node string, vmid int) error {
 			return fail("Template feature is not available for '%s'", volid)
 		}
 	}
+	// PVE writes the configuration last. After a failure, it has the old names of renamed volumes.
+	converted := guestConfig{"template": "1"}
 	for _, key := range keys {
 		m := parseMount(g.conf[key])
 		base, err := l.makeBase(node, m.volume())
@@ -403,9 +408,9 @@ func (l *Lab) convertCT(node string, vmid int) error {
 			return err
 		}
 		m["volume"] = base.volid
-		g.conf[key] = m.print()
+		converted[key] = m.print()
 	}
-	g.conf["template"] = "1"
+	maps.Copy(g.conf, converted)
 	return nil
 }
 

@@ -145,8 +145,9 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 	if errors.Is(err, errTaskLost) {
 		return err
 	}
-	t.lab.locked(func() {
+	t.do(func() {
 		if err == nil {
+			m.freeSources(t, locals)
 			m.finish(locals, copies)
 			return
 		}
@@ -166,6 +167,11 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	s, err := m.lab.storage(m.to, id)
 	if err != nil {
 		return nil, err
+	}
+	if v.mirrored || s.isLVM() { // The others are received without the lock.
+		if err := s.lock(m.to, StorageAlloc); err != nil {
+			return nil, err
+		}
 	}
 	format, file := s.resolveFormat(v.format), ""
 	if !v.mirrored {
@@ -190,6 +196,29 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	return made, nil
 }
 
+// freeSources removes the volumes that were copied. The guest migrates even if that fails.
+func (m *migration) freeSources(t *task, locals []localVolume) {
+	for _, v := range locals {
+		if err := v.storage.lock(m.from, StorageFree); err != nil {
+			m.logf(t, "ERROR: removing local copy of '%s' failed - %s", v.volid, err)
+			m.problems = true
+			continue
+		}
+		delete(v.storage.at(m.from), v.volid)
+		v.logFree()
+	}
+}
+
+// end logs the result of a migration that has moved the guest.
+func (m *migration) end(t *task) error {
+	if m.problems {
+		m.logf(t, "ERROR: migration finished with problems (duration %s)", m.duration(t))
+		return fail("migration problems")
+	}
+	m.logf(t, "migration finished successfully (duration %s)", m.duration(t))
+	return nil
+}
+
 // finish moves the guest to the target node, unlocks it and replaces its volumes with the copies.
 func (m *migration) finish(locals []localVolume, copies []*volume) {
 	g := m.lab.guests[m.vmid]
@@ -199,7 +228,6 @@ func (m *migration) finish(locals []localVolume, copies []*volume) {
 	renamed := map[string]string{}
 	for i, v := range locals {
 		renamed[v.volid] = copies[i].volid
-		delete(v.storage.at(m.from), v.volid)
 	}
 	for _, conf := range append(mapValues(g.snapshots), g.conf, g.pending) {
 		for key, value := range conf {

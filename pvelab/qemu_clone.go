@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -332,11 +331,6 @@ func (cl *cloning) newVolume(t *task, key string, d drive) (v *volume, err error
 		return nil, err
 	}
 	cl.created = append(cl.created, v)
-	if !cl.copied[key] {
-		base, file := imageName(d.file()), path.Base(v.volid)
-		t.logf("clone %s: images, %s, %d to %s (base=../%s)", base, file, cl.newid, file, base)
-	}
-	logAlloc(t.logf, v)
 	if err := t.sleep(allocTime); err != nil {
 		return nil, fmt.Errorf("unable to create image: %w", err)
 	}
@@ -396,12 +390,10 @@ func transfer(t *task, size int64) error {
 }
 
 func (cl *cloning) undo(t *task) {
+	for _, v := range cl.created {
+		t.do(func() { t.lab.freeOrLog(cl.c.node, v.volid) })
+	}
 	t.lab.locked(func() {
-		for _, v := range cl.created {
-			if err := t.lab.freeVolume(cl.c.node, v.volid); err != nil {
-				t.logf("%s", err)
-			}
-		}
 		delete(t.lab.guests, cl.newid)
 		t.lab.removeFirewall(cl.newid)
 	})

@@ -102,13 +102,6 @@ func inWorker(err error) error {
 	return err
 }
 
-// step runs part of a worker with the lab's lock held.
-func (t *task) step(run func() error) error {
-	var err error
-	t.lab.locked(func() { err = run() })
-	return err
-}
-
 // logger receives the lines that PVE prints while it works. They go to the task log, or are
 // discarded in a synchronous call.
 type logger func(format string, a ...any)

@@ -1,7 +1,6 @@
 package pvelab
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 )
@@ -46,31 +45,47 @@ type destruction struct {
 
 func (d *destruction) work(t *task) error {
 	return t.withLock(d.vmid, func() error {
-		if err := t.step(d.begin); err != nil {
+		var g *guest
+		var volumes []string
+		err := t.step(func() (err error) {
+			if g, err = d.begin(); err == nil {
+				volumes = g.volumes()
+			}
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		if err := t.sleep(stopTime); err != nil {
 			return err
+		}
+		for _, volid := range volumes {
+			if t.isLost() {
+				return errTaskLost
+			}
+			if err := t.step(func() error { return d.free(t, g, volid) }); err != nil {
+				return err
+			}
 		}
 		return t.step(func() error { return d.finish(t) })
 	})
 }
 
 // begin repeats the checks, since the configuration may have changed after the response.
-func (d *destruction) begin() error {
+func (d *destruction) begin() (*guest, error) {
 	g, err := d.c.lab.vmOn(d.c.node, d.vmid)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := d.c.checkDestroy(g, d.purge); err != nil {
-		return err
+		return nil, err
 	}
 	if !d.skiplock && g.conf["lock"] != "suspended" {
 		if err := g.checkLock(); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return d.c.lab.checkBases(g)
+	return g, d.c.lab.checkBases(g)
 }
 
 // checkBases rejects removing a template whose disks have linked clones.
@@ -92,13 +107,8 @@ func (d *destruction) finish(t *task) error {
 	if err != nil {
 		return err
 	}
-	for _, volid := range g.volumes() {
-		if err := d.free(t, g, volid); err != nil {
-			return err
-		}
-	}
 	if d.unreferenced {
-		l.freeUnreferenced(g)
+		l.freeUnreferenced(g, destroyWarner(t))
 	}
 	l.removeGuestAccess(g.vmid)
 	l.removeFirewall(g.vmid)
@@ -112,10 +122,7 @@ func (d *destruction) finish(t *task) error {
 // free removes a volume if the VM owns it. The VM is destroyed even if that fails, except on 8.4 if
 // the storage was deleted.
 func (d *destruction) free(t *task, g *guest, volid string) error {
-	l, warn := t.lab, t.logf
-	if l.has(destroyWarnings) {
-		warn = t.warnf
-	}
+	l, warn := t.lab, destroyWarner(t)
 	name, err := l.parseVolume(volid)
 	switch {
 	case err != nil && !l.has(destroyWarnings):
@@ -123,18 +130,26 @@ func (d *destruction) free(t *task, g *guest, volid string) error {
 	case err != nil:
 		warn("failed to get path and owner of volume '%s': %s", volid, err)
 	case name.vmid == g.vmid:
-		if err := l.freeLogged(g.node, volid, t.logf); err != nil {
+		if err := l.freeVolume(g.node, volid); err != nil {
 			warn("Could not remove disk '%s', check manually: %s", volid, err)
 		}
 	}
 	return nil
 }
 
-func (l *Lab) freeUnreferenced(g *guest) {
+// destroyWarner returns how a VM's destruction reports a volume that stays. On 8.4 it is a plain log
+// line, and the task ends OK.
+func destroyWarner(t *task) logger {
+	if t.lab.has(destroyWarnings) {
+		return t.warnf
+	}
+	return t.logf
+}
+
+func (l *Lab) freeUnreferenced(g *guest, warn logger) {
 	for _, v := range l.volumesOf(g.node, g.vmid) {
-		var gone *apiError
-		if err := l.freeVolume(g.node, v.volid); err != nil && !errors.As(err, &gone) {
-			return
+		if err := l.freeVolume(g.node, v.volid); err != nil {
+			warn("%s", err)
 		}
 	}
 }

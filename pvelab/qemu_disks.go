@@ -48,9 +48,7 @@ func (c *call) createDisks(g *guest, set guestConfig, defaultStorage string, log
 
 func (m *diskCreator) undo() {
 	for _, v := range m.allocated {
-		if err := m.c.lab.freeVolume(m.g.node, v.volid); err != nil {
-			m.log("%s", err)
-		}
+		m.c.lab.freeOrLog(m.g.node, v.volid)
 	}
 }
 
@@ -88,7 +86,6 @@ func (m *diskCreator) alloc(s *storage, format, name string, size int64) (*volum
 		return nil, err
 	}
 	m.allocated = append(m.allocated, v)
-	logAlloc(m.log, v)
 	return v, nil
 }
 
@@ -98,6 +95,7 @@ func (m *diskCreator) finish(key string, d drive, v *volume, size int64, sized b
 	if m.g.isTemplate() && !d.isCDROM() {
 		base, err := m.c.lab.makeBase(m.g.node, volid)
 		if err != nil {
+			m.allocated = m.allocated[:len(m.allocated)-1] // PVE lists it for clean-up only after this.
 			return err
 		}
 		volid = base.volid
@@ -310,37 +308,6 @@ func (m *diskCreator) hostDevice(key string, d drive) error {
 	d.setSize(spareDiskSize)
 	m.options[key] = d.print()
 	return nil
-}
-
-// logAlloc logs the storage's output for a new volume. ZFS and RBD print nothing.
-func logAlloc(log logger, v *volume) {
-	if !namesParents(v.storage.kind) {
-		log("%s", allocLine(v))
-	}
-}
-
-// allocLine returns what the storage prints when it allocates a volume.
-func allocLine(v *volume) string {
-	path := v.path()
-	switch {
-	case !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "/dev/"):
-		_, name, _ := strings.Cut(v.volid, ":")
-		return fmt.Sprintf("  Logical volume \"%s\" created.", name)
-	case v.format == "raw":
-		return fmt.Sprintf("Formatting '%s', fmt=raw size=%d preallocation=off", path, v.size)
-	case v.format == "vmdk":
-		return fmt.Sprintf("Formatting '%s', fmt=vmdk size=%d compat6=off hwversion=undefined", path, v.size)
-	}
-	layout, backing := "cluster_size=65536 extended_l2=off preallocation=metadata", ""
-	if v.parent != "" {
-		layout = "cluster_size=131072 extended_l2=on preallocation=metadata"
-		if !v.storage.lab.has(extendedClusters) {
-			layout = "cluster_size=65536 extended_l2=off"
-		}
-		backing = fmt.Sprintf(" backing_file=../%s backing_fmt=qcow2", v.parent)
-	}
-	return fmt.Sprintf("Formatting '%s', fmt=%s %s compression_type=zlib size=%d%s lazy_refcounts=off refcount_bits=16",
-		path, v.format, layout, v.size, backing)
 }
 
 // transferSteps is how many progress lines a copy prints, not counting the first and the repeated

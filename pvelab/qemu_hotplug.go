@@ -337,7 +337,8 @@ func (l *Lab) detach(c *call, g *guest, key string, force bool) error {
 func (l *Lab) registerUnused(g *guest, d drive) error {
 	if d.isCloudInit() {
 		g.imageValues, g.imageAdded = guestConfig{}, map[string]bool{}
-		return l.freeVolume(g.node, d.file())
+		l.freeOrLog(g.node, d.file())
+		return nil
 	}
 	if d.isCDROM() || !l.owns(g, d.file()) {
 		return nil

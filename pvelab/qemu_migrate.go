@@ -147,6 +147,8 @@ type migration struct {
 	online, withDisks bool
 	force             bool
 	began             time.Time
+	// problems is set if a volume stays behind on the source node.
+	problems bool
 }
 
 func (m *migration) logf(t *task, format string, a ...any) {
@@ -180,8 +182,7 @@ func (m *migration) work(t *task) error {
 			m.cleanUp(t, err)
 			return m.abort(t, err)
 		}
-		m.logf(t, "migration finished successfully (duration %s)", m.duration(t))
-		return nil
+		return m.end(t)
 	})
 }
 

@@ -238,7 +238,10 @@ func snapshotDelete(c *call) (any, error) {
 		return func(g *guest) error {
 			if state := g.snapshots[name]["vmstate"]; state != "" {
 				if err := t.lab.freeVolume(g.node, state); err != nil {
-					return err
+					if !c.params.boolean("force") {
+						return err
+					}
+					t.logf("%s", err)
 				}
 			}
 			t.lab.deleteVolumeSnapshots(g, name)

@@ -197,8 +197,8 @@ func (m *diskMove) copy(t *task) error {
 		if errors.Is(err, errTaskLost) {
 			return err
 		}
-		err = fmt.Errorf("storage migration failed: copy failed: %w", interrupted(err))
-		return errors.Join(err, t.step(func() error { return t.lab.freeVolume(g.node, v.volid) }))
+		t.do(func() { t.lab.freeOrLog(g.node, v.volid) })
+		return fmt.Errorf("storage migration failed: copy failed: %w", interrupted(err))
 	}
 	return t.step(func() error { return m.swap(t, g, d, v, old) })
 }
@@ -212,26 +212,27 @@ func (m *diskMove) newVolume(t *task, g *guest, d drive) (*volume, error) {
 		return nil, fmt.Errorf("storage migration failed: %w", err)
 	}
 	t.logf("create full clone of drive %s (%s)", m.slot, d.file())
+	if used := t.lab.storages[m.storage].resolveFormat(m.format); m.format != "" && m.format != used && t.lab.has(blockFormats) {
+		t.logf("format '%s' is not supported by the target storage '%s' - using '%s' instead", m.format, m.storage, used)
+	}
 	v, err := t.lab.copyTarget(m.c.node, m.vmid, d, m.storage, m.format, m.slot)
 	if err != nil {
 		return nil, fmt.Errorf("storage migration failed: %w", err)
 	}
-	if m.format != "" && m.format != v.format && t.lab.has(blockFormats) {
-		t.logf("format '%s' is not supported by the target storage '%s' - using '%s' instead", m.format, m.storage, v.format)
-	}
-	logAlloc(t.logf, v)
 	if t.lab.has(copiesLogged) {
 		t.logf("allocated target volume '%s'", v.volid)
 	}
 	return v, nil
 }
 
-// swap puts the copy into the slot. The source is removed or kept as unusedN.
+// swap puts the copy into the slot. The source is removed or kept as unusedN. If removing it fails,
+// the task still succeeds, and nothing refers to the source.
 func (m *diskMove) swap(t *task, g *guest, d drive, v *volume, old string) error {
 	if g.isTemplate() {
 		base, err := t.lab.makeBase(g.node, v.volid)
 		if err != nil {
-			return err
+			t.lab.freeOrLog(g.node, v.volid)
+			return fmt.Errorf("storage migration failed: %w", err)
 		}
 		v = base
 	}
@@ -245,7 +246,8 @@ func (m *diskMove) swap(t *task, g *guest, d drive, v *volume, old string) error
 		if t.lab.has(copiesLogged) {
 			t.logf("removing source volume '%s' after successful copy", old)
 		}
-		return t.lab.freeVolume(g.node, old)
+		t.lab.freeOrLog(g.node, old)
+		return nil
 	}
 	key, err := g.conf.addUnused(old)
 	if err != nil {
@@ -393,7 +395,8 @@ func (g *guest) checkTemplate(only string) error {
 	return nil
 }
 
-// convert turns a VM's volumes into base images.
+// convert marks a VM as a template, and then turns its volumes into base images. If that fails, the
+// template keeps the remaining volumes unconverted.
 func (l *Lab) convert(node string, vmid int, only string) error {
 	g, err := l.vmOn(node, vmid)
 	if err != nil {

@@ -20,8 +20,8 @@ type storageState struct {
 	lastStorages map[string]*storage
 	// firstKeys are processed first wherever PVE iterates over a guest's options in hash order.
 	firstKeys []string
-	// synchronous is set while a call works on volumes without a task.
-	synchronous bool
+	// storageLocks are shared with the view of a node that is cut off.
+	storageLocks *storageLocks
 }
 
 // storage is an entry of storage.cfg with its contents.
@@ -51,6 +51,7 @@ const baseUsed = 19314819072
 
 func (l *Lab) initStorage() {
 	l.storages, l.lastStorages, l.remote = map[string]*storage{}, map[string]*storage{}, fetch
+	l.storageLocks = newStorageLocks()
 }
 
 // addStorage adds a storage to the configuration without validation.
@@ -193,6 +194,15 @@ func (s *storage) used(node string) int64 {
 		n += v.used
 	}
 	return min(n, s.total)
+}
+
+// provisioned returns the sum of the volumes' sizes on a node.
+func (s *storage) provisioned(node string) int64 {
+	var n int64
+	for _, v := range s.volumes[s.place(node)] {
+		n += v.size
+	}
+	return n
 }
 
 // storageDigest returns the SHA-1 of storage.cfg.

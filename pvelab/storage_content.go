@@ -242,7 +242,7 @@ func (l *Lab) removeVolume(t *task, node, volid string) error {
 	if err := t.sleep(100 * time.Millisecond); err != nil {
 		return err
 	}
-	if err := t.step(func() error { return l.freeLogged(node, volid, t.logf) }); err != nil {
+	if err := t.step(func() error { return l.freeVolume(node, volid) }); err != nil {
 		return err
 	}
 	t.logf("Removed volume '%s'", volid)

@@ -239,6 +239,9 @@ func (s *storage) addFile(node, name string, size int64) (*volume, error) {
 // alloc creates an empty image of size bytes. The name defaults to the next free
 // vm-<vmid>-disk-<n>, and the format to the storage's default.
 func (s *storage) alloc(node string, vmid int, format, file string, size int64) (*volume, error) {
+	if err := s.lock(node, StorageAlloc); err != nil {
+		return nil, err
+	}
 	if format == "" {
 		format = s.defaultFormat()
 	}
@@ -261,7 +264,9 @@ func (s *storage) alloc(node string, vmid int, format, file string, size int64) 
 	if s.timesOut() {
 		return nil, s.allocTimeout(node, name, size)
 	}
-	return s.put(node, name, size), nil
+	v := s.put(node, name, size)
+	v.logAlloc(node, size)
+	return v, nil
 }
 
 // volumePath returns the name of a guest's image as it appears in a volume ID.

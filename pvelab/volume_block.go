@@ -6,12 +6,13 @@ import (
 	"strings"
 )
 
-// The storage types that hold volumes but no files.
+// The storage types whose volumes differ from files in a directory.
 const (
-	typeLVM  = "lvm"
-	typeThin = "lvmthin"
-	typeZFS  = "zfspool"
-	typeRBD  = "rbd"
+	typeLVM   = "lvm"
+	typeThin  = "lvmthin"
+	typeZFS   = "zfspool"
+	typeRBD   = "rbd"
+	typeBtrfs = "btrfs"
 )
 
 var (
@@ -71,8 +72,8 @@ func (s *storage) fileName(stem, format string) string {
 func (s *storage) rounded(format string, size int64) int64 {
 	unit := int64(1)
 	switch {
-	case s.kind == typeLVM || s.kind == typeThin:
-		unit = 4 * mib
+	case s.isLVM():
+		unit = extent
 	case s.kind == typeRBD || s.kind == typeZFS && format == "raw":
 		unit = mib
 	}
@@ -112,6 +113,28 @@ func (s *storage) blockPath(v volumeName) string {
 		return "/dev/zvol/" + s.dataset(v)
 	}
 	return fmt.Sprintf("/dev/%s/%s", s.config["vgname"], v.file)
+}
+
+func (s *storage) isLVM() bool { return s.kind == typeLVM || s.kind == typeThin }
+
+// logicalVolume returns a volume's LVM name.
+func (s *storage) logicalVolume(v volumeName) string { return s.config["vgname"] + "/" + v.file }
+
+// freeMissing returns what freeing a volume that does not exist fails with, if it does.
+func (s *storage) freeMissing(v volumeName) error {
+	switch {
+	case s.kind == typeLVM:
+		return fail("lvremove '%[1]s' error:   Failed to find logical volume \"%[1]s\"", s.logicalVolume(v))
+	case s.kind == typeRBD:
+		return errNoImage(v)
+	case s.path != "":
+		s.lab.logf("disk image '%s' does not exist", s.pathOf(v))
+	}
+	return nil
+}
+
+func errNoImage(v volumeName) error {
+	return fail("rbd error: rbd: error opening image %s: (2) No such file or directory", v.file)
 }
 
 // dataset returns a volume's ZFS name.

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// freeVolume removes a volume. As in PVE, a missing volume is not an error.
+// freeVolume removes a volume.
 func (l *Lab) freeVolume(node, volid string) error {
 	name, err := l.parseVolume(volid)
 	if err != nil {
@@ -16,12 +16,15 @@ func (l *Lab) freeVolume(node, volid string) error {
 	if err != nil {
 		return err
 	}
+	if err := s.lock(node, StorageFree); err != nil {
+		return err
+	}
 	if l.baseInUse(volid) {
 		return fail("base volume '%s' is still in use by linked clones", name.name)
 	}
 	v := s.at(node)[volid]
 	if v == nil {
-		return nil
+		return s.freeMissing(name)
 	}
 	if v.protected {
 		return fail("cannot remove protected volume '%s' on '%s'", name.name, s.id)
@@ -30,17 +33,17 @@ func (l *Lab) freeVolume(node, volid string) error {
 		return fail("command 'zfs destroy -r %s' failed: got timeout", s.dataset(name))
 	}
 	delete(s.at(node), volid)
+	v.logFree()
 	return nil
 }
 
-// freeLogged is freeVolume for a task. It logs a file that is already gone.
-func (l *Lab) freeLogged(node, volid string, log logger) error {
-	if name, err := l.parseVolume(volid); err == nil {
-		if s := l.storages[name.storageID]; s.path != "" && s.at(node)[volid] == nil {
-			log("disk image '%s' does not exist", s.pathOf(name))
-		}
+// freeOrLog removes a volume where PVE only logs a failure, and reports whether it succeeded.
+func (l *Lab) freeOrLog(node, volid string) bool {
+	err := l.freeVolume(node, volid)
+	if err != nil {
+		l.logf("%s", err)
 	}
-	return l.freeVolume(node, volid)
+	return err == nil
 }
 
 // resizeVolume sets an image's size in bytes. A template's file is immutable.
@@ -59,10 +62,17 @@ func (l *Lab) resizeVolume(node, volid string, size int64) error {
 		}
 		return fail("command '/usr/bin/qemu-img resize %s-f %s %s %d' failed: exit code 1", option, v.format, v.path(), size)
 	}
+	if v.storage.isLVM() {
+		if err := v.storage.lock(node, StorageResize); err != nil {
+			return err
+		}
+	}
 	if size > v.size && v.storage.lab.storageFull(v.storageID) {
 		return v.storage.checkSpace(v.volumeName)
 	}
+	old := v.size
 	v.size = v.storage.rounded(v.format, size)
+	v.logResize(node, old, size)
 	return nil
 }
 
@@ -91,12 +101,18 @@ func (l *Lab) makeBase(node, volid string) (*volume, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := v.storage.lock(node, StorageConvert); err != nil {
+		return nil, err
+	}
 	if v.base {
 		return nil, fail("create_base not possible with base image")
 	}
 	prefix := "base-"
 	if v.storage.kind == typeZFS && v.format == "subvol" {
 		prefix = "basevol-"
+	}
+	if v.storage.kind == typeRBD {
+		v.logSnapshot(node, "__base__")
 	}
 	_, rest, _ := strings.Cut(v.file, "-")
 	return l.moveTo(node, v, strings.TrimSuffix(v.name, v.file)+prefix+rest)
@@ -113,8 +129,10 @@ func (l *Lab) moveTo(node string, v *volume, name string) (*volume, error) {
 		return nil, fail("target volume '%s' already exists", parsed.file)
 	}
 	delete(vols, v.volid)
+	oldFile := v.file
 	v.volumeName, v.volid = parsed, v.storage.id+":"+name
 	vols[v.volid] = v
+	v.logRename(oldFile)
 	return v, nil
 }
 
@@ -128,6 +146,9 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 		return nil, fail("clone_image only works on base images")
 	}
 	s := base.storage
+	if err := s.lock(node, StorageAlloc); err != nil {
+		return nil, err
+	}
 	format := "qcow2"
 	if s.path == "" {
 		format = base.format
@@ -152,6 +173,7 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 	}
 	v := s.put(node, name, base.size)
 	v.contentID, v.unpacked = base.contentID, base.unpacked
+	v.logClone(node, base)
 	return v, nil
 }
 
@@ -159,6 +181,9 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 func (l *Lab) renameVolume(node, volid string, vmid int) (*volume, error) {
 	v, err := l.volume(node, volid)
 	if err != nil {
+		return nil, err
+	}
+	if err := v.storage.lock(node, StorageRename); err != nil {
 		return nil, err
 	}
 	file, err := v.storage.freeName(node, vmid, v.format)

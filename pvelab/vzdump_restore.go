@@ -63,10 +63,14 @@ func (cr *creation) unpack(t *task) error {
 		return err
 	}
 	if err != nil {
-		t.lab.locked(func() {
-			for _, v := range made {
-				_ = t.lab.freeVolume(cr.c.node, v.volid) // No clone depends on a new volume.
-				t.logf("temporary volume '%s' successfully removed", v.volid)
+		t.do(func() {
+			for _, key := range sortedKeys(made) {
+				volid := made[key].volid
+				if err := t.lab.freeVolume(cr.c.node, volid); err != nil {
+					t.logf("unable to cleanup '%s' - %s", volid, err)
+					continue
+				}
+				t.logf("temporary volume '%s' successfully removed", volid)
 			}
 		})
 		return err
@@ -108,7 +112,6 @@ func (cr *creation) allocate(t *task, held *backupContent, made map[string]*volu
 			return err
 		}
 		v.contentID, made[key] = data.contentID, v
-		t.logf("%s", allocLine(v))
 		t.logf("new volume ID is '%s'", v.volid)
 	}
 	return nil

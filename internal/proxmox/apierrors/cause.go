@@ -69,8 +69,9 @@ var (
 		`|does not allow content type|content type '[^']*' is not available` +
 		`|content type needs to be|has wrong type '[^']*' - needs to be`)
 	textNoBridge = regexp.MustCompile(`bridge '[^']*' does not exist|no sdn vnet ID specified`)
-	textNoSpace  = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
-		`|exceeds the size of thin pool|out of space`)
+	// An overcommitted thin pool warns of "running out of space" at every allocation, even when empty.
+	textNoSpace = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
+		`|: out of space|size is greater than available space|free space in thin pool \S+ reached threshold`)
 	// A download does not overwrite an existing file.
 	textFileTaken        = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
 	textDirectoryMissing = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +

@@ -69,6 +69,17 @@ func TestRecordedErrorsAreClassified(t *testing.T) {
 	}
 }
 
+func TestOvercommittedThinPoolIsNotFull(t *testing.T) {
+	t.Parallel()
+	err := &TaskError{ExitStatus: "unable to create CT 519 - command 'tar' failed: exit code 2", LogTail: []string{
+		"  WARNING: You have not turned on protection against thin pools running out of space.",
+		"  WARNING: Sum of all thin volume sizes (<200.02 GiB) exceeds the size of thin pool w1vg/w1pool and the size of whole volume group (<40.00 GiB).",
+	}}
+	if IsNoSpace(err) {
+		t.Error("the warnings of an overcommitted thin pool are taken for a full storage")
+	}
+}
+
 // unrecorded lists the texts that have no recording from a real node. They come from PVE's source,
 // or from other people's nodes.
 var unrecorded = []string{
@@ -83,9 +94,7 @@ var unrecorded = []string{
 	`(?i)unable to connect to VM \d+ qga socket`,
 	`no sdn vnet ID specified`,
 	`(?i)not enough (free )?space`,
-	`(?i)insufficient free space`,
-	`(?i)exceeds the size of thin pool`,
-	`(?i)out of space`,
+	`(?i)free space in thin pool \S+ reached threshold`,
 }
 
 // TestTextsAreRecorded requires a recording for each text that this package matches.
