@@ -17,9 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/server/moves"
-	"terraform-provider-proxmox/internal/server/packed"
-	"terraform-provider-proxmox/internal/server/printable"
+	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -60,7 +58,7 @@ func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer
 }
 
 func serve(ctx context.Context, p provider.Provider) tfprotov6.ProviderServer {
-	return &server{Server: printable.Wrap(moves.Serve(ctx, packed.Serve(ctx, p)))}
+	return &hinting{Server: server.Serve(ctx, p)}
 }
 
 // Metadata sets the provider's version and its name, which prefixes all type names.

@@ -11,9 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/server/moves"
-	"terraform-provider-proxmox/internal/server/packed"
-	"terraform-provider-proxmox/internal/server/printable"
+	"terraform-provider-proxmox/internal/server"
 )
 
 // Server is a provider under test.
@@ -33,7 +31,7 @@ type Diagnostics []*tfprotov6.Diagnostic
 func New(t testing.TB, p provider.Provider) *Server {
 	t.Helper()
 
-	server := printable.Wrap(moves.Serve(t.Context(), packed.Serve(t.Context(), p)))
+	server := server.Serve(t.Context(), p)
 	schemas, err := server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
 	Must(t, err)
 	if errors := Diagnostics(schemas.Diagnostics).Errors(); len(errors) != 0 {

@@ -1,0 +1,125 @@
+// Package contract connects a plan with its apply, and a new template with its clones, where the
+// Plugin Framework cannot.
+package contract
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/notes"
+)
+
+// planTTL is how long a saved plan is remembered.
+const planTTL = 7 * 24 * time.Hour
+
+// During the apply, the CLI plans each change again with all values known. If an update has then
+// become a replacement, it fails with "Provider produced inconsistent final plan". The protocol
+// gives the repeated plan nothing of the first, so the first leaves a note, and the second reports
+// the cause instead. On another machine the note is missing, and the CLI's error is shown. Either
+// way nothing is changed.
+type server struct {
+	packed.Server
+	undecided *notes.Set
+	// endpoint is the provider's encoded endpoint, which separates the notes of clusters.
+	endpoint atomic.Pointer[[]byte]
+	// refreshed is set once a resource was refreshed, which an apply never does.
+	refreshed atomic.Bool
+}
+
+// Wrap returns a server that fills the context as package handover describes.
+func Wrap(inner packed.Server) packed.Server {
+	s := &server{Server: inner, undecided: notes.New("undecided", planTTL)}
+	s.endpoint.Store(new([]byte))
+	return s
+}
+
+// ConfigureProvider starts a plan or an apply.
+func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+	s.endpoint.Store(new(attributeOf(req.Config, "endpoint")))
+	s.refreshed.Store(false)
+	return s.Server.ConfigureProvider(ctx, req)
+}
+
+// ReadResource records that this is not an apply.
+func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
+	s.refreshed.Store(true)
+	return s.Server.ReadResource(ctx, req)
+}
+
+// PlanResourceChange plans a resource, and remembers an update that depends on unknown values.
+func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
+	note := func(attribute string) string { return s.note(req.TypeName, req.PriorState, attribute) }
+	plan := &handover.Plan{
+		IsNewTemplate: func(attribute string) bool { return isNewTemplate(attributeOf(req.Config, attribute)) },
+		WasKept:       func(attribute string) bool { return s.take(note(attribute)) },
+	}
+	resp, err := s.Server.PlanResourceChange(handover.WithPlan(ctx, plan), req)
+	if err != nil || resp.PlannedState == nil {
+		return resp, err
+	}
+	switch {
+	case isNull(req.PriorState) && plan.NewTemplate:
+		markNewTemplate(resp.PlannedState, "vmid")
+	case isNull(req.PriorState), isNull(req.ProposedNewState):
+	case len(resp.RequiresReplace) > 0 && s.take(note("")):
+		resp.Diagnostics = []*tfprotov6.Diagnostic{unplannedReplacement(resp.RequiresReplace)}
+	case len(resp.RequiresReplace) == 0 && hasUnknown(req.Config):
+		for _, attribute := range append(plan.Kept, "") {
+			s.undecided.Add(note(attribute))
+		}
+	}
+	return resp, nil
+}
+
+// ApplyResourceChange passes the plan's private state to the resource.
+func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+	if !isNull(req.PriorState) {
+		s.undecided.Remove(s.note(req.TypeName, req.PriorState, ""))
+	}
+	return s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, req.PlannedPrivate), req)
+}
+
+// note identifies an attribute of a resource in its prior state, or with "" the whole resource.
+func (s *server) note(typeName string, prior *tfprotov6.DynamicValue, attribute string) string {
+	return fmt.Sprintf("%s %s %s %s", *s.endpoint.Load(), typeName, attribute, prior.MsgPack)
+}
+
+// take removes a note, and reports whether it was left by the plan that this one repeats.
+func (s *server) take(note string) bool {
+	noted := s.undecided.Has(note)
+	s.undecided.Remove(note)
+	return noted && !s.refreshed.Load()
+}
+
+func unplannedReplacement(paths []*tftypes.AttributePath) *tfprotov6.Diagnostic {
+	names := make([]string, len(paths))
+	for i, at := range paths {
+		var steps []string
+		for _, step := range at.Steps() {
+			steps = append(steps, fmt.Sprint(step))
+		}
+		names[i] = strings.Join(steps, ".")
+	}
+	return &tfprotov6.Diagnostic{
+		Severity: tfprotov6.DiagnosticSeverityError, Attribute: paths[0],
+		Summary: "A value that was unknown in the plan forces replacement",
+		Detail: fmt.Sprintf("The plan kept this resource, but the change of %s turned out to force its replacement. The resource was not changed. "+
+			"Plan and apply again: the next plan shows the replacement.", strings.Join(names, ", ")),
+	}
+}
+
+func isNull(value *tfprotov6.DynamicValue) bool {
+	if value == nil {
+		return true
+	}
+	null, err := value.IsNull()
+	return err != nil || null
+}

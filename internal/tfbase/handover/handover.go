@@ -1,0 +1,78 @@
+// Package handover gives resources the parts of the plugin protocol that the Plugin Framework does
+// not pass on. Package server/contract puts them into the context of each call.
+package handover
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+)
+
+type (
+	privateKey struct{}
+	planKey    struct{}
+)
+
+// Private is private state as the protocol encodes it.
+type Private []byte
+
+// WithPlannedPrivate returns the context for an apply.
+func WithPlannedPrivate(ctx context.Context, private Private) context.Context {
+	return context.WithValue(ctx, privateKey{}, private)
+}
+
+// PlannedPrivate returns the private state of the plan that is being applied. The framework gives
+// it to Update, but not to Create.
+func PlannedPrivate(ctx context.Context) Private {
+	private, _ := ctx.Value(privateKey{}).(Private)
+	return private
+}
+
+// GetKey returns the value of a key, or nil.
+func (p Private) GetKey(_ context.Context, key string) ([]byte, diag.Diagnostics) {
+	var keys map[string][]byte
+	if err := json.Unmarshal(p, &keys); len(p) > 0 && err != nil {
+		return nil, diag.Diagnostics{diag.NewErrorDiagnostic("Unreadable private state", err.Error())}
+	}
+	return keys[key], nil
+}
+
+// Plan is what the server and a resource tell each other during one plan. Attributes are named at
+// the top level.
+type Plan struct {
+	// IsNewTemplate reports whether a configured value is the unknown VMID of a template that this
+	// run creates.
+	IsNewTemplate func(attribute string) bool
+	// WasKept reports whether this plan repeats, during the apply, one that kept the attribute's
+	// prior value because it depended on an unknown value.
+	WasKept func(attribute string) bool
+
+	// NewTemplate is set by a template whose planned vmid is unknown.
+	NewTemplate bool
+	// Kept lists the attributes that the resource has passed to [Plan.Keep].
+	Kept []string
+}
+
+// Keep records that the plan keeps an attribute's prior value, although it depends on an unknown
+// value.
+func (p *Plan) Keep(attribute string) {
+	if !slices.Contains(p.Kept, attribute) {
+		p.Kept = append(p.Kept, attribute)
+	}
+}
+
+// WithPlan returns the context for a plan.
+func WithPlan(ctx context.Context, plan *Plan) context.Context {
+	return context.WithValue(ctx, planKey{}, plan)
+}
+
+// PlanOf returns the plan of a context. Without one, the server has nothing to tell.
+func PlanOf(ctx context.Context) *Plan {
+	if plan, exists := ctx.Value(planKey{}).(*Plan); exists {
+		return plan
+	}
+	never := func(string) bool { return false }
+	return &Plan{IsNewTemplate: never, WasKept: never}
+}
