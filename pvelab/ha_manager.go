@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -17,6 +18,9 @@ const (
 	fenceDelay = 2 * time.Minute
 	// haShutdown is the default timeout for shutting down a guest.
 	haShutdown = time.Minute
+	// haWorkers is the default number of services that a node's agent works on at a time. The others
+	// wait, without a task or a lock.
+	haWorkers = 4
 )
 
 // haService is the manager's status of a resource.
@@ -80,7 +84,7 @@ func (l *Lab) haStep() {
 		case cmd.target == "":
 			s.stop = &cmd
 		case l.nodes[cmd.target].online && cmd.target != s.node:
-			s.target = cmd.target
+			l.queueMotion(cmd.sid, cmd.target)
 		}
 	}
 	m.commands = nil
@@ -133,7 +137,7 @@ func (m *haManager) syncServices(l *Lab) {
 		}
 		s := &haService{state: "request_stop", node: g.node, timeout: haShutdown}
 		if r.requested() == haStarted {
-			s.state = haStarted
+			s.state, s.target = haStarted, l.startNode(sid, s)
 		}
 		m.services[sid] = s
 	}
@@ -159,6 +163,13 @@ func (l *Lab) nextState(sid string, s *haService) {
 		return
 	}
 	wanted := r.requested()
+	switch {
+	case s.target != "" || s.busy || wanted != haStarted:
+	case s.state == haStopped:
+		s.target = l.startNode(sid, s)
+	case s.state == haStarted && s.stop == nil:
+		s.target = l.failbackNode(sid, s)
+	}
 	if s.target != "" && (s.state == haStarted && wanted == haStarted || s.state == haStopped) {
 		s.setState(haMigrate)
 	}
@@ -244,7 +255,7 @@ func (l *Lab) recover(sid string, s *haService) {
 
 // recoveryNode returns the node to recover a resource to, or "" if there is none.
 func (l *Lab) recoveryNode(sid string) string {
-	nodes, strict := l.ha.preferred(sid)
+	nodes, strict := l.preferred(sid)
 	best, bestPriority := "", -1
 	for _, name := range sortedKeys(l.nodes) {
 		priority, listed := nodes[name]
@@ -300,6 +311,9 @@ var migrateTask = map[string]string{kindQemu: "qmigrate", kindLXC: "vzmigrate"}
 // haWork starts a task for the agent, and records afterward whether the guest reached the desired
 // state.
 func (l *Lab) haWork(g *guest, s *haService, typ string, work func(*task) error, done func() bool) {
+	if l.busyServices(g.node) >= cmp.Or(number(l.clusterState.options["max_workers"]), haWorkers) {
+		return
+	}
 	s.busy = true
 	l.startTask(nil, g.node, typ, strconv.Itoa(g.vmid), func(t *task) error {
 		err := work(t)
@@ -312,6 +326,17 @@ func (l *Lab) haWork(g *guest, s *haService, typ string, work func(*task) error,
 		})
 		return err
 	})
+}
+
+// busyServices counts the services that a node's agent works on.
+func (l *Lab) busyServices(node string) int {
+	busy := 0
+	for _, s := range l.ha.services {
+		if s.busy && s.node == node {
+			busy++
+		}
+	}
+	return busy
 }
 
 // stopWorker shuts a guest down and forces a stop after the timeout, or immediately if it is 0.
@@ -362,6 +387,9 @@ func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
 func (c *call) migrateByHA(g *guest, target string) (any, error) {
 	text := fmt.Sprintf("Requesting HA migration for %s %d to node %s", g.typeName(), g.vmid, target)
 	return c.requestHA(g, "hamigrate", text, func() error {
+		if blockers := c.lab.blockers(g.sid(), target); len(blockers) > 0 {
+			return fail("cannot migrate resource '%s' to node '%s':\n\n- resource '%s' on target node '%[2]s' in negative affinity with resource '%[1]s'", g.sid(), target, blockers[0])
+		}
 		c.lab.ha.commands = append(c.lab.ha.commands, haCommand{sid: g.sid(), target: target})
 		return nil
 	}), nil

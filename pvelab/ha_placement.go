@@ -262,14 +262,13 @@ func priorities(nodes string) map[string]int {
 
 // preferred returns the nodes that a group or rule prefers for a resource, and whether the resource
 // is restricted to them.
-func (m *haManager) preferred(sid string) (nodes map[string]int, strict bool) {
-	if group := m.groups[m.resources[sid].conf["group"]]; group != nil {
+// A rule also applies to the resources that positive affinity ties to its own.
+func (l *Lab) preferred(sid string) (nodes map[string]int, strict bool) {
+	if group := l.ha.groups[l.ha.resources[sid].conf["group"]]; group != nil {
 		return priorities(group["nodes"]), group["restricted"] == "1"
 	}
-	for _, id := range m.ruleOrder {
-		rule := m.rules[id]
-		applies := rule["type"] == "node-affinity" && rule["disable"] != "1"
-		if applies && slices.Contains(splitList(rule["resources"]), sid) {
+	for _, rule := range l.activeRules("type", "node-affinity") {
+		if setOf(splitList(rule["resources"])).common(l.together(sid)) > 0 {
 			return priorities(rule["nodes"]), rule["strict"] == "1"
 		}
 	}

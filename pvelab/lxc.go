@@ -22,7 +22,7 @@ func (l *Lab) routeLXC() {
 	l.handle("POST", ct+"/clone", cloneCT)
 	l.handle("POST", ct+"/migrate", migrateCT)
 	if l.has(ctPreconditions) {
-		l.handle("GET", ct+"/migrate", migrateCTPreconditions)
+		l.handle("GET", ct+"/migrate", withAffinity(migrateCTPreconditions, "allowed-nodes", "not-allowed-nodes"))
 	}
 	l.handle("POST", ct+"/template", makeCTTemplate)
 	l.handle("GET", ct+"/feature", ctFeature)

@@ -88,7 +88,7 @@ func (l *Lab) routeQemu() {
 	l.handle("POST", vm+"/clone", cloneVM)
 	l.handle("POST", vm+"/template", makeTemplate)
 	l.handle("GET", vm+"/feature", vmFeature)
-	l.handle("GET", vm+"/migrate", migratePreconditions)
+	l.handle("GET", vm+"/migrate", withAffinity(migratePreconditions, "allowed_nodes", "not_allowed_nodes"))
 	l.handle("POST", vm+"/migrate", migrateVM)
 	l.routePower(vm + "/status")
 	l.routeSnapshots(vm + "/snapshot")

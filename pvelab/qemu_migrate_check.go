@@ -46,6 +46,11 @@ func (m *migration) checkDevices(g *guest) error {
 	if len(blocking) > 0 {
 		return fail("can't migrate VM which uses local devices: %s", strings.Join(blocking, ", "))
 	}
+	for _, key := range sortedKeys(mapped) {
+		if strings.HasPrefix(key, "usb") && len(mappedTo(m.lab.objectFile("mapping/usb.cfg").byID[mapped[key]]["map"], m.to)) == 0 {
+			return fail("can't migrate to '%s': missing mapped devices %s", m.to, key)
+		}
+	}
 	if g.run == nil || len(mapped) == 0 {
 		return nil
 	}

@@ -1,6 +1,8 @@
 package pvelab
 
 import (
+	"cmp"
+	"regexp"
 	"strconv"
 	"time"
 )
@@ -104,7 +106,7 @@ func (l *Lab) checkHardware(g *guest, t *task) error {
 	if lacksEFI && !l.has(lateEFIWarning) {
 		t.warnf(noEFI)
 	}
-	if err := checkMachine(g.conf["machine"]); err != nil {
+	if err := cmp.Or(checkMachine(g.conf["machine"]), g.checkMachineVersion()); err != nil {
 		return err
 	}
 	if err := l.checkVolumes(g); err != nil {
@@ -127,6 +129,18 @@ func (l *Lab) checkHardware(g *guest, t *task) error {
 	if g.memory()*mib > nodeMemory {
 		t.logf("kvm: cannot set up guest memory 'pc.ram': Cannot allocate memory")
 		return fail("start failed: QEMU exited with code 1")
+	}
+	return nil
+}
+
+var machineMajor = regexp.MustCompile(`-(\d+)\.\d+`)
+
+// checkMachineVersion fails for a machine type of a future major version of QEMU.
+func (g *guest) checkMachineVersion() error {
+	const newestMajor = 11
+	machine := parseProps(g.conf["machine"], "type")["type"]
+	if m := machineMajor.FindStringSubmatch(machine); m != nil && number(m[1]) > newestMajor {
+		return fail("Installed QEMU version '%s' is too old to run machine type '%s', please upgrade node '%s'", qemuVersion, machine, g.node)
 	}
 	return nil
 }

@@ -242,6 +242,7 @@ func TestMigrateRejectsLocalResources(t *testing.T) {
 	if got := fmt.Sprint(conditions()["allowed_nodes"], conditions()["not_allowed_nodes"], conditions()["local_resources"]); got != "[pve2 pve3] map[pve2:map[] pve3:map[]] []" {
 		t.Errorf("allowed nodes, disallowed nodes and local resources are %s", got)
 	}
+	c.must("POST", "/cluster/mapping/usb", "id=stick", "map=node=pve2,id=1234:5678")
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "usb1=mapping=stick")
 	if got := fmt.Sprint(conditions()["local_resources"], conditions()["mapped-resources"], conditions()["mapped-resource-info"]); got != "[usb1] [usb1] map[usb1:map[name:stick]]" {
 		t.Errorf("local and mapped resources are %s", got)

@@ -93,6 +93,7 @@ func (l *Lab) routes() {
 	l.routeHA()
 	l.routeReplication()
 	l.routeNodePower()
+	l.routeBulk()
 	l.routeObjects()
 	l.routeBackups()
 }
