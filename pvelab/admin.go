@@ -223,6 +223,7 @@ func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {
 	body := struct {
 		Full   *bool     `json:"full"`
 		Away   *bool     `json:"away"`
+		Hangs  *bool     `json:"hangs,omitempty"`
 		Clones *int      `json:"clones"`
 		Slow   *bool     `json:"slow"`
 		Hold   *duration `json:"lock_hold,omitempty"`
@@ -236,6 +237,9 @@ func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && body.Slow != nil {
 		err = a.lab.faults.SlowPool(r.PathValue("storage"), *body.Slow)
+	}
+	if err == nil && body.Hangs != nil {
+		a.lab.faults.HangStorage(r.PathValue("storage"), *body.Hangs)
 	}
 	if err == nil && body.Hold != nil {
 		a.lab.faults.ContendStorage(r.PathValue("storage"), time.Duration(*body.Hold))

@@ -234,7 +234,7 @@ var speedRE = regexp.MustCompile(`, \d+(\.\d+)?MiB/s`)
 // wgetRE matches the time, speed and temporary file name of a wget download.
 var wgetRE = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\([\d.]+ [KMG]?B/s\)| *[\d.]+[KMG]?=[\d.]+s|tmp_(dwnl|dcom)\.\d+|0K[ .]+100%`)
 
-var progressRE = regexp.MustCompile(`^transferred \d`)
+var progressRE = regexp.MustCompile(`^transferred \d|^(Removing image|Rolling back to snapshot): \d+% complete\.\.\.$`)
 
 // logLines returns the texts of both logs. Either both must have progress lines or neither.
 func (c *comparison) logLines(at string, want, got []any) (w, g []any) {

@@ -56,8 +56,8 @@ type replay struct {
 
 func newReplay(t *testing.T, version string, tp *topic, schema *router) *replay {
 	t.Helper()
-	l := startRecordedNode(t, version)
-	if strings.HasPrefix(tp.id, "v") {
+	l := startRecordedNode(t, version, tp.id)
+	if strings.HasPrefix(tp.id, "v") || strings.HasPrefix(tp.id, "w") {
 		l.locked(func() { withoutTemplates(l) })
 	}
 	pool := x509.NewCertPool()
@@ -167,7 +167,7 @@ func (r *replay) compareHeaders(c *comparison, e *exchange, got labResponse, end
 	}
 	m := r.lab.schema.Methods[endpoint]
 	closes := e.Headers["Connection"] == "close" || m != nil && m.Protected == 1
-	if got.closes != closes {
+	if got.closes != closes && !slices.Contains(clusterTopics, r.topic.id) { // Their headers were not recorded.
 		c.differ("Connection", "closes: %v, not %v", got.closes, closes)
 	}
 }

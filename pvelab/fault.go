@@ -23,6 +23,9 @@ type Faults struct {
 	away  map[string]bool
 	churn churn
 
+	// hanging is keyed by storage ID, and missing by the name of a pool.
+	hanging, missing map[string]bool
+
 	cloneLimits map[string]*cloneLimit
 }
 
@@ -114,7 +117,10 @@ type callFault struct {
 }
 
 func newFaults(l *Lab) *Faults {
-	return &Faults{lab: l, full: map[string]bool{}, away: map[string]bool{}, cloneLimits: map[string]*cloneLimit{}}
+	return &Faults{
+		lab: l, full: map[string]bool{}, away: map[string]bool{}, hanging: map[string]bool{}, missing: map[string]bool{},
+		cloneLimits: map[string]*cloneLimit{},
+	}
 }
 
 // Add activates a request fault and returns its ID. It fails if Path or Agent is not a valid

@@ -144,8 +144,8 @@ func (cl *ctCloning) planMount(key, value string) error {
 		return fail("Cannot do full clones on a running container without snapshots")
 	case cl.full && cl.running && cl.snapname == "":
 		return fail("Full clone of a running container is only possible from a snapshot")
-	// A linked clone of a raw file would be qcow2, which containers cannot use.
-	case !cl.full && (s.path != "" || !l.volumeHas("clone", m.volume(), cl.snapname)):
+	// A linked clone of a raw file would be qcow2, which containers cannot use, except on Btrfs.
+	case !cl.full && (s.path != "" && s.kind != typeBtrfs || !l.volumeHas("clone", m.volume(), cl.snapname)):
 		return fail("Linked clone feature for '%s' is not available", m.volume())
 	}
 	cl.mounts[key] = value

@@ -52,5 +52,7 @@ func logMkfs(log logger, size int64) {
 	log("Creating filesystem with %d %dk blocks and %d inodes", fs.blocks, fs.blockSize/1024, fs.inodes)
 	log("Filesystem UUID: %s", newUUID())
 	log("Superblock backups stored on blocks: ")
-	log("\t%s", strings.Join(fs.backups(), ", "))
+	if backups := fs.backups(); len(backups) > 1 { // PVE drops a line that is only a number.
+		log("\t%s", strings.Join(backups, ", "))
+	}
 }

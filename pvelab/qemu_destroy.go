@@ -2,7 +2,9 @@ package pvelab
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 )
 
 func destroyVM(c *call) (any, error) {
@@ -160,7 +162,7 @@ func (g *guest) volumes() []string {
 	var list []string
 	seen := map[string]bool{}
 	for _, conf := range append([]guestConfig{g.conf, g.pending}, mapValues(g.snapshots)...) {
-		for _, key := range sortedKeys(conf) {
+		for _, key := range inSlotOrder(sortedKeys(conf)) {
 			if !g.isVolumeKey(key) && !unusedRE.MatchString(key) && key != "vmstate" {
 				continue
 			}
@@ -173,6 +175,19 @@ func (g *guest) volumes() []string {
 		}
 	}
 	return list
+}
+
+// slotOrder is the order in which PVE goes through the volumes of a guest.
+var slotOrder = words("rootfs mp ide scsi virtio sata efidisk tpmstate vmstate unused")
+
+// inSlotOrder sorts configuration keys by slotOrder, and then by number.
+func inSlotOrder(keys []string) []string {
+	rank := func(key string) int {
+		bus := strings.TrimRight(key, "0123456789")
+		return slices.Index(slotOrder, bus)<<16 + number(key[len(bus):])
+	}
+	slices.SortStableFunc(keys, func(a, b string) int { return rank(a) - rank(b) })
+	return keys
 }
 
 func mapValues(m map[string]guestConfig) []guestConfig {

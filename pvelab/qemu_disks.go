@@ -285,7 +285,7 @@ func (m *diskCreator) existing(key string, d drive) error {
 			return fail("%s - cloud-init drive is already attached at '%s'", key, at)
 		}
 	}
-	v, err := m.c.lab.volume(m.g.node, d.file())
+	v, err := m.c.lab.attachable(m.g.node, d.file())
 	if err != nil {
 		return err
 	}

@@ -174,14 +174,14 @@ func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) 
 		}
 		snap["vmstate"], snap["runningmachine"] = state.volid, "pc-i440fx-10.0+pve0"
 	}
-	g.snapshots[name] = snap
-	t.lab.takeVolumeSnapshots(g, name)
-	g.conf["lock"] = "snapshot"
-	for _, key := range snap.drives() { // A container's volumes are not logged.
-		if d := parseDrive(snap[key]); !d.isCDROM() {
-			t.logf("snapshotting 'drive-%s' (%s)", key, d.file())
+	if err := t.lab.takeVolumeSnapshots(g, name, snap); err != nil {
+		if state := snap["vmstate"]; state != "" {
+			t.lab.freeOrLog(g.node, state)
 		}
+		return err
 	}
+	g.snapshots[name] = snap
+	g.conf["lock"] = "snapshot"
 	return nil
 }
 

@@ -10,17 +10,19 @@ var diskStorages = map[string]struct {
 	id     string
 	config map[string]string
 }{
-	"dir":    {"local-dir", map[string]string{"path": "/var/lib/disks"}},
-	typeLVM:  {"local-thick", map[string]string{"vgname": "thick"}},
-	typeThin: {"local-lvm", map[string]string{"vgname": "pve", "thinpool": "data"}},
-	typeZFS:  {"local-zfs", map[string]string{"pool": "rpool/data"}},
-	typeRBD:  {"ceph", map[string]string{"pool": "rbd"}},
+	"dir":     {"local-dir", map[string]string{"path": "/var/lib/disks"}},
+	typeBtrfs: {"local-btrfs", map[string]string{"path": "/var/lib/pve/local-btrfs"}},
+	typeLVM:   {"local-thick", map[string]string{"vgname": "thick"}},
+	typeThin:  {"local-lvm", map[string]string{"vgname": "pve", "thinpool": "data"}},
+	typeZFS:   {"local-zfs", map[string]string{"pool": "rpool/data", "sparse": "1"}},
+	typeRBD:   {"ceph", map[string]string{"pool": "rbd"}},
 }
 
 // DiskStorage returns the ID of a storage of the given type that accepts VM disks and container
 // volumes on all nodes. It adds the storage if the lab does not have it yet:
 //
 //	dir      local-dir
+//	btrfs    local-btrfs
 //	lvm      local-thick
 //	lvmthin  local-lvm
 //	zfspool  local-zfs

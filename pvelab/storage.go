@@ -44,6 +44,8 @@ type storage struct {
 	// slow and timeouts implement [Faults.SlowPool].
 	slow     bool
 	timeouts int
+	// badKeyring is set if the keyring of an RBD storage is malformed.
+	badKeyring bool
 }
 
 // baseUsed is the usage that a new storage reports before it has any volume.
@@ -156,10 +158,14 @@ func (l *Lab) storage(node, id string) (*storage, error) {
 }
 
 // activate fails if the storage is unreachable. A shared storage reports being offline, and a
-// directory a missing path.
+// directory a missing path. LVM, ZFS and RBD fail only when they are used.
 func (s *storage) activate() error {
 	switch {
 	case !s.lab.storageAway(s.id):
+		return s.lab.checkPool(s.kind, s.config)
+	case s.kind == typeThin:
+		return fail("no such logical volume %s/%s", s.config["vgname"], s.config["thinpool"])
+	case s.kind == typeLVM || s.kind == typeZFS || s.kind == typeRBD:
 		return nil
 	case s.kind == kindPBS:
 		return s.pbsUnreachable()
@@ -229,7 +235,7 @@ func (s *storage) info(node string) map[string]any {
 		"type": s.kind, "content": s.content(), "shared": boolInt(s.shared),
 		"enabled": boolInt(s.enabled(node)), "active": 0, "total": 0, "avail": 0, "used": 0,
 	}
-	if !s.enabled(node) || s.activate() != nil {
+	if !s.enabled(node) || !s.active() {
 		return out
 	}
 	used := s.used(node)
@@ -270,6 +276,9 @@ func seesStorage(c *call, id string) bool {
 }
 
 func nodeStorages(c *call) (any, error) {
+	if err := c.checkStatusHangs(); err != nil {
+		return nil, err
+	}
 	out := []map[string]any{}
 	for _, id := range c.lab.storageIDs() {
 		s := c.lab.storages[id]
@@ -299,7 +308,7 @@ func (s *storage) wanted(c *call) bool {
 	if id := p.str("storage"); id != "" && id != s.id {
 		return false
 	}
-	if p.has("content") && (!s.enabled(c.node) || !slices.ContainsFunc(p.list("content"), s.allows)) {
+	if !s.hasWantedContent(c) {
 		return false
 	}
 	if p.boolean("enabled") && s.disabled {
@@ -309,6 +318,11 @@ func (s *storage) wanted(c *call) bool {
 		return s.shared && s.on(c.node) && s.on(target)
 	}
 	return true
+}
+
+// hasWantedContent reports whether the storage passes a request's content filter.
+func (s *storage) hasWantedContent(c *call) bool {
+	return !c.params.has("content") || s.enabled(c.node) && slices.ContainsFunc(c.params.list("content"), s.allows)
 }
 
 // addFormats adds the image formats that the storage supports. PVE 8.4 reports none for a raw-only
@@ -331,6 +345,9 @@ func (s *storage) addFormats(l *Lab, info map[string]any) {
 }
 
 func storageStatus(c *call) (any, error) {
+	if err := c.checkStatusHangs(); err != nil {
+		return nil, err
+	}
 	s := c.lab.storages[c.params.str("storage")]
 	if s == nil {
 		return nil, badParams(map[string]string{"storage": "No such storage."})

@@ -95,8 +95,11 @@ func storageCreate(c *call) (any, error) {
 	if err != nil {
 		return nil, prefixed("create storage failed", err)
 	}
-	if err := c.lab.checkNewStorage(kind, given); err != nil {
+	if err := c.lab.checkNewStorage(c.node, kind, given); err != nil {
 		return nil, prefixed("create storage failed", err)
+	}
+	if kind == typeZFS && !given.has("mountpoint") && !c.lab.poolMissing(given.str("pool")) {
+		given["mountpoint"] = "/" + given.str("pool")
 	}
 	s := c.lab.addStorage(id, kind, 256<<30, map[string]string{})
 	s.set(given)
@@ -104,7 +107,7 @@ func storageCreate(c *call) (any, error) {
 }
 
 // checkNewStorage returns the errors that occur when the plugin adds and activates a storage.
-func (l *Lab) checkNewStorage(kind string, given params) error {
+func (l *Lab) checkNewStorage(node, kind string, given params) error {
 	base, _, _ := strings.Cut(given.str("base"), ":")
 	switch {
 	case given.has("path") && given.str("content") == "none" && !given.has("disable"):
@@ -115,8 +118,10 @@ func (l *Lab) checkNewStorage(kind string, given params) error {
 		return fail("unsupported base type '%s'", l.storages[base].kind)
 	case kind == "esxi" && !given.has("password"):
 		return fail("missing password")
+	case given.has("disable") || given.has("nodes") && !slices.Contains(given.list("nodes"), node):
+		return nil
 	}
-	return nil
+	return l.checkPool(kind, map[string]string{"vgname": given.str("vgname"), "thinpool": given.str("thinpool"), "path": given.str("path")})
 }
 
 // givenStorage returns the properties that a call sets.
@@ -135,6 +140,9 @@ func (s *storage) set(given params) {
 		if slices.Contains(secretProperties, name) {
 			s.config[name] = "1" // The value is stored in a separate file.
 		}
+	}
+	if given.has("keyring") {
+		s.badKeyring = s.kind == typeRBD && !keyringRE.MatchString(given.str("keyring"))
 	}
 	if s.config["nodes"] == "" {
 		delete(s.config, "nodes")

@@ -23,6 +23,9 @@ func contentList(c *call) (any, error) {
 		return nil, err
 	}
 	out := []map[string]any{}
+	if hasVolumes, err := s.listable(); !hasVolumes {
+		return out, err
+	}
 	for _, v := range s.at(c.node) {
 		entry := v.describe()
 		content, _ := entry["content"].(string)
@@ -155,9 +158,12 @@ func contentInfo(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := s.listable(); err != nil {
+		return nil, err
+	}
 	v := s.at(c.node)[volid]
 	if v == nil {
-		return nil, fail("volume_size_info on '%s' failed - no format", volid)
+		return nil, s.errNoSize(name)
 	}
 	out := map[string]any{"path": v.path(), "size": v.virtualSize(), "used": v.used, "format": v.format}
 	if v.content != "images" && (v.content != "import" || v.format == "ova") && s.kind != kindPBS {

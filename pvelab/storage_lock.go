@@ -92,8 +92,12 @@ func (l *Lab) logf(format string, a ...any) {
 }
 
 // lock takes the storage's lock for one operation, or fails after ten seconds. A shared storage has
-// a cluster lock, and any other a lock file on each node.
+// a cluster lock, and any other a lock file on each node. It also fails if the operation could not
+// reach the storage.
 func (s *storage) lock(node string, op StorageOp) error {
+	if err := s.toolError(); err != nil {
+		return err
+	}
 	l := s.lab
 	locks, w := l.storageLocks, l.storageLocks.worker
 	if w == nil || w.instant {

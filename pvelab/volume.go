@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -160,11 +161,18 @@ func (s *storage) pathOf(v volumeName) string {
 		return s.pbsPath(v)
 	case s.path == "":
 		return s.blockPath(v)
+	case s.isSubvolumeImage(v):
+		return fmt.Sprintf("%s/images/%d/%s/disk.raw", s.path, v.vmid, strings.TrimSuffix(v.file, ".raw"))
 	case v.content == "images":
 		return fmt.Sprintf("%s/images/%d/%s", s.path, v.vmid, v.file)
 	default:
 		return fmt.Sprintf("%s/%s/%s", s.path, directories[v.content], v.file)
 	}
+}
+
+// isSubvolumeImage reports whether a volume is a raw image in a Btrfs subvolume of its own.
+func (s *storage) isSubvolumeImage(v volumeName) bool {
+	return s.kind == typeBtrfs && v.content == "images" && v.format == "raw"
 }
 
 // path returns the volume's path on a node.
@@ -178,6 +186,9 @@ func (l *Lab) volume(node, volid string) (*volume, error) {
 	}
 	s, err := l.storage(node, name.storageID)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.toolError(); err != nil {
 		return nil, err
 	}
 	if v := s.at(node)[volid]; v != nil {
@@ -258,7 +269,7 @@ func (s *storage) alloc(node string, vmid int, format, file string, size int64) 
 	if s.at(node)[s.id+":"+name.name] != nil {
 		return nil, s.errExists(name)
 	}
-	if err := s.checkSpace(name); err != nil {
+	if err := cmp.Or(s.checkSpace(name), s.checkSize(node, name, size)); err != nil {
 		return nil, err
 	}
 	if s.timesOut() {
@@ -336,12 +347,7 @@ func (v *volume) describe() map[string]any {
 			out["content"] = "rootdir"
 		}
 		out["vmid"] = v.vmid
-		if v.storage.path != "" {
-			out["used"], out["parent"] = v.used, nil
-			if v.parent != "" {
-				out["parent"] = "../" + v.parent
-			}
-		}
+		v.describeImage(out)
 	}
 	if v.vmid != 0 {
 		out["vmid"] = v.vmid
@@ -356,4 +362,26 @@ func (v *volume) describe() map[string]any {
 		out["protected"] = 1
 	}
 	return out
+}
+
+// describeImage adds the fields of a content list that depend on the type of storage.
+func (v *volume) describeImage(out map[string]any) {
+	switch s := v.storage; {
+	case s.isLVM():
+		out["ctime"] = strconv.FormatInt(v.ctime, 10)
+	case s.path == "":
+		delete(out, "ctime")
+		out["name"], out["parent"] = v.file, nil
+		if v.parent != "" {
+			out["parent"] = v.parent + "@__base__"
+		}
+	default:
+		out["used"], out["parent"] = v.used, nil
+		if s.kind == typeBtrfs && v.format == "subvol" {
+			delete(out, "ctime")
+		}
+		if v.parent != "" {
+			out["parent"] = "../" + v.parent
+		}
+	}
 }

@@ -89,10 +89,13 @@ func (s *storage) blockName(vmid int, format, file string) (volumeName, error) {
 	case format == "subvol" && s.kind == typeZFS:
 		prefix = "subvol"
 	case format == "qcow2" && s.kind == typeLVM && !s.chained():
-		return volumeName{}, fail("snapshot-as-volume-chain option need to be enabled to use qcow2 format")
+		return volumeName{}, fail("snapshot-as-volume-chain option need to be enabled to use qcow2 format%s",
+			s.lab.perlLine("Storage/LVMPlugin.pm", perlLine{"700", "700"}))
 	case format == "qcow2" && s.kind == typeLVM:
 	case s.kind == typeThin:
-		return volumeName{}, fail("unsupported format '%s' at /usr/share/perl5/PVE/Storage/LvmThinPlugin.pm line 84.", format)
+		return volumeName{}, fail("unsupported format '%s'%s", format, s.lab.perlLine("Storage/LvmThinPlugin.pm", perlLine{"102", "84"}))
+	case s.kind == typeZFS:
+		return volumeName{}, fail("unsupported format '%s'%s", format, s.lab.perlLine("Storage/ZFSPoolPlugin.pm", perlLine{"292", "292"}))
 	default:
 		return volumeName{}, fail("unsupported format '%s'", format)
 	}
@@ -106,7 +109,8 @@ func (s *storage) blockName(vmid int, format, file string) (volumeName, error) {
 func (s *storage) blockPath(v volumeName) string {
 	switch {
 	case s.kind == typeRBD:
-		return fmt.Sprintf("rbd:%s/%s:conf=/etc/pve/ceph.conf", orDefault(s.config["pool"], "rbd"), v.file)
+		return fmt.Sprintf("rbd:%s/%s:conf=/etc/pve/ceph.conf:id=%s:keyring=/etc/pve/priv/ceph/%s.keyring",
+			orDefault(s.config["pool"], "rbd"), v.file, orDefault(s.config["username"], "admin"), s.id)
 	case s.kind == typeZFS && v.format == "subvol":
 		return orDefault(s.config["mountpoint"], "/"+s.config["pool"]) + "/" + v.file
 	case s.kind == typeZFS:
@@ -119,23 +123,6 @@ func (s *storage) isLVM() bool { return s.kind == typeLVM || s.kind == typeThin 
 
 // logicalVolume returns a volume's LVM name.
 func (s *storage) logicalVolume(v volumeName) string { return s.config["vgname"] + "/" + v.file }
-
-// freeMissing returns what freeing a volume that does not exist fails with, if it does.
-func (s *storage) freeMissing(v volumeName) error {
-	switch {
-	case s.kind == typeLVM:
-		return fail("lvremove '%[1]s' error:   Failed to find logical volume \"%[1]s\"", s.logicalVolume(v))
-	case s.kind == typeRBD:
-		return errNoImage(v)
-	case s.path != "":
-		s.lab.logf("disk image '%s' does not exist", s.pathOf(v))
-	}
-	return nil
-}
-
-func errNoImage(v volumeName) error {
-	return fail("rbd error: rbd: error opening image %s: (2) No such file or directory", v.file)
-}
 
 // dataset returns a volume's ZFS name.
 func (s *storage) dataset(v volumeName) string { return s.config["pool"] + "/" + v.file }
@@ -150,7 +137,8 @@ func (s *storage) errExists(v volumeName) error {
 	case typeZFS:
 		return fail("zfs error: cannot create '%s': dataset already exists", s.dataset(v))
 	case typeRBD:
-		return fail("rbd create '%s' error: rbd: create error: (17) File exists", v.file)
+		return fail("rbd create '%[1]s' error: %[2]s 7f0000000640 -1 librbd: rbd image %[1]s already exists",
+			v.file, s.lab.clock.Now().Format("2006-01-02T15:04:05.000-0700"))
 	}
 	return fail("disk image '%s' already exists", s.pathOf(v))
 }
@@ -164,6 +152,8 @@ func (s *storage) checkSpace(v volumeName) error {
 		return fail("zfs error: cannot create '%s': out of space", s.dataset(v))
 	case s.kind == typeRBD:
 		return fail("rbd create '%s' error: rbd: create error: (28) No space left on device", v.file)
+	case s.kind == typeLVM:
+		return s.errGroupFull(v, 0, extent)
 	case s.path == "":
 		return fail("lvcreate '%s/%s' error:   Cannot create new thin volume, free space in thin pool %s/%s reached threshold.",
 			s.config["vgname"], v.file, s.config["vgname"], s.config["thinpool"])

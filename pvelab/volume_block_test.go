@@ -205,7 +205,7 @@ func TestLinkedZFSContainer(t *testing.T) {
 func TestLeftoverCloudInitVolume(t *testing.T) {
 	a := newStorageAdmin(t, "9.2")
 	for storage, text := range map[string]string{
-		"local-lvm": "already exists in volume group", "local-zfs": "dataset already exists", "ceph": "File exists",
+		"local-lvm": "already exists in volume group", "local-zfs": "dataset already exists", "ceph": "rbd image vm-100-cloudinit already exists",
 	} {
 		a.must("POST storage/" + storage + "/content vmid=100&filename=vm-100-cloudinit&size=4M")
 		a.wantError("POST qemu vmid=100&ide2="+storage+":cloudinit", text)

@@ -20,7 +20,7 @@ func (v *volume) logAlloc(node string, requested int64) {
 		if s.kind == typeThin {
 			v.logChanged()
 		}
-	case s.path == "" || v.format == "subvol" || s.kind == typeBtrfs && v.format == "raw":
+	case s.path == "" || v.format == "subvol" || s.isSubvolumeImage(v.volumeName):
 	default:
 		log("%s", formattingLine(v))
 	}
@@ -104,6 +104,27 @@ func (v *volume) logSnapshot(node, name string) {
 	case typeRBD:
 		v.storage.lab.logf("Creating snap: 10%% complete...")
 		v.storage.lab.logf("Creating snap: 100%% complete...done.")
+	}
+}
+
+// logSnapshotRemoval logs the deletion of a snapshot.
+func (v *volume) logSnapshotRemoval(name string) {
+	switch v.storage.kind {
+	case typeThin:
+		v.storage.lab.logf("  Logical volume \"%s\" successfully removed.", v.snapshotLV(name))
+	case typeRBD:
+		v.storage.lab.logf("Removing snap: 100%% complete...done.")
+	}
+}
+
+// logRollback logs a rollback. LVM-thin replaces the volume.
+func (v *volume) logRollback(node string) {
+	switch v.storage.kind {
+	case typeThin:
+		v.storage.lab.logf("  Logical volume \"%s\" successfully removed.", v.file)
+		v.logAlloc(node, v.size)
+	case typeRBD:
+		v.logObjects("Rolling back to snapshot")
 	}
 }
 

@@ -52,6 +52,9 @@ func (l *Lab) resizeVolume(node, volid string, size int64) error {
 	if err != nil {
 		return err
 	}
+	if v.format == "subvol" && v.storage.kind == typeBtrfs {
+		return fail("cannot resize subvolume - btrfs quotas are currently not supported")
+	}
 	if v.format != "raw" && v.format != "qcow2" && v.storage.kind != typeZFS {
 		return fail("can't resize this image format")
 	}
@@ -67,8 +70,8 @@ func (l *Lab) resizeVolume(node, volid string, size int64) error {
 			return err
 		}
 	}
-	if size > v.size && v.storage.lab.storageFull(v.storageID) {
-		return v.storage.checkSpace(v.volumeName)
+	if err := v.checkGrowth(node, size); err != nil {
+		return err
 	}
 	old := v.size
 	v.size = v.storage.rounded(v.format, size)
@@ -107,6 +110,9 @@ func (l *Lab) makeBase(node, volid string) (*volume, error) {
 	if v.base {
 		return nil, fail("create_base not possible with base image")
 	}
+	if v.storage.kind == typeBtrfs && v.format == "subvol" {
+		return v, nil // It keeps its name, so it never counts as a base.
+	}
 	prefix := "base-"
 	if v.storage.kind == typeZFS && v.format == "subvol" {
 		prefix = "basevol-"
@@ -142,15 +148,15 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !base.base {
+	s := base.storage
+	if !base.base && !s.isSubvolumeImage(base.volumeName) {
 		return nil, fail("clone_image only works on base images")
 	}
-	s := base.storage
 	if err := s.lock(node, StorageAlloc); err != nil {
 		return nil, err
 	}
 	format := "qcow2"
-	if s.path == "" {
+	if s.path == "" || s.isSubvolumeImage(base.volumeName) {
 		format = base.format
 	}
 	file, err := s.freeName(node, vmid, format)
@@ -159,6 +165,8 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 	}
 	full := file
 	switch {
+	case s.isSubvolumeImage(base.volumeName):
+		full = s.volumePath(vmid, file)
 	case s.path != "":
 		full = fmt.Sprintf("%d/%s/%d/%s", base.vmid, base.file, vmid, file)
 	case namesParents(s.kind):
@@ -212,13 +220,20 @@ func (v *volume) nameOn(s *storage) (string, error) {
 }
 
 // Volume features by state (base, current or snap), as declared by the plugins for directories,
-// thin LVM and RBD, ZFS, and LVM.
+// Btrfs, thin LVM and RBD, ZFS, and LVM.
 var (
 	fileFeatures = map[string]map[string][]string{
 		"snapshot": {"current": words("qcow2"), "snap": words("qcow2")},
 		"clone":    {"base": words("qcow2 raw vmdk")},
 		"template": {"current": words("qcow2 raw vmdk subvol")},
 		"copy":     {"base": words("qcow2 raw vmdk"), "current": words("qcow2 raw vmdk"), "snap": words("qcow2")},
+		"rename":   {"current": words("qcow2 raw vmdk")},
+	}
+	btrfsFeatures = map[string]map[string][]string{
+		"snapshot": {"current": words("qcow2 raw subvol"), "snap": words("qcow2 raw subvol")},
+		"clone":    {"base": words("qcow2 raw vmdk subvol"), "current": words("raw"), "snap": words("raw")},
+		"template": {"current": words("qcow2 raw vmdk subvol")},
+		"copy":     {"base": words("qcow2 raw vmdk subvol"), "current": words("qcow2 raw vmdk subvol"), "snap": words("qcow2 raw subvol")},
 		"rename":   {"current": words("qcow2 raw vmdk")},
 	}
 	thinFeatures = map[string]map[string][]string{
@@ -258,6 +273,8 @@ func (l *Lab) volumeHas(feature, volid, snapshot string) bool {
 	}
 	features := thinFeatures
 	switch s := l.storages[name.storageID]; {
+	case s.kind == typeBtrfs:
+		features = btrfsFeatures
 	case s.path != "":
 		features = fileFeatures
 	case s.kind == typeZFS:

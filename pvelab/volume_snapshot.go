@@ -15,7 +15,7 @@ func (v *volume) snapshotIndex(name string) int {
 // snapshotVolumes returns the existing volumes that a snapshot's configuration refers to.
 func (l *Lab) snapshotVolumes(g *guest, snap guestConfig) []*volume {
 	var list []*volume
-	for _, key := range g.volumeKeys(snap) {
+	for _, key := range inSlotOrder(g.volumeKeys(snap)) {
 		d := parseDrive(snap[key])
 		if v, err := l.volume(g.node, d.file()); err == nil && !d.isCDROM() {
 			list = append(list, v)
@@ -24,17 +24,45 @@ func (l *Lab) snapshotVolumes(g *guest, snap guestConfig) []*volume {
 	return list
 }
 
-func (l *Lab) takeVolumeSnapshots(g *guest, name string) {
-	for _, v := range l.snapshotVolumes(g, g.snapshots[name]) {
-		v.snapshots = append(v.snapshots, volumeSnapshot{name: name, size: v.size})
+// takeVolumeSnapshots takes a snapshot of each volume in snap. If one fails, it deletes those that
+// it took.
+func (l *Lab) takeVolumeSnapshots(g *guest, name string, snap guestConfig) error {
+	var taken []*volume
+	for _, key := range inSlotOrder(g.volumeKeys(snap)) {
+		d := parseDrive(snap[key])
+		if d.isCDROM() {
+			continue
+		}
+		if g.kind == kindQemu {
+			l.logf("snapshotting 'drive-%s' (%s)", key, d.file())
+		}
+		v, err := l.volume(g.node, d.file())
+		if err != nil {
+			continue
+		}
+		if err := v.errSnapshotExists(name); err != nil {
+			l.logf("snapshot create failed: starting cleanup")
+			for _, other := range taken {
+				other.deleteSnapshot(name)
+			}
+			return err
+		}
+		v.snapshots, taken = append(v.snapshots, volumeSnapshot{name: name, size: v.size}), append(taken, v)
+		v.logSnapshot(g.node, name)
 	}
+	return nil
 }
 
 func (l *Lab) deleteVolumeSnapshots(g *guest, name string) {
 	for _, v := range l.snapshotVolumes(g, g.snapshots[name]) {
-		if i := v.snapshotIndex(name); i >= 0 {
-			v.snapshots = slices.Delete(v.snapshots, i, i+1)
-		}
+		v.deleteSnapshot(name)
+	}
+}
+
+func (v *volume) deleteSnapshot(name string) {
+	if i := v.snapshotIndex(name); i >= 0 {
+		v.snapshots = slices.Delete(v.snapshots, i, i+1)
+		v.logSnapshotRemoval(name)
 	}
 }
 
@@ -61,6 +89,7 @@ func (l *Lab) rollBackVolumes(g *guest, name string) {
 	for _, v := range l.snapshotVolumes(g, g.snapshots[name]) {
 		if i := v.snapshotIndex(name); i >= 0 && (v.format != "subvol" || l.has(quotaRollback)) {
 			v.size = v.snapshots[i].size
+			v.logRollback(g.node)
 		}
 	}
 }
