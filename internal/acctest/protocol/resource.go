@@ -164,10 +164,14 @@ func (p *Plan) Changes(t testing.TB) []string {
 	return names
 }
 
-// Apply applies the plan. The resource keeps the resulting state, even after errors.
+// Apply applies the plan, unless it is empty. The resource keeps the resulting state, even after
+// errors.
 func (p *Plan) Apply(t testing.TB) Diagnostics {
 	t.Helper()
 
+	if p.Empty() {
+		return nil
+	}
 	r := p.resource
 	applied, err := r.server.server.ApplyResourceChange(t.Context(), &tfprotov6.ApplyResourceChangeRequest{
 		TypeName: r.name, Config: dynamic(t, p.config), PriorState: dynamic(t, r.state), PlannedState: dynamic(t, p.planned),

@@ -22,23 +22,49 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Apply is one create or update of a guest: Terraform's request and the progress so far.
+// Apply is one create or update of a guest.
 type Apply struct {
-	Kind                *Kind
-	Client              *proxmox.Client
-	Config, Plan, State settings.Document
-	Applied             settings.Applied
-	// Known lists the slots of the volumes that are destroyed with the guest.
-	Known    []string
+	Approved
+	Outcome
+
+	Kind     *Kind
+	Client   *proxmox.Client
 	Defaults tfbase.Defaults
 	Diags    *diag.Diagnostics
 	// Private writes the private state.
 	Private tfbase.PrivateWriter
+	// result and identity point into the response.
+	result   *tfsdk.State
+	identity *tfsdk.ResourceIdentity
+	// placements is shared by the whole run. It is nil in an update.
+	placements *placements
+}
 
+// Approved is what an apply is to do. It has no configuration, because the one that the CLI sends
+// with an apply may differ from the plan's.
+type Approved struct {
+	Plan, State settings.Document
+	// Managed contains the planned values that the configuration sets, and its write-only values.
+	Managed settings.Document
+	Decided Decision
+	// Applied is the set of paths that earlier applies recorded.
+	Applied settings.Applied
+
+	// unchanged is the set of configured paths that the plan does not change.
+	unchanged settings.Applied
+	// action names the operation in errors; timeout limits its duration.
+	action  string
+	timeout time.Duration
+}
+
+// Outcome is what has happened so far in an apply.
+type Outcome struct {
+	Guest proxmox.Guest
 	// First is set until the guest has been fully provisioned once, so its first start is still
 	// due.
 	First bool
-	Guest proxmox.Guest
+	// Known lists the slots of the volumes that are destroyed with the guest.
+	Known []string
 	// Grown contains the sizes that volumes were grown to, by slot.
 	Grown map[string]codec.Size
 	// Latest is the most recently read configuration of the guest.
@@ -48,13 +74,7 @@ type Apply struct {
 	// Configured is set once the configuration has been written.
 	Configured bool
 
-	// action names the operation in errors; timeout limits its duration.
-	action  string
-	timeout time.Duration
-	// result and identity point into the response.
-	result   *tfsdk.State
-	identity *tfsdk.ResourceIdentity
-	// task is the creation task, which may still be running. made is set once the guest exists.
+	// task is the creation task, which may still be running. created is set once the guest exists.
 	task    codec.UPID
 	created bool
 	// permission has been granted and not yet used.
@@ -77,8 +97,6 @@ type Apply struct {
 	released bool
 	// writtenServices contains the HA and replication attributes that were written.
 	writtenServices map[string]attr.Value
-	// placements is shared by the whole run. It is nil in an update.
-	placements *placements
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
 }
@@ -86,15 +104,12 @@ type Apply struct {
 // BeginCreate starts the Apply for a create request. It returns nil on error.
 func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) *Apply {
 	diags := &resp.Diagnostics
-	client := r.Client(diags)
-	if client == nil {
+	a := r.begin(ctx, req.Plan, tfbase.WriteOnlyOf(ctx, req.Config, diags), resp.Private, diags)
+	if a == nil {
 		return nil
 	}
-	a := &Apply{
-		Kind: r.Kind, Client: client, Defaults: r.defaults(), Diags: diags, First: true,
-		Config: settings.Load(ctx, req.Config, diags), Plan: settings.Load(ctx, req.Plan, diags),
-		result: &resp.State, identity: resp.Identity, Private: resp.Private, placements: tfbase.PerRun[placements](r.Data),
-	}
+	a.result, a.identity, a.placements = &resp.State, resp.Identity, tfbase.PerRun[placements](r.Data)
+	a.First = true
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
@@ -102,15 +117,13 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 // BeginUpdate starts the Apply for an existing guest, provisioned or not. It returns nil on error.
 func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) *Apply {
 	diags := &resp.Diagnostics
-	client := r.Client(diags)
-	if client == nil {
+	a := r.begin(ctx, req.Plan, tfbase.WriteOnlyOf(ctx, req.Config, diags), resp.Private, diags)
+	if a == nil {
 		return nil
 	}
-	a := &Apply{
-		Kind: r.Kind, Client: client, Defaults: r.defaults(), Diags: diags,
-		Config: settings.Load(ctx, req.Config, diags), Plan: settings.Load(ctx, req.Plan, diags), State: settings.Load(ctx, req.State, diags),
-		result: &resp.State, identity: resp.Identity, Private: resp.Private,
-	}
+	a.result, a.identity = &resp.State, resp.Identity
+	a.State = settings.Load(ctx, req.State, diags)
+	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
 	a.Applied, a.Known = appliedIn(ctx, a.State, req.Private, diags)
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
@@ -118,6 +131,16 @@ func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, 
 		a.task = loadTask(ctx, req.Private, diags)
 	}
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
+}
+
+func (r *Resource) begin(ctx context.Context, plan tfsdk.Plan, writeOnly tfbase.WriteOnly, private tfbase.PrivateWriter, diags *diag.Diagnostics) *Apply {
+	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.defaults(), Diags: diags, Private: private}
+	a.Plan, a.Decided = settings.Load(ctx, plan, diags), tfbase.TakeDecision[Decision](ctx, private, diags)
+	if diags.HasError() {
+		return nil
+	}
+	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
+	return a
 }
 
 func (a *Apply) withTimeout(timeout time.Duration, problems diag.Diagnostics) *Apply {

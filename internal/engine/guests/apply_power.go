@@ -93,7 +93,7 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 		return false, err
 	}
 	waiting := a.Latest.PendingKeys()
-	if len(waiting) == 0 || !a.Kind.Restarts(a.Plan, a.State) {
+	if len(waiting) == 0 || !a.Decided.Restarts {
 		if a.Status() == PowerRunning {
 			a.Kind.warnPending(a.Diags, a.Guest.VMID, waiting)
 		}

@@ -135,8 +135,17 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 // saveApplied records which settings were applied, for the next run.
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
-		state.Values[settings.AppliedName] = a.Kind.configuredPaths(a.Config).Value(a.knownDisks())
+		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.knownDisks())
 	}
+}
+
+// AppliedPaths returns the paths to record as applied: those of the plan, and secrets that it did
+// not see because of ignore_changes.
+func (a *Apply) AppliedPaths() settings.Applied {
+	applied := a.Kind.configuredPaths(a.Managed)
+	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })
+	maps.Copy(applied, a.Decided.Applied)
+	return applied
 }
 
 // knownDisks returns the slots of the volumes that are destroyed with the guest. For a new guest,
@@ -145,7 +154,7 @@ func (a *Apply) knownDisks() []string {
 	known := slices.Clone(a.Known)
 	for _, g := range a.Kind.Table.Groups {
 		if g.Volume != nil {
-			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Config.Values[g.Name])))
+			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Managed.Values[g.Name])))
 		}
 	}
 	if a.First && a.Latest != nil {

@@ -55,7 +55,10 @@ func TestApplyOutcomes(t *testing.T) {
 			defer cancel()
 			var diags diag.Diagnostics
 			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
-			a := &Apply{Kind: &Kind{Kind: guestconfig.KindVM}, Plan: plan, Diags: &diags, Guest: test.guest, First: test.first, action: "create it", timeout: time.Minute}
+			a := &Apply{
+				Kind: &Kind{Kind: guestconfig.KindVM}, Diags: &diags,
+				Approved: Approved{Plan: plan, action: "create it", timeout: time.Minute}, Outcome: Outcome{Guest: test.guest, First: test.first},
+			}
 			finished := a.Run(ctx, func(context.Context) error {
 				if test.cancelled {
 					cancel()

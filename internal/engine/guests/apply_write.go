@@ -46,28 +46,42 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 	return err
 }
 
-// Writer compares the Terraform configuration with the guest's. It calls create for the initial
-// value of a slot that the guest lacks.
+// Writer compares the managed values with the guest's. It calls create for the initial value of a
+// slot that the guest lacks.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	real := EffectiveValues(config)
 	w := &settings.Writer{Applied: a.applied(), Actual: real, Desired: maps.Clone(real), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		return create(g, slot, settings.Fields(planned))
 	}}
-	w.Object(a.Kind.Table, path.Empty(), "", a.Config.Object(), a.Plan.Object())
+	if a.changesOnly() {
+		w.Unchanged = a.unchanged
+	}
+	w.Object(a.Kind.Table, path.Empty(), "", a.Managed.Object(), a.Plan.Object())
 	return w, errors.Join(w.Problems...)
 }
 
-// applied returns the paths that were applied before, plus the configured paths whose planned value
-// is already in the state. This avoids writing out an imported guest's defaults, some of which PVE
-// accepts only from root.
+// changesOnly reports whether the apply leaves alone what the plan does not change. A guest that is
+// created or reinstalled gets all managed values.
+func (a *Apply) changesOnly() bool { return a.State.Provisioned() && !a.Decided.Rebuilds }
+
+// Leaves reports whether the apply leaves a configured value alone, even if someone has changed it
+// since the plan.
+func (a *Apply) Leaves(at path.Path) bool { return a.changesOnly() && a.unchanged.Has(at) }
+
+// Rewrite lets the apply write a configured value that PVE has changed as a side effect.
+func (a *Apply) Rewrite(at path.Path) { delete(a.unchanged, at.String()) }
+
+// applied returns the paths that the plan removes, and the configured ones that were applied before
+// or are already in the state. The latter avoids writing out an imported guest's defaults, some of
+// which PVE accepts only from root.
 func (a *Apply) applied() settings.Applied {
 	applied := settings.Applied{}
-	maps.Copy(applied, a.Applied)
-	a.Kind.Table.EachIn(path.Empty(), a.Config.Object(), a.Plan.Object(), a.State.Object(), func(_ *settings.Setting, at path.Path, planned, held attr.Value) {
-		if held != nil && settings.IsKnown(planned) && planned.Equal(held) {
-			applied[at.String()] = true
+	maps.Copy(applied, a.Decided.Removed)
+	for at := range a.Decided.Applied {
+		if a.Applied[at] || a.unchanged[at] {
+			applied[at] = true
 		}
-	})
+	}
 	return applied
 }
 

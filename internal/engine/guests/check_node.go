@@ -41,10 +41,10 @@ func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 }
 
 // CanMigrate rejects a migration if the target node does not exist or the token lacks the
-// privileges.
+// privileges. It returns false while the target is unknown.
 func (c *Checker) CanMigrate(ctx context.Context) bool {
 	d, target := c.draft, c.draft.Plan.Text("node")
-	return tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), d.Diags) &&
+	return target != "" && tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), d.Diags) &&
 		c.can(ctx, tfbase.Use{Capability: d.Kind.capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", d.Kind, target)})
 }
 

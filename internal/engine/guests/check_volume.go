@@ -117,7 +117,7 @@ func (a *Apply) checkRestored(config *guestconfig.Config) error {
 	for _, slot := range config.ForeignSlots() {
 		volid := config.Volumes()[slot]
 		configured := func(g *settings.Group) bool {
-			return volumeOf(settings.Entries(a.Config.Values[g.Name])[slot]) == volid
+			return volumeOf(settings.Entries(a.Managed.Values[g.Name])[slot]) == volid
 		}
 		if !slices.ContainsFunc(a.Kind.Table.Groups, configured) {
 			return fmt.Errorf("the restored %s was not started, because %s still refers to %s of guest %d. "+

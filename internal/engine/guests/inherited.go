@@ -27,7 +27,7 @@ func (d *Draft) Save(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	if d.Creates() && d.Defaults.ReportInherited && d.Defaults.Pool != "" && settings.IsNull(d.Plan.Values["pool"]) {
 		d.Plan.Values["pool"] = types.StringValue(d.Defaults.Pool)
 	}
-	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+	d.Record(ctx, resp)
 }
 
 // inherit sets the settings that isOpen selects to the guest's actual values.

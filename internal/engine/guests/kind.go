@@ -93,7 +93,7 @@ func (k *Kind) pendingAttributes(planned, held map[string]attr.Value, waits func
 // Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
 	stops := plan.Text("power") == PowerStopped && changesPower(plan, state)
-	if plan.Text("reboot") != rebootAuto || state.Text("status") != PowerRunning || !state.Provisioned() || stops {
+	if reboot := plan.Values["reboot"]; settings.TextOf(reboot) != rebootAuto && !reboot.IsUnknown() || state.Text("status") != PowerRunning || !state.Provisioned() || stops {
 		return false
 	}
 	return len(state.List("reboot_required")) > 0 || len(k.pendingAttributes(plan.Values, state.Values, settings.MayWait)) > 0

@@ -3,7 +3,6 @@ package guests
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,7 +19,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 const placementName = "placement"
@@ -43,25 +41,9 @@ func spreads(config settings.Document) bool { return !settings.IsNull(config.Val
 // placements tracks the node choices of one run.
 type placements struct {
 	mu sync.Mutex
-	// planned contains the candidates that each new guest's plan found. The CLI plans a guest
-	// again, in the same process, right before creating it.
-	planned map[configKey]candidates
 	// created lists the guests that this run is creating or has created. The cluster lists a new
 	// guest late, and at first with its template's node and memory.
 	created []*placement
-}
-
-// configKey is a hash of a configuration, which may contain secrets.
-type configKey [sha256.Size]byte
-
-func keyOf(config settings.Document) configKey {
-	return sha256.Sum256([]byte(config.Object().String()))
-}
-
-// candidates are the nodes that a new guest can be created on, and its memory in bytes.
-type candidates struct {
-	nodes  []string
-	memory int64
 }
 
 // placement is a guest, its node and its memory in bytes.
@@ -81,7 +63,7 @@ const defaultMemory = 512 << 20
 
 // CheckNodes runs a plan's checks. For a new guest with placement it runs them once per allowed
 // node, and the apply chooses among the nodes that pass.
-func (r *Resource) CheckNodes(d *Draft, check func()) {
+func (d *Draft) CheckNodes(check func()) {
 	if !d.Creates() || !spreads(d.Config) || d.Client == nil {
 		check()
 		return
@@ -110,22 +92,13 @@ func (r *Resource) CheckNodes(d *Draft, check func()) {
 		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
 			fmt.Sprintf("%s\n\nThe %s is created on %s.", strings.Join(reasons, "\n"), d.Kind, strings.Join(fit, " or ")))
 	}
-	tfbase.PerRun[placements](r.Data).plan(keyOf(d.Config), candidates{nodes: fit, memory: cmp.Or(memoryOf(d.PlannedSettings()), defaultMemory)})
+	d.Decided.Nodes, d.Decided.Memory = fit, cmp.Or(memoryOf(d.PlannedSettings()), defaultMemory)
 }
 
 // isAboutNode reports whether a diagnostic applies only to the node that was checked.
 func isAboutNode(found diag.Diagnostic) bool {
 	located, ok := found.(diag.DiagnosticWithPath)
 	return ok && located.Path().Equal(settings.At("node"))
-}
-
-func (p *placements) plan(key configKey, found candidates) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.planned == nil {
-		p.planned = map[configKey]candidates{}
-	}
-	p.planned[key] = found
 }
 
 // checkOn runs the checks as if node were configured, and returns their diagnostics.
@@ -140,7 +113,7 @@ func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
 
 // withPlacement calls work, after choosing the node if the guest is new.
 func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) error) error {
-	if _, isGuest := a.Config.Values[placementName]; !isGuest || a.State.Exists() {
+	if _, isGuest := a.Managed.Values[placementName]; !isGuest || a.State.Exists() {
 		return work(ctx)
 	}
 	guest, err := a.place(ctx)
@@ -160,11 +133,10 @@ func (a *Apply) place(ctx context.Context) (*placement, error) {
 	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Text("node"), memory: memoryOf(a.Plan.Values)}
 	run.mu.Lock()
 	defer run.mu.Unlock()
-	if spreads(a.Config) {
-		planned := run.planned[keyOf(a.Config)]
-		guest.memory = planned.memory
+	if spreads(a.Managed) {
+		guest.memory = a.Decided.Memory
 		var err error
-		if guest.node, err = run.leastLoaded(ctx, a.Client, planned); err != nil {
+		if guest.node, err = run.leastLoaded(ctx, a.Client, a.Decided); err != nil {
 			return nil, fmt.Errorf("choose its node: %w", err)
 		}
 		a.Plan.Values["node"] = types.StringValue(guest.node)
@@ -184,12 +156,12 @@ func (p *placements) forget(guest *placement) {
 
 // leastLoaded returns the candidate with the lowest share of its memory allocated once it has the
 // guest. If the token cannot read the memory of all nodes, they are treated as equal in size.
-func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of candidates) (string, error) {
+func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of Decision) (string, error) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
 		return "", err
 	}
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n proxmox.Node) bool { return !n.Online() || !slices.Contains(of.nodes, n.Node) })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n proxmox.Node) bool { return !n.Online() || !slices.Contains(of.Nodes, n.Node) })
 	if len(nodes) == 0 {
 		return "", errors.New("no online node in allowed_nodes has the storages and bridges that the guest needs; plan again")
 	}
@@ -200,7 +172,7 @@ func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of
 	sized := !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.MaxMem == 0 })
 	load := func(n proxmox.Node) float64 {
 		if sized {
-			return float64(configured[n.Node]+of.memory) / float64(n.MaxMem)
+			return float64(configured[n.Node]+of.Memory) / float64(n.MaxMem)
 		}
 		return float64(configured[n.Node])
 	}

@@ -43,6 +43,14 @@ type Draft struct {
 	// Predecessor is the VMID of the replaced guest in the second plan of a replacement, and
 	// otherwise 0.
 	Predecessor int
+	// Decided is the decision so far. [Draft.Record] completes it.
+	Decided Decision
+	// prior is the state as the CLI sent it. forgets is set if the plan differs from it even where
+	// it equals State.
+	prior   settings.Document
+	forgets bool
+	// keptNullEntries lists the null entries that stand for devices.
+	keptNullEntries path.Paths
 	// ownership is the guest's ownership state at the last refresh.
 	ownership string
 	// sameTags is set if the configured tags differ from the guest's only in case, and the cluster
@@ -79,6 +87,8 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	if resp.Diagnostics.HasError() {
 		return ctx, nil, cancel
 	}
+	d.keepNullEntries()
+	d.forgetImported(ctx)
 	if d.Creates() {
 		d.Predecessor, _ = tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags)
 	}
@@ -124,20 +134,20 @@ func (d *Draft) isGone() bool { return d.State.Text("status") == StatusGone }
 func (d *Draft) Creates() bool { return !d.State.Exists() }
 
 // Changes reports whether the plan changes anything.
-func (d *Draft) Changes() bool { return d.Creates() || !d.Plan.Equal(d.State) }
+func (d *Draft) Changes() bool { return d.Creates() || d.forgets || !d.Plan.Equal(d.State) }
 
 // Unfinished reports whether the guest exists but is not fully provisioned.
 func (d *Draft) Unfinished() bool { return d.State.Exists() && !d.State.Provisioned() }
 
 // PlanPlace plans the guest's node, pool, VMID, power and marker, and makes a first pass over the
 // settings, which the kind-specific steps depend on.
-func (d *Draft) PlanPlace() {
+func (d *Draft) PlanPlace(ctx context.Context) {
 	d.Plan = d.State.Clone()
 	if d.Creates() {
 		d.Plan.Values = d.Plan.Unknowns()
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
-	d.planNode()
+	d.planNode(ctx)
 	d.planPool()
 	d.planVMID()
 	d.planPower()
@@ -199,7 +209,7 @@ func (d *Draft) planMarker() {
 // cannot report: the template and the provider-side settings. Those cause no diff; the next real
 // change records them.
 func (d *Draft) OnlyImported() bool {
-	return d.Imported && d.State.Exists() && d.State.Provisioned() && d.Plan.Equal(d.State)
+	return d.Imported && d.State.Exists() && d.State.Provisioned() && !d.Changes()
 }
 
 func (d *Draft) planTable(keepLocal bool) {
@@ -235,12 +245,13 @@ func (d *Draft) Differs(names ...string) bool {
 	})
 }
 
-// Elements iterates over the configured elements of a device map, sorted by slot.
+// Elements iterates over the configured elements of a device map, sorted by slot. It skips
+// those that are unknown as a whole.
 func (d *Draft) Elements(name string) func(yield func(string, map[string]attr.Value) bool) {
 	devices := settings.Entries(d.Config.Values[name])
 	return func(yield func(string, map[string]attr.Value) bool) {
 		for _, slot := range slices.Sorted(maps.Keys(devices)) {
-			if !yield(slot, settings.Fields(devices[slot])) {
+			if !devices[slot].IsUnknown() && !yield(slot, settings.Fields(devices[slot])) {
 				return
 			}
 		}

@@ -7,16 +7,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // planNode plans the guest's node. A guest that has moved to another allowed node stays there; from
 // any other node it is migrated back.
-func (d *Draft) planNode() {
+func (d *Draft) planNode(ctx context.Context) {
 	config, state := d.Config.Values["node"], d.State.Values["node"]
 	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
 	allowed := d.Config.List("allowed_nodes")
@@ -30,11 +30,26 @@ func (d *Draft) planNode() {
 		d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
 	case d.Creates():
 		d.Plan.Values["node"] = types.StringUnknown()
-	case settings.IsNull(config) && len(allowed) == 0, slices.Contains(allowed, settings.TextOf(state)), d.hasUnknownAllowedNodes(), config.IsUnknown():
+	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
+	case d.hasUnknownAllowedNodes() && settings.IsKnown(config):
+		// The CLI accepts only the configured or the prior node here.
+		handover.PlanOf(ctx).Note(noteStays)
+	case d.hasUnknownAllowedNodes(), config.IsUnknown():
+		d.Plan.SetUnknown("node")
+		d.Diags.AddAttributeWarning(settings.At("node"), "A guest may be migrated",
+			fmt.Sprintf("node or allowed_nodes is unknown until apply. If %s may then no longer stay on %s, the apply migrates it. A running container restarts for that.",
+				d.Kind.Describe(d.State), settings.TextOf(state)))
+	case settings.IsNull(config) && len(allowed) == 0:
+	case handover.PlanOf(ctx).Noted(noteStays):
+		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is migrated by the next apply",
+			fmt.Sprintf("allowed_nodes was unknown in the plan, which kept %s on %s. Plan and apply again to migrate it.", d.Kind.Describe(d.State), settings.TextOf(state)))
 	default:
 		d.planMigration()
 	}
 }
+
+// noteStays is left by a plan that keeps the guest's node although allowed_nodes is unknown.
+const noteStays = "node"
 
 // hasUnknownAllowedNodes reports whether allowed_nodes, or one of them, is known only at apply.
 func (d *Draft) hasUnknownAllowedNodes() bool {
@@ -103,7 +118,7 @@ func NodeOfClone(config settings.Document, source string) string {
 	return source
 }
 
-// Moves reports whether the update migrates the guest.
+// Moves reports whether the update migrates the guest, or may do so.
 func (d *Draft) Moves() bool { return d.State.Exists() && d.Differs("node") }
 
 // PlanFixed plans a location attribute that applies only at creation. If it differs, the guest
@@ -145,18 +160,11 @@ func (d *Draft) planVMID() {
 	switch {
 	case d.Creates() && settings.IsNull(config):
 		d.Plan.SetUnknown("vmid")
-	case settings.IsNull(config), d.Undecided(config):
+	case settings.IsNull(config), d.KeepUndecided("vmid", true):
 	default:
 		d.Plan.Values["vmid"] = config
 		if d.State.Exists() && !config.Equal(d.State.Values["vmid"]) {
 			d.Replaces.Append(settings.At("vmid"))
 		}
 	}
-}
-
-// Undecided reports whether a value that forces replacement is still unknown. An existing guest is
-// not planned for replacement just in case: it is kept, and the apply fails if the value turns out
-// to differ.
-func (d *Draft) Undecided(config attr.Value) bool {
-	return d.State.Exists() && config.IsUnknown()
 }

@@ -44,19 +44,19 @@ func (d *Draft) PlanReported(ctx context.Context) {
 // PlanApplied marks the record of applied settings as unknown if the set of configured paths
 // changes, or may change once all values are known.
 func (d *Draft) PlanApplied(ctx context.Context) {
-	if d.Plan.Equal(d.State) {
+	if !d.Changes() {
 		return
 	}
 	config, err := d.Config.Object().ToTerraformValue(ctx)
 	decided := err == nil && config.IsFullyKnown() && !d.Rebuilds && !d.Unfinished()
-	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.Kind.configuredPaths(d.Config), d.Applied) {
+	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.appliedAfter(), d.Applied) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 }
 
 // addressesMayChange reports whether a network device's addresses may change.
 func (d *Draft) addressesMayChange(slot string) bool {
-	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.State, slot), settings.IsSame)
+	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.listedState(), slot), settings.IsSame)
 }
 
 // changesDevices reports whether a group changes what "devices" shows.
@@ -89,6 +89,9 @@ func (d *Draft) planDevices() {
 			single = CloudInitDrive(held)
 		}
 		switch {
+		case hasUnknownEntry(d.Plan.Values[g.Name]): // It may turn out to be null.
+			d.Plan.SetUnknown("devices")
+			return
 		case after != nil:
 		case single != "" && settings.IsKnown(d.Plan.Values[g.Name]):
 			changed = append(changed, single)
@@ -141,7 +144,7 @@ func (d *Draft) nicsChange() bool {
 			return true
 		}
 	}
-	return d.Plan.Values["network"].IsUnknown() || len(Removed("network", d.Applied, d.Config)) > 0
+	return d.HasUnknown("network") || len(Removed("network", d.Applied, d.Config)) > 0
 }
 
 // newMAC returns the new MAC address of a network device, or null if it does not change.
@@ -171,16 +174,26 @@ func changesPower(plan, state settings.Document) bool {
 // changesPower reports whether the plan may change the power state, including through an unknown value or
 // HA.
 func (d *Draft) changesPower() bool {
-	return d.Plan.Values["power"].IsUnknown() || changesPower(d.Plan, d.State) || d.haChangesPower()
+	ha := d.Plan.Values[haGroup.Name]
+	for _, value := range []attr.Value{d.Plan.Values["power"], d.Plan.Values["enforce_power"], ha, settings.Fields(ha)["state"]} {
+		if value != nil && value.IsUnknown() {
+			return true
+		}
+	}
+	return changesPower(d.Plan, d.State) || d.haChangesPower()
 }
 
 // PlanRestart warns that the update may reboot the guest, or else about changes that will stay
 // pending.
 func (d *Draft) PlanRestart() {
+	if !d.Changes() && len(d.State.List("reboot_required")) == 0 {
+		return
+	}
+	d.Decided.Restarts = d.Kind.Restarts(d.Plan, d.listedState())
 	if d.Unfinished() || d.Rebuilds {
 		return
 	}
-	if !d.Kind.Restarts(d.Plan, d.State) {
+	if !d.Decided.Restarts {
 		d.planPending()
 		return
 	}

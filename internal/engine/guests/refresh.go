@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -129,7 +130,9 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		state.Values["provisioned"] = types.BoolValue(f.Inspection.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
-	state.Put(r.Object(f.kind.Table, "", f.State.Object()))
+	// Imported slots leave a configured map here, because a plan would show them as removed.
+	applied, _ := settings.AppliedIn(state)
+	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(path.Empty(), applied, f.State.Object())))
 	f.nameUnnamed(state)
 	if f.Inherited {
 		f.kind.inherit(state, config, settings.IsNull)

@@ -48,7 +48,7 @@ func (d *Draft) PlanRestore(known bool) {
 	switch {
 	case d.Creates():
 		d.Plan.Values[restoreFrom] = config
-	case settings.IsNull(config), d.Undecided(config):
+	case settings.IsNull(config), d.KeepUndecided(restoreFrom, known || IsRestored(d.State)):
 	default:
 		d.Plan.Values[restoreFrom] = config
 		if config.Equal(d.State.Values[restoreFrom]) {
@@ -146,7 +146,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		return fmt.Errorf("read the backup %s: %w", volid, err)
 	}
 	description := a.Plan.Text("description")
-	if settings.IsNull(a.Config.Values["description"]) {
+	if settings.IsNull(a.Managed.Values["description"]) {
 		description = codec.SplitDescription(backup.Description())
 	}
 	if a.Kind.Kind == guestconfig.KindContainer {

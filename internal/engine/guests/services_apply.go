@@ -27,7 +27,7 @@ func (a *Apply) applyServices(ctx context.Context) error {
 	if !a.serviceChanged(haGroup) {
 		return nil
 	}
-	if settings.IsNull(a.Config.Values[haGroup.Name]) {
+	if settings.IsNull(a.Managed.Values[haGroup.Name]) {
 		if err := lifecycle.ReleaseHA(ctx, a.Client, a.Guest); err != nil {
 			return err
 		}
@@ -40,7 +40,7 @@ func (a *Apply) applyServices(ctx context.Context) error {
 // serviceChanged reports whether g must be written. For a guest that is being created it is always
 // written, although an earlier run may already have done so.
 func (a *Apply) serviceChanged(g *settings.Group) bool {
-	config, held := a.Config.Values[g.Name], a.State.Values[g.Name]
+	config, held := a.Managed.Values[g.Name], a.State.Values[g.Name]
 	if a.First || a.released {
 		return !settings.IsNull(config) || !settings.IsNull(held)
 	}
@@ -68,7 +68,7 @@ func (a *Apply) setHA(ctx context.Context) error {
 		a.recordPower(own)
 	}
 	power, err := lifecycle.SetHA(ctx, a.Client, a.Guest, func(has map[string]string) (proxmox.ConfigUpdate, error) {
-		update, err := a.diffService(haGroup, settings.At(haGroup.Name), has, a.Config.Values[haGroup.Name], a.Plan.Values[haGroup.Name])
+		update, err := a.diffService(haGroup, settings.At(haGroup.Name), has, a.Managed.Values[haGroup.Name], a.Plan.Values[haGroup.Name])
 		if has == nil && update.Set["state"] == "" {
 			update.Set["state"] = proxmox.HAStarted
 			if a.Status() == PowerStopped {
@@ -96,8 +96,8 @@ func (a *Apply) recordPower(power lifecycle.PowerState) {
 // allows only one job per target node.
 func (a *Apply) replicate(ctx context.Context) error {
 	here := settings.At(replicationGroup.Name)
-	config, planned := settings.Entries(a.Config.Values[replicationGroup.Name]), settings.Entries(a.Plan.Values[replicationGroup.Name])
-	wanted, removed := slices.Sorted(maps.Keys(config)), Removed(replicationGroup.Name, a.Applied, a.Config)
+	config, planned := settings.Entries(a.Managed.Values[replicationGroup.Name]), settings.Entries(a.Plan.Values[replicationGroup.Name])
+	wanted, removed := slices.Sorted(maps.Keys(config)), a.Decided.Removed.Slots(here)
 	if err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, removed, slices.Concat(wanted, removed)); err != nil {
 		return err
 	}

@@ -25,6 +25,37 @@ type Applied map[string]bool
 // Has reports whether the path was applied.
 func (a Applied) Has(at path.Path) bool { return a[at.String()] }
 
+// HasBelow reports whether any path inside an object was applied.
+func (a Applied) HasBelow(at path.Path) bool { return a.hasBelow(at.String()) }
+
+func (a Applied) hasBelow(at string) bool {
+	for each := range a {
+		if strings.HasPrefix(each, at+".") {
+			return true
+		}
+	}
+	return false
+}
+
+// emptyMark follows the path of a slot that is configured without any setting. Earlier releases
+// applied a null entry like an empty one, and recorded neither with the mark.
+const emptyMark = "{}"
+
+// MarkEmptySlots marks the slots that have no settings, except those of null entries.
+func (a Applied) MarkEmptySlots(nullEntries path.Paths) {
+	for _, each := range slices.Collect(maps.Keys(a)) {
+		isNull := func(at path.Path) bool { return at.String() == each }
+		if strings.HasSuffix(each, `"]`) && !a.hasBelow(each) && !slices.ContainsFunc(nullEntries, isNull) {
+			a[each+emptyMark] = true
+		}
+	}
+}
+
+// IsUnmarkedEmptySlot reports whether an earlier release may have applied a slot for a null entry.
+func (a Applied) IsUnmarkedEmptySlot(at path.Path) bool {
+	return a.Has(at) && !a.HasBelow(at) && !a[at.String()+emptyMark]
+}
+
 // AppliedIn reads from a state the applied paths, and the slots of the volumes that are destroyed
 // with the guest.
 func AppliedIn(state Document) (applied Applied, volumes []string) {

@@ -20,6 +20,8 @@ type Document struct {
 	Types map[string]attr.Type
 	// Values is nil for a resource that does not exist.
 	Values map[string]attr.Value
+	// listed contains the attributes that have null entries, as the CLI sent them.
+	listed map[string]attr.Value
 }
 
 // Load reads a document from a request's configuration, plan or state.
@@ -37,6 +39,12 @@ func Load[T tfsdk.Config | tfsdk.Plan | tfsdk.State](ctx context.Context, from T
 			break
 		}
 		d.Values[name], err = load(ctx, typ, raw[name])
+		if err == nil && hasNullEntry(raw[name]) {
+			if d.listed == nil {
+				d.listed = map[string]attr.Value{}
+			}
+			d.listed[name], d.Values[name] = d.Values[name], withoutNullEntries(At(name), d.Values[name], nil)
+		}
 	}
 	if err != nil {
 		diags.AddError("Cannot decode the resource's data", "This is a bug in the provider: "+err.Error())
@@ -83,6 +91,9 @@ func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagn
 	raw := make(map[string]tftypes.Value, len(d.Values))
 	var err error
 	for name, value := range d.Values {
+		if listed := d.listed[name]; listed != nil {
+			value = withNullEntries(value, listed)
+		}
 		if value == nil || value.IsNull() {
 			raw[name] = tftypes.NewValue(typ.AttributeTypes[name], nil)
 		} else if raw[name], err = value.ToTerraformValue(ctx); err != nil {
@@ -123,6 +134,42 @@ func (d Document) Equal(other Document) bool {
 
 // Put copies an object's attributes into the document.
 func (d Document) Put(value attr.Value) { maps.Copy(d.Values, Fields(value)) }
+
+// At returns the value at a path of attribute names and map keys, or nil if its parent is absent.
+func (d Document) At(at path.Path) attr.Value {
+	var value attr.Value
+	all := d.Values
+	for _, step := range at.Steps() {
+		value = all[nameOf(step)]
+		all = members(value)
+	}
+	return value
+}
+
+func nameOf(step path.PathStep) string {
+	if key, isKey := step.(path.PathStepElementKeyString); isKey {
+		return string(key)
+	}
+	return step.String()
+}
+
+// KeepPrior sets the planned value at a path to that of the state, unless that is null or the
+// planned parent is unknown. The CLI accepts it there in place of any configured value.
+func (d Document) KeepPrior(at path.Path, state Document) {
+	if prior := state.At(at); !IsNull(prior) && d.At(at) != nil {
+		put(d.Values, at.Steps(), prior)
+	}
+}
+
+func put(into map[string]attr.Value, steps path.PathSteps, value attr.Value) {
+	name := nameOf(steps[0])
+	if len(steps) > 1 {
+		inner := members(into[name])
+		put(inner, steps[1:], value)
+		value = withMembers(into[name], inner)
+	}
+	into[name] = value
+}
 
 // Text returns a string attribute, or "" if it is null or unknown.
 func (d Document) Text(name string) string { return TextOf(d.Values[name]) }

@@ -54,7 +54,7 @@ func (g *Group) Waits(planned, held attr.Value, waits func(Live) bool) bool {
 	}
 	for slot, element := range after {
 		held, known := before[slot]
-		if !known && waits(g.Live) || known && g.objectWaits(element, held, waits) {
+		if element.IsUnknown() && g.mayWait(waits) || !known && waits(g.Live) || known && g.objectWaits(element, held, waits) {
 			return true
 		}
 	}

@@ -15,6 +15,8 @@ import (
 // actual values, so that unchanged settings are not sent.
 type Writer struct {
 	Applied Applied
+	// Unchanged is the set of paths that are not written, even if PVE has another value by now.
+	Unchanged Applied
 	// Actual contains the actual values, Now the desired ones.
 	Actual, Desired map[string]string
 	// Create returns the initial value of a slot that the guest lacks.
@@ -57,6 +59,9 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 	if g.Slots != nil {
 		key = g.Slots.KeyOf(slot)
 	}
+	if w.Desired[key] == "" && w.Unchanged.Has(at) {
+		return // It was removed since the plan.
+	}
 	if w.Desired[key] == "" && w.Create != nil {
 		value, err := w.Create(g, slot, planned)
 		if err != nil {
@@ -85,7 +90,7 @@ func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned 
 }
 
 func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, planned attr.Value) {
-	if s.Source != Configured && s.Source != Required {
+	if s.Source != Configured && s.Source != Required || w.Unchanged.Has(at) {
 		return
 	}
 	isConfigured := !IsNull(config)

@@ -36,3 +36,37 @@ func (g *Group) EachIn(at path.Path, config, planned, held attr.Value, visit Vis
 		sub.each(at.AtName(sub.Name), given[sub.Name], wanted[sub.Name], had[sub.Name], visit)
 	}
 }
+
+// EachSecret visits the write-only settings in an object of the group, with the planned and the
+// prior value of the object that contains each.
+func (g *Group) EachSecret(at path.Path, planned, held attr.Value, visit func(at path.Path, planned, held attr.Value)) {
+	for i := range g.Settings {
+		if s := &g.Settings[i]; s.Source == Secret {
+			visit(at.AtName(s.Name), planned, held)
+		}
+	}
+	for _, sub := range g.Groups {
+		if sub.hasSecret() {
+			sub.EachSecret(at.AtName(sub.Name), Fields(planned)[sub.Name], Fields(held)[sub.Name], visit)
+		}
+	}
+}
+
+// Unchanged returns the configured paths whose planned value is already in the state. A device is
+// unchanged if the state has it, and all its configured settings are.
+func (g *Group) Unchanged(config, plan, state Document) Applied {
+	unchanged, changed := Applied{}, Applied{}
+	g.EachIn(path.Empty(), config.Object(), plan.Object(), state.Object(), func(s *Setting, at path.Path, planned, held attr.Value) {
+		if held != nil && IsKnown(planned) && planned.Equal(held) {
+			unchanged[at.String()] = true
+		} else if s.Source != Local && s.Source != Secret {
+			changed[at.String()] = true
+		}
+	})
+	g.Walk(path.Empty(), config.Object(), func(at path.Path) {
+		if Fields(state.At(at)) != nil && !changed.HasBelow(at) {
+			unchanged[at.String()] = true
+		}
+	})
+	return unchanged
+}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -49,7 +48,7 @@ func (r *Resource) forTemplates() *Resource {
 }
 
 // expectedTemplate is the kind under which the client's view records a container template that this
-// run creates. Its name there is the VMID, or "" while that is unknown.
+// run creates. Its name there is the VMID.
 const expectedTemplate = "new container template"
 
 // planAsTemplate plans whether the container is a template.
@@ -70,7 +69,10 @@ func (d *containerDraft) planTemplateVolumes() {
 	if !isTemplate(d.State) || d.Unfinished() {
 		return
 	}
-	if d.Moves() {
+	if d.Plan.Values["node"].IsUnknown() || d.HasUnknown("root_volume") || d.HasUnknown(mountGroup.Name) {
+		d.Diags.AddWarning("A value is unknown until apply, and may force replacement",
+			"The node or a volume of "+kind.Describe(d.State)+" is unknown, and this plan keeps the template. If it turns out to differ, the apply fails, and the next plan replaces the template.")
+	} else if d.Moves() {
 		d.Replaces.Append(settings.At("node"))
 	}
 	if len(guests.Removed(mountGroup.Name, d.Applied, d.Config)) > 0 {
@@ -88,12 +90,15 @@ func (d *containerDraft) planTemplateVolumes() {
 // planTemplateReplacement announces a new template to the clones that refer to it, and checks that the
 // template it replaces can be destroyed.
 func (r *Resource) planTemplateReplacement(ctx context.Context, d *containerDraft) {
+	if isTemplate(d.Config) && d.Creates() {
+		d.AnnounceTemplate(ctx)
+	}
 	switch {
 	case d.Client == nil:
 	case isTemplate(d.State) && len(d.Replaces) > 0:
 		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
 	case isTemplate(d.Config) && d.Creates():
-		d.Client.View.Expect(expectedTemplate, idText(d.Config.Integer("vmid")))
+		d.Client.View.Expect(expectedTemplate, strconv.Itoa(d.Config.Integer("vmid")))
 		// With -replace, only this second plan knows about the replacement, and the CLI drops its
 		// warnings.
 		var diags diag.Diagnostics
@@ -103,13 +108,10 @@ func (r *Resource) planTemplateReplacement(ctx context.Context, d *containerDraf
 	}
 }
 
-// expectsTemplate reports whether this run creates a template with the VMID. 0 means one whose VMID
-// is still unknown, and so differs from that of every earlier template.
+// expectsTemplate reports whether this run creates a template with the VMID.
 func (d *containerDraft) expectsTemplate(vmid int) bool {
-	return d.Client != nil && d.Client.View.Expects(expectedTemplate, idText(vmid), "")
+	return d.Client != nil && d.Client.View.Expects(expectedTemplate, strconv.Itoa(vmid), "")
 }
-
-func idText(vmid int) string { return strings.TrimPrefix(strconv.Itoa(vmid), "0") }
 
 // checkAsTemplate rejects settings that a template cannot have.
 func (d *containerDraft) checkAsTemplate() {

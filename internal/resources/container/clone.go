@@ -31,15 +31,15 @@ func (a *containerApply) clone(ctx context.Context) error {
 		return err
 	}
 	if a.Plan.Values["node"].IsUnknown() { // The source was created in this run.
-		a.Plan.Values["node"] = types.StringValue(guests.NodeOfClone(a.Config, source.Node))
+		a.Plan.Values["node"] = types.StringValue(guests.NodeOfClone(a.Managed, source.Node))
 	}
 	description := a.Plan.Text("description")
-	if settings.IsNull(a.Config.Values["description"]) {
+	if settings.IsNull(a.Managed.Values["description"]) {
 		description = codec.SplitDescription(source.Description())
 	}
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
-		Storage: storageOfClone(a.Config, a.Defaults), Pool: a.Pool(),
+		Storage: storageOfClone(a.Managed, a.Defaults), Pool: a.Pool(),
 		Name: a.Plan.Text("hostname"), Description: description, UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
 	}))
 }

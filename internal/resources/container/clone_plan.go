@@ -14,19 +14,21 @@ import (
 )
 
 // planClone plans clone_from, which only matters at creation.
-func (d *containerDraft) planClone() {
+func (d *containerDraft) planClone(ctx context.Context) {
 	const name = "clone_from"
 	config, state := d.Config.Values[name], d.State.Values[name]
-	// An unknown VMID belongs to a template that this run creates, so it is a change.
-	follows := isClone(d.State) && !guests.IsRestored(d.State) && d.expectsTemplate(0)
+	// A source that was configured alongside a backup was never used.
+	forces := d.knowsSource() && !guests.IsRestored(d.State)
 	switch {
 	case d.Creates(), settings.IsNull(config) && !settings.IsNull(d.Config.Values["template"]):
 		d.Plan.Values[name] = config
-	case settings.IsNull(config), d.Undecided(config) && !follows:
+	case forces && d.FollowsTemplate(ctx, name):
+		d.Plan.Values[name] = config
+		d.Replaces.Append(settings.At(name))
+	case settings.IsNull(config), d.KeepUndecided(name, forces):
 	default:
 		d.Plan.Values[name] = config
-		// A source that was configured alongside a backup was never used.
-		if d.knowsSource() && !guests.IsRestored(d.State) && !config.Equal(state) {
+		if forces && !config.Equal(state) {
 			d.Replaces.Append(settings.At(name))
 		}
 	}

@@ -28,7 +28,7 @@ func (a *containerApply) configure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.Grow(ctx, config, volumeValues(a.Config, "size_gib")); err != nil {
+	if err := a.Grow(ctx, config, a.changedValues("size_gib")); err != nil {
 		return err
 	}
 	if err := a.moveVolumes(ctx, config); err != nil {
@@ -48,8 +48,17 @@ func (a *containerApply) configure(ctx context.Context) error {
 func volumeValues(d settings.Document, name string) map[string]attr.Value {
 	values := map[string]attr.Value{rootSlot: settings.Fields(d.Values["root_volume"])[name]}
 	for slot, mount := range settings.Entries(d.Values["mount_points"]) {
-		values[slot] = settings.Fields(mount)[name]
+		if !mount.IsUnknown() {
+			values[slot] = settings.Fields(mount)[name]
+		}
 	}
+	return values
+}
+
+// changedValues returns one attribute of each configured volume for which the apply sets it, by slot.
+func (a *containerApply) changedValues(name string) map[string]attr.Value {
+	values := volumeValues(a.Managed, name)
+	maps.DeleteFunc(values, func(slot string, _ attr.Value) bool { return a.Leaves(volumeAt(slot).AtName(name)) })
 	return values
 }
 
@@ -63,15 +72,15 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		}
 		return a.newDevice(g, slot, settings.Fields(planned))
 	}}
-	config, planned := a.Config.Object(), a.Plan.Object()
+	config, planned := a.Managed.Object(), a.Plan.Object()
 	if had != nil {
-		mounts := settings.Entries(a.Config.Values["mount_points"])
+		mounts := settings.Entries(a.Managed.Values["mount_points"])
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
 			return otherVolumes.Has(key) && !stays || key == "ostype" || key == "arch" // These come from the new template.
 		})
-		planned = settings.Planner{Applied: a.Applied, Whole: true}.Object(table, path.Empty(), config, kind.AllSettings(had))
+		planned = settings.Planner{Applied: a.Decided.Removed, Whole: true}.Object(table, path.Empty(), config, kind.AllSettings(had))
 		w.Applied = settings.Applied{}
 		table.Walk(path.Empty(), planned, func(at path.Path) { w.Applied[at.String()] = true })
 		table.Walk(path.Empty(), config, func(at path.Path) { delete(w.Applied, at.String()) })
@@ -122,7 +131,7 @@ const defaultRootGiB = 4
 // newVolume returns the value that allocates a new volume, "storage:size" with the size in GiB, or
 // that names an existing one.
 func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (string, error) {
-	given := settings.Fields(settings.Entries(a.Config.Values["mount_points"])[slot])["volume"]
+	given := settings.Fields(settings.Entries(a.Managed.Values["mount_points"])[slot])["volume"]
 	if settings.IsKnown(given) {
 		return settings.Prop{Name: "volume", Bare: true}.Put("", rawLine.Encode(settings.TextOf(given)))
 	}
@@ -161,7 +170,7 @@ func (a *containerApply) newInterface(slot string, planned map[string]attr.Value
 func (a *containerApply) destroyVolumes(ctx context.Context) error {
 	held, devices := settings.Entries(a.State.Values["mount_points"]), settings.Entries(a.State.Values["devices"])
 	var gone []string
-	for _, slot := range guests.Removed("mount_points", a.Applied, a.Config) {
+	for _, slot := range a.Decided.Removed.Slots(settings.At("mount_points")) {
 		if volume := codec.ParseMount(settings.TextOf(devices[slot])).Volume; volume != "" && guests.DestroysOnRemoval(held[slot]) {
 			gone = append(gone, volume)
 		}

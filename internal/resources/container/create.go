@@ -28,7 +28,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		begin := a.unpack
 		switch {
 		case guests.IsRestored(a.Plan):
-			begin = func(ctx context.Context) error { return a.Restore(ctx, storageOfClone(a.Config, a.Defaults)) }
+			begin = func(ctx context.Context) error { return a.Restore(ctx, storageOfClone(a.Managed, a.Defaults)) }
 		case isClone(a.Plan):
 			begin = a.clone
 		}
@@ -65,7 +65,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	}
 	// PVE would unpack the template into another guest's volume. The next write mounts those
 	// volumes, and only then sets protection.
-	for slot, volume := range volumeValues(a.Config, "volume") {
+	for slot, volume := range volumeValues(a.Managed, "volume") {
 		if codec.IsForeign(settings.TextOf(volume), a.Plan.Integer("vmid")) {
 			delete(values, slot)
 			delete(values, "protection")
@@ -77,7 +77,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	return lifecycle.ContainerSpec{
 		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Pool(),
 		Name: name, Description: description, Source: sourceOf(a.Plan),
-		Password: textfile.Decode(settings.TextOf(a.Config.Values["password_wo"])), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
+		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
 		Privileged: !isUnprivileged(a.Plan), Progress: a.Progress(ctx),
 	}, nil
 }

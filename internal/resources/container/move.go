@@ -55,18 +55,41 @@ func stopsToMove(config, plan, state settings.Document) bool {
 	devices := settings.Entries(state.Values["devices"])
 	for slot, storage := range volumeValues(config, "storage") {
 		if isElsewhere(codec.ParseMount(settings.TextOf(devices[slot])), storage) {
-			return state.Text("status") == guests.PowerRunning && plan.Text("power") != guests.PowerStopped && plan.Text("reboot") == "auto"
+			return mayStop(plan, state)
 		}
 	}
 	return false
 }
 
+// mayStopToMove reports whether an unknown storage may make [stopsToMove] true.
+func (d *containerDraft) mayStopToMove() bool {
+	unknown := d.HasUnknown("root_volume") || d.HasUnknown("mount_points")
+	for slot, storage := range volumeValues(d.Config, "storage") {
+		unknown = unknown || d.Device(slot) != "" && storage != nil && storage.IsUnknown()
+	}
+	return unknown && mayStop(d.Plan, d.State)
+}
+
+// mayStop reports whether the container runs, and the plan lets the apply stop and start it.
+func mayStop(plan, state settings.Document) bool {
+	reboot := plan.Values["reboot"]
+	return state.Text("status") == guests.PowerRunning && plan.Text("power") != guests.PowerStopped && (settings.TextOf(reboot) == "auto" || reboot.IsUnknown())
+}
+
 // planStop warns that the container is stopped while its volumes move.
 func (d *containerDraft) planStop() {
-	if d.Rebuilds || len(d.Replaces) > 0 || !stopsToMove(d.Config, d.Plan, d.State) {
+	if d.Rebuilds || len(d.Replaces) > 0 {
+		return
+	}
+	if d.Decided.StopsToMove = stopsToMove(d.Config, d.Plan, d.State); !d.Decided.StopsToMove && !d.mayStopToMove() {
 		return
 	}
 	d.Plan.SetUnknown("provisioned")
+	if !d.Decided.StopsToMove {
+		d.Diags.AddAttributeWarning(settings.At("reboot"), "A container may be stopped while its volumes move",
+			fmt.Sprintf("The storage of a volume of %s is unknown until apply. If it differs, the apply shuts the container down for the move, and starts it again.", kind.Describe(d.State)))
+		return
+	}
 	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Container %d will be stopped while its volumes move", d.State.Integer("vmid")),
 		"Proxmox VE cannot move a volume of a running container. The apply shuts the container down for the move, and starts it again.")
 }
@@ -101,7 +124,7 @@ func (d *containerDraft) checkMoves() {
 
 // moveVolumes moves volumes to their configured storages.
 func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
-	storages := volumeValues(a.Config, "storage")
+	storages := a.changedValues("storage")
 	for _, slot := range slices.Sorted(maps.Keys(storages)) {
 		if !isElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) {
 			continue

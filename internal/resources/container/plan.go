@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -45,7 +46,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.NeedsCheck() {
 		d.findSource(ctx)
 		d.checkSettings()
-		r.CheckNodes(begun, func() {
+		d.CheckNodes(func() {
 			if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
 				d.check(ctx, c)
 			}
@@ -59,13 +60,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 
 // fill computes the planned values.
 func (d *containerDraft) fill(ctx context.Context) {
-	d.PlanPlace()
+	d.PlanPlace(ctx)
 	for name := range unsupportedAttributes() {
 		d.Plan.Values[name] = d.Config.Values[name]
 	}
 	d.planAsTemplate()
 	d.planPrivilege()
-	d.planClone()
+	d.planClone(ctx)
 	d.planLinked()
 	d.PlanRestore(d.knowsSource())
 	if d.OnlyImported() {
@@ -134,7 +135,7 @@ func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) 
 // planPrivilege plans unprivileged. Changing it forces replacement.
 func (d *containerDraft) planPrivilege() {
 	config := d.Config.Values["unprivileged"]
-	if !d.Creates() && (settings.IsNull(config) || d.Undecided(config)) {
+	if !d.Creates() && (settings.IsNull(config) || d.KeepUndecided("unprivileged", true)) {
 		return
 	}
 	d.Plan.Values["unprivileged"] = config
@@ -160,8 +161,7 @@ func (d *containerDraft) planTemplate() {
 		d.Plan.Values["template"] = config
 		return
 	case settings.IsNull(config):
-	case d.Undecided(config):
-		d.planUnknownTemplate()
+	case d.KeepUndecided("template", d.knowsSource() && !guests.IsRestored(d.State) && settings.IsNull(d.Config.Values["reinstall"])):
 	default:
 		d.Plan.Values["template"] = config
 	}
@@ -172,30 +172,23 @@ func (d *containerDraft) planTemplate() {
 			d.Replaces.Append(settings.At("template"))
 		}
 	case !d.Unfinished() && (changed || triggered(d.Plan, d.State)):
-		d.Rebuilds = true
+		d.Rebuilds, d.Decided.Reinstalls = true, true
 		d.planReinstall("is")
-	case !d.Unfinished() && (d.mayTrigger() || d.Plan.Values["template"].IsUnknown()):
+		if d.HasUnknown("reinstall") || d.HasUnknown("mount_points") || slices.Contains(keptSlots(d.Plan), "") || isUnknown(d.Plan.At(settings.At("reinstall").AtName("keep"))) {
+			d.Plan.SetUnknown("reinstallation")
+		}
+	case !d.Unfinished() && (d.mayTrigger() || d.knowsSource() && config.IsUnknown()):
 		d.Rebuilds = true
 		d.planReinstall("may be")
 		d.Plan.SetUnknown("reinstallation")
 	case !d.Unfinished():
 		d.warnNewTrigger()
+	default:
+		d.Decided.Reinstalls = d.State.Text("template") != "" && (changed || triggered(d.Plan, d.State))
 	}
 }
 
-// planUnknownTemplate plans a template that is unknown until apply. A reinstall is an update, so it
-// can be decided then; a replacement cannot.
-func (d *containerDraft) planUnknownTemplate() {
-	switch {
-	case !d.knowsSource():
-	case !settings.IsNull(d.Config.Values["reinstall"]):
-		d.Plan.SetUnknown("template")
-	case !guests.IsRestored(d.State):
-		d.Diags.AddAttributeWarning(settings.At("template"), "The container's template is not known until apply",
-			"The plan keeps the container. If the template turns out to differ, the next plan replaces the container, and this apply may fail. "+
-				"First apply the resources that the template depends on (with -target), or set the reinstall attribute.")
-	}
-}
+func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
 
 // triggered reports whether reinstall.trigger has changed. A trigger that is added together with
 // "reinstall" itself, as after an import, does not count.
@@ -208,7 +201,7 @@ func triggered(plan, state settings.Document) bool {
 // mayTrigger reports whether an unknown trigger may cause a reinstall.
 func (d *containerDraft) mayTrigger() bool {
 	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
-	return want != nil && want.IsUnknown() && !settings.IsNull(d.State.Values["reinstall"])
+	return (isUnknown(want) || d.HasUnknown("reinstall")) && !settings.IsNull(d.State.Values["reinstall"])
 }
 
 // warnNewTrigger warns that a newly added trigger has no effect yet.

@@ -60,7 +60,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		WasRunning:  a.State.Text("status") == guests.PowerRunning,
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]),
 		Check: func(config *guestconfig.Config) error {
-			return kind.CheckUnknown(a.Plan, guests.AllValues(config), withConfigured(a.Known, a.Config, a.Plan))
+			return kind.CheckUnknown(a.Plan, guests.AllValues(config), withConfigured(a.Known, a.Managed, a.Plan))
 		},
 	}))
 	if err != nil {

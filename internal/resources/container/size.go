@@ -61,7 +61,7 @@ func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) 
 // the current value, so a pending one would restore the old size at the next start. Also, a ZFS
 // rollback on PVE 8 restores size= but not the volume's size.
 func (a *containerApply) correctSizes(config *guestconfig.Config, values map[string]string) error {
-	for slot := range volumeValues(a.Config, "size_gib") {
+	for slot := range volumeValues(a.Managed, "size_gib") {
 		wanted, real := codec.ParseMount(values[slot]), codec.ParseMount(config.Get(slot))
 		if wanted.Size == nil || real.Size == nil || wanted.Volume != real.Volume {
 			continue

@@ -20,7 +20,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		switch {
 		case a.First:
 			return a.resume(ctx)
-		case !a.Plan.Values["reinstallation"].Equal(a.State.Values["reinstallation"]), a.sourceChanges():
+		case a.Decided.Reinstalls:
 			return a.reinstall(ctx)
 		}
 		return a.change(ctx)
@@ -41,24 +41,16 @@ func (a *containerApply) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(holders) > 0 || a.sourceChanges() {
+	if len(holders) > 0 || a.Decided.Reinstalls {
 		return a.reinstall(ctx)
 	}
 	if err := a.Resume(ctx); err != nil {
 		return err
 	}
-	if stopsToMove(a.Config, a.Plan, a.State) {
+	if a.Decided.StopsToMove {
 		return a.changeStopped(ctx)
 	}
 	return a.finish(ctx)
-}
-
-// sourceChanges reports whether the plan changes the template or the reinstall trigger.
-func (a *containerApply) sourceChanges() bool {
-	if settings.IsNull(a.Plan.Values["reinstall"]) || a.State.Text("template") == "" {
-		return false
-	}
-	return triggered(a.Plan, a.State) || !a.Plan.Values["template"].Equal(a.State.Values["template"])
 }
 
 // change applies the plan to a provisioned container.
@@ -66,7 +58,7 @@ func (a *containerApply) change(ctx context.Context) error {
 	if err := a.Prepare(ctx); err != nil {
 		return err
 	}
-	if stopsToMove(a.Config, a.Plan, a.State) {
+	if a.Decided.StopsToMove {
 		return a.changeStopped(ctx)
 	}
 	if err := a.configure(ctx); err != nil {

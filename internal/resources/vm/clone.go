@@ -52,7 +52,7 @@ func (a *vmApply) migrationStorage() string {
 // which the marker would otherwise replace.
 func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way cloneRoute) lifecycle.CloneSpec {
 	description := a.Plan.Text("description")
-	if settings.IsNull(a.Config.Values["description"]) {
+	if settings.IsNull(a.Managed.Values["description"]) {
 		description = codec.SplitDescription(template.Description())
 	}
 	return lifecycle.CloneSpec{
@@ -89,7 +89,7 @@ func (d *vmDraft) planLinked() {
 			d.Diags.AddAttributeError(settings.At("storage"), "storage cannot be set for a linked clone",
 				"A linked clone's disks stay on the template's storage. Remove either the storage attribute or linked_clone.")
 		}
-	case settings.IsNull(config) || d.Undecided(config):
+	case settings.IsNull(config) || d.KeepUndecided(name, knowsTemplate(d.State)):
 	default:
 		d.Plan.Values[name] = config
 		if knowsTemplate(d.State) && isLinked(d.Config) != isLinked(d.State) {

@@ -111,7 +111,7 @@ func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 // next write recreates it. The drive contains only what PVE generates from the configuration.
 func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
 	held := driveLocationOf(config)
-	if held.slot == "" || !driveLocationIn(a.Config).differsFrom(held) {
+	if held.slot == "" || !driveLocationIn(a.Managed).differsFrom(held) {
 		return nil
 	}
 	a.movedDrive = held
@@ -130,10 +130,10 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 // addCloudInitDrive adds the drive through which PVE passes cloud-init data, if cloud_init is
 // configured and the VM has no such drive.
 func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[string]string) (err error) {
-	if settings.IsNull(a.Config.Values[vmsettings.CloudInitGroup.Name]) || driveLocationOf(config).slot != "" {
+	if settings.IsNull(a.Managed.Values[vmsettings.CloudInitGroup.Name]) || driveLocationOf(config).slot != "" {
 		return nil
 	}
-	place, slots := driveLocationIn(a.Config), cloudInitSlots
+	place, slots := driveLocationIn(a.Managed), cloudInitSlots
 	if slot := cmp.Or(place.slot, a.movedDrive.slot); slot != "" {
 		slots = []string{slot}
 	}

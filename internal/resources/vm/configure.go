@@ -62,9 +62,10 @@ func (a *vmApply) write(ctx context.Context) error {
 		err = a.Configure(ctx, a.compare)
 	}
 	order := settings.At("boot_order")
-	if err != nil || !a.writesDrive || settings.IsNull(a.Config.Values["boot_order"]) && !a.Applied.Has(order) {
+	if err != nil || !a.writesDrive || settings.IsNull(a.Managed.Values["boot_order"]) && !a.Decided.Removed.Has(order) {
 		return err
 	}
+	a.Rewrite(order)
 	return a.Configure(ctx, a.compare)
 }
 
@@ -91,7 +92,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	if !a.keepsPassword {
+	if !a.Decided.KeepsPassword {
 		a.writePassword(&update)
 	}
 	if a.withoutUpgrade {
@@ -128,12 +129,12 @@ func setsDrive(update proxmox.ConfigUpdate) bool {
 // upgradeKey is the configuration key of cloud_init.upgrade.
 const upgradeKey = "ciupgrade"
 
-// sizes returns the configured disk sizes, by slot.
+// sizes returns the disk sizes that the apply sets, by slot.
 func (a *vmApply) sizes() map[string]attr.Value {
 	sizes := map[string]attr.Value{}
-	configured := settings.Entries(a.Config.Values["disks"])
+	configured := settings.Entries(a.Managed.Values["disks"])
 	for slot, planned := range settings.Entries(a.Plan.Values["disks"]) {
-		if !settings.IsNull(settings.Fields(configured[slot])["size_gib"]) {
+		if !settings.IsNull(settings.Fields(configured[slot])["size_gib"]) && !a.Leaves(settings.At("disks").AtMapKey(slot).AtName("size_gib")) {
 			sizes[slot] = settings.Fields(planned)["size_gib"]
 		}
 	}
@@ -146,7 +147,7 @@ func (a *vmApply) sizes() map[string]attr.Value {
 // the new size.
 func (a *vmApply) syncDiskSizes(config *guestconfig.Config, values map[string]string) error {
 	disks := config.Disks()
-	for slot := range settings.Entries(a.Config.Values["disks"]) {
+	for slot := range settings.Entries(a.Managed.Values["disks"]) {
 		disk, err := codec.ParseDisk(values[slot])
 		real, exists := disks[slot]
 		if err != nil || disk.Size == nil || !exists || disk.Volume != real.Volume {
@@ -194,7 +195,7 @@ func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[s
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
 		return volume, checkUnused(config, slot, volume)
 	}
-	if existing := cmp.Or(heldVolumes(a.Config)[slot], settings.TextOf(planned["host_device"])); existing != "" {
+	if existing := cmp.Or(heldVolumes(a.Managed)[slot], settings.TextOf(planned["host_device"])); existing != "" {
 		return existing, nil
 	}
 	image, size := settings.TextOf(planned["import_from"]), "0" // PVE requires size 0 with an image.
@@ -238,7 +239,7 @@ func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, er
 // storage returns the storage for the guest's new volumes: the VM's storage, or else the one that
 // its boot disk is on or will be created on.
 func (a *vmApply) storage(config *guestconfig.Config) string {
-	return cmp.Or(a.Plan.Text("storage"), bootStorage(config), a.Defaults.Storage, firstStorage(a.Config))
+	return cmp.Or(a.Plan.Text("storage"), bootStorage(config), a.Defaults.Storage, firstStorage(a.Managed))
 }
 
 // firstStorage returns the storage of the first configured disk that specifies one, or "".
@@ -271,13 +272,13 @@ func bootStorage(config *guestconfig.Config) string {
 // longer configured. The current password cannot be compared, because PVE masks it.
 func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	here := settings.At("cloud_init").AtName("password_wo")
-	given := settings.Fields(a.Config.Values["cloud_init"])
+	given := settings.Fields(a.Managed.Values["cloud_init"])
 	password := given["password_wo"]
 	changed := !settings.IsSame(given["password_wo_version"], settings.Fields(a.State.Values["cloud_init"])["password_wo_version"])
 	switch {
-	case settings.IsKnown(password) && (a.First || changed || !a.Applied.Has(here)):
+	case settings.IsKnown(password) && (a.First || changed || a.Decided.Applied.Has(here) && !a.Applied.Has(here)):
 		update.Set["cipassword"] = textfile.Decode(settings.TextOf(password))
-	case settings.IsNull(password) && a.Applied.Has(here):
+	case settings.IsNull(password) && a.Decided.Removed.Has(here):
 		update.Delete = append(update.Delete, "cipassword")
 	}
 }

@@ -45,6 +45,17 @@ func configured110(values map[string]string) *guestconfig.Config {
 	return &guestconfig.Config{Node: "pve1", VMID: 110, Current: current}
 }
 
+// applying returns the apply for VM 110 of a plan that equals its configuration.
+func applying(config, state settings.Document, applied settings.Applied) *vmApply {
+	decided := guests.Decision{Applied: kind.Table.ConfiguredPaths(config), Removed: maps.Clone(applied)}
+	maps.DeleteFunc(decided.Removed, func(at string, _ bool) bool { return decided.Applied[at] })
+	return &vmApply{Apply: &guests.Apply{
+		Kind:     kind,
+		Approved: guests.Approved{Managed: config, Plan: config, State: state, Applied: applied, Decided: decided},
+		Outcome:  guests.Outcome{Guest: proxmox.Guest{VMID: 110, UID: uid}},
+	}}
+}
+
 func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
@@ -143,10 +154,8 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := &vmApply{Apply: &guests.Apply{
-				Kind: kind, Config: documentOf(t, test.config), Plan: documentOf(t, test.config), State: documentOf(t, test.state), Applied: test.applied,
-				Defaults: tfbase.Defaults{Bridge: "vmbr9"}, Guest: proxmox.Guest{VMID: 110, UID: uid}, First: test.first,
-			}}
+			a := applying(documentOf(t, test.config), documentOf(t, test.state), test.applied)
+			a.Defaults, a.First = tfbase.Defaults{Bridge: "vmbr9"}, test.first
 			update, err := a.compare(configured110(guest))
 			must(t, err)
 			if diff := cmp.Diff(test.set, update.Set); diff != "" {
@@ -167,7 +176,7 @@ func TestUpdateSkipsPendingChanges(t *testing.T) {
 	config.Pending = map[string]string{"cores": "4"}
 	config.PendingDelete = []string{"tags"}
 	given := documentOf(t, o{"name": "web", "cpu": o{"cores": 4}, "tags": []string{}})
-	a := &vmApply{Apply: &guests.Apply{Kind: kind, Config: given, Plan: given, State: documentOf(t, nil), Guest: proxmox.Guest{VMID: 110, UID: uid}}}
+	a := applying(given, documentOf(t, nil), nil)
 	update, err := a.compare(config)
 	must(t, err)
 	if len(update.Set) > 0 || len(update.Delete) > 0 {
@@ -183,7 +192,8 @@ func TestUpdateKeepsTheMarkerOfACreation(t *testing.T) {
 	config.Current["description"] += " creating"
 	for description, want := range map[string]string{"words": "", "others": "others\n\nterraform-proxmox-uid=" + uid + "/110 creating"} {
 		given := documentOf(t, o{"name": "web", "description": description})
-		a := &vmApply{Apply: &guests.Apply{Kind: kind, Config: given, Plan: given, State: documentOf(t, nil), Guest: proxmox.Guest{VMID: 110, UID: uid}, First: true}}
+		a := applying(given, documentOf(t, nil), nil)
+		a.First = true
 		update, err := a.compare(config)
 		must(t, err)
 		if got := update.Set["description"]; got != want {
@@ -197,7 +207,7 @@ func TestUpdateAddsTheCloudInitDrive(t *testing.T) {
 	values := maps.Clone(guest)
 	values["ide2"] = "local:iso/debian.iso,media=cdrom,size=600M"
 	given := documentOf(t, o{"name": "web", "cloud_init": o{"user": "ops"}})
-	a := &vmApply{Apply: &guests.Apply{Kind: kind, Config: given, Plan: given, State: documentOf(t, nil), Guest: proxmox.Guest{VMID: 110, UID: uid}}}
+	a := applying(given, documentOf(t, nil), nil)
 	update, err := a.compare(configured110(values))
 	must(t, err)
 	if got := update.Set["ide0"]; got != "local-lvm:cloudinit" {
@@ -210,7 +220,7 @@ func TestSizesReturnsOnlyConfiguredSizes(t *testing.T) {
 	t.Parallel()
 	config := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"discard": true}}})
 	plan := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"size_gib": 4, "discard": true}}})
-	a := &vmApply{Apply: &guests.Apply{Kind: kind, Config: config, Plan: plan}}
+	a := &vmApply{Apply: &guests.Apply{Kind: kind, Approved: guests.Approved{Managed: config, Plan: plan}}}
 	sizes := a.sizes()
 	if len(sizes) != 1 || settings.BytesOf(sizes["scsi0"]) != 20<<30 {
 		t.Errorf("sizes are %v, want only scsi0 with 20 GiB", sizes)

@@ -11,11 +11,7 @@ import (
 // vmApply carries the state of one create or update of a VM.
 type vmApply struct {
 	*guests.Apply
-	seed       seedWork
-	reinstalls reinstallDecision
-	// keepsPassword is set if the configured password is treated as the one that an imported VM
-	// already has.
-	keepsPassword bool
+	seed seedWork
 	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
 	// writesDrive is set if the last write sets a CD-ROM drive.

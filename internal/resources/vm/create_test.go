@@ -24,7 +24,7 @@ func TestCloneSpecInheritsTheDescription(t *testing.T) {
 			given["description"] = config
 		}
 		d := documentOf(t, given)
-		a := &vmApply{Apply: &guests.Apply{Kind: kind, Config: d, Plan: d}}
+		a := &vmApply{Apply: &guests.Apply{Kind: kind, Approved: guests.Approved{Managed: d, Plan: d}}}
 		spec := a.cloneSpec(t.Context(), template, cloneRoute{node: "pve2"})
 		if spec.Description != want || spec.Node != "pve2" || spec.TemplateNode != "pve1" || spec.UID == "" {
 			t.Errorf("spec is %+v", spec)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -18,7 +19,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -26,23 +26,28 @@ import (
 // planImports plans each disk's import_from like the template: a different image forces
 // replacement. The images of an imported guest are not known.
 func (d *vmDraft) planImports() {
-	planned, held := settings.Entries(d.Plan.Values["disks"]), settings.Entries(d.State.Values["disks"])
-	for slot, disk := range d.Elements("disks") {
-		image, before := disk["import_from"], settings.Fields(held[slot])
+	for slot := range settings.Entries(d.State.Values["disks"]) {
+		at, image, before := settings.At("disks").AtMapKey(slot).AtName("import_from"), imageOf(d.Config, slot), imageOf(d.State, slot)
 		switch {
-		case before == nil || settings.IsNull(image) || d.inPlace():
-		case image.IsUnknown():
-			fields := settings.Fields(planned[slot])
-			fields["import_from"] = before["import_from"]
-			planned[slot] = vmsettings.DisksGroup.Object(fields)
-			d.Plan.Values["disks"] = vmsettings.DisksGroup.Mapping(planned)
-			d.warnUnknownSource(settings.At("disks").AtMapKey(slot).AtName("import_from"), "disks")
-		case settings.IsNull(before["import_from"]):
+		case settings.IsNull(image) || d.inPlace():
+		case settings.IsNull(before):
 			// No image is copied into a disk that was created blank or found by an import.
-		case !image.Equal(before["import_from"]):
-			d.Replaces.Append(settings.At("disks").AtMapKey(slot).AtName("import_from"))
+		case image.IsUnknown():
+			d.Plan.KeepPrior(at, d.State)
+			d.WarnUndecided(at)
+		case !image.Equal(before):
+			d.Replaces.Append(at)
 		}
 	}
+}
+
+// imageOf returns import_from of a disk. It is unknown if the disk is, and nil if there is none.
+func imageOf(d settings.Document, slot string) attr.Value {
+	disk := settings.Entries(d.Values["disks"])[slot]
+	if isUnknown(d.Values["disks"]) || isUnknown(disk) {
+		return types.StringUnknown()
+	}
+	return settings.Fields(disk)["import_from"]
 }
 
 // freshImages returns the images that new disks are created from, by slot. Disks from the template
@@ -202,7 +207,7 @@ func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (
 func (a *vmApply) missingImports(config *guestconfig.Config) []string {
 	var slots []string
 	for slot, disk := range settings.Entries(a.Plan.Values["disks"]) {
-		if settings.IsKnown(settings.Fields(disk)["import_from"]) && config.Wanted(slot) == "" {
+		if settings.IsKnown(settings.Fields(disk)["import_from"]) && config.Wanted(slot) == "" && !a.Leaves(settings.At("disks").AtMapKey(slot)) {
 			slots = append(slots, slot)
 		}
 	}

@@ -212,7 +212,7 @@ func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData
 // newHeld returns the volumes that the apply attaches, or that an unfinished VM has not started
 // with.
 func (a *vmApply) newHeld() []string {
-	volumes, devices := heldVolumes(a.Config), settings.Entries(a.State.Values["devices"])
+	volumes, devices := heldVolumes(a.Managed), settings.Entries(a.State.Values["devices"])
 	maps.DeleteFunc(volumes, func(slot, volid string) bool {
 		return !a.First && codec.VolumeIn(settings.TextOf(devices[slot])) == volid
 	})

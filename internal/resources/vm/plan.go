@@ -20,7 +20,7 @@ import (
 type vmDraft struct {
 	*guests.Draft
 	seed seedNote
-	// leavesSeed is set if the VM migrates to a node that cannot access its seed.
+	// leavesSeed is set if the VM migrates, or may migrate, to a node that cannot access its seed.
 	leavesSeed bool
 	// relocates is set if a new VM is cloned on its template's node and then migrated.
 	relocates bool
@@ -54,8 +54,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planHeld(r.Data)
 	if d.NeedsCheck() {
 		d.checkSettings()
-		d.warnOfImportedPassword(ctx, req.Private)
-		r.CheckNodes(begun, func() {
+		d.planImportedPassword(ctx, req.Private)
+		d.CheckNodes(func() {
 			if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
 				d.check(ctx, c)
 				d.checkHeld(ctx, c, r.Data)
@@ -68,7 +68,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 
 // fill computes the planned values.
 func (d *vmDraft) fill(ctx context.Context) {
-	d.PlanPlace()
+	d.PlanPlace(ctx)
+	d.leavesSeed = d.State.Exists() && d.Plan.Values["node"].IsUnknown()
 	d.planStorage()
 	d.planSeed(ctx)
 	d.PlanRestore(knowsTemplate(d.State))
@@ -76,7 +77,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		return
 	}
 	d.PlanSettings()
-	d.planTemplate()
+	d.planTemplate(ctx)
 	d.planLinked()
 	if d.Creates() {
 		d.Plan.SetNullAt(reinstallationName)
@@ -140,28 +141,23 @@ func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) b
 
 // planTemplate plans the template, which matters only at creation. Null means no template, and 0
 // the unknown template of an imported guest.
-func (d *vmDraft) planTemplate() {
+func (d *vmDraft) planTemplate(ctx context.Context) {
 	config, state := d.Config.Values["template"], d.State.Values["template"]
+	forces := knowsTemplate(d.State) && !d.inPlace()
 	switch {
 	case d.Creates():
 		d.Plan.Values["template"] = config
 	case settings.IsNull(config):
-	case d.Undecided(config) && !d.inPlace() && (!knowsTemplate(d.State) || !expectsTemplate(d.Client)):
-		d.warnUnknownSource(settings.At("template"), "template")
+	case forces && d.FollowsTemplate(ctx, "template"):
+		d.Plan.Values["template"] = config
+		d.Replaces.Append(settings.At("template"))
+	case d.KeepUndecided("template", forces):
 	default:
 		d.Plan.Values["template"] = config
-		if knowsTemplate(d.State) && !config.Equal(state) && !d.inPlace() {
+		if forces && !config.Equal(state) {
 			d.Replaces.Append(settings.At("template"))
 		}
 	}
-}
-
-// warnUnknownSource warns that a VM's source is unknown and may turn out to differ. The CLI aborts an
-// apply whose plan changes midway.
-func (d *vmDraft) warnUnknownSource(at path.Path, ignored string) {
-	d.Diags.AddAttributeWarning(at, "The VM's template or disk image is unknown until apply, and may force the VM's replacement",
-		"This plan keeps the VM. If the value turns out to differ from what the VM was created from, the next plan replaces the VM, "+
-			"and other changes to the VM fail in this apply. To plan the replacement now, use -replace. To keep the VM, set lifecycle { ignore_changes = ["+ignored+"] }.")
 }
 
 // knowsTemplate reports whether a state records what the VM was created from, and that it was not a
@@ -232,7 +228,7 @@ func (d *vmDraft) eachVolume(visit func(slot string, at path.Path, volume map[st
 		}
 	}
 	for _, g := range volumeGroups {
-		if config := d.Config.Values[g.Name]; !settings.IsNull(config) {
+		if config := d.Config.Values[g.Name]; settings.IsKnown(config) {
 			visit(g.Device, settings.At(g.Name), settings.Fields(config))
 		}
 	}

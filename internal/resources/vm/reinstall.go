@@ -70,14 +70,14 @@ func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	fresh := lifecycle.Swap{Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
-	if a.reinstalls.wanted {
+	if a.Decided.Reinstalls {
 		fresh.Source = reinstallSource(a.Plan)
 	}
 	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
-	if !a.reinstalls.wanted {
+	if !a.Decided.Reinstalls {
 		return nil
 	}
 	disks, err := a.newDisks(ctx, config)
@@ -93,11 +93,11 @@ func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 // newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
 // Storage and format default to those of the old disk.
 func (a *vmApply) newDisks(ctx context.Context, config *guestconfig.Config) (map[string]string, error) {
-	template, err := reinstallTemplate(ctx, a.Client, a.Config, a.Plan)
+	template, err := reinstallTemplate(ctx, a.Client, a.Managed, a.Plan)
 	if err != nil {
 		return nil, err
 	}
-	sources, disks := diskSources(a.Config, a.Plan, a.Known, config, template), map[string]string{}
+	sources, disks := diskSources(a.Managed, a.Plan, a.Known, config, template), map[string]string{}
 	for slot, effect := range settings.Entries(a.Plan.Values[reinstallationName]) {
 		if settings.TextOf(effect) != diskReplaced {
 			continue
@@ -106,7 +106,7 @@ func (a *vmApply) newDisks(ctx context.Context, config *guestconfig.Config) (map
 		if !found {
 			return nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
 		}
-		given, old := settings.Fields(settings.Entries(a.Config.Values["disks"])[slot]), config.Disks()[slot]
+		given, old := settings.Fields(settings.Entries(a.Managed.Values["disks"])[slot]), config.Disks()[slot]
 		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage()), settings.TextOf(given["format"])
 		if format == "" && storage == old.Storage() {
 			format = old.VolumeFormat()

@@ -62,7 +62,7 @@ func noteReinstall(ctx context.Context, f *guests.Refresh) {
 	}
 }
 
-// reinstallDecision describes whether an update reinstalls the VM. Plan and apply both derive it.
+// reinstallDecision describes whether an update reinstalls the VM.
 type reinstallDecision struct {
 	// wanted is set if disks are replaced, and possible if that depends on unknown values.
 	wanted, possible bool
@@ -91,14 +91,15 @@ func (r *reinstallDecision) decide(config, plan, state settings.Document) {
 		compare(config.Values["template"], state.Values["template"])
 	}
 	if had := triggerOf(state); had != nil {
+		r.possible = r.possible || isUnknown(config.Values[vmsettings.ReinstallGroup.Name])
 		compare(triggerOf(config), had)
 	}
 	fromTemplate := knowsTemplate(state) && isClone(state) && settings.IsNull(config.Values["template"])
-	for slot := range configuredImages(config) {
-		had := settings.Fields(settings.Entries(state.Values["disks"])[slot])["import_from"]
-		_, exists := settings.Entries(state.Values["devices"])[slot]
-		if !settings.IsNull(had) || fromTemplate && exists && strings.HasSuffix(slot, "0") {
-			compare(settings.Fields(settings.Entries(config.Values["disks"])[slot])["import_from"], had)
+	for slot := range settings.Entries(state.Values["devices"]) {
+		had, image := imageOf(state, slot), imageOf(config, slot)
+		hasSource := !settings.IsNull(had) || fromTemplate && guestconfig.DiskSlots.Has(slot) && strings.HasSuffix(slot, "0")
+		if hasSource && !slices.Contains(keptDisks(config), slot) {
+			compare(image, had)
 		}
 	}
 	// If a reinstall was killed after its swap, the disks do not match the state.
@@ -124,6 +125,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	r := &d.reinstalls
 	r.decide(d.Config, d.Plan, d.State)
 	d.Rebuilds = len(d.Replaces) == 0 && (r.wanted || r.possible || r.unfinished)
+	d.Decided.Reinstalls = d.Rebuilds && r.wanted
 	here, vmid := settings.At(vmsettings.ReinstallGroup.Name), d.State.Integer("vmid")
 	switch {
 	case !d.Rebuilds:
@@ -191,7 +193,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 			return false
 		}
 	}
-	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !isUnknown(d.Config.Values["disks"]) && !isUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
+	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !isUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
 		!slices.Contains(slices.Collect(maps.Values(configuredImages(d.Config))), "") && !slices.Contains(keptDisks(d.Plan), "") &&
 		!isUnknown(settings.Fields(d.Plan.Values[vmsettings.ReinstallGroup.Name])["keep"])
 	d.reinstallFrom, err = reinstallTemplate(ctx, d.Client, d.Config, d.Plan)
@@ -223,7 +225,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. Remove that disk from reinstall.keep.")
 	case d.sourcesKnown && !d.replacesDisk(boot):
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
-	case template != nil && template.Node != c.Node:
+	case template != nil && c.Node != "" && template.Node != c.Node:
 		reject(fmt.Sprintf("template %d is on node %s, not on %s", template.VMID, template.Node, c.Node),
 			"Proxmox VE copies a template's disk only on the template's node, even from a shared storage. Use a template on the VM's node, "+
 				"or import_from with a disk image that the node can read, or remove reinstall to replace the VM.")

@@ -39,7 +39,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 		a.seed.note.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
 		return nil
 	}
-	given, _ := seedOf(ctx, a.Config.Values["seed"], a.Diags)
+	given, _ := seedOf(ctx, a.Managed.Values["seed"], a.Diags)
 	a.seed.wanted = &wanted
 	a.seed.note.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
@@ -84,7 +84,7 @@ func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
 // seedSlot picks the drive for a seed without a configured slot. It skips slots that are configured
 // in cdrom.
 func (a *vmApply) seedSlot(config *guestconfig.Config) string {
-	drives, images := config.CDROMs(), settings.Entries(a.Config.Values["cdrom"])
+	drives, images := config.CDROMs(), settings.Entries(a.Managed.Values["cdrom"])
 	for slot, drive := range drives {
 		if _, configured := images[slot]; drive.IsCloudInit() && !configured {
 			return slot
@@ -92,7 +92,7 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	}
 	for _, slot := range cloudInitSlots {
 		_, configured := images[slot]
-		_, isDisk := settings.Entries(a.Config.Values["disks"])[slot]
+		_, isDisk := settings.Entries(a.Managed.Values["disks"])[slot]
 		if drive, exists := drives[slot]; !configured && !isDisk && (config.Wanted(slot) == "" || exists && drive.Volume == vmsettings.NoMedium) {
 			return slot
 		}

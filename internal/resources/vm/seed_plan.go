@@ -29,9 +29,16 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	given, _ := seedOf(ctx, d.Config.Values["seed"], d.Diags)
 	held, _ := seedOf(ctx, d.State.Values["seed"], d.Diags)
 	c := d.seedContext(given)
+	// ignore_changes sends the prior seed, without its write-only values. It is recognized by a
+	// computed value: the volume or, with ignore_changes = all, the instance ID.
+	ignored, pinned := settings.IsKnown(given.VolumeID), !given.InstanceID.IsNull()
+	if ignored && !d.seed.Given {
+		given.InstanceID = types.StringNull()
+		d.Config.Values["seed"] = seedValue(ctx, d.Config, given, d.Diags)
+	}
 	planned, err := seedconfig.Draft{
 		Config: given.Model, State: held.Model, Exists: held.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(held.Storage),
-		HadInstanceID: d.seed.Given, Context: c, SameContext: c != nil && given.UsesSecrets() && !d.Differs("name") && !d.MACsChange(),
+		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || c != nil && (given.UsesSecrets() || pinned) && !d.Differs("name") && !d.MACsChange(),
 	}.Plan(ctx)
 	if err != nil {
 		d.Diags.AddAttributeError(settings.At("seed"), "Cannot build the seed", err.Error())

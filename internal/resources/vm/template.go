@@ -158,7 +158,8 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 		return update, err
 	}
 	err = a.Configure(ctx, compare)
-	if err == nil && a.writesDrive && !settings.IsNull(a.Config.Values["boot_order"]) {
+	if err == nil && a.writesDrive && !settings.IsNull(a.Managed.Values["boot_order"]) {
+		a.Rewrite(settings.At("boot_order"))
 		err = a.Configure(ctx, compare) // PVE has appended the CD-ROM drive to the boot order.
 	}
 	a.Configured = err == nil
@@ -203,7 +204,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Values["provisioned"] = types.BoolValue(finished)
 	guests.SetIfUnknown(state, "node", a.Guest.Node)
 	if state.Values[settings.AppliedName].IsUnknown() {
-		state.Values[settings.AppliedName] = templateTable.ConfiguredPaths(a.Config).Value(templateVolumes(a.Config))
+		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed))
 	}
 	state.SetUnknownsNull()
 	state.Save(ctx, into, a.Diags)

@@ -3,6 +3,8 @@ package vm
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -12,7 +14,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -39,7 +40,7 @@ func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			d.checkManagedTemplate(ctx, c)
 		}
 	}
-	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+	d.Record(ctx, resp)
 }
 
 // fillTemplate plans the template's location and settings.
@@ -54,7 +55,7 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	}
 	for _, name := range []string{"vmid", "node", "pool", "storage"} {
 		config, state := d.Config.Values[name], d.State.Values[name]
-		if settings.IsNull(config) || d.Undecided(config) {
+		if settings.IsNull(config) || d.KeepUndecided(name, !settings.IsNull(state)) {
 			continue
 		}
 		d.Plan.Values[name] = config
@@ -64,10 +65,11 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
 	d.PlanSettings()
+	d.keepUndecidedVolumes()
 	if d.Unfinished() {
 		d.Plan.SetUnknown("provisioned")
 	}
-	if !d.Plan.Equal(d.State) {
+	if d.Changes() {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 	if d.Creates() {
@@ -90,19 +92,54 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 // The source images of an imported template are not known.
 func (d *vmDraft) recreatesVolumes(g *settings.Group) bool {
 	planned, held, real := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Actual)[g.Name])
+	if isUnknown(d.Plan.Values[g.Name]) {
+		return false
+	}
 	for slot, element := range planned {
+		if element.IsUnknown() {
+			continue
+		}
 		if held[slot] == nil {
 			return true
 		}
 		for _, s := range g.Settings {
 			want := settings.Fields(element)[s.Name]
-			changes := s.Source == settings.Configured && !s.Fixed || s.Name == "import_from" && d.Imported || s.Name == "size_gib" && d.Unfinished()
-			if !changes && !settings.IsSame(want, settings.Fields(held[slot])[s.Name]) && !settings.IsSame(want, settings.Fields(real[slot])[s.Name]) {
+			if d.isFixed(&s) && !isUnknown(want) && !settings.IsSame(want, settings.Fields(held[slot])[s.Name]) && !settings.IsSame(want, settings.Fields(real[slot])[s.Name]) {
 				return true
 			}
 		}
 	}
-	return len(planned) != len(held)
+	return slices.ContainsFunc(slices.Collect(maps.Keys(held)), func(slot string) bool { return planned[slot] == nil })
+}
+
+// isFixed reports whether a change of a volume's setting forces replacement of the template.
+func (d *vmDraft) isFixed(s *settings.Setting) bool {
+	return (s.Source != settings.Configured || s.Fixed) && (s.Name != "import_from" || !d.Imported) && (s.Name != "size_gib" || !d.Unfinished())
+}
+
+// keepUndecidedVolumes keeps an existing template's volumes while what could force its replacement
+// is unknown.
+func (d *vmDraft) keepUndecidedVolumes() {
+	for _, g := range templateTable.Groups {
+		if g.Volume == nil || d.Creates() {
+			continue
+		}
+		if d.HasUnknown(g.Name) {
+			d.WarnUndecided(settings.At(g.Name))
+		}
+		for slot, element := range elementsOf(g, d.Config.Values[g.Name]) {
+			at := settings.At(g.Name)
+			if g.Slots != nil {
+				at = at.AtMapKey(slot)
+			}
+			for _, s := range g.Settings {
+				if isUnknown(settings.Fields(element)[s.Name]) && d.isFixed(&s) {
+					d.Plan.KeepPrior(at.AtName(s.Name), d.State)
+					d.WarnUndecided(at.AtName(s.Name))
+				}
+			}
+		}
+	}
 }
 
 // elementsOf returns a group's devices by slot. A group without slots has at most one.
@@ -133,20 +170,12 @@ func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// newTemplate is the name, in the client's view, of a template that this run creates under a VMID
-// that is not known yet.
-const newTemplate = "new template"
-
-// expectsTemplate reports whether this run creates a template whose VMID is not known yet. The CLI
-// plans it before the VMs that refer to it, and its VMID always differs from that of the template
-// that they were cloned from.
-func expectsTemplate(client *proxmox.Client) bool {
-	return client != nil && client.View.Expects(newTemplate, "", "")
-}
-
 // planTemplateReplacement reports how a new template affects the VMs that refer to it, and checks that the
 // replaced template can be destroyed.
 func (r *Template) planTemplateReplacement(ctx context.Context, d *vmDraft) {
+	if d.Creates() {
+		d.AnnounceTemplate(ctx)
+	}
 	switch vmid := d.Config.Values["vmid"]; {
 	case d.Client == nil:
 	case len(d.Replaces) > 0:
@@ -156,9 +185,6 @@ func (r *Template) planTemplateReplacement(ctx context.Context, d *vmDraft) {
 				"VMs are replaced or reinstalled when their template changes to another VMID. To give the clones the new disks, remove or change the template's vmid, or change reinstall.trigger of the VMs.")
 		}
 	case d.Creates():
-		if !settings.IsKnown(vmid) {
-			d.Client.View.Expect(newTemplate, "")
-		}
 		// With -replace, only this second plan sees the replacement, and the CLI drops its
 		// warnings.
 		var diags diag.Diagnostics

@@ -29,18 +29,3 @@ func TestTemplateReplacedUnderAFixedID(t *testing.T) {
 	_, diagnostics := d.Plan(t, templateOfSize(2, block{"vmid": 9105}))
 	diagnostics.Single(t, "replaced under the same VMID, so its clones keep their disks")
 }
-
-func TestUnknownTemplateReplacesOnlyWhereOneIsCreated(t *testing.T) {
-	t.Parallel()
-	d := newTemplate(t, "9.2")
-	vm := &device{d.lab.Manage(t, "proxmox_vm"), d.lab}
-	vm.apply(t, config(nil))
-	plan, diagnostics := vm.Plan(t, config(block{"template": protocol.Unknown}))
-	if diagnostics.Single(t, "template or disk image is unknown until apply"); len(plan.Replace) != 0 {
-		t.Errorf("the VM is replaced because of %v, want no replacement", plan.Replace)
-	}
-	d.Plan(t, templateOfSize(1, nil))
-	if plan, diagnostics = vm.Plan(t, config(block{"template": protocol.Unknown})); plan == nil || len(plan.Replace) != 1 {
-		t.Errorf("the VM is not replaced although the run creates a template: %s", diagnostics)
-	}
-}

@@ -16,14 +16,12 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &vmApply{Apply: begun, seed: seedWork{note: note}, reinstalls: loadReinstalls(ctx, req.Private, &resp.Diagnostics)}
-	a.keepsPassword = keepsImportedPassword(ctx, a.Config, a.Applied, req.Private, &resp.Diagnostics)
-	a.reinstalls.decide(a.Config, a.Plan, a.State)
+	a := &vmApply{Apply: begun, seed: seedWork{note: note}}
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.checkHeldFree(ctx); err != nil {
 			return err
 		}
-		if !a.First && (a.reinstalls.wanted || a.reinstalls.unfinished) {
+		if !a.First && a.Decided.Rebuilds {
 			return a.reinstall(ctx)
 		}
 		if !a.First {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -18,20 +19,20 @@ import (
 
 // volume is a configured device that has a volume: a disk, the EFI variables or the TPM state.
 type volume struct {
-	slot            string
-	config, planned map[string]attr.Value
+	slot    string
+	at      path.Path
+	managed map[string]attr.Value
 }
 
 // volumes returns the configured volumes, sorted by slot.
 func (a *vmApply) volumes() []volume {
 	var all []volume
-	planned := settings.Entries(a.Plan.Values[vmsettings.DisksGroup.Name])
-	for slot, config := range settings.Entries(a.Config.Values[vmsettings.DisksGroup.Name]) {
-		all = append(all, volume{slot, settings.Fields(config), settings.Fields(planned[slot])})
+	for slot, config := range settings.Entries(a.Managed.Values[vmsettings.DisksGroup.Name]) {
+		all = append(all, volume{slot, settings.At(vmsettings.DisksGroup.Name).AtMapKey(slot), settings.Fields(config)})
 	}
 	for _, g := range volumeGroups {
-		if config := a.Config.Values[g.Name]; !settings.IsNull(config) {
-			all = append(all, volume{g.Device, settings.Fields(config), settings.Fields(a.Plan.Values[g.Name])})
+		if config := a.Managed.Values[g.Name]; !settings.IsNull(config) {
+			all = append(all, volume{g.Device, settings.At(g.Name), settings.Fields(config)})
 		}
 	}
 	slices.SortFunc(all, func(a, b volume) int {
@@ -59,11 +60,11 @@ func (a *vmApply) moves(config *guestconfig.Config) []move {
 			continue
 		}
 		m := move{slot: v.slot}
-		if !settings.IsNull(v.config["storage"]) && settings.TextOf(v.planned["storage"]) != disk.Storage() {
-			m.storage = settings.TextOf(v.planned["storage"])
+		if storage := settings.TextOf(v.managed["storage"]); storage != disk.Storage() && !a.Leaves(v.at.AtName("storage")) {
+			m.storage = storage
 		}
-		if !settings.IsNull(v.config["format"]) && settings.TextOf(v.planned["format"]) != disk.VolumeFormat() {
-			m.format = settings.TextOf(v.planned["format"])
+		if format := settings.TextOf(v.managed["format"]); format != disk.VolumeFormat() && !a.Leaves(v.at.AtName("format")) {
+			m.format = format
 		}
 		if m.storage != "" || m.format != "" {
 			moves = append(moves, m)
@@ -98,7 +99,7 @@ func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map
 // with them. Another guest's volume and a host device are only detached.
 func (a *vmApply) destroyedSlots() []string {
 	held := settings.Entries(a.State.Values[vmsettings.DisksGroup.Name])
-	return slices.DeleteFunc(removedVolumes(a.Applied, a.Config), func(slot string) bool {
+	return slices.DeleteFunc(removedVolumes(a.Decided.Removed, a.Managed), func(slot string) bool {
 		state := held[slot]
 		for _, g := range volumeGroups {
 			if g.Device == slot {
@@ -140,7 +141,7 @@ func (a *vmApply) liftsProtection() bool {
 	if !settings.IsTrue(a.State.Values["protection"]) || settings.IsTrue(a.Plan.Values["protection"]) {
 		return false
 	}
-	return len(removedDrives(a.Applied, a.Config, a.State)) > 0
+	return len(removedDrives(a.Decided.Removed, a.Managed, a.State)) > 0
 }
 
 // removedDrives returns the removed volumes and CD-ROM drives. PVE removes neither from a protected

@@ -56,10 +56,10 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 
 // PlanResourceChange plans a resource, and remembers an update that depends on unknown values.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
-	note := func(attribute string) string { return s.note(req.TypeName, req.PriorState, attribute) }
+	note := func(fact string) string { return s.note(req.TypeName, req.PriorState, fact) }
 	plan := &handover.Plan{
 		IsNewTemplate: func(attribute string) bool { return isNewTemplate(attributeOf(req.Config, attribute)) },
-		WasKept:       func(attribute string) bool { return s.take(note(attribute)) },
+		Noted:         func(fact string) bool { return s.take(note(fact)) },
 	}
 	resp, err := s.Server.PlanResourceChange(handover.WithPlan(ctx, plan), req)
 	if err != nil || resp.PlannedState == nil {
@@ -72,8 +72,8 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	case len(resp.RequiresReplace) > 0 && s.take(note("")):
 		resp.Diagnostics = []*tfprotov6.Diagnostic{unplannedReplacement(resp.RequiresReplace)}
 	case len(resp.RequiresReplace) == 0 && hasUnknown(req.Config):
-		for _, attribute := range append(plan.Kept, "") {
-			s.undecided.Add(note(attribute))
+		for _, fact := range append(plan.Notes, "") {
+			s.undecided.Add(note(fact))
 		}
 	}
 	return resp, nil
@@ -87,9 +87,9 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 	return s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, req.PlannedPrivate), req)
 }
 
-// note identifies an attribute of a resource in its prior state, or with "" the whole resource.
-func (s *server) note(typeName string, prior *tfprotov6.DynamicValue, attribute string) string {
-	return fmt.Sprintf("%s %s %s %s", *s.endpoint.Load(), typeName, attribute, prior.MsgPack)
+// note identifies a fact about the plan for a prior state. The fact "" is that it is no replacement.
+func (s *server) note(typeName string, prior *tfprotov6.DynamicValue, fact string) string {
+	return fmt.Sprintf("%s %s %s %s", *s.endpoint.Load(), typeName, fact, prior.MsgPack)
 }
 
 // take removes a note, and reports whether it was left by the plan that this one repeats.

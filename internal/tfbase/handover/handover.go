@@ -45,21 +45,20 @@ type Plan struct {
 	// IsNewTemplate reports whether a configured value is the unknown VMID of a template that this
 	// run creates.
 	IsNewTemplate func(attribute string) bool
-	// WasKept reports whether this plan repeats, during the apply, one that kept the attribute's
-	// prior value because it depended on an unknown value.
-	WasKept func(attribute string) bool
+	// Noted reports whether this plan repeats, during the apply, one that had unknown values and
+	// called [Plan.Note]. It is false if that plan ran on another machine.
+	Noted func(fact string) bool
 
 	// NewTemplate is set by a template whose planned vmid is unknown.
 	NewTemplate bool
-	// Kept lists the attributes that the resource has passed to [Plan.Keep].
-	Kept []string
+	// Notes lists the facts that the resource has passed to [Plan.Note].
+	Notes []string
 }
 
-// Keep records that the plan keeps an attribute's prior value, although it depends on an unknown
-// value.
-func (p *Plan) Keep(attribute string) {
-	if !slices.Contains(p.Kept, attribute) {
-		p.Kept = append(p.Kept, attribute)
+// Note records a choice that the repeated plan must make too, although it then knows all values.
+func (p *Plan) Note(fact string) {
+	if !slices.Contains(p.Notes, fact) {
+		p.Notes = append(p.Notes, fact)
 	}
 }
 
@@ -74,5 +73,5 @@ func PlanOf(ctx context.Context) *Plan {
 		return plan
 	}
 	never := func(string) bool { return false }
-	return &Plan{IsNewTemplate: never, WasKept: never}
+	return &Plan{IsNewTemplate: never, Noted: never}
 }

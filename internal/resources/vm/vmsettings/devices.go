@@ -122,7 +122,7 @@ var CloudInitGroup = &settings.Group{
 			Name: "password_wo", Live: settings.Immediate, Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc: "The user's password. Write-only: it is never stored in the state or plan. It is set when the VM is created and when `password_wo_version` changes. " +
-				"The first one configured for an imported VM that has a password is not written.",
+				"The first one configured for an imported VM that has a password is not written. Once it is removed, the next change of `cloud_init`, such as of `password_wo_version`, deletes the password.",
 		},
 		{
 			Name: "password_wo_version", Source: settings.Local, Form: settings.Integer{}, Imported: types.Int64Value(0),

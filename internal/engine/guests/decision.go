@@ -1,0 +1,68 @@
+package guests
+
+import (
+	"context"
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Decision is what a plan decided beyond its planned state. The apply carries it out, and decides
+// nothing again: its configuration differs from the plan's, which has ignore_changes applied.
+type Decision struct {
+	// Configured tells which planned values the configuration sets.
+	Configured settings.Shape
+	// Applied is the set of paths that the apply records as applied.
+	Applied settings.Applied
+	// Removed is the set of devices that the apply removes, and of settings that it resets.
+	Removed settings.Applied
+	// Rebuilds is set if the update reinstalls the guest, or finishes an earlier reinstall.
+	// Reinstalls is set if that replaces volumes.
+	Rebuilds, Reinstalls bool
+	// Restarts is set if the apply may reboot the guest for changes that are pending.
+	Restarts bool
+	// StopsToMove is set if a running container is stopped while its volumes move.
+	StopsToMove bool
+	// KeepsPassword is set if the configured password is treated as the one that an imported VM
+	// already has.
+	KeepsPassword bool
+	// Nodes are the candidates for a new guest with placement, and Memory is its memory in bytes.
+	Nodes  []string
+	Memory int64
+}
+
+// Record writes the plan to the response, with its decision if there is anything to apply.
+func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
+	plan := d.Plan
+	if !d.OnlyImported() {
+		plan = plan.ListedAs(d.Config, d.State)
+	}
+	plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+	if !d.Changes() && !d.Config.HasNullEntries() && !d.State.HasNullEntries() {
+		return
+	}
+	d.reportForgotten(ctx)
+	d.Decided.Configured, d.Decided.Applied, d.Decided.Rebuilds = settings.ShapeOf(d.Config), d.appliedAfter(), d.Rebuilds
+	d.Decided.Removed = maps.Clone(d.Applied)
+	maps.DeleteFunc(d.Decided.Removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })
+	tfbase.RecordDecision(ctx, resp.Private, d.Decided, d.Diags)
+}
+
+// appliedAfter returns the paths that count as applied once the plan is.
+func (d *Draft) appliedAfter() settings.Applied {
+	applied := d.Kind.configuredPaths(d.Config)
+	applied.MarkEmptySlots(d.keptNullEntries)
+	// ignore_changes turns a write-only value into null, and no plan shows that. So a secret is
+	// removed only together with another change of its object.
+	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, planned, held attr.Value) {
+		if d.Applied.Has(at) && settings.IsSame(planned, held) {
+			applied[at.String()] = true
+		}
+	})
+	return applied
+}

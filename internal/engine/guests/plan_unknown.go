@@ -1,0 +1,86 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// KeepUndecided plans an attribute of an existing guest whose configured value is unknown, and
+// reports whether it is one. forces tells whether another value would force replacement. The guest
+// is then kept, because the CLI would destroy it even if the value turned out to be the same.
+func (d *Draft) KeepUndecided(name string, forces bool) bool {
+	if d.Creates() || !d.Config.Values[name].IsUnknown() {
+		return false
+	}
+	if !forces || settings.IsNull(d.State.Values[name]) {
+		d.Plan.SetUnknown(name) // The CLI accepts the prior value only if it is not null.
+	}
+	if forces {
+		d.WarnUndecided(settings.At(name))
+	}
+	return true
+}
+
+// WarnUndecided warns that the plan keeps a guest although an unknown value may force its replacement.
+func (d *Draft) WarnUndecided(at path.Path) {
+	d.Diags.AddAttributeWarning(at, "A value is unknown until apply, and may force replacement",
+		fmt.Sprintf("%s of %s is unknown, and this plan keeps the guest. If the value turns out to differ, this apply does not change the guest, and the next plan replaces it. "+
+			"To plan the replacement now, use -replace. To keep the guest, add the attribute to lifecycle { ignore_changes }.", at, d.Kind.Describe(d.State)))
+}
+
+// HasUnknown reports whether a configured attribute is unknown, or is a map with an unknown entry.
+func (d *Draft) HasUnknown(name string) bool { return hasUnknownEntry(d.Config.Values[name]) }
+
+func hasUnknownEntry(value attr.Value) bool {
+	for _, entry := range settings.Entries(value) {
+		if entry.IsUnknown() {
+			return true
+		}
+	}
+	return value != nil && value.IsUnknown()
+}
+
+// replacedTemplate is the kind under which the client's view records the VMIDs of templates that
+// this run replaces by one with another VMID.
+const replacedTemplate = "replaced template"
+
+// AnnounceTemplate tells the guests that refer to a new template that its VMID, which is unknown,
+// differs from that of every earlier template.
+func (d *Draft) AnnounceTemplate(ctx context.Context) {
+	if settings.IsKnown(d.Config.Values["vmid"]) {
+		return
+	}
+	handover.PlanOf(ctx).NewTemplate = settings.IsNull(d.Config.Values["vmid"])
+	if d.Client != nil && d.Predecessor != 0 {
+		d.Client.View.Expect(replacedTemplate, strconv.Itoa(d.Predecessor))
+	}
+}
+
+// FollowsTemplate reports whether the attribute that names a clone's template is unknown, but
+// certain to change, and warns that this forces replacement. It is certain if the value is the VMID
+// of a new template, or if the run replaces the template that the guest was cloned from.
+func (d *Draft) FollowsTemplate(ctx context.Context, name string) bool {
+	if d.Creates() || !d.Config.Values[name].IsUnknown() {
+		return false
+	}
+	old := d.State.Integer(name)
+	var reason string
+	switch {
+	case d.Client != nil && d.Client.View.Expects(replacedTemplate, strconv.Itoa(old), ""):
+		reason = fmt.Sprintf("this run replaces template %d, which the guest was cloned from", old)
+	case handover.PlanOf(ctx).IsNewTemplate(name):
+		reason = "it is the VMID of a template that this run creates"
+	default:
+		return false
+	}
+	d.Diags.AddAttributeWarning(settings.At(name), "An unknown value forces replacement",
+		fmt.Sprintf("%s of %s is unknown until apply, and certain to change: %s. To keep the guest, set lifecycle { ignore_changes = [%[1]s] }.", name, d.Kind.Describe(d.State), reason))
+	return true
+}

@@ -1,0 +1,93 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// keepNullEntries keeps the devices that earlier releases created for null entries. Such a device
+// was applied without any setting, and without the mark that an empty entry now gets.
+func (d *Draft) keepNullEntries() {
+	d.Config.KeepNullEntries(func(at path.Path) bool {
+		if !d.Applied.IsUnmarkedEmptySlot(at) || !settings.IsKnown(d.State.At(at)) {
+			return false
+		}
+		d.keptNullEntries = append(d.keptNullEntries, at)
+		d.Diags.AddAttributeWarning(at, "A null entry stands for an existing device",
+			fmt.Sprintf("%s is null, which means that it is not listed, but an earlier version of the provider created it for %s. It stays as it is. "+
+				"To keep it, set the entry to {}. To remove it, delete the entry from the map and apply; after that it may be null again.", at, d.Kind.Describe(d.State)))
+		return true
+	})
+}
+
+// Notes for the plan that the apply repeats, which must arrive at the same result.
+const (
+	// noteRecordsImport is left by a plan that changes an imported guest.
+	noteRecordsImport = "import"
+	// noteForgetsSlots is left by a plan that drops imported slots from the state.
+	noteForgetsSlots = "slots"
+)
+
+// forgetImported removes from the Draft's state what the plan has to drop although the apply leaves
+// it as it is, so that no step mistakes it for a change.
+func (d *Draft) forgetImported(ctx context.Context) {
+	d.prior = d.State
+	if d.Creates() {
+		return
+	}
+	d.State = d.State.Clone()
+	for _, g := range d.Kind.Table.Groups {
+		if !g.IsComputed() && settings.IsNull(d.Config.Values[g.Name]) && !settings.IsNull(d.State.Values[g.Name]) && !d.Applied.HasBelow(settings.At(g.Name)) {
+			d.State.SetNullAt(g.Name)
+			d.forgets = true
+		}
+	}
+	if !d.Imported {
+		return
+	}
+	first := handover.PlanOf(ctx)
+	d.forgets = first.Noted(noteRecordsImport) || d.forgets
+	if first.Noted(noteForgetsSlots) {
+		listed := d.Kind.configuredPaths(d.Config)
+		maps.Copy(listed, d.Applied)
+		d.State.Put(d.Kind.Table.WithoutUnlisted(path.Empty(), listed, d.State.Object()))
+	}
+}
+
+// listedState returns the state without the imported slots that the plan drops.
+func (d *Draft) listedState() settings.Document {
+	listed := d.Kind.configuredPaths(d.Plan)
+	maps.Copy(listed, d.Applied)
+	state := d.State.Clone()
+	state.Put(d.Kind.Table.WithoutUnlisted(path.Empty(), listed, state.Object()))
+	return state
+}
+
+// reportForgotten warns about values that the plan shows as removed, but that only leave the state.
+func (d *Draft) reportForgotten(ctx context.Context) {
+	if d.Creates() || len(d.Replaces) > 0 {
+		return
+	}
+	if d.Imported {
+		handover.PlanOf(ctx).Note(noteRecordsImport)
+	}
+	var names []string
+	for _, at := range d.Kind.Table.Forgotten(path.Empty(), d.Applied, d.Plan.Object(), d.prior.Object()) {
+		names = append(names, at.String())
+		if settings.IsNull(d.Plan.At(at)) && settings.IsKnown(d.Plan.At(at.ParentPath())) {
+			handover.PlanOf(ctx).Note(noteForgetsSlots)
+		}
+	}
+	if len(names) > 0 {
+		d.Diags.AddWarning("The plan shows settings as removed that stay as they are",
+			fmt.Sprintf("%s has these from its import, and the configuration does not set them: %s. They leave the state, and the apply does not change them in Proxmox VE. "+
+				"To manage or remove one, add it to the configuration and apply first.", d.Kind.Describe(d.State), strings.Join(names, ", ")))
+	}
+}
