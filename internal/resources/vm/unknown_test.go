@@ -39,7 +39,7 @@ func TestAccTemplate_unknownVMIDs(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	clone := func(template string) string {
-		return target.Translate(t, `
+		return target.Translate(`
 resource "terraform_data" "later" {
   input            = 9000
   triggers_replace = local.round
