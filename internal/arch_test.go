@@ -64,7 +64,7 @@ var arrows = map[string][]string{
 	"acctest":      {"provider", "server", "engine", "tfbase", "privileges", "proxmox", "pvelab"},
 	"bench":        {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":         {"acctest", "pvelab"},
-	"docgen":       {"provider", "resources", "fenceconfig", "engine", "tfbase", "privileges", "proxmox"},
+	"docgen":       {"provider", "server", "resources", "fenceconfig", "engine", "tfbase", "privileges", "proxmox"},
 }
 
 // besideClient are the parts of the client that its users may import too.

@@ -12,9 +12,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 	"github.com/zclconf/go-cty/cty"
+
+	"terraform-provider-proxmox/internal/server/decoys"
 )
 
-// readSchemas returns all schemas of a provider in the format that a CLI prints.
+// readSchemas returns all schemas of a provider in the format that a CLI prints, without decoys.
 func readSchemas(ctx context.Context, server tfprotov6.ProviderServer) (*tfjson.ProviderSchema, error) {
 	all, err := server.GetProviderSchema(ctx, &tfprotov6.GetProviderSchemaRequest{})
 	if err != nil {
@@ -92,6 +94,9 @@ func newSchema(from *tfprotov6.Schema) (*tfjson.Schema, error) {
 func newAttributes(from []*tfprotov6.SchemaAttribute) (map[string]*tfjson.SchemaAttribute, error) {
 	attributes := make(map[string]*tfjson.SchemaAttribute, len(from))
 	for _, each := range from {
+		if decoys.Is(each.Description) {
+			continue
+		}
 		a := &tfjson.SchemaAttribute{
 			Description: each.Description, DescriptionKind: kindOf(each.DescriptionKind), Deprecated: each.Deprecated,
 			Required: each.Required, Optional: each.Optional, Computed: each.Computed, Sensitive: each.Sensitive, WriteOnly: each.WriteOnly,

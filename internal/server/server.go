@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 
 	"terraform-provider-proxmox/internal/server/contract"
+	"terraform-provider-proxmox/internal/server/decoys"
 	"terraform-provider-proxmox/internal/server/moves"
 	"terraform-provider-proxmox/internal/server/packed"
 	"terraform-provider-proxmox/internal/server/printable"
@@ -14,5 +15,10 @@ import (
 
 // Serve returns the protocol server of a provider.
 func Serve(ctx context.Context, p provider.Provider) packed.Server {
+	return decoys.Wrap(ctx, ServeWithoutDecoys(ctx, p))
+}
+
+// ServeWithoutDecoys returns a server whose schemas have only real attributes.
+func ServeWithoutDecoys(ctx context.Context, p provider.Provider) packed.Server {
 	return printable.Wrap(contract.Wrap(moves.Serve(ctx, packed.Serve(ctx, p))))
 }

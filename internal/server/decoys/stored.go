@@ -1,0 +1,63 @@
+package decoys
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+)
+
+// lenient ignores attributes that the schema lacks, as the framework does.
+var lenient = tfprotov6.UnmarshalOpts{ValueFromJSONOpts: tftypes.ValueFromJSONOpts{IgnoreUndefinedAttributes: true}}
+
+// stored returns those top-level attributes of a stored state in which a decoy is set.
+func (s *server) stored(resource string, state *tfprotov6.RawState) (encoded, error) {
+	if state == nil || !resources[resource].maySet(state.JSON) {
+		return nil, nil
+	}
+	var attributes map[string]json.RawMessage
+	if err := json.Unmarshal(state.JSON, &attributes); err != nil {
+		return nil, fmt.Errorf("reading the state: %w", err)
+	}
+	var found []member
+	for name, o := range resources[resource].nested {
+		if !o.maySet(attributes[name]) {
+			continue
+		}
+		typ, err := s.typeOf(resource, name)
+		if err != nil {
+			return nil, err
+		}
+		value, err := tfprotov6.RawState{JSON: attributes[name]}.UnmarshalWithOpts(typ, lenient)
+		if err != nil {
+			continue // The state is of a schema version from before the decoys.
+		}
+		packed, err := tfprotov6.NewDynamicValue(typ, value)
+		if err != nil {
+			return nil, fmt.Errorf("encoding %s: %w", name, err)
+		}
+		found = append(found, member{name, packed.MsgPack})
+	}
+	return join(found, false), nil
+}
+
+// maySet reports whether JSON has a key that is named like a decoy, and is not null. It spares
+// almost every state from being decoded twice.
+func (o *object) maySet(text []byte) bool {
+	for _, d := range o.decoys {
+		key := []byte(`"` + d.name + `":`)
+		for _, rest, found := bytes.Cut(text, key); found; _, rest, found = bytes.Cut(rest, key) {
+			if !bytes.HasPrefix(bytes.TrimLeft(rest, " \t\r\n"), []byte("null")) {
+				return true
+			}
+		}
+	}
+	for _, nested := range o.nested {
+		if nested.maySet(text) {
+			return true
+		}
+	}
+	return false
+}
