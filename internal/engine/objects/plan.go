@@ -18,6 +18,12 @@ import (
 // it.
 const privateObjectID = "held"
 
+// decision is what a plan passes to its apply.
+type decision struct {
+	// Configured tells the configured values from those that PVE filled in, which are not sent.
+	Configured settings.Shape `json:"configured"`
+}
+
 // ModifyPlan plans the configured attributes and no others. A plan without changes sends no
 // request.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
@@ -45,7 +51,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if change.State.Exists() {
 		resp.RequiresReplace = append(resp.RequiresReplace, forcingReplacement(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
 		change.Deletes = len(resp.RequiresReplace) > 0
+		if r.Kind.Guests == nil || !r.IsReplaced(r.Kind.Guests(change.State)...) {
+			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
+		}
 	}
+	tfbase.RecordDecision(ctx, resp.Private, decision{Configured: settings.ShapeOf(config)}, change.Diags)
 	held, _ := tfbase.GetPrivate[string](ctx, req.Private, privateObjectID, &resp.Diagnostics)
 	if change.State.Exists() {
 		held = r.Kind.id(change.State)

@@ -30,21 +30,22 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 }
 
 // updateOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
-func (r *Resource) updateOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+func (r *Resource) updateOrRestore(ctx context.Context, client *proxmox.Client, managed, plan, state settings.Document) error {
 	k := r.Kind
 	if k.Updates == PutOnly {
-		_, err := k.create(ctx, client, config, plan) // The same PUT updates and restores.
+		_, err := k.create(ctx, client, managed, plan) // The same PUT updates and restores.
 		return err
 	}
-	if k.Guests != nil && (r.IsReplaced(k.Guests(state)...) || !slices.Equal(k.Guests(state), k.Guests(plan))) {
+	restores := k.Guests != nil && r.IsReplaced(k.Guests(state)...)
+	if restores || k.Guests != nil && !slices.Equal(k.Guests(state), k.Guests(plan)) {
 		_, there, err := k.find(ctx, client, plan, false)
 		if err != nil {
 			return err
 		}
 		if !there {
-			_, err := k.create(ctx, client, config, plan)
+			_, err := k.create(ctx, client, managed, plan)
 			return err
 		}
 	}
-	return k.update(ctx, client, config, plan, state)
+	return k.update(ctx, client, edit{managed: managed, plan: plan, state: state, restores: restores})
 }

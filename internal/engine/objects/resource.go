@@ -56,8 +56,9 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 // Create creates the object. It first checks that none exists. After a lost response, an object
 // that exists and matches the plan is therefore the one that this request created.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
+	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
+	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
 	client := r.Client(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -75,7 +76,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	told, err := r.Kind.create(ctx, client, config, plan)
+	told, err := r.Kind.create(ctx, client, decided.Configured.Select(plan, writeOnly), plan)
 	if apierrors.IsExists(err) {
 		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
 		return
@@ -153,11 +154,12 @@ func (k *Kind) mayBeHidden(ctx context.Context, client *proxmox.Client, state se
 	return !k.use(state).Check(ctx, client, &lacks)
 }
 
-// Update reads the object and sends what differs from the plan.
+// Update reads the object and sends the planned changes.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
 	state := settings.Load(ctx, req.State, &resp.Diagnostics)
+	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
+	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
 	client := r.Client(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -165,7 +167,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
-	err := r.updateOrRestore(ctx, client, config, plan, state)
+	err := r.updateOrRestore(ctx, client, decided.Configured.Select(plan, writeOnly), plan, state)
 	if err != nil && (!apierrors.IsLostResponse(err) || !r.Kind.matchesPlan(ctx, client, plan)) {
 		explain.AddError(&resp.Diagnostics, "update "+r.Kind.describe(plan), err)
 		return

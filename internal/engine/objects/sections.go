@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -77,9 +76,9 @@ func keysOf(g *settings.Group, object attr.Value) []string {
 // updateSections sends what differs to each section. An attribute that was removed from the configuration
 // returns to PVE's default. After a lost response it compares and sends again. It does the same
 // after a concurrent change, because another resource may manage the section's other keys.
-func (k *Kind) updateSections(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+func (k *Kind) updateSections(ctx context.Context, client *proxmox.Client, e edit) error {
 	for lost := 0; ; {
-		err := k.updateSectionsOnce(ctx, client, config, plan, state)
+		err := k.updateSectionsOnce(ctx, client, e)
 		if apierrors.IsLostResponse(err) {
 			lost++
 		} else if !apierrors.IsDigestMismatch(err) {
@@ -91,16 +90,15 @@ func (k *Kind) updateSections(ctx context.Context, client *proxmox.Client, confi
 	}
 }
 
-func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
-	names := k.names(plan)
-	found, _, err := k.readSections(ctx, client, names, append(k.keysOf(plan), k.keysOf(state)...), false)
+func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, e edit) error {
+	names := k.names(e.plan)
+	found, _, err := k.readSections(ctx, client, names, append(k.keysOf(e.plan), k.keysOf(e.state)...), false)
 	if err != nil {
 		return err
 	}
-	w := settings.Writer{Applied: k.owned(state), Actual: found, Desired: maps.Clone(found)}
-	w.Object(&k.Settings, path.Empty(), "", config.Object(), plan.Object())
-	if len(w.Problems) > 0 {
-		return w.Problems[0]
+	w, err := k.write(e, found)
+	if err != nil {
+		return err
 	}
 	for i := range k.Sections {
 		section := &k.Sections[i]

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -127,21 +128,25 @@ func isFixed(g *settings.Group, key string) bool {
 }
 
 // addSecrets adds the write-only settings to the parameters: all for a new object (found is nil),
-// otherwise those whose version has changed or whose names differ from those in PVE.
-func addSecrets(params url.Values, g *settings.Group, config, held map[string]attr.Value, found proxmox.Object) {
+// otherwise those whose version has changed. Named secrets are also sent if their names differ from
+// those in PVE and the plan changes their group, whose settings may refer to a new one.
+func addSecrets(params url.Values, g *settings.Group, managed, planned, held map[string]attr.Value, found proxmox.Object) {
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		value, version := config[s.Name], s.Name+"_version"
+		value, version := managed[s.Name], s.Name+"_version"
 		if s.Source != settings.Secret || settings.IsNull(value) {
 			continue
 		}
-		due := found == nil || !settings.IsSame(config[version], held[version])
+		due := found == nil || !settings.IsSame(planned[version], held[version])
 		switch form := s.Form.(type) {
 		case settings.Text:
 			if due {
 				params.Set(s.Key, form.Stored.Encode(textfile.Decode(settings.TextOf(value))))
 			}
 		case settings.Pairs:
+			if !due && maps.EqualFunc(planned, held, settings.IsSame) {
+				continue
+			}
 			if lines := form.Print(value); lines == "" && found[s.Key] != "" {
 				params.Add("delete", s.Key)
 			} else if lines != "" && (due || !form.SameNames(value, found[s.Key])) {
@@ -151,7 +156,7 @@ func addSecrets(params url.Values, g *settings.Group, config, held map[string]at
 	}
 	for _, sub := range g.Groups {
 		if sub.Slots == nil {
-			addSecrets(params, sub, settings.Fields(config[sub.Name]), settings.Fields(held[sub.Name]), found)
+			addSecrets(params, sub, settings.Fields(managed[sub.Name]), settings.Fields(planned[sub.Name]), settings.Fields(held[sub.Name]), found)
 		}
 	}
 }

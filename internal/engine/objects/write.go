@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -21,9 +20,10 @@ import (
 )
 
 // create creates the object and returns PVE's response.
-func (k *Kind) create(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (proxmox.Object, error) {
+func (k *Kind) create(ctx context.Context, client *proxmox.Client, managed, plan settings.Document) (proxmox.Object, error) {
+	e := edit{managed: managed, plan: plan}
 	if k.Sections != nil {
-		return nil, k.updateSections(ctx, client, config, plan, settings.Document{})
+		return nil, k.updateSections(ctx, client, e)
 	}
 	method, at := http.MethodPost, k.List
 	if k.Updates == PutOnly {
@@ -35,7 +35,7 @@ func (k *Kind) create(ctx context.Context, client *proxmox.Client, config, plan 
 	if k.CreatePath != "" {
 		at = k.CreatePath
 	}
-	params, err := k.params(ctx, client, at, nil, config, plan, settings.Document{})
+	params, err := k.params(ctx, client, at, nil, e)
 	if err != nil {
 		return nil, err
 	}
@@ -54,10 +54,11 @@ func (k *Kind) create(ctx context.Context, client *proxmox.Client, config, plan 
 
 // update sends what differs. A digest covers all objects of the kind, so the update is sent again
 // if only another object was changed meanwhile.
-func (k *Kind) update(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+func (k *Kind) update(ctx context.Context, client *proxmox.Client, e edit) error {
 	if k.Sections != nil {
-		return k.updateSections(ctx, client, config, plan, state)
+		return k.updateSections(ctx, client, e)
 	}
+	plan := e.plan
 	var before proxmox.Object
 	var refused error
 	for {
@@ -71,7 +72,7 @@ func (k *Kind) update(ctx context.Context, client *proxmox.Client, config, plan,
 		if refused != nil && !k.same(plan, before, found) {
 			return refused
 		}
-		params, err := k.params(ctx, client, k.Item, found, config, plan, state)
+		params, err := k.params(ctx, client, k.Item, found, e)
 		if err != nil || len(params) == 0 && k.Calls == nil {
 			return err
 		}
@@ -99,7 +100,7 @@ func (k *Kind) same(d settings.Document, before, now proxmox.Object) bool {
 // remove deletes the object.
 func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state settings.Document) error {
 	if k.Sections != nil {
-		return k.updateSections(ctx, client, settings.Document{}, state, state)
+		return k.updateSections(ctx, client, edit{plan: state, state: state})
 	}
 	if k.Calls != nil {
 		return k.Calls.Delete(ctx, client, state)
@@ -111,7 +112,7 @@ func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state setting
 		}
 		return k.after(ctx, client, state)
 	}
-	params, err := k.params(ctx, client, k.Item, nil, state, state, settings.Document{})
+	params, err := k.params(ctx, client, k.Item, nil, edit{managed: state, plan: state})
 	if err != nil {
 		return err
 	}
@@ -130,15 +131,12 @@ func (k *Kind) after(ctx context.Context, client *proxmox.Client, object setting
 }
 
 // params returns the request parameters that turn the object as found into the planned one.
-func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, found proxmox.Object, config, plan, state settings.Document) (url.Values, error) {
-	now := map[string]string{}
-	maps.Copy(now, found)
-	w := settings.Writer{Applied: k.owned(state), Actual: found, Desired: now}
-	w.Object(&k.Settings, path.Empty(), "", config.Object(), plan.Object())
-	if len(w.Problems) > 0 {
-		return nil, w.Problems[0]
+func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, found proxmox.Object, e edit) (url.Values, error) {
+	w, err := k.write(e, found)
+	if err != nil {
+		return nil, err
 	}
-	update, params := w.Update(), url.Values{}
+	plan, now, update, params := e.plan, w.Desired, w.Update(), url.Values{}
 	for key, value := range update.Set {
 		if found == nil || k.Calls != nil || !isFixed(&k.Settings, key) {
 			params.Set(key, value)
@@ -154,7 +152,7 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 			params.Add("delete", key)
 		}
 	}
-	addSecrets(params, &k.Settings, config.Values, state.Values, found)
+	addSecrets(params, &k.Settings, e.managed.Values, e.plan.Values, e.state.Values, found)
 	if len(params) == 0 {
 		return params, nil
 	}

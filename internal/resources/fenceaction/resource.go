@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 
@@ -64,6 +65,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	tfbase.WarnOfUnknownReplacement(req, path.Paths{path.Root("action"), path.Root("node"), path.Root("vmid"), path.Root("uid"), path.Root("nics")}, &resp.Diagnostics)
 	if repeatsFence(plan, state) {
 		r.checkPrivileges(ctx, plan, &resp.Diagnostics)
 		plan.setUnknown()

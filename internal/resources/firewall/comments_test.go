@@ -7,7 +7,7 @@ import (
 // TestCommentZeroWarnsWithoutDiff checks that "0", which PVE stores as no comment, causes a warning and no diff.
 func TestCommentZeroWarnsWithoutDiff(t *testing.T) {
 	t.Parallel()
-	zero := []any{allow(object{"comment": "0"}), port("22", object{"comment": "1"})}
+	zero := []any{port("22", object{"comment": "0"}), port("22", object{"comment": "1"})}
 	for name, test := range map[string]struct {
 		config object
 		warned string
@@ -40,7 +40,7 @@ func TestCommentRoundTrip(t *testing.T) {
 	lab := newLab(t)
 	for place, config := range map[string]func(text string) object{
 		"rule": func(text string) object {
-			return shares(object{"security_group": "rules"}, object{"rules": []any{allow(object{"comment": text})}})
+			return shares(object{"security_group": "rules"}, object{"rules": []any{port("22", object{"comment": text})}})
 		},
 		"security group": func(text string) object { return shares(object{"security_group": "web"}, object{"comment": text}) },
 		"names": func(text string) object {

@@ -27,6 +27,8 @@ type job struct {
 	// want is the desired state and was the previous one. Anything that is only in was is removed.
 	want, was ruleset
 	diags     *diag.Diagnostics
+	// update is set if only the differences between a state and a plan are applied.
+	update *update
 
 	cur current
 	// unwritten are the comments that this attempt has yet to write.
@@ -114,8 +116,9 @@ func (j *job) checkNICs(config *guestconfig.Config) {
 
 func warnUnfilteredNICs(scope proxmox.FirewallScope, config *guestconfig.Config, diags *diag.Diagnostics) {
 	if slots := config.UnfilteredNICs(); len(slots) > 0 {
-		diags.AddWarning(fmt.Sprintf("The firewall of %s does not filter %s", scope, strings.Join(slots, ", ")),
-			"A guest's firewall applies only to network devices that have it enabled: set firewall = true in the guest's network attribute, for each of these devices.")
+		diags.AddWarning("The firewall does not filter every network device",
+			fmt.Sprintf("The firewall of %s does not filter %s. A guest's firewall applies only to network devices that have it enabled: set "+
+				"firewall = true in the guest's network attribute, for each of these devices.", scope, strings.Join(slots, ", ")))
 	}
 }
 
@@ -124,7 +127,7 @@ func (j *job) attempt(ctx context.Context) error {
 	if err := j.read(ctx); err != nil {
 		return err
 	}
-	if err := sequence(ctx, j.checkNames, j.ensureGroup); err != nil {
+	if err := sequence(ctx, j.keepUnplanned, j.checkNames, j.ensureGroup); err != nil {
 		return err
 	}
 	j.unwritten = j.commentChanges()

@@ -188,13 +188,18 @@ func (m model) ruleset() ruleset {
 		want.aliases[name] = normalizeNetwork(address)
 	}
 	for prefix, sets := range map[string]types.Map{"": m.IPSets, filterSet: m.Spoofing} {
-		for name, value := range sets.Elements() {
-			if !value.IsNull() {
-				want.sets[prefix+name] = membersOf(value)
-			}
+		for name, value := range entries(sets) {
+			want.sets[prefix+name] = membersOf(value)
 		}
 	}
 	return want
+}
+
+// entries returns the elements of a map that are not null. A null entry is not listed.
+func entries(m types.Map) map[string]attr.Value {
+	elements := m.Elements()
+	maps.DeleteFunc(elements, func(_ string, value attr.Value) bool { return value.IsNull() })
+	return elements
 }
 
 // knownTexts returns the elements of a string map that are neither null nor unknown.
@@ -380,7 +385,7 @@ func (m *model) addKept(ctx context.Context, names []proxmox.FirewallName) {
 
 func withElement(ctx context.Context, m types.Map, key string, value attr.Value) types.Map {
 	elements := m.Elements()
-	if _, has := elements[key]; has {
+	if held, has := elements[key]; has && !held.IsNull() {
 		return m
 	}
 	elements[key] = value

@@ -35,18 +35,22 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	guestReplaced := r.IsReplaced(d.guestID(ctx))
 	if !d.changes() && !guestReplaced {
 		resp.Plan.Raw = req.State.Raw
+		d.warnOfOpenRules(d.plan["rules"])
 		return
 	}
 	d.diags.Append(req.Config.Get(ctx, &d.wanted)...)
 	if d.state != nil {
 		d.diags.Append(req.State.Get(ctx, &d.before)...)
 		inherited, _ := tfbase.GetPrivate[[]string](ctx, req.Private, privateInherited, d.diags)
-		d.keepInherited(d.wanted.unconfigured(inherited))
+		inherited = d.wanted.unconfigured(inherited)
+		tfbase.RecordDecision(ctx, resp.Private, decision{Inherited: inherited}, d.diags)
+		d.keepInherited(inherited)
 	}
 	want := d.finalize(ctx)
 	if d.diags.HasError() {
 		return
 	}
+	d.warnOfOpenRules(fields(req.Config.Raw)["rules"])
 	if guestReplaced {
 		d.planReapply(req.Config.Raw)
 	}
@@ -56,6 +60,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			resp.RequiresReplace.Append(path.Root(name))
 		}
 	}
+	if !guestReplaced {
+		tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, d.diags)
+	}
 	if !d.changes() || !r.Ready() || !r.Data.RequireQuorum(ctx, d.diags) {
 		return
 	}
@@ -63,6 +70,12 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	defer cancel()
 	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags}
 	c.run(ctx, r.Data, d.state == nil)
+}
+
+// decision is what the plan of an update passes to the apply.
+type decision struct {
+	// Inherited names the imported values that are still not configured.
+	Inherited []string `json:"inherited,omitempty"`
 }
 
 // draft is a plan under construction. It starts as a copy of the configuration.

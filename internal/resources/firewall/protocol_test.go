@@ -203,7 +203,7 @@ func TestUnmanagedGuestsAreLeftAlone(t *testing.T) {
 	}
 
 	createManagedVM(t, lab, 20000, filtered)
-	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{allow(nil)}})
+	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{port("22", nil)}})
 	apply(t, firewall, config)
 	lost, diagnostics := lab.Import(t, "proxmox_firewall", "vm/20000", nil)
 	if lost == nil {
@@ -236,7 +236,7 @@ func TestDeletedGuestLeavesState(t *testing.T) {
 	lab := newLab(t)
 	createManagedVM(t, lab, 20000, filtered)
 	refreshed, destroyed := lab.Manage(t, "proxmox_firewall"), lab.Manage(t, "proxmox_firewall")
-	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{allow(nil)}})
+	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{port("22", nil)}})
 	apply(t, refreshed, config)
 	apply(t, destroyed, config)
 	protocol.Must(t, lab.Hand.Destroy(t.Context(), 20000))
@@ -254,7 +254,7 @@ func TestReadWithNodeOffline(t *testing.T) {
 	lab := newLab(t)
 	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
-	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{allow(nil)}})
+	config := of(20000, object{"options": object{"enabled": true}, "rules": []any{port("22", nil)}})
 	apply(t, firewall, config)
 	protocol.Must(t, lab.Faults().NodeOffline("pve2"))
 	wantEmpty(t, lab, firewall, config)

@@ -54,6 +54,6 @@ func (j *job) followGuest(ctx context.Context, planned model) error {
 	if err := j.identify(ctx); err != nil || j.guest.UID == old {
 		return err
 	}
-	j.want, j.was, j.kept = planned.ruleset(), ruleset{}, nil
+	j.want, j.was, j.kept, j.update = planned.ruleset(), ruleset{}, nil, nil
 	return nil
 }

@@ -4,6 +4,7 @@ package firewall
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -82,9 +83,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Update changes the firewall from the state to the plan.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
+	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -93,10 +94,10 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer cancel()
 
 	j.load(ctx, req.Private)
-	j.inherited = config.unconfigured(j.inherited)
-	state = state.without(j.inherited)
-	j.want, j.was = config.ruleset(), state.ruleset()
-	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, config, state) {
+	j.inherited = decided.Inherited
+	j.update = &update{planned: planned.without(j.inherited), state: state.without(j.inherited)}
+	j.want, j.was = j.update.planned.ruleset(), j.update.state.ruleset()
+	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, j.update.planned, j.update.state) {
 		return
 	}
 	findGuest := j.verifyGuest
@@ -104,7 +105,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		findGuest = func(ctx context.Context) error { return j.followGuest(ctx, planned) }
 	}
 	if err := sequence(ctx, findGuest, j.run); err != nil {
-		explain.AddError(&resp.Diagnostics, "update the firewall of "+j.scope.String(), err)
+		if !errors.Is(err, errLockout) {
+			explain.AddError(&resp.Diagnostics, "update the firewall of "+j.scope.String(), err)
+		}
 		return
 	}
 	planned.ID, planned.Reapply = types.StringValue(planned.identifier(j.scope)), types.BoolNull()

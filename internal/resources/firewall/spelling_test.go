@@ -61,11 +61,15 @@ func (r odd) members() any {
 }
 
 func (r odd) rule() any {
-	return object{
+	rule := object{
 		"direction": "in", "action": r.of("ACCEPT", "DROP"), "enabled": r.of(nil, true, false), "macro": r.of(nil, "", "HTTPS"), "interface": r.of(nil, "", "net0"),
 		"source":    r.of(nil, "", r.address(), "10.0.0.1/32,10.0.0.2", "10.0.0.1-10.0.0.9", "FD00::1-fd00:0::9", "+admins", "+guest/admins", "lan", "LAN", "guest/Lan"),
 		"log_level": r.of(nil, "nolog", "info"), "comment": r.of(nil, "", "Words and Numbers 1"),
 	}
+	if rule["macro"] != "HTTPS" {
+		rule["protocol"] = "tcp" // A rule without any condition gets a warning.
+	}
+	return rule
 }
 
 func (r odd) config() object {

@@ -89,7 +89,7 @@ func (v *validation) options() {
 	if limit, _ := optionValue(v.model, "log_rate_limit").(types.String); limit.ValueString() != "" && !rateLimitForm.MatchString(limit.ValueString()) {
 		v.reject(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
 	}
-	if len(v.model.Spoofing.Elements()) > 0 && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
+	if len(entries(v.model.Spoofing)) > 0 && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
 		v.reject(path.Root("spoof_protection"), "requires the MAC filter, which options.mac_filter disables")
 	}
 }
@@ -121,14 +121,14 @@ func (v *validation) rules() {
 
 func (v *validation) names() {
 	m := v.model
-	named := len(m.IPSets.Elements()) + len(m.Aliases.Elements())
+	named := len(entries(m.IPSets)) + len(entries(m.Aliases))
 	if named > 0 && !v.ofGuest() && v.kind != proxmox.FirewallCluster {
 		v.reject(path.Root("ip_sets"), "and aliases are only valid for guests and the cluster")
 	}
-	if len(m.Spoofing.Elements()) > 0 && !v.ofGuest() {
+	if len(entries(m.Spoofing)) > 0 && !v.ofGuest() {
 		v.reject(path.Root("spoof_protection"), "is only valid for guests")
 	}
-	for name, value := range m.IPSets.Elements() {
+	for name, value := range entries(m.IPSets) {
 		at := path.Root("ip_sets").AtMapKey(name)
 		if !setReference.MatchString("+" + name) {
 			v.reject(at, "is not a valid IP set name: use lower-case letters, digits, hyphens and underscores, beginning with a letter")
@@ -138,7 +138,7 @@ func (v *validation) names() {
 		}
 		v.members(at, value)
 	}
-	for nic, value := range m.Spoofing.Elements() {
+	for nic, value := range entries(m.Spoofing) {
 		at := path.Root("spoof_protection").AtMapKey(nic)
 		if !guestconfig.NetworkSlots.Has(nic) {
 			v.reject(at, "is not the slot of a network device, such as net0")
@@ -146,7 +146,7 @@ func (v *validation) names() {
 		v.members(at, value)
 	}
 	seen := map[string]bool{}
-	for name, value := range m.Aliases.Elements() {
+	for name, value := range entries(m.Aliases) {
 		at := path.Root("aliases").AtMapKey(name)
 		if !nameForm.MatchString(name) {
 			v.reject(at, "is not a valid alias name: use letters, digits, hyphens and underscores, beginning with a letter")

@@ -33,7 +33,23 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.uploads() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		r.check(ctx, &d)
 	}
+	tfbase.RecordDecision(ctx, resp.Private, decision{InstanceIDConfigured: !d.config.InstanceID.IsNull()}, d.diags)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
+}
+
+// decision is what a plan passes to its apply.
+type decision struct {
+	// InstanceIDConfigured is false if the planned instance ID is derived from the contents.
+	InstanceIDConfigured bool `json:"instance_id_configured"`
+}
+
+// contents returns what the planned image is built from. An unknown instance ID is derived from them.
+func contents(plan model, writeOnly tfbase.WriteOnly) seedconfig.Model {
+	m := plan.Model
+	m.UserDataWO, m.VendorDataWO = writeOnly.Text(path.Root("user_data_wo")), writeOnly.Text(path.Root("vendor_data_wo"))
+	m.MetaDataWO, m.PasswordWO = writeOnly.Text(path.Root("meta_data_wo")), writeOnly.Text(path.Root("password_wo"))
+	m.NetworkConfigWO = writeOnly.Dynamic(path.Root("network_config_wo"))
+	return m
 }
 
 // draft is a plan under construction.

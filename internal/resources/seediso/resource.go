@@ -26,7 +26,8 @@ func New() *Resource {
 
 // Create uploads the image.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
+	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
+	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client == nil {
 		return
@@ -34,7 +35,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
-	image, name, err := compose(config, &plan)
+	image, name, err := compose(contents(plan, writeOnly), &plan)
 	if err != nil {
 		resp.Diagnostics.AddError("Cannot build the seed image", err.Error())
 		return
@@ -43,7 +44,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	// upload.
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
-	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, !config.InstanceID.IsNull(), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, decided.InstanceIDConfigured, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -91,13 +92,13 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // drifted records that the uploaded image is missing or was changed.
 func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *resource.ReadResponse) {
 	held, _ := state.current()
-	summary, detail := "The seed "+held.VolID+" is gone", "The next apply uploads a new seed image."
+	what := "is gone"
 	if size != 0 {
-		summary = "The seed " + held.VolID + " was changed outside Terraform"
+		what = "was changed outside Terraform"
 		outdated := append(loadOutdated(ctx, resp.Private, &resp.Diagnostics), held)
 		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	}
-	resp.Diagnostics.AddWarning(summary, detail)
+	resp.Diagnostics.AddWarning("A seed "+what, "The seed "+held.VolID+" "+what+". The next apply uploads a new seed image.")
 	state.ClearImage()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
@@ -105,7 +106,8 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 // Update uploads a new image next to the old one, which VMs use until they switch over. It also
 // deletes images left by earlier updates.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
+	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
+	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	outdated := loadOutdated(ctx, req.Private, &resp.Diagnostics)
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
@@ -118,14 +120,14 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	k := imageStore{client: client, diags: &resp.Diagnostics}
 	outdated = k.deleteUnused(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
-		outdated = k.replace(ctx, config, state, &plan, outdated)
+		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
 		tfbase.SetPrivate(ctx, resp.Private, privateCTime, k.ctime, &resp.Diagnostics)
 	}
 	tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, !config.InstanceID.IsNull(), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, decided.InstanceIDConfigured, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }

@@ -17,11 +17,11 @@ import (
 )
 
 // compose builds the configured image and fills in the plan's computed values.
-func compose(config model, plan *model) (seedconfig.Image, seedconfig.Name, error) {
+func compose(from seedconfig.Model, plan *model) (seedconfig.Image, seedconfig.Name, error) {
 	if plan.UID.IsUnknown() {
 		plan.UID = types.StringValue(codec.NewUID())
 	}
-	made, err := config.Image(seedconfig.Context{Owner: plan.UID.ValueString()})
+	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString()})
 	if err != nil {
 		return seedconfig.Image{}, seedconfig.Name{}, err
 	}
@@ -39,8 +39,8 @@ type imageStore struct {
 }
 
 // replace uploads the configured image and returns the images that are now outdated.
-func (k *imageStore) replace(ctx context.Context, config, state model, plan *model, outdated []image) []image {
-	made, name, err := compose(config, plan)
+func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state model, plan *model, outdated []image) []image {
+	made, name, err := compose(from, plan)
 	if err != nil {
 		k.diags.AddError("Cannot build the seed image", err.Error())
 		return outdated

@@ -26,4 +26,7 @@ func (r *Resource) planGuest(ctx context.Context, req resource.ModifyPlanRequest
 	case !config.UID.IsNull() && !config.UID.Equal(state.UID):
 		resp.RequiresReplace.Append(path.Root("uid"))
 	}
+	if !r.IsReplaced(int(state.VMID.ValueInt64())) {
+		tfbase.WarnOfUnknownReplacement(req, path.Paths{path.Root("vmid"), path.Root("uid"), path.Root("name"), path.Root("include_ram")}, diags)
+	}
 }

@@ -1,0 +1,67 @@
+package objects
+
+import (
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// edit is a change of an object that is being applied.
+type edit struct {
+	// managed has the planned values that are configured, and the write-only values.
+	managed, plan settings.Document
+	// state is empty for a new object.
+	state settings.Document
+	// restores is set if PVE has removed a replaced guest from the object. Settings that the plan
+	// does not change are then written too.
+	restores bool
+}
+
+// write returns a writer that has applied the edit to the object as it was found.
+func (k *Kind) write(e edit, found proxmox.Object) (*settings.Writer, error) {
+	w := &settings.Writer{Applied: k.owned(e.state), Actual: found, Desired: map[string]string{}}
+	maps.Copy(w.Desired, found)
+	managed := e.managed.Object()
+	if !e.restores && e.managed.Exists() && e.state.Exists() {
+		managed = withoutUnchanged(&k.Settings, path.Empty(), managed, e.state.Object(), w.Applied)
+	}
+	w.Object(&k.Settings, path.Empty(), "", managed, e.plan.Object())
+	if len(w.Problems) > 0 {
+		return nil, w.Problems[0]
+	}
+	return w, nil
+}
+
+// withoutUnchanged removes the settings that the plan does not change from an object and from
+// applied, so that they are neither written nor reset. Someone may have changed them since the plan,
+// which did not show that this is reverted.
+func withoutUnchanged(g *settings.Group, at path.Path, managed, state attr.Value, applied settings.Applied) attr.Value {
+	given, held := settings.Fields(managed), settings.Fields(state)
+	if given == nil || held == nil {
+		return managed
+	}
+	changes := make(map[string]attr.Value, len(given))
+	for i := range g.Settings {
+		s := &g.Settings[i]
+		if changes[s.Name] = given[s.Name]; given[s.Name].Equal(held[s.Name]) {
+			changes[s.Name] = s.Form.Null()
+			delete(applied, at.AtName(s.Name).String())
+		}
+	}
+	for _, sub := range g.Groups {
+		if changes[sub.Name] = given[sub.Name]; sub.Slots == nil {
+			changes[sub.Name] = withoutUnchanged(sub, at.AtName(sub.Name), given[sub.Name], held[sub.Name], applied)
+		} else if slots := settings.Entries(given[sub.Name]); slots != nil {
+			before := settings.Entries(held[sub.Name])
+			for slot, each := range slots {
+				slots[slot] = withoutUnchanged(sub, at.AtName(sub.Name).AtMapKey(slot), each, before[slot], applied)
+			}
+			changes[sub.Name] = sub.Mapping(slots)
+		}
+	}
+	return g.Object(changes)
+}

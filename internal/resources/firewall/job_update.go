@@ -1,0 +1,58 @@
+package firewall
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+)
+
+// update is a planned update, without the imported values that the resource does not manage.
+type update struct{ planned, state model }
+
+// errLockout means that [job.checkLockout] has reported an error.
+var errLockout = errors.New("the firewall would lock the provider out")
+
+// keepUnplanned makes the job leave the parts that the plan does not change as they were just read.
+// Someone may have changed them since the plan, which did not show that this is reverted.
+func (j *job) keepUnplanned(ctx context.Context) error {
+	if j.update == nil || !j.cur.groupExists {
+		return nil
+	}
+	j.want = j.update.planned.ruleset()
+	has := j.found()
+	if has.equal(j.want) {
+		return nil
+	}
+	drifted := keepUnchanged(j.want.aliases, j.was.aliases, has.aliases, sameText)
+	drifted = keepUnchanged(j.want.sets, j.was.sets, has.sets, maps.Equal[members, members]) || drifted
+	keepUnchanged(j.want.comments, j.was.comments, has.comments, sameText)
+	for key, value := range j.want.options {
+		if value == j.was.options[key] && value != has.options[key] {
+			j.want.options[key], drifted = has.options[key], true
+		}
+	}
+	maps.DeleteFunc(j.want.options, func(_, value string) bool { return value == "" })
+	if j.want.comment == j.was.comment {
+		j.want.comment = has.comment
+	}
+	if j.want.managed && j.was.managed && slices.Equal(j.want.rules, j.was.rules) && !slices.Equal(j.want.rules, has.rules) {
+		j.want.rules, drifted = has.rules, true
+	}
+	if drifted && !j.checkLockout(ctx, j.update.planned, j.update.state) {
+		return errLockout
+	}
+	return nil
+}
+
+// keepUnchanged replaces each wanted entry that the plan does not change with the actual one, and
+// reports whether any differed. A deleted entry stays wanted, because rules may refer to it.
+func keepUnchanged[T any](want, was, has map[string]T, same func(a, b T) bool) (drifted bool) {
+	for name, wanted := range want {
+		before, planned := was[name]
+		if now, exists := has[name]; planned && exists && same(wanted, before) && !same(wanted, now) {
+			want[name], drifted = now, true
+		}
+	}
+	return drifted
+}

@@ -1,0 +1,113 @@
+package firewall_test
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// TestUpdateChangesOnlyWhatWasPlanned checks that changes made after the plan stay, in the parts that
+// the plan does not change.
+func TestUpdateChangesOnlyWhatWasPlanned(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	config := func(policy string) object {
+		return of(20000, object{
+			"options": object{"enabled": true, "policy_in": policy, "dhcp": true}, "rules": []any{allow(object{"macro": "HTTPS"})},
+			"ip_sets": object{"blocked": []any{"10.0.9.1"}}, "aliases": object{"lan": "10.0.0.0/8"},
+		})
+	}
+	wall := lab.Manage(t, "proxmox_firewall")
+	apply(t, wall, config("DROP"))
+	plan, diagnostics := wall.Plan(t, config("REJECT"))
+	if plan == nil {
+		t.Fatal(diagnostics)
+	}
+	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
+	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/ipset/blocked", byhand.Params{"cidr": "10.0.9.2"})
+	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/aliases/lan", byhand.Params{"cidr": "10.1.0.0/16"})
+	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/options", byhand.Params{"delete": "dhcp"})
+	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
+		t.Fatal(diagnostics)
+	}
+	wantRules(t, lab.Hand, at(20000), "in DROP 10.0.0.8", "in ACCEPT HTTPS")
+	wantOptions(t, lab.Hand, at(20000), map[string]string{"enable": "1", "policy_in": "REJECT"})
+	addresses := slices.Concat(namesOf(t, lab.Hand, at(20000)+"/ipset/blocked", "cidr"), namesOf(t, lab.Hand, at(20000)+"/aliases", "cidr"))
+	if !slices.Equal(addresses, []string{"10.0.9.1", "10.0.9.2", "10.1.0.0/16"}) {
+		t.Errorf("the members and the alias are %v", addresses)
+	}
+}
+
+// TestLockoutByAChangeAfterThePlan checks that the cluster's firewall is not enabled if the rule that
+// the plan relied on is gone.
+func TestLockoutByAChangeAfterThePlan(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	config := func(enabled bool) object {
+		return shares(object{"cluster": true}, object{"options": object{"enabled": enabled}, "rules": []any{port("22,8006", nil)}})
+	}
+	wall := lab.Manage(t, "proxmox_firewall")
+	apply(t, wall, config(false))
+	byHand(t, lab.Hand, http.MethodDelete, "/cluster/firewall/rules/0", nil)
+	wantRefused(t, lab, wall, config(true), "would lock the provider out")
+}
+
+func TestNullEntriesAreNotListed(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	wall := lab.Manage(t, "proxmox_firewall")
+	apply(t, wall, of(20000, object{"ip_sets": object{"admins": []any{"10.0.9.1"}}, "aliases": object{"lan": "10.0.0.0/8"}}))
+	config := of(20000, object{
+		"options": object{"mac_filter": false}, "ip_sets": object{"admins": nil}, "aliases": object{"lan": nil, "Lan": nil},
+		"spoof_protection": object{"net0": nil}, "comments": object{"lan": nil},
+	})
+	apply(t, wall, config)
+	if left := slices.Concat(namesOf(t, lab.Hand, at(20000)+"/ipset", "name"), namesOf(t, lab.Hand, at(20000)+"/aliases", "name")); len(left) != 0 {
+		t.Errorf("%v still exist", left)
+	}
+	wantEmpty(t, lab, wall, config)
+}
+
+func TestRuleThatAcceptsAll(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	out := object{"direction": "out"}
+	for name, each := range map[string]struct {
+		options, rule object
+		warns         bool
+	}{
+		"under DROP":         {object{"policy_in": "DROP"}, nil, true},
+		"under the default":  {nil, object{"source": "", "comment": "SSH only"}, true},
+		"out under REJECT":   {object{"policy_out": "REJECT"}, out, true},
+		"under ACCEPT":       {object{"policy_in": "ACCEPT"}, nil, false},
+		"out by default":     {nil, out, false},
+		"disabled":           {nil, object{"enabled": false}, false},
+		"firewall disabled":  {object{"enabled": false}, nil, false},
+		"with a condition":   {nil, object{"interface": "net0"}, false},
+		"unknown condition":  {nil, object{"source": protocol.Unknown}, false},
+		"unknown policy":     {object{"policy_in": protocol.Unknown}, nil, false},
+		"a rule that blocks": {nil, object{"action": "DROP"}, false},
+	} {
+		plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"options": each.options, "rules": []any{allow(each.rule)}}))
+		if plan == nil || diagnostics.Contains("accepts all traffic") != each.warns {
+			t.Errorf("%s: want a warning: %t, got %s", name, each.warns, diagnostics)
+		}
+	}
+
+	wall, config := lab.Manage(t, "proxmox_firewall"), of(20000, object{"rules": []any{allow(nil)}})
+	wall.Apply(t, config)
+	_, diagnostics := wall.Plan(t, config)
+	diagnostics.Single(t, "rules[0] has no condition", "policy_in = DROP")
+
+	group, config := lab.Manage(t, "proxmox_firewall"), shares(object{"security_group": "open"}, object{"rules": []any{allow(nil)}})
+	group.Apply(t, config).Single(t, "accepts all traffic")
+	if _, diagnostics := group.Plan(t, config); len(diagnostics) != 0 {
+		t.Errorf("an unchanged security group warns: %s", diagnostics)
+	}
+}
