@@ -69,7 +69,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	case isNull(req.PriorState) && plan.NewTemplate:
 		markNewTemplate(resp.PlannedState, "vmid")
 	case isNull(req.PriorState), isNull(req.ProposedNewState):
-	case len(resp.RequiresReplace) > 0 && s.take(note("")):
+	case len(resp.RequiresReplace) > 0 && !hasUnknown(req.Config) && s.take(note("")):
 		resp.Diagnostics = []*tfprotov6.Diagnostic{unplannedReplacement(resp.RequiresReplace)}
 	case len(resp.RequiresReplace) == 0 && hasUnknown(req.Config):
 		for _, fact := range append(plan.Notes, "") {
