@@ -7,10 +7,12 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/storagefiles"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // ImportState imports a file by its volume ID. If several nodes have a storage of that name, the
@@ -26,6 +28,35 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		"size_bytes": int64(found.Size), "created_at": found.Written(),
 	} {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(attribute), value)...)
+	}
+}
+
+// privateMoved is the key of private state that package moves sets when it copies the source from
+// another provider's state.
+const privateMoved = "moved"
+
+// forgetSource drops the source that a move has copied, so that the moving plan treats the file as
+// imported, and does not replace it for a source that is written differently. An equal checksum
+// stays, because it saves the verification.
+func (d *draft) forgetSource() {
+	d.state.URL, d.state.Compression, d.state.SourceFile = types.StringNull(), types.StringNull(), types.StringNull()
+	if !d.state.Checksum.Equal(d.config.Checksum) {
+		d.state.Checksum = types.StringNull()
+	}
+}
+
+// endMove ends the special treatment of a moved file. It records the digest of the local source,
+// as the update after an import does.
+func endMove(ctx context.Context, state model, resp *resource.ReadResponse) {
+	if moved, _ := tfbase.GetPrivate[bool](ctx, resp.Private, privateMoved, &resp.Diagnostics); !moved {
+		return
+	}
+	tfbase.DropPrivate(ctx, resp.Private, privateMoved, &resp.Diagnostics)
+	if _, recorded := tfbase.GetPrivate[localFile](ctx, resp.Private, privateLocal, &resp.Diagnostics); recorded {
+		return
+	}
+	if local, err := readLocal(state.SourceFile.ValueString(), localFile{}); err == nil {
+		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
 	}
 }
 

@@ -33,6 +33,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	} else {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
 		d.local, _ = tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
+		if moved, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMoved, &resp.Diagnostics); moved {
+			d.forgetSource()
+		}
 		tfbase.SetPrivate(ctx, resp.Private, privateCurrentVolume, d.state.VolumeID.ValueString(), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {

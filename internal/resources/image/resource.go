@@ -93,6 +93,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	state.identify(ctx, resp.Identity, &resp.Diagnostics)
+	endMove(ctx, state, resp)
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}

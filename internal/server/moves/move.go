@@ -23,7 +23,7 @@ type move struct {
 	Name string   `json:"name,omitempty"`
 	MACs []string `json:"macs,omitempty"`
 
-	secret string
+	stub stubState
 }
 
 // privateMove is the key of a move in private state, which uses the plugin framework's format.
@@ -35,6 +35,22 @@ func (m move) private() ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(map[string][]byte{privateMove: encoded})
+}
+
+// privateMoved is the key of private state that is set if a move has copied values from the old
+// state. proxmox_image reads it, and drops it in its next refresh.
+const privateMoved = "moved"
+
+// markMoved adds privateMoved to a private state.
+func markMoved(private []byte) ([]byte, error) {
+	keys := map[string][]byte{}
+	if len(private) > 0 {
+		if err := json.Unmarshal(private, &keys); err != nil {
+			return nil, err
+		}
+	}
+	keys[privateMoved] = []byte("true")
+	return json.Marshal(keys)
 }
 
 func pendingMove(private []byte) (move, bool) {
@@ -79,9 +95,10 @@ func planMove(from, to string, old oldState) (move, *tfprotov6.Diagnostic) {
 	case src.guest != nil && m.Name == "" && len(m.MACs) == 0:
 		return m, m.refusal("its state has neither a name nor a MAC address", "The provider cannot verify that guest "+m.VMID+" is still the same one. If it is, import it.")
 	}
-	if src.secret != nil {
-		m.secret = src.secret(old)
+	if src.carried != nil {
+		m.stub = src.carried(old)
 	}
+	m.stub.VMID = json.Number(m.VMID)
 	return m, nil
 }
 

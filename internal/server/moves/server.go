@@ -51,7 +51,7 @@ func (s *server) MoveResourceState(ctx context.Context, req *tfprotov6.MoveResou
 	if err != nil {
 		return nil, err
 	}
-	stub, err := json.Marshal(stubState{VMID: json.Number(found.VMID), Secret: found.secret}) //nolint:gosec // The secret belongs in the state.
+	stub, err := json.Marshal(found.stub) //nolint:gosec // The secret belongs in the state.
 	if err != nil {
 		return nil, err
 	}
@@ -62,11 +62,17 @@ func (s *server) MoveResourceState(ctx context.Context, req *tfprotov6.MoveResou
 	return s.moveTo(ctx, req.TargetTypeName, schema.Version, &tfprotov6.RawState{JSON: stub}, private, warnOfInlineACLs(found, old))
 }
 
-// stubState is a resource's state between its move and its refresh. A token's secret is kept here,
-// where it is marked sensitive, rather than in private state.
+// stubState is a resource's state between its move and its refresh. A token's secret and an image's
+// URL are kept here, where they can be marked sensitive, rather than in private state.
 type stubState struct {
 	VMID   json.Number `json:"vmid,omitempty"`
 	Secret string      `json:"secret,omitempty"`
+
+	URL                string `json:"url,omitempty"`
+	Checksum           string `json:"checksum,omitempty"`
+	Compression        string `json:"compression,omitempty"`
+	VerifyCertificates *bool  `json:"verify_certificates,omitempty"`
+	SourceFile         string `json:"source_file,omitempty"`
 }
 
 func (s *server) moveTo(
@@ -132,8 +138,8 @@ func (s *server) importMoved(ctx context.Context, req *tfprotov6.ReadResourceReq
 	return read, s.finish(m, req.CurrentState, read)
 }
 
-// finish adds an error if the read found nothing or a different guest. Otherwise it copies a
-// token's secret into the new state.
+// finish adds an error if the read found nothing or a different guest. Otherwise it copies the
+// stub's values that the import could not read into the new state.
 func (s *server) finish(m move, stub *tfprotov6.DynamicValue, read *tfprotov6.ReadResourceResponse) error {
 	schema, err := s.schemaOf(m.To)
 	if err != nil {
@@ -152,14 +158,21 @@ func (s *server) finish(m move, stub *tfprotov6.DynamicValue, read *tfprotov6.Re
 	if err != nil {
 		return err
 	}
-	secret := members(before)["secret"]
-	if secret.IsNull() {
+	values, carried := members(state), false
+	for name, value := range members(before) {
+		if !value.IsNull() && values[name].IsNull() {
+			values[name], carried = value, true
+		}
+	}
+	if !carried {
 		return nil
 	}
-	values := members(state)
-	values["secret"] = secret
-	withSecret, err := tfprotov6.NewDynamicValue(typ, tftypes.NewValue(typ, values))
-	read.NewState = &withSecret
+	completed, err := tfprotov6.NewDynamicValue(typ, tftypes.NewValue(typ, values))
+	if err != nil {
+		return err
+	}
+	read.NewState = &completed
+	read.Private, err = markMoved(read.Private)
 	return err
 }
 

@@ -16,8 +16,8 @@ type source struct {
 	id func(oldState) string
 	// guest returns the values that identify a guest. It is nil for other objects.
 	guest func(oldState) (name string, macs []string)
-	// secret returns a value that Proxmox VE never returns again. It may be nil.
-	secret func(oldState) string
+	// carried returns the values that an import cannot read from Proxmox VE. It may be nil.
+	carried func(oldState) stubState
 	// except returns the reason a particular resource cannot be moved, or "" if it can. It may be
 	// nil.
 	except func(oldState) string
@@ -40,7 +40,7 @@ var (
 		to: "proxmox_vm", id: vmid, except: rejectTemplate,
 		guest: identifiedBy("name", "network_device.mac_address", "network.*.mac_address", "mac_addresses"),
 	}
-	bpgFile      = source{to: "proxmox_image", id: fileOn("node_name"), except: rejectNonImage}
+	bpgFile      = source{to: "proxmox_image", id: fileOn("node_name"), except: rejectNonImage, carried: imageSource}
 	bpgInterface = source{to: "proxmox_network_interface", id: joined("node_name", "name")}
 	bpgStorage   = named("proxmox_storage", "id")
 	bpgZone      = named("proxmox_sdn_zone", "id")
@@ -64,7 +64,7 @@ var sources = map[string]source{
 	"user":       named("proxmox_user", "user_id"),
 	"group":      named("proxmox_group", "group_id"),
 	"role":       named("proxmox_role", "role_id"),
-	"user_token": {to: "proxmox_user_token", id: tokenID, secret: tokenSecret},
+	"user_token": {to: "proxmox_user_token", id: tokenID, carried: tokenSecret},
 	"acl":        {to: "proxmox_acl", id: aclID},
 	"realm_ldap": bpgRealm, "realm_openid": bpgRealm,
 
@@ -113,7 +113,7 @@ var sources = map[string]source{
 	"vm_qemu":         {to: "proxmox_vm", id: vmid, guest: identifiedBy("name", "network.macaddr")},
 	"lxc":             {to: "proxmox_container", id: vmid, except: rejectTemplate, guest: identifiedBy("hostname", "network.hwaddr")},
 	"lxc_guest":       {to: "proxmox_container", id: vmid, guest: identifiedBy("name", "network.mac", "networks.*.mac")},
-	"storage_iso":     {to: "proxmox_image", id: fileOn("pve_node")},
+	"storage_iso":     {to: "proxmox_image", id: fileOn("pve_node"), carried: imageSource},
 	"lxc_disk":        {instead: "Configure the volume in the mount_points of its proxmox_container."},
 	"cloud_init_disk": {instead: "The file stays in the VM's drive. To manage its content, give the VM a seed (this provider's cloud-init ISO image)."},
 }
@@ -184,12 +184,29 @@ func rejectNonImage(old oldState) string {
 	return "The Proxmox VE API cannot upload files of content type " + content + ". Keep the other provider for this file, or leave the file unmanaged."
 }
 
+// imageSource returns where a file came from. With it, the move plans no update, which would fire
+// the replace_triggered_by of the guests that were created from the file.
+func imageSource(old oldState) stubState {
+	from := old.text("url", "source_file.path")
+	if !strings.HasPrefix(from, "http://") && !strings.HasPrefix(from, "https://") {
+		return stubState{SourceFile: from}
+	}
+	stub := stubState{
+		URL: from, Compression: old.text("decompression_algorithm"),
+		Checksum: cmp.Or(join(":", old.text("checksum_algorithm"), old.text("checksum")), join(":", "sha256", old.text("source_file.checksum"))),
+	}
+	if old.isTrue("source_file.insecure") || old.is("verify", false) {
+		stub.VerifyCertificates = new(false)
+	}
+	return stub
+}
+
 func tokenID(old oldState) string { return join("!", old.text("user_id"), old.text("token_name")) }
 
 // tokenSecret extracts the secret from "user@realm!name=secret".
-func tokenSecret(old oldState) string {
+func tokenSecret(old oldState) stubState {
 	value := old.text("value")
-	return value[strings.LastIndex(value, "=")+1:]
+	return stubState{Secret: value[strings.LastIndex(value, "=")+1:]}
 }
 
 func aclID(old oldState) string {

@@ -75,8 +75,10 @@ func (s oldState) text(paths ...string) string {
 	return ""
 }
 
-func (s oldState) isTrue(path string) bool {
-	return slices.ContainsFunc(s.at(path), func(each oldState) bool { return each.value == true })
+func (s oldState) isTrue(path string) bool { return s.is(path, true) }
+
+func (s oldState) is(path string, want bool) bool {
+	return slices.ContainsFunc(s.at(path), func(each oldState) bool { return each.value == want })
 }
 
 // join joins the parts of an ID. It returns "" if any part is empty.
