@@ -246,7 +246,7 @@ func (k *creator) verify(ctx context.Context) (Created, error) {
 	if err != nil {
 		return k.failed(ctx, err)
 	}
-	k.c.IDs.Release(k.candidate)
+	k.c.IDs.Created(k.candidate)
 	done := newCreated(k.guest(), own, k.warnings)
 	done.SameName = k.sameName
 	return done, nil

@@ -31,6 +31,9 @@ type DestroyOptions struct {
 	// Check is called right before each destroy request, with the configuration that the gate read.
 	// An error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
+	// BeforeDelete is called once, when the guest has passed the checks and is stopped. It may be
+	// nil.
+	BeforeDelete func(context.Context, proxmox.Guest)
 	// Progress receives the lines of the task logs. It may be nil.
 	Progress func(line string)
 }
@@ -133,6 +136,9 @@ func (d *destruction) try(ctx context.Context) error {
 	if !d.released && (d.o.HA || len(d.o.Replicas) > 0) {
 		return errHAOrReplication
 	}
+	if d.o.BeforeDelete != nil {
+		return errUnprepared
+	}
 	upid, err := d.c.Guests(d.guest.GuestKind()).Delete(ctx, own, proxmox.DeleteOptions{Purge: d.o.Purge, DestroyUnreferencedDisks: d.o.DestroyUnreferencedDisks})
 	d.requested = d.requested || err == nil || apierrors.IsLostResponse(err)
 	if err != nil {
@@ -178,6 +184,8 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 		released := d.release(ctx)
 		d.released = released == nil
 		return d.released, released
+	case errors.Is(err, errUnprepared):
+		return d.prepare(ctx)
 	case apierrors.IsNotFound(err):
 		return d.firstNotFound(), err
 	case apierrors.IsRunning(err):
@@ -203,6 +211,24 @@ func (d *destruction) release(ctx context.Context) error {
 		return nil // With purge, PVE drops the jobs whether or not the replicas were removed.
 	}
 	return err
+}
+
+// errUnprepared reports that [DestroyOptions.BeforeDelete] is still due.
+var errUnprepared = errors.New("the guest is not prepared for its deletion")
+
+// prepare stops the guest and then calls [DestroyOptions.BeforeDelete], so that a shutdown that
+// fails deletes nothing.
+func (d *destruction) prepare(ctx context.Context) (again bool, _ error) {
+	status, err := d.c.Status(ctx, d.guest.GuestKind(), d.guest.Node, d.guest.VMID)
+	switch {
+	case err != nil:
+		return apierrors.IsNotFound(err) && d.firstNotFound(), err
+	case status.Running():
+		return d.stop(ctx, errUnprepared)
+	}
+	d.o.BeforeDelete(ctx, d.guest)
+	d.o.BeforeDelete = nil
+	return true, errUnprepared
 }
 
 // awaitUnlock waits for a running clone or destroy of the guest. If the worker was killed, the lock is

@@ -63,6 +63,7 @@ type ReinstallSpec struct {
 // repeated after any error.
 func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (Created, error) {
 	spec.New.VMID, spec.New.UID = spec.Guest.VMID, spec.Guest.UID
+	c.IDs.Keep(spec.Guest.VMID)
 	r := &reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.WasRunning}
 	err := r.run(ctx)
 	if err != nil {

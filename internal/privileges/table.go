@@ -28,7 +28,7 @@ const (
 // Needs that several capabilities share.
 var (
 	needAudit        = Need{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest and its ownership marker"}
-	needAllocate     = Need{Path: guestPath, Privilege: "VM.Allocate", Why: "create and destroy guests"}
+	NeedAllocate     = Need{Path: guestPath, Privilege: "VM.Allocate", Why: "create and destroy guests"}
 	NeedPower        = Need{Path: guestPath, Privilege: "VM.PowerMgmt", Why: "start and stop guests"}
 	needOptions      = Need{Path: guestPath, Privilege: "VM.Config.Options", Why: "write name, marker, tags and options"}
 	needCPU          = Need{Path: guestPath, Privilege: "VM.Config.CPU", OnlyFor: "cpu", Why: "set cores and CPU type"}
@@ -61,14 +61,14 @@ func needMapping(path string) Need {
 
 // vmNeeds are the needs of any VM, however it is created.
 var vmNeeds = []Need{
-	needAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory, needDisks, needNetwork, needNewDisk, needBridge,
+	NeedAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory, needDisks, needNetwork, needNewDisk, needBridge,
 }
 
 // restoreNeeds are the needs for restoring a backup.
 var restoreNeeds = []Need{
 	{Path: sourcePath, Privilege: "VM.Backup", Why: "read the backup of the guest that had this VMID"},
 	{Path: backupPath, Privilege: "Datastore.AllocateSpace", Why: "read backups on the storage"},
-	needAllocate, needAudit, needOptions,
+	NeedAllocate, needAudit, needOptions,
 }
 
 // backupNeeds are the needs for creating a backup.
@@ -88,7 +88,7 @@ var imageNeeds = []Need{
 // containerNeeds are the needs of any container.
 var containerNeeds = []Need{
 	{Path: vztmplPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", OnlyFor: "template", Why: "extract a container template from the storage"},
-	needAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory,
+	NeedAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory,
 	{Path: guestPath, Privilege: "VM.Config.Disk", Why: "create the root volume and mount points"},
 	{Path: guestPath, Privilege: "VM.Config.Network", Why: "set a container's host name, network devices and resolver"},
 	{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"},
@@ -213,7 +213,7 @@ var capabilities = []Capability{
 		Needs: []Need{
 			{Path: poolPath, Privilege: "Pool.Allocate", Why: "move a guest out of its pool and into another"},
 			{Path: poolPath, Privilege: "Pool.Audit", Why: "see which pool a guest is in"},
-			needAllocate, needAudit,
+			NeedAllocate, needAudit,
 		},
 	},
 	{
@@ -225,7 +225,7 @@ var capabilities = []Capability{
 		Needs: []Need{
 			{Path: templatePath, Privilege: "VM.Clone", Why: "clone the guest"},
 			{Path: templatePath, Privilege: "VM.Audit", Why: "read the guest to clone"},
-			needAllocate, needAudit,
+			NeedAllocate, needAudit,
 			{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"},
 			needBridge,
 		},

@@ -4,7 +4,7 @@ package privileges
 var volumes = []Capability{
 	{
 		Name: "volume", Doc: "Create, grow and delete volumes that outlive their VMs: `proxmox_volume`",
-		Needs: []Need{needAllocate, needAudit, needOptions, needAddDisk, needNewDisk},
+		Needs: []Need{NeedAllocate, needAudit, needOptions, needAddDisk, needNewDisk},
 	},
 	{
 		Name: "volume.attach", Doc: "Attach a volume that another guest owns, such as a `proxmox_volume`",

@@ -94,7 +94,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	options := settings.options(&resp.Diagnostics)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
 	options.Log = tfbase.Log
-	options.Clock, options.Aliases = p.clock, p.aliases
+	options.Clock, options.Aliases, options.VMIDNotes = p.clock, p.aliases, newVMIDNotes(options.Connection, p.env)
 
 	client, err := proxmox.New(options)
 	settings.addErrors(err, &resp.Diagnostics)

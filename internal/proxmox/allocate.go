@@ -25,6 +25,8 @@ type Allocator struct {
 	busy, ours map[int]bool
 	// unavailable contains the VMIDs of unmanaged guests, whether or not the token can see them.
 	unavailable map[int]bool
+	// kept contains the configured VMIDs whose guests do not exist yet.
+	kept map[int]bool
 	// tasks contains the clones that this process started, by UPID.
 	tasks map[string]bool
 	// targets caches the target VMID from each clone's log, by UPID.
@@ -36,7 +38,7 @@ type Allocator struct {
 
 func newAllocator(c *Client) *Allocator {
 	return &Allocator{
-		c: c, busy: map[int]bool{}, ours: map[int]bool{}, unavailable: map[int]bool{}, tasks: map[string]bool{},
+		c: c, busy: map[int]bool{}, ours: map[int]bool{}, unavailable: map[int]bool{}, kept: map[int]bool{}, tasks: map[string]bool{},
 		targets: map[string]int{}, scans: map[string]*flight[Scan]{}, reservations: newReservations(c),
 	}
 }
@@ -81,19 +83,6 @@ func (a *Allocator) CheckAvailable(ctx context.Context) error {
 		return a.exhausted(found, used, highest)
 	}
 	return nil
-}
-
-// Skipped returns how many free VMIDs can no longer be allocated once a guest has the explicitly
-// configured vmid, and how many remain above it. The mark follows every guest in the range, because
-// there is no way to tell later which VMIDs were once in use.
-func (a *Allocator) Skipped(ctx context.Context, vmid int) (skipped, left int, err error) {
-	found, err := a.c.View.Inventory(ctx)
-	if err != nil || a.c.managesTemplates {
-		return 0, 0, err
-	}
-	_, mark := a.usage(found)
-	bounds := a.c.options.VMIDRange
-	return max(bounds.above(mark)-bounds.above(vmid-1), 0), bounds.above(vmid), nil
 }
 
 // exhausted builds the error, naming what occupies the end of the range: a guest or a reservation
@@ -178,32 +167,37 @@ func (a *Allocator) usage(found Inventory) (used, mark int) {
 	return len(taken), mark
 }
 
-// next reserves the next VMID above all that are in use.
+// next reserves the next VMID above all that are in use, except those that are configured. A VMID
+// that only an earlier plan has noted is the last resort, since that plan may have been abandoned.
 func (a *Allocator) next(found Inventory) (int, error) {
-	bounds := a.c.options.VMIDRange
 	used, mark := a.usage(found)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	mark = max(mark, a.mark)
-	vmid := bounds.after(mark)
-	if vmid > bounds.Last && a.c.managesTemplates {
-		vmid = a.lowest(found)
+	for _, configured := range []func(int) bool{a.isKeptOrNoted, a.isKept} {
+		vmid := a.firstAfter(mark, configured)
+		if vmid == 0 && a.c.managesTemplates {
+			vmid = a.firstAfter(0, func(vmid int) bool {
+				return a.busy[vmid] || a.unavailable[vmid] || found.has(vmid) || configured(vmid)
+			})
+		}
+		if vmid != 0 {
+			a.hold(vmid)
+			return vmid, nil
+		}
 	}
-	if vmid > bounds.Last {
-		return 0, a.exhausted(found, used, mark)
-	}
-	a.hold(vmid)
-	return vmid, nil
+	return 0, a.exhausted(found, used, mark)
 }
 
-// lowest returns the lowest unused VMID, or the one just above the range if all are in use.
-func (a *Allocator) lowest(found Inventory) int {
+// firstAfter returns the lowest VMID above mark that is not skipped, or 0 if there is none.
+func (a *Allocator) firstAfter(mark int, skipped func(vmid int) bool) int {
 	bounds := a.c.options.VMIDRange
-	vmid := bounds.after(0)
-	for vmid <= bounds.Last && (a.busy[vmid] || a.unavailable[vmid] || found.has(vmid)) {
-		vmid = bounds.after(vmid)
+	for vmid := bounds.after(mark); vmid <= bounds.Last; vmid = bounds.after(vmid) {
+		if !skipped(vmid) {
+			return vmid
+		}
 	}
-	return vmid
+	return 0
 }
 
 // nextFree reserves the next VMID that no guest has, including guests hidden from the token.
@@ -241,11 +235,14 @@ func (a *Allocator) hold(vmid int) {
 	a.mark = max(a.mark, vmid)
 }
 
-// Release ends the reservation of a VMID whose guest was created or may exist.
+// Release ends the reservation of a VMID whose guest may exist.
 func (a *Allocator) Release(vmid int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.busy, vmid)
+	if notes := a.c.options.VMIDNotes; notes != nil {
+		notes.Remove(vmid) // If the create has failed, the next plan notes it again.
+	}
 }
 
 // Forget ends the reservation of a VMID that was not used.

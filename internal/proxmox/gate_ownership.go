@@ -157,6 +157,12 @@ func (s Observation) Config() *guestconfig.Config { return s.config }
 // Detail describes what was found, for use in messages.
 func (s Observation) Detail() string { return s.detail }
 
+// OwnershipOf returns a guest's ownership according to a configuration that was read earlier. It is
+// for plans, and permits nothing.
+func OwnershipOf(guest Guest, config *guestconfig.Config) Ownership {
+	return classify(guest, config).ownership
+}
+
 // classify determines a guest's ownership from its configuration.
 func classify(guest Guest, config *guestconfig.Config) Observation {
 	s := Observation{

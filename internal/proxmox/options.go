@@ -27,6 +27,8 @@ type Options struct {
 	Limits limiter.Limits
 	// Aliases is nil if no other provider configuration is known.
 	Aliases Aliases
+	// VMIDNotes is nil if only this process knows the configured VMIDs.
+	VMIDNotes VMIDNotes
 }
 
 // The connection types of package wire. The rest of that package stays private to the client,

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 )
 
@@ -73,13 +73,23 @@ func (b *ResourceBase) AddDeferredWarnings(diags *diag.Diagnostics) {
 	}
 }
 
-// ManagedGuest is a guest in the state of this run.
+// ManagedGuest is a guest in the state of this run, with what decides whether it can be destroyed.
 type ManagedGuest struct {
-	Kind       guestconfig.Kind
-	VMID       int
-	Node, Name string
+	proxmox.Guest
+
+	Name string
 	// Purge is on_destroy.purge.
 	Purge bool
+	// Known lists the slots of the volumes that are destroyed with the guest. AnyDisks is set if
+	// all others may be too.
+	Known    []string
+	AnyDisks bool
+	// HA and Replicas are the HA resource and the replication targets that its resource manages.
+	HA       bool
+	Replicas []string
+	// Adopting is set from its move or import until its marker is written, and Unfinished until it
+	// is fully provisioned.
+	Adopting, Unfinished bool
 }
 
 // Replacements finds the guest that a new guest replaces. The CLI does not send the old guest when
@@ -120,6 +130,22 @@ func (r *Replacements) Take(vmid int) (ManagedGuest, bool) {
 	delete(r.guests, vmid)
 	delete(r.unplanned, vmid)
 	return guest, noted
+}
+
+// TakeUnplanned removes a guest that may be tainted, and reports whether it still was.
+func (r *Replacements) TakeUnplanned(vmid int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	unplanned := r.unplanned[vmid]
+	delete(r.unplanned, vmid)
+	return unplanned
+}
+
+// IsUnplanned reports whether a guest was refreshed, but not yet planned with its prior state.
+func (r *Replacements) IsUnplanned(vmid int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.unplanned[vmid]
 }
 
 // Unplanned returns the guests that may be tainted, sorted by VMID.

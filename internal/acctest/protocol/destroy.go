@@ -14,3 +14,12 @@ func (r *Resource) DestroyUnplanned(t testing.TB) Diagnostics {
 	none := tftypes.NewValue(r.schema.ValueType(), nil)
 	return (&Plan{resource: r, config: none, planned: none, private: r.private}).Apply(t)
 }
+
+// DestroyFor deletes the resource as the first half of a replacement, with the private state of its
+// successor's plan.
+func (r *Resource) DestroyFor(t testing.TB, successor *Plan) Diagnostics {
+	t.Helper()
+
+	none := tftypes.NewValue(r.schema.ValueType(), nil)
+	return (&Plan{resource: r, config: none, planned: none, private: successor.private}).Apply(t)
+}

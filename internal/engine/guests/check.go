@@ -162,14 +162,8 @@ func (c *Checker) checkVMID(ctx context.Context) {
 		explain.AddAttributeError(d.Diags, settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)
 		return
 	}
-	if !free {
+	if !free && id != d.Predecessor {
 		c.rejectTakenVMID(ctx, id)
-		return
-	}
-	if skipped, left, err := c.Client.IDs.Skipped(ctx, id); err == nil && skipped > left {
-		d.Diags.AddAttributeWarning(settings.At("vmid"), fmt.Sprintf("vmid %d leaves few ids for other guests", id),
-			fmt.Sprintf("A guest without vmid gets the VMID above the highest in use, so that none is reused. "+
-				"This vmid skips %d free VMIDs, and only %d are left above it. Choose a lower vmid, or set vmid for every guest.", skipped, left))
 	}
 }
 
@@ -180,8 +174,10 @@ func (c *Checker) rejectTakenVMID(ctx context.Context, vmid int) {
 	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
 	if err == nil && listed {
+		var marked bool
+		guest.Name, marked = identify(ctx, c.Client, guest)
 		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, guest.Name, guest.Node)
-		if guest.Type == string(c.draft.Kind.Kind) && c.isMarked(ctx, guest) {
+		if guest.Type == string(c.draft.Kind.Kind) && marked {
 			c.warnTaken(guest, who)
 			return
 		}
@@ -198,13 +194,8 @@ func (c *Checker) warnTaken(guest proxmox.Resource, who string) {
 	if !settings.IsKnown(name) || settings.TextOf(name) == guest.Name {
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("vmid"), fmt.Sprintf("vmid %d is still in use", guest.VMID),
-		who+" Terraform created that guest. Unless this apply destroys it first, creating the new guest fails: choose another vmid.")
-}
-
-func (c *Checker) isMarked(ctx context.Context, guest proxmox.Resource) bool {
-	_, marked := identify(ctx, c.Client, guest)
-	return marked
+	d.Diags.AddAttributeWarning(settings.At("vmid"), "The configured vmid is still in use",
+		fmt.Sprintf("Another guest has VMID %d. %s Terraform created that guest. Unless this apply destroys it first, creating the new guest fails: choose another vmid.", guest.VMID, who))
 }
 
 // checkRoot rejects settings that PVE accepts only from root@pam logged in with a password.

@@ -2,10 +2,10 @@ package guests
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -25,20 +25,25 @@ type Deletion struct {
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
 	State  settings.Document
+	// BeforeDelete is as in [lifecycle.DestroyOptions].
+	BeforeDelete func(context.Context, proxmox.Guest)
 
 	kind    *Kind
-	private tfbase.PrivateReader
+	private PrivateState
 }
 
 // BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
 // call the cancel function when done. The Deletion is nil on error.
 func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) (context.Context, *Deletion, context.CancelFunc) {
 	diags := &resp.Diagnostics
-	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: req.Private}
+	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: resp.Private}
 	if d.Client == nil {
 		return ctx, nil, func() {}
 	}
 	r.Data.NoteReplaced(d.State.Integer("vmid"))
+	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, privateSuccessor, diags); replaced {
+		d.Client.IDs.Keep(vmid)
+	}
 	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
 	if diags.HasError() {
 		return ctx, nil, cancel
@@ -46,85 +51,68 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 	return ctx, d, cancel
 }
 
+// PrepareTemplate reports whether a template may be destroyed. It also retires the VMID, because
+// clones follow a new template only if its VMID differs.
+func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
+	guest, look, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	explain.AddError(d.Diags, "destroy "+d.kind.Describe(d.State), err)
+	if look.Ownership == proxmox.Ours && !look.Config.Template() {
+		d.kind.noTemplate().report(d.kind.Describe(d.State), "", d.Diags)
+	}
+	d.Client.IDs.Retire(guest.VMID)
+	return !d.Diags.HasError()
+}
+
 // Destroy destroys the guest and reports whether it is gone. It succeeds if the guest was already
 // deleted.
 func (d *Deletion) Destroy(ctx context.Context) bool {
-	k, state, private, diags := d.kind, d.State, d.private, d.Diags
-	_, known := appliedIn(ctx, state, private, diags)
-	guest := k.GuestOf(ctx, state, private, diags)
-	options := lifecycle.DestroyOptions{
-		Progress: progress(ctx), Task: loadTask(ctx, private, diags), Purge: onDestroy(state, "purge"), DestroyUnreferencedDisks: onDestroy(state, "unreferenced_disks"),
-		// Check the disks again right before destroying them.
-		Check: func(config *guestconfig.Config) error {
-			if marker, _ := config.Marker(); marker.Source == lifecycle.Reopened {
-				return k.CheckUnknown(state, AllValues(config), known)
-			}
-			return k.checkVolumes(state, AllValues(config), known)
-		},
+	who, guest := d.kind.Describe(d.State), d.kind.managed(ctx, d.State, d.private, d.Diags)
+	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest.Guest, d.options(ctx, guest))
+	if err == nil && destroyed.Unmanaged != nil && !guest.HasFallbackIdentity() {
+		err = d.checkGone(ctx)
 	}
-	options.ShutdownTimeout, options.ForceStop = StopOptions(state)
-	options.HA, options.Replicas = !settings.IsNull(state.Values[haGroup.Name]), replicas(state)
-	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest, options)
-	if err != nil {
-		explain.AddError(diags, "destroy "+k.Describe(state), err)
-		return false
+	var refused refusal
+	switch {
+	case guest.Adopting && proxmox.HasOwnership(err, proxmox.Damaged):
+		d.kind.unmarked(guest).report(who, "", d.Diags)
+	case errors.As(err, &refused):
+		refused.report(who, "", d.Diags)
+	case err != nil:
+		explain.AddError(d.Diags, "destroy "+who, err)
+	case destroyed.Unmanaged != nil:
+		d.Diags.AddWarning(who+" was already deleted", destroyed.Unmanaged.Error())
 	}
-	if destroyed.Unmanaged != nil {
-		diags.AddWarning(k.Describe(state)+" was already deleted", destroyed.Unmanaged.Error())
-	}
-	warn(diags, k.Describe(state)+" was destroyed with warnings", destroyed.Warnings)
-	return true
+	warn(d.Diags, who+" was destroyed with warnings", destroyed.Warnings)
+	return err == nil
 }
 
-// planDestroy rejects, at plan time and with the reason, a destroy or replacement that would fail
-// during the apply.
-func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	diags := &resp.Diagnostics
-	state := settings.Load(ctx, req.State, diags)
-	_, known := appliedIn(ctx, state, req.Private, diags)
-	if diags.HasError() || !state.Exists() || state.Text("status") == StatusGone {
-		return
+// options returns how the guest is destroyed, and what is checked right before each step.
+func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifecycle.DestroyOptions {
+	o := lifecycle.DestroyOptions{
+		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: onDestroy(d.State, "unreferenced_disks"),
+		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
 	}
-	var client *proxmox.Client
-	if r.Ready() {
-		client = r.Client(diags)
-		if !r.Data.RequireQuorum(ctx, diags) {
-			return
+	o.ShutdownTimeout, o.ForceStop = StopOptions(d.State)
+	// PVE checks the destroy request itself, which is too late if other changes come first.
+	unchecked := o.HA || len(o.Replicas) > 0 || o.BeforeDelete != nil
+	o.Check = func(config *guestconfig.Config) error {
+		if err := d.kind.checkVolumes(guest, config); err != nil || !unchecked {
+			return err
 		}
+		unchecked, guest.Node = false, config.Node
+		return checkAccepted(ctx, d.Client, guest)
 	}
-	values := map[string]string{}
-	for slot, device := range settings.Entries(state.Values["devices"]) {
-		values[slot] = settings.TextOf(device)
-	}
-	summary := "Cannot destroy " + r.Kind.Describe(state) + ": "
-	if err := r.Kind.checkVolumes(state, values, known); err != nil {
-		diags.AddError(summary+"it has disks that are not configured", fmt.Sprintf("The %s is kept because %s.", r.Kind, err))
-	}
-	if r.Kind.isProtected(client, state) {
-		diags.AddError(summary+"it is protected", "Set protection = false and apply that first.")
-	}
-	if client != nil {
-		r.NoteDestroyed("guest", strconv.Itoa(state.Integer("vmid")))
-		r.warnDestroyed(ctx, state, req, diags)
-	}
-	if client == nil || onDestroy(state, "purge") {
-		return
-	}
-	if reason := unmanagedServices(ctx, client, state); reason != "" {
-		diags.AddError(summary+"it is under HA or replicated", reason+" That was set up outside this Terraform resource. Nothing was stopped or destroyed. "+
-			"Either remove the guest from HA and delete its replication jobs in Proxmox VE, or set on_destroy = { purge = true } and apply. Then destroy again.")
-	}
+	return o
 }
 
-// isProtected reports whether the guest's protection flag is set, as far as that is known without
-// an API call.
-func (k *Kind) isProtected(client *proxmox.Client, state settings.Document) bool {
-	if client != nil {
-		if config, seen := client.View.CachedConfig(k.Kind, state.Text("node"), state.Integer("vmid")); seen {
-			return config.Get("protection") == "1"
-		}
+// checkGone returns an error if the guest that seems unmanaged is the one in the state, without its
+// marker. The CLI sends no private state, and so no fallback identity, for a tainted guest.
+func (d *Deletion) checkGone(ctx context.Context) error {
+	guest, look, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	if err != nil || look.Ownership.Lost() {
+		return err
 	}
-	return settings.IsTrue(state.Values["protection"])
+	return look.Err(guest)
 }
 
 // onDestroy reports whether an on_destroy option is true.
@@ -132,22 +120,31 @@ func onDestroy(state settings.Document, option string) bool {
 	return settings.IsTrue(settings.Fields(state.Values["on_destroy"])[option])
 }
 
+// destroysUnknownDisks reports whether on_destroy allows destroying unknown volumes.
+func destroysUnknownDisks(d settings.Document) bool {
+	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == unknownDestroy
+}
+
 // checkVolumes rejects destroying unknown volumes. An unfinished guest is exempt, because all its
 // volumes come from its own creation.
-func (k *Kind) checkVolumes(state settings.Document, values map[string]string, known []string) error {
-	if !state.Provisioned() {
+func (k *Kind) checkVolumes(guest tfbase.ManagedGuest, config *guestconfig.Config) error {
+	if marker, _ := config.Marker(); guest.AnyDisks || guest.Unfinished && marker.Source != lifecycle.Reopened {
 		return nil
 	}
-	return k.CheckUnknown(state, values, known)
+	return k.checkKnown(guest.VMID, AllValues(config), guest.Known)
 }
 
 // CheckUnknown returns an error if values has a volume outside the known slots, unless on_destroy
 // allows destroying it.
 func (k *Kind) CheckUnknown(d settings.Document, values map[string]string, known []string) error {
-	if settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == unknownDestroy {
+	if destroysUnknownDisks(d) {
 		return nil
 	}
-	if disks := k.unknownDisks(d.Integer("vmid"), values, known); len(disks) > 0 {
+	return k.checkKnown(d.Integer("vmid"), values, known)
+}
+
+func (k *Kind) checkKnown(vmid int, values map[string]string, known []string) error {
+	if disks := k.unknownDisks(vmid, values, known); len(disks) > 0 {
 		return &UnknownDisksError{Kind: k.Kind, Disks: disks}
 	}
 	return nil
@@ -225,24 +222,4 @@ func AllValues(config *guestconfig.Config) map[string]string {
 	}
 	maps.Copy(values, config.Current)
 	return values
-}
-
-// unmanagedServices describes the guest's HA resource and replication jobs that are not in its state. Read
-// errors are ignored, because PVE rejects the destroy as well.
-func unmanagedServices(ctx context.Context, client *proxmox.Client, state settings.Document) string {
-	var reasons []string
-	guest := proxmox.Guest{VMID: state.Integer("vmid"), Node: state.Text("node")}
-	listed, ok, err := client.View.Guest(ctx, guest.VMID)
-	if err == nil && ok && listed.HAState != "" && settings.IsNull(state.Values[haGroup.Name]) {
-		reasons = append(reasons, fmt.Sprintf("The HA manager manages it (%s).", listed.HAState))
-	}
-	jobs, err := client.View.ReplicationJobs(ctx)
-	own := proxmox.ReplicationsTo(jobs, guest, replicas(state))
-	for _, job := range jobs {
-		isOwn := slices.ContainsFunc(slices.Collect(maps.Values(own)), func(each proxmox.ReplicationJob) bool { return each.ID == job.ID })
-		if err == nil && int(job.Guest) == guest.VMID && !isOwn {
-			reasons = append(reasons, fmt.Sprintf("It is replicated (job %s).", job.ID))
-		}
-	}
-	return strings.Join(reasons, " ")
 }

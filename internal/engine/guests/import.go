@@ -3,8 +3,8 @@ package guests
 import (
 	"context"
 	"fmt"
-	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -91,26 +91,30 @@ func (f *Refresh) nameUnnamed(state settings.Document) {
 // settings.
 const adoptsMark = "adopts:"
 
-// readopt recovers the identity of a guest that is being adopted, because Terraform keeps no
-// private state when the provider is killed during an apply. The uid shows whether that apply wrote
-// the marker; an unmarked guest is recognized by its network devices.
-func (k *Kind) readopt(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, private tfbase.PrivateWriter, diags *diag.Diagnostics) proxmox.Guest {
-	for _, each := range strings.Fields(state.Text(settings.AppliedName)) {
+// adoptedUID returns the uid that the state assigns to a guest that is being adopted, or "".
+func adoptedUID(state settings.Document) string {
+	for each := range strings.FieldsSeq(state.Text(settings.AppliedName)) {
 		if uid, adopts := strings.CutPrefix(each, adoptsMark); adopts {
-			guest.UID = uid
+			return uid
 		}
 	}
-	config, err := client.Pending(ctx, k.Kind, guest.Node, guest.VMID)
-	if err != nil || guest.UID == "" {
-		return guest // The next read reports the problem.
+	return ""
+}
+
+// isAdopting reports whether a state is of a guest whose first marker is not written yet.
+func isAdopting(state settings.Document) bool {
+	return settings.IsNull(state.Values["uid"]) && adoptedUID(state) != ""
+}
+
+// importedVolumes returns the slots of an imported guest's volumes that are destroyed with it. A
+// guest that is being adopted keeps its data disks unless its configuration lists them.
+func (k *Kind) importedVolumes(state settings.Document, config *guestconfig.Config) []string {
+	slots := k.Attached(config.Current)
+	if !isAdopting(state) {
+		return slots
 	}
-	seen := state.Clone()
-	k.reportAddresses(seen, config, FoundAddresses{}, nil, false)
-	if macs := MACs(state); len(macs) > 0 && maps.Equal(MACs(seen), macs) {
-		guest.SMBIOSUUID, guest.CTime, guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
-		saveAdoption(ctx, private, guest, diags)
-	}
-	return guest
+	data := dataDisks(config)
+	return slices.DeleteFunc(slots, func(slot string) bool { return data[slot] != "" })
 }
 
 // saveAdoption saves the identity by which a guest is recognized until its marker is written.

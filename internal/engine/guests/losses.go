@@ -25,32 +25,33 @@ type loss struct {
 	// replaced is set if a new guest takes its place, keepsID if that guest is configured with the
 	// same VMID.
 	replaced, keepsID bool
-	// guessed is set if only its name suggests that it is the guest being replaced.
-	guessed bool
+	// tainted is set if the guest is tainted, and guessed if only its name suggests that.
+	tainted, guessed bool
 
 	data   *tfbase.ProviderData
 	config *guestconfig.Config
 }
 
-// warnLosses warns about what PVE deletes with a guest. Each summary names the guest, because the
-// CLI shows only the first of several warnings with the same summary.
-func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnostics) {
-	client, guest := r.Data.Client, l.guest
-	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
-	if err != nil {
-		return // It is gone or unreachable, which the refresh reports.
-	}
-	l.data, l.config = r.Data, config
-	who, condition := fmt.Sprintf("%s %d %q", r.Kind, guest.VMID, guest.Name), ""
+// guessedTainted is added to the diagnostics about a guest that is only presumed to be tainted.
+const guessedTainted = "\n\nThis applies only if this guest is tainted. The provider assumes so because a planned new guest without vmid has the same name."
+
+// warnLosses warns about what PVE deletes with a guest. The summaries name no guest, so that the
+// CLI folds them.
+func (l loss) warnLosses(ctx context.Context, diags *diag.Diagnostics) {
+	who, condition := l.who(), ""
 	if l.guessed {
-		condition = "\n\nThis warning applies only if the plan shows this guest as tainted. The provider assumes so because a planned new guest has the same name."
+		condition = guessedTainted
 	}
-	if disks := dataDisks(config); len(disks) > 0 {
-		diags.AddWarning(who+" has data disks, which are destroyed with it", bullets(disks)+"\n\n"+l.diskRemedy()+condition)
+	if disks := dataDisks(l.config); len(disks) > 0 {
+		var lines []string
+		for _, slot := range slices.Sorted(maps.Keys(disks)) {
+			lines = append(lines, slot+": "+disks[slot])
+		}
+		diags.AddWarning("A guest has data disks, which are destroyed with it", who+":\n"+bullets(lines)+"\n\n"+l.diskRemedy()+condition)
 	}
 	snapshots, unread := l.snapshots(ctx)
 	if len(snapshots) > 0 {
-		diags.AddWarning(who+" has snapshots, which are deleted with it", strings.Join(snapshots, ", ")+condition)
+		diags.AddWarning("A guest has snapshots, which are deleted with it", who+": "+strings.Join(snapshots, ", ")+condition)
 	}
 	var lost []string
 	for _, find := range []func(context.Context) ([]string, error){l.firewall, l.aclLines, l.haRules, l.backupJobs} {
@@ -60,11 +61,19 @@ func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnosti
 			unread = errors.Join(unread, err)
 		}
 	}
-	if len(lost) > 0 {
-		diags.AddWarning(who+" has a firewall, ACL entries, HA rules or backup jobs, which are deleted with it", bullets(lost)+l.settingsRemedy()+condition)
+	switch {
+	case len(lost) == 0:
+	case l.replaced:
+		// The CLI refreshes and plans the resources that refer to the guest only after the guest.
+		diags.AddWarning("A replaced guest keeps only the firewall, ACL entries, HA rules and backup jobs that this plan restores", who+":\n"+bullets(lost)+"\n\n"+restoredIf+condition)
+	default:
+		diags.AddWarning("A guest has a firewall, ACL entries, HA rules or backup jobs, which are deleted with it", who+":\n"+bullets(lost)+condition)
 	}
 	explain.AddWarning(diags, "list everything that is deleted with "+who, unread)
 }
+
+// who names the guest for messages.
+func (l loss) who() string { return proxmox.NameGuest(l.guest.Kind, l.guest.VMID, l.guest.Name, "") }
 
 func bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  - ") }
 
@@ -79,17 +88,10 @@ func (l loss) diskRemedy() string {
 	return "To keep their data, back the guest up first, or " + keep + "."
 }
 
-func (l loss) settingsRemedy() string {
-	if !l.replaced {
-		return ""
-	}
-	return "\n\nThis apply restores an item only if the plan shows its resource as updated or replaced. The other items are lost: " +
-		"import them as proxmox_firewall, proxmox_acl, proxmox_ha_rule or proxmox_backup_job resources that refer to the guest's vmid, or set them up again afterwards."
-}
+const restoredIf = "An item is restored if the plan shows its resource as updated or replaced. Import the others as resources that refer to the guest's vmid, or set them up again afterwards."
 
-// dataDisks returns the guest's own volumes other than its boot disk or root volume, as "slot:
-// volume".
-func dataDisks(config *guestconfig.Config) []string {
+// dataDisks returns the guest's own volumes other than its boot disk or root volume, by slot.
+func dataDisks(config *guestconfig.Config) map[string]string {
 	if config.Template() {
 		return nil
 	}
@@ -104,13 +106,10 @@ func dataDisks(config *guestconfig.Config) []string {
 		volumes[slot] = mount.Volume
 	}
 	boot, _ := config.BootDisk()
-	var disks []string
-	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
-		if slot != boot && slot != "rootfs" && codec.VolumeOwner(volumes[slot]) == config.VMID {
-			disks = append(disks, slot+": "+volumes[slot])
-		}
-	}
-	return disks
+	maps.DeleteFunc(volumes, func(slot, volid string) bool {
+		return slot == boot || slot == "rootfs" || codec.VolumeOwner(volid) != config.VMID
+	})
+	return volumes
 }
 
 // snapshots returns the names of the guest's snapshots. It makes no API call if the configuration

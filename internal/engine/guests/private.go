@@ -90,6 +90,9 @@ func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfb
 	if uid == "" {
 		uid, _ = tfbase.GetPrivate[string](ctx, private, privateAdopting, diags)
 	}
+	if uid == "" {
+		uid = adoptedUID(state)
+	}
 	return proxmox.Guest{
 		Kind: k.Kind, VMID: state.Integer("vmid"), Node: state.Text("node"), UID: uid,
 		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime, MACs: born.MACs,

@@ -30,8 +30,9 @@ type Refresh struct {
 	// Inherited is set if settings that are not configured are reported too.
 	Inherited bool
 
-	kind *Kind
-	resp *resource.ReadResponse
+	kind     *Kind
+	resource *Resource
+	resp     *resource.ReadResponse
 	// readErr is the error for settings that could not be read.
 	readErr error
 }
@@ -45,7 +46,7 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 	if client == nil {
 		return ctx, nil, func() {}
 	}
-	r.Data.Replacements.Refreshed(r.Kind.managed(state))
+	r.NoteRefreshed(ctx, state, req.Private, diags)
 	if r.Data.KeepsState(ctx, diags) {
 		SaveIdentity(ctx, resp.Identity, state, diags)
 		return ctx, nil, func() {}
@@ -56,7 +57,7 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 	}
 	f := inspectGuest(ctx, client, r.Kind, state, resp)
 	if f != nil {
-		f.Inherited = r.Data.Defaults.ReportInherited
+		f.Inherited, f.resource = r.Data.Defaults.ReportInherited, r
 	}
 	return ctx, f, cancel
 }
@@ -65,11 +66,7 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 // still being created or, with a warning, is unreachable or has lost its marker.
 func inspectGuest(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
 	diags := &resp.Diagnostics
-	guest := k.GuestOf(ctx, state, resp.Private, diags)
-	if guest.UID == "" {
-		guest = k.readopt(ctx, client, state, guest, resp.Private, diags)
-	}
-	look, err := client.Inspect(ctx, guest)
+	guest, look, err := k.Inspect(ctx, client, state, resp.Private, diags)
 	if err != nil {
 		explain.AddError(diags, "read "+k.Describe(state), err)
 		return nil
@@ -151,7 +148,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	if f.Importing {
 		state.Values["power"] = types.StringValue(status)
 		adopting, _ := settings.AppliedIn(state)
-		state.Values[settings.AppliedName] = adopting.Value(f.kind.Attached(config.Current)) // These volumes were imported with the guest.
+		state.Values[settings.AppliedName] = adopting.Value(f.kind.importedVolumes(state, config))
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
 	f.kind.reportAddresses(state, config, addresses, f.State.Values["addresses"], false)
@@ -164,6 +161,7 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 	explain.AddWarning(f.Diags, "read all settings of "+f.kind.Describe(state), f.readErr)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	SaveFallbackIdentity(ctx, f.Private, f.Inspection.Config, f.Diags)
+	f.resource.NoteRefreshed(ctx, state, f.Private, f.Diags)
 }
 
 func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {

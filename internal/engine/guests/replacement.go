@@ -2,6 +2,7 @@ package guests
 
 import (
 	"context"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -10,70 +11,120 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privatePlanned passes the guest's VMID from the first plan of a replacement, which has the state,
-// to the second, which has only the first one's private state.
-const privatePlanned = "planned"
+// Keys of private state that pass from one step of a replacement to the next.
+const (
+	// privatePlanned passes the guest's VMID from the first plan of a replacement, which has the
+	// state, to the second, which has only the first one's private state.
+	privatePlanned = "planned"
+	// privateSuccessor passes the new guest's configured VMID to the destroy of the old one, which
+	// gets the private state of the new guest's plan.
+	privateSuccessor = "successor"
+)
 
-// managed returns what later plans of this run need from a guest's state.
-func (k *Kind) managed(state settings.Document) tfbase.ManagedGuest {
+// managed returns what a destroy and its plan need from a guest's state.
+func (k *Kind) managed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) tfbase.ManagedGuest {
+	_, known := appliedIn(ctx, state, private, diags)
 	return tfbase.ManagedGuest{
-		Kind: k.Kind, VMID: state.Integer("vmid"), Node: state.Text("node"), Name: state.Text(k.NameAttribute), Purge: onDestroy(state, "purge"),
+		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: onDestroy(state, "purge"),
+		Known: known, AnyDisks: destroysUnknownDisks(state), HA: !settings.IsNull(state.Values[haGroup.Name]), Replicas: replicas(state),
+		Adopting: isAdopting(state), Unfinished: !state.Provisioned(),
 	}
 }
 
+// NoteRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.
+func (r *Resource) NoteRefreshed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) {
+	r.Data.Replacements.Refreshed(r.Kind.managed(ctx, state, private, diags))
+}
+
 // trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
-// themselves. It warns about what is deleted with the guest, unless [Resource.planDestroy] already
-// has.
+// themselves. It checks the old guest's destroy, unless [Resource.planDestroy] already has, and
+// records the new guest's VMID.
 func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.Creates() {
+		d.forgetPredecessor()
+	}
 	if d.Client == nil {
 		return
 	}
 	run := &r.Data.Replacements
 	if !d.Creates() {
-		run.Planned(r.Kind.managed(d.State))
+		run.Planned(r.Kind.managed(ctx, d.State, req.Private, d.Diags))
 		tfbase.SetPrivate(ctx, resp.Private, privatePlanned, d.State.Integer("vmid"), d.Diags)
 		r.AddDeferredWarnings(d.Diags)
 		return
 	}
 	vmid := d.Config.Integer("vmid")
+	var found diag.Diagnostics
+	if vmid != 0 {
+		tfbase.SetPrivate(ctx, resp.Private, privateSuccessor, vmid, d.Diags)
+	}
+	if !d.Config.Values["vmid"].IsUnknown() {
+		r.Data.PlanVMID(ctx, vmid, &found)
+	}
 	if old, second := tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags); second {
 		r.Data.NoteReplaced(old)
-		if guest, untold := run.Take(old); untold {
-			var warnings diag.Diagnostics
-			r.warnLosses(ctx, loss{guest: guest, replaced: true, keepsID: vmid == old}, &warnings)
-			run.Defer(warnings)
+		if guest, unchecked := run.Take(old); unchecked {
+			r.checkLoss(ctx, loss{guest: guest, replaced: true, keepsID: vmid == old}, &found)
 		}
+		d.Diags.Append(found.Errors()...)
+		run.Defer(found.Warnings())
 		return
 	}
+	d.Diags.Append(found...)
 	if vmid != 0 {
 		if _, taken, _ := d.Client.View.Guest(ctx, vmid); taken { // The VMID check reports any error.
 			r.Data.NoteReplaced(vmid)
 		}
 	}
-	r.warnTainted(ctx, d, vmid)
+	r.checkTainted(ctx, d, vmid)
 }
 
-// warnTainted warns about what is deleted with a tainted guest. The CLI refreshes it, and then
-// plans a new guest with no reference to it, so the two are matched by VMID or, if none is
-// configured, by name.
-func (r *Resource) warnTainted(ctx context.Context, d *Draft, vmid int) {
-	name := d.Config.Text(r.Kind.NameAttribute)
-	for _, guest := range r.Data.Replacements.Unplanned() {
+// forgetPredecessor drops what the second plan of a replacement has read about the old guest from
+// the first one's private state.
+func (d *Draft) forgetPredecessor() { d.Adopting, d.Imported, d.ownership = "", false, "" }
+
+// checkTainted checks the destroy of a tainted guest. The CLI refreshes it, and then plans a new
+// guest with no reference to it, so the two are matched by VMID or, if none is configured, by name.
+func (r *Resource) checkTainted(ctx context.Context, d *Draft, vmid int) {
+	name, run := d.Config.Text(r.Kind.NameAttribute), &r.Data.Replacements
+	for _, guest := range run.Unplanned() {
 		byName := vmid == 0 && name != "" && guest.Name == name
 		if guest.Kind != r.Kind.Kind || guest.VMID != vmid && !byName {
 			continue
 		}
-		if _, untold := r.Data.Replacements.Take(guest.VMID); untold {
-			r.warnLosses(ctx, loss{guest: guest, replaced: true, keepsID: !byName, guessed: byName}, d.Diags)
-			return
+		var found diag.Diagnostics
+		r.checkLoss(ctx, loss{guest: guest, replaced: true, keepsID: !byName, tainted: true, guessed: byName}, &found)
+		if byName && found.HasError() && r.getsPlanned(ctx, guest.VMID) || !run.TakeUnplanned(guest.VMID) {
+			continue
 		}
+		d.Diags.Append(found...)
+		if !byName {
+			d.Predecessor = vmid
+		}
+		if r.Data.ForTemplates {
+			r.CheckLinkedClones(ctx, guest.VMID, d.Diags)
+		}
+		return
 	}
 }
 
-// warnDestroyed warns about what is deleted with a guest that is destroyed, or replaced because of
-// a configuration change.
-func (r *Resource) warnDestroyed(ctx context.Context, state settings.Document, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
-	guest, config := r.Kind.managed(state), settings.Load(ctx, req.Config, diags)
-	r.Data.Replacements.Take(guest.VMID)
-	r.warnLosses(ctx, loss{guest: guest, replaced: config.Exists(), keepsID: config.Integer("vmid") == guest.VMID}, diags)
+// The CLI plans a guest that is not tainted right after its refresh. planGrace is how long a plan
+// waits for that before it fails because of a guest that seems tainted.
+const (
+	planGrace     = 2 * time.Second
+	planGraceStep = 20 * time.Millisecond
+)
+
+// getsPlanned reports whether a refreshed guest is planned with its state within planGrace.
+func (r *Resource) getsPlanned(ctx context.Context, vmid int) bool {
+	ctx, cancel := context.WithTimeout(ctx, planGrace)
+	defer cancel()
+	for r.Data.Replacements.IsUnplanned(vmid) {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(planGraceStep):
+		}
+	}
+	return true
 }

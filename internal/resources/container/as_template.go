@@ -166,19 +166,6 @@ func (a *containerApply) convert(ctx context.Context) error {
 	return a.Complete(ctx)
 }
 
-// prepareTemplateDeletion rejects destroying a template that was converted back to a container. It
-// also retires the VMID, because clones follow a new template only if its VMID differs.
-func prepareTemplateDeletion(ctx context.Context, d *guests.Deletion, guest proxmox.Guest) bool {
-	look, err := d.Client.Inspect(ctx, guest)
-	explain.AddError(d.Diags, "read "+kind.Describe(d.State), err)
-	if look.Ownership == proxmox.Ours && !look.Config.Template() {
-		d.Diags.AddError("Cannot destroy "+kind.Describe(d.State)+": it is no longer a template",
-			"It was converted to a container outside Terraform, and is not changed. Remove it from the state with `terraform state rm`.")
-	}
-	d.Client.IDs.Retire(guest.VMID)
-	return !d.Diags.HasError()
-}
-
 // planLinked plans whether a clone is linked, which matters only when it is created.
 func (d *containerDraft) planLinked() {
 	const name = "linked_clone"

@@ -20,7 +20,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	guest := kind.GuestOf(ctx, d.State, req.Private, d.Diags)
-	if isTemplate(d.State) && !prepareTemplateDeletion(ctx, d, guest) {
+	if isTemplate(d.State) && !d.PrepareTemplate(ctx) {
 		return
 	}
 	if d.Destroy(ctx) && !d.State.Provisioned() {

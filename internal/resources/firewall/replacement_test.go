@@ -93,7 +93,7 @@ func TestReplacementNamesOwnDataDisks(t *testing.T) {
 		lab.NextRun(t)
 		vm.Refresh(t)
 		said := planned(t, vm, config)
-		said.Single(t, `VM 20000 "web" has data disks`, "scsi1: local-zfs:vm-20000-")
+		said.Single(t, "has data disks", `VM 20000 "web"`, "scsi1: local-zfs:vm-20000-")
 		if said.Contains("scsi0") || said.Contains("scsi2") {
 			t.Errorf("the %s warns of other disks: %s", name, said)
 		}

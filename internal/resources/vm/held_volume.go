@@ -17,7 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -246,26 +245,4 @@ func (a *vmApply) recordVolumeUser(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// deleteHeldSnapshots deletes the snapshots of a VM that is about to be destroyed, if they include
-// a proxmox_volume. PVE would leave them inside the volume, where they use space and keep their
-// names taken.
-func deleteHeldSnapshots(ctx context.Context, d *guests.Deletion) {
-	volumes := heldVolumes(d.State)
-	if len(volumes) == 0 || settings.IsTrue(d.State.Values["protection"]) {
-		return
-	}
-	guest, err := lifecycle.Find(ctx, d.Client, d.State.Integer("vmid"), d.State.Text("uid"))
-	if err != nil {
-		return // The destroy reports it.
-	}
-	snapshots, err := d.Client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
-	for _, volid := range volumes {
-		for _, name := range snapshots[volid] {
-			_, failed := lifecycle.DeleteSnapshot(ctx, d.Client, guest, name, func(proxmox.Snapshot) bool { return true })
-			err = errors.Join(err, failed)
-		}
-	}
-	explain.AddWarning(d.Diags, "delete the snapshots of "+kind.Describe(d.State)+", which stay inside its proxmox_volume", err)
 }

@@ -168,27 +168,7 @@ func TestVMIDTakenByAnotherGuest(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
 	_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "other"}))
-	diagnostics.Warnings().WantContains(t, "vmid 20000 is still in use", "Terraform created that guest")
-}
-
-// TestHighVMIDWarns checks the warning for a VMID near the end of the range. VMIDs are allocated above
-// the highest one in use, so it leaves few.
-func TestHighVMIDWarns(t *testing.T) {
-	t.Parallel()
-	d := newDevice(t, "9.2")
-	for vmid, warns := range map[int]bool{20000: false, 20040: false, 20090: true} {
-		plan, diagnostics := d.Plan(t, config(block{"vmid": vmid}))
-		if plan == nil || strings.Contains(diagnostics.String(), fmt.Sprintf("vmid %d leaves few ids", vmid)) != warns {
-			t.Errorf("vmid %d: got %s, want a warning: %t", vmid, diagnostics, warns)
-		}
-	}
-	plan, _ := d.Plan(t, config(block{"vmid": 20090}))
-	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
-		t.Fatal(diagnostics)
-	}
-	if _, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "next", "vmid": 20095})); len(diagnostics) != 0 {
-		t.Errorf("got %s for the next VM, want no second warning", diagnostics)
-	}
+	diagnostics.Warnings().WantContains(t, "vmid is still in use", "VMID 20000", "Terraform created that guest")
 }
 
 // TestImportedBootOrder checks that the state of an imported VM immediately reflects the boot

@@ -72,13 +72,13 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	guests.SaveIdentity(ctx, resp.Identity, state, diags)
+	defer r.NoteRefreshed(ctx, state, resp.Private, diags) // With the values that are read below.
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
-	guest := templateKind.GuestOf(ctx, state, req.Private, diags)
-	look, err := client.Inspect(ctx, guest)
+	guest, look, err := templateKind.Inspect(ctx, client, state, resp.Private, diags)
 	if err != nil {
 		explain.AddError(diags, "read "+templateKind.Describe(state), err)
 	}
@@ -170,18 +170,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
 	defer cancel()
-	if d == nil {
-		return
-	}
-	look, err := d.Client.Inspect(ctx, templateKind.GuestOf(ctx, d.State, req.Private, d.Diags))
-	explain.AddError(d.Diags, "read "+templateKind.Describe(d.State), err)
-	if look.Ownership == proxmox.Ours && !look.Config.Template() {
-		d.Diags.AddError(templateKind.Describe(d.State)+" is no longer a template", "It was converted to a VM outside Terraform, and is left unchanged. "+
-			"Remove it from the state with `terraform state rm`.")
-	}
-	// Clones follow a replacement only if it has a different VMID.
-	d.Client.IDs.Retire(d.State.Integer("vmid"))
-	if !d.Diags.HasError() {
+	if d != nil && d.PrepareTemplate(ctx) {
 		d.Destroy(ctx)
 	}
 }

@@ -87,6 +87,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		where.Node = plan.Node.ValueString()
 	}
 	r.Data.Volumes.Create(plan.Name.ValueString(), where)
+	r.Data.PlanVMID(ctx, 0, diags)
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
 	return plan
 }

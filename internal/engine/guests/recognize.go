@@ -1,0 +1,52 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Inspect reads the guest of a state.
+//
+// The CLI drops the private state when the provider is killed during an apply, and when it replaces
+// a tainted guest. A guest without a marker then lacks its fallback identity, so it is recognized by
+// its network devices, and its private state is restored.
+func (k *Kind) Inspect(
+	ctx context.Context, client *proxmox.Client, state settings.Document, private PrivateState, diags *diag.Diagnostics,
+) (proxmox.Guest, proxmox.Inspection, error) {
+	guest := k.GuestOf(ctx, state, private, diags)
+	if isAdopting(state) {
+		tfbase.SetPrivate(ctx, private, privateAdopting, guest.UID, diags)
+	}
+	look, err := client.Inspect(ctx, guest)
+	config := look.Config
+	if err != nil || look.Ownership != proxmox.Unmanaged || guest.HasFallbackIdentity() || config == nil {
+		return guest, look, err
+	}
+	if _, marked := config.Marker(); marked {
+		return guest, look, nil
+	}
+	macs := MACs(state)
+	if len(macs) == 0 {
+		if state.Provisioned() && config.Name() == state.Text(k.NameAttribute) {
+			err = fmt.Errorf("it has no marker, and no network device by which to recognize it, so it is left alone and stays in the state. "+
+				"If it is the same %s, add the line %s to its notes; otherwise run `terraform state rm`", k, codec.Marker{UID: guest.UID, VMID: guest.VMID})
+		}
+		return guest, look, err
+	}
+	seen := state.Clone()
+	if k.reportAddresses(seen, config, FoundAddresses{}, nil, false); !maps.Equal(MACs(seen), macs) {
+		return guest, look, nil
+	}
+	guest.SMBIOSUUID, guest.CTime, guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
+	saveFallbackIdentity(ctx, private, guest, diags)
+	look, err = client.Inspect(ctx, guest)
+	return guest, look, err
+}

@@ -1,0 +1,82 @@
+package proxmox
+
+import (
+	"context"
+	"maps"
+	"slices"
+)
+
+// VMIDNotes passes the VMIDs that a configuration sets from a plan to its apply. The apply runs in
+// another process, which is asked about a guest only when that guest's turn comes.
+type VMIDNotes interface {
+	Add(vmid int)
+	Remove(vmid int)
+	Has(vmid int) bool
+}
+
+// Keep excludes a configured VMID from automatic allocation until its guest is created.
+func (a *Allocator) Keep(vmid int) {
+	if !a.c.options.VMIDRange.Contains(vmid) {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.kept[vmid] = true
+	if notes := a.c.options.VMIDNotes; notes != nil {
+		notes.Add(vmid)
+	}
+}
+
+// Created is [Allocator.Release] for a guest that now exists.
+func (a *Allocator) Created(vmid int) {
+	a.Release(vmid)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.kept, vmid)
+}
+
+// isKept reports whether this process knows that a VMID is configured. The caller holds the lock.
+func (a *Allocator) isKept(vmid int) bool { return a.kept[vmid] }
+
+// isKeptOrNoted is like isKept, but includes what earlier plans have noted.
+func (a *Allocator) isKeptOrNoted(vmid int) bool {
+	notes := a.c.options.VMIDNotes
+	return a.kept[vmid] || notes != nil && notes.Has(vmid)
+}
+
+// Outlook describes automatic allocation once the guests with configured VMIDs exist.
+type Outlook struct {
+	// Highest is the highest VMID that is in use, reserved or configured. Left counts the VMIDs
+	// above it, and Skipped the free ones below it.
+	Highest, Left, Skipped int
+	// Contested is the lowest configured VMID that allocation could reach before its guest is
+	// created, or 0.
+	Contested int
+}
+
+// Outlook returns the prospects for a number of automatic VMIDs, according to the shared view of
+// the cluster.
+func (a *Allocator) Outlook(ctx context.Context, automatic int) (Outlook, error) {
+	found, err := a.c.View.Inventory(ctx)
+	if err != nil {
+		return Outlook{}, err
+	}
+	bounds := a.c.options.VMIDRange
+	used, mark := a.usage(found)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	o := Outlook{Highest: mark}
+	for _, vmid := range slices.Sorted(maps.Keys(a.kept)) {
+		if vmid <= o.Highest {
+			continue
+		}
+		if gap := bounds.above(o.Highest) - bounds.above(vmid-1); gap < automatic && o.Contested == 0 {
+			o.Contested = vmid
+		}
+		o.Highest = vmid
+		used++
+	}
+	o.Left = bounds.above(o.Highest)
+	o.Skipped = bounds.Size() - o.Left - used
+	return o, nil
+}
