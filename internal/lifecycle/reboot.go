@@ -2,11 +2,13 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
@@ -23,8 +25,7 @@ const restartTimeout = 15 * time.Second
 // restarted twice. It returns the configuration from before the reboot.
 //
 // A system that is still booting ignores the shutdown request, so the request is repeated once
-// after a timeout. The guest is never force-stopped, because a run killed between the stop and the
-// start would leave it off.
+// after a timeout. A VM is never force-stopped; see [Restart].
 func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	before, err := reboot(ctx, c, guest, own, false, o)
 	if apierrors.IsStillRunning(err) {
@@ -37,6 +38,49 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 		return before, fmt.Errorf("the guest was shut down for a reboot, but failed to start again and is stopped; fix the cause, then start it: %w", err)
 	}
 	return before, nil
+}
+
+// Restart reboots a guest and honors both o.ShutdownTimeout and o.ForceStop. PVE's reboot does not: it
+// has no timeout of zero, never forces a VM to stop, and always forces a container. In those cases
+// the guest is stopped and started.
+func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
+	if o.ShutdownTimeout > 0 && (o.ForceStop || guest.GuestKind() == guestconfig.KindVM) {
+		_, err := Reboot(ctx, c, guest, nil, o)
+		if !o.ForceStop || !apierrors.IsStillRunning(err) {
+			return err
+		}
+		o.ShutdownTimeout = 0
+	}
+	return stopAndStart(ctx, c, guest, o)
+}
+
+// stopAndStart marks the guest as unfinished while it is down, so that the next run starts it if this
+// one is killed. It keeps the marker of a guest that is unfinished for another reason.
+func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
+	reopened := false
+	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		marker, _ := config.Marker()
+		if reopened = !marker.Creating || marker.Source == Reopened; !reopened {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		return Reopen(guest, config)
+	})
+	if err != nil {
+		return err
+	}
+	_, stopErr := Power(ctx, c, guest, nil, PowerStopped, o)
+	completion, err := StartNew(ctx, c, guest, nil, o)
+	if err == nil && reopened {
+		_, err = c.Complete(ctx, guest, completion)
+	}
+	return errors.Join(stopErr, err)
+}
+
+// Reopen returns the update that marks a finished guest as [Reopened].
+func Reopen(guest proxmox.Guest, config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	marker := codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: Reopened}
+	description, err := codec.JoinDescription(codec.SplitDescription(config.Description()), marker)
+	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 }
 
 // reboot requests one reboot. asked is set if one was requested before, so the guest may have shut

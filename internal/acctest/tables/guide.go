@@ -145,6 +145,8 @@ func running(l settings.Live) string {
 		return "at once"
 	case settings.AtRestartUnlisted:
 		return "at the next start, but is not shown as pending"
+	case settings.AtCloudInit:
+		return "at the next boot, through cloud-init"
 	case settings.MostlyImmediate:
 		return "at once, with exceptions in the attribute's description"
 	case settings.HotplugDisk:

@@ -20,7 +20,9 @@ type FoundAddresses struct {
 	// Stale is set if the guest was not queried or did not respond. Slots then contains at most the
 	// configured addresses.
 	Stale bool
-	Slots map[string][]netip.Prefix
+	// FromAgent is set if Slots contains only what a VM's agent reported.
+	FromAgent bool
+	Slots     map[string][]netip.Prefix
 	// Given is the configured addressing of each device.
 	Given map[string]Addressing
 }
@@ -196,10 +198,15 @@ func settleAddresses(planned, real map[string]attr.Value) map[string]attr.Value 
 	return planned
 }
 
-// firstAddress returns the first address of a family in slot order, or null.
+// firstAddress returns the first address of a family in slot order, or null. It is unknown if
+// an unknown list comes first.
 func firstAddress(devices map[string]attr.Value, family string) attr.Value {
 	for _, slot := range SortedSlots(devices) {
-		if addresses := settings.ItemsOf(settings.Fields(devices[slot])[family]); len(addresses) > 0 {
+		list := settings.Fields(devices[slot])[family]
+		if list != nil && list.IsUnknown() {
+			return types.StringUnknown()
+		}
+		if addresses := settings.ItemsOf(list); len(addresses) > 0 {
 			return types.StringValue(addresses[0])
 		}
 	}

@@ -97,6 +97,8 @@ type Outcome struct {
 	released bool
 	// writtenServices contains the HA and replication attributes that were written.
 	writtenServices map[string]attr.Value
+	// cloudInit contains the cloud-init changes that wait for the next boot.
+	cloudInit pendingCloudInit
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
 }
@@ -126,6 +128,7 @@ func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, 
 	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
 	a.Applied, a.Known = appliedIn(ctx, a.State, req.Private, diags)
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
+	a.cloudInit = loadCloudInit(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
 	if a.First = !a.State.Provisioned(); a.First {
 		a.task = loadTask(ctx, req.Private, diags)

@@ -8,7 +8,6 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -48,9 +47,7 @@ func (a *Apply) start(ctx context.Context) error {
 // one is killed.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: true, Source: lifecycle.Reopened}
-		description, err := codec.JoinDescription(codec.SplitDescription(config.Description()), marker)
-		return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
+		return lifecycle.Reopen(a.Guest, config)
 	})
 	if err != nil {
 		return err
@@ -92,17 +89,17 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	if err := a.read(ctx); err != nil {
 		return false, err
 	}
-	waiting := a.Latest.PendingKeys()
-	if len(waiting) == 0 || !a.Decided.Restarts {
+	waiting := append(a.Latest.PendingKeys(), a.cloudInit.keys()...)
+	if len(a.Kind.rebootsFor(a.Plan, waiting)) == 0 || !a.Decided.Restarts {
 		if a.Status() == PowerRunning {
 			a.Kind.warnPending(a.Diags, a.Guest.VMID, waiting)
 		}
 		return false, nil
 	}
-	if _, err := lifecycle.Reboot(ctx, a.Client, a.Guest, nil, a.PowerOptions(ctx)); err != nil {
+	if err := lifecycle.Restart(ctx, a.Client, a.Guest, a.PowerOptions(ctx)); err != nil {
 		return false, err
 	}
-	a.Started = true
+	a.Started, a.cloudInit = true, pendingCloudInit{}
 	return true, a.read(ctx)
 }
 

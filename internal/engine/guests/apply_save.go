@@ -31,7 +31,7 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	state.Put(r.Object(a.Kind.Table, "", state.Object()))
 	a.readErr = r.Err()
 	if a.Latest != nil {
-		a.Kind.report(state, a.Latest, true)
+		a.Kind.report(state, a.Latest, a.cloudInit.keys(), true)
 		a.saveAddresses(ctx, state)
 	} else {
 		a.saveUnread(state)
@@ -83,7 +83,7 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 	if found == nil {
 		found = new(a.findAddresses(ctx))
 	}
-	a.Kind.reportAddresses(state, a.Latest, *found, a.State.Values["addresses"], true)
+	a.Kind.reportAddresses(state, a.Latest, a.cloudInit.withhold(*found), a.State.Values["addresses"], true)
 }
 
 // findAddresses queries a running guest for its addresses. It skips the query if the guest was just
@@ -129,6 +129,7 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 	} else {
 		tfbase.SetPrivate(ctx, a.Private, privateTask, a.task.String(), a.Diags)
 	}
+	a.cloudInit.save(ctx, a.Private, a.Diags)
 	saveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
 }
 
@@ -184,9 +185,9 @@ func settleDevices(planned, real map[string]attr.Value) map[string]attr.Value {
 	return planned
 }
 
-// report sets the computed attributes that reflect the guest's configuration. With settle, it fills
-// in only those that were unknown in the plan.
-func (k *Kind) report(state settings.Document, config *guestconfig.Config, settle bool) {
+// report sets the computed attributes that reflect the guest's configuration. cloudInit lists the
+// pending cloud-init keys. With settle, it fills in only those that were unknown in the plan.
+func (k *Kind) report(state settings.Document, config *guestconfig.Config, cloudInit []string, settle bool) {
 	set := func(name string, value attr.Value) {
 		if !settle || state.Values[name].IsUnknown() {
 			state.Values[name] = value
@@ -201,8 +202,9 @@ func (k *Kind) report(state settings.Document, config *guestconfig.Config, settl
 	if planned := settings.Entries(state.Values["devices"]); settle && planned != nil {
 		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, devices))
 	}
-	pending := config.PendingKeys()
+	pending := append(config.PendingKeys(), cloudInit...)
 	slices.Sort(pending)
+	pending = slices.Compact(pending)
 	set("devices", types.MapValueMust(types.StringType, devices))
 	set("reboot_required", types.SetValueMust(types.StringType, settings.Texts(pending)))
 }

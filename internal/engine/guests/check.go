@@ -82,6 +82,7 @@ func (c *Checker) CheckPlaced(ctx context.Context, uses []tfbase.Use) bool {
 	for _, use := range slices.Concat(uses, c.draft.uses(), c.draft.serviceUses()) {
 		c.can(ctx, use)
 	}
+	c.checkInheritedAccess(ctx)
 	c.checkServices(ctx)
 	bridges := c.newBridges()
 	if c.Node == "" {

@@ -36,7 +36,8 @@ type Kind struct {
 	// Addresses returns the addresses of a guest's network devices. If asks is set, it queries the
 	// guest once, without waiting. d is the guest's plan or state.
 	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) FoundAddresses
-	// AddressSources returns the values that a network device's addresses depend on.
+	// AddressSources returns the values that a network device's addresses depend on, apart from
+	// cloud-init's.
 	AddressSources func(d settings.Document, slot string) []attr.Value
 }
 
@@ -88,15 +89,6 @@ func (k *Kind) pendingAttributes(planned, held map[string]attr.Value, waits func
 	}
 	slices.Sort(names)
 	return names
-}
-
-// Restarts reports whether the plan allows an update to reboot the guest.
-func (k *Kind) Restarts(plan, state settings.Document) bool {
-	stops := plan.Text("power") == PowerStopped && changesPower(plan, state)
-	if reboot := plan.Values["reboot"]; settings.TextOf(reboot) != rebootAuto && !reboot.IsUnknown() || state.Text("status") != PowerRunning || !state.Provisioned() || stops {
-		return false
-	}
-	return len(state.List("reboot_required")) > 0 || len(k.pendingAttributes(plan.Values, state.Values, settings.MayWait)) > 0
 }
 
 // progress returns a function that forwards task log lines to Terraform's log.

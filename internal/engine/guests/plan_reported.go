@@ -2,29 +2,28 @@ package guests
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // PlanReported loads the guest's actual settings, and marks the computed attributes that the
 // changes may affect as unknown.
 func (d *Draft) PlanReported(ctx context.Context) {
 	d.LoadActual(ctx)
-	if d.Unfinished() || d.Rebuilds {
-		d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required", "devices")
-		d.Plan.SetUnknown(addressAttributes...)
+	if d.Unfinished() {
+		d.PlanUnfinished()
 		return
 	}
-	if len(d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
+	waitsForBoot := d.State.Text("status") != PowerStopped && len(d.Kind.cloudInitInputs(d.Plan, d.State)) > 0
+	if waitsForBoot || len(d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
 		d.Plan.SetUnknown("reboot_required")
 	}
 	if slices.ContainsFunc(d.Kind.Table.Groups, d.changesDevices) {
@@ -39,6 +38,47 @@ func (d *Draft) PlanReported(ctx context.Context) {
 		d.warnHAPowerChange()
 	}
 	d.planAddresses()
+	if d.Rebuilds {
+		d.planReinstalled()
+	}
+}
+
+// PlanUnfinished marks all computed attributes as unknown, for an update that finishes the work of an
+// earlier run.
+func (d *Draft) PlanUnfinished() {
+	d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required", "devices")
+	d.Plan.SetUnknown(addressAttributes...)
+}
+
+// planReinstalled marks what a reinstall changes besides the addresses as unknown.
+func (d *Draft) planReinstalled() {
+	if d.reinstallChangesPower() {
+		d.Plan.SetUnknown("status")
+	}
+	if len(d.State.List("reboot_required")) > 0 {
+		d.Plan.SetUnknown("reboot_required")
+	}
+	if d.Kind.Kind == guestconfig.KindContainer {
+		d.Plan.SetUnknown("provisioned", "devices") // It is recreated, and its volumes are renamed.
+		return
+	}
+	if d.State.Text("status") != PowerStopped {
+		d.Plan.SetUnknown("status") // It stays down if it is fenced while the new disks are created.
+	}
+	effects := d.Plan.Values["reinstallation"]
+	for slot, device := range settings.Entries(d.State.Values["devices"]) {
+		if effects.IsUnknown() && d.Kind.isVolume(slot, settings.TextOf(device)) || settings.TextOf(settings.Entries(effects)[slot]) == "replaced" {
+			d.setDevicesUnknown(slot)
+		}
+	}
+}
+
+// reinstallChangesPower reports whether a reinstall may leave the guest in another power state than it
+// is in.
+func (d *Draft) reinstallChangesPower() bool {
+	status := d.State.Text("status")
+	differs := func(power string) bool { return power != "" && power != status }
+	return d.Rebuilds && (status == PowerPaused || differs(d.Plan.Text("power")) || differs(haPower(d.Plan)))
 }
 
 // PlanApplied marks the record of applied settings as unknown if the set of configured paths
@@ -52,11 +92,6 @@ func (d *Draft) PlanApplied(ctx context.Context) {
 	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.appliedAfter(), d.Applied) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
-}
-
-// addressesMayChange reports whether a network device's addresses may change.
-func (d *Draft) addressesMayChange(slot string) bool {
-	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.listedState(), slot), settings.IsSame)
 }
 
 // changesDevices reports whether a group changes what "devices" shows.
@@ -181,85 +216,4 @@ func (d *Draft) changesPower() bool {
 		}
 	}
 	return changesPower(d.Plan, d.State) || d.haChangesPower()
-}
-
-// PlanRestart warns that the update may reboot the guest, or else about changes that will stay
-// pending.
-func (d *Draft) PlanRestart() {
-	if !d.Changes() && len(d.State.List("reboot_required")) == 0 {
-		return
-	}
-	d.Decided.Restarts = d.Kind.Restarts(d.Plan, d.listedState())
-	if d.Unfinished() || d.Rebuilds {
-		return
-	}
-	if !d.Decided.Restarts {
-		d.planPending()
-		return
-	}
-	d.Plan.SetUnknown("reboot_required")
-	why := "pending: " + strings.Join(d.State.List("reboot_required"), ", ")
-	if names := d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.MayWait); len(names) > 0 {
-		why = "changing: " + strings.Join(names, ", ")
-	}
-	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("%s %d may be restarted", d.Kind.title(), d.State.Integer("vmid")),
-		fmt.Sprintf("The %[1]s is running, and reboot is %[2]q: it is restarted if Proxmox VE cannot apply the change to the running %[1]s (%[3]s).", d.Kind, rebootAuto, why))
-}
-
-// planPending warns about changes that stay pending on a running guest. The next plan will be
-// empty, as if they were in effect.
-func (d *Draft) planPending() {
-	if d.State.Text("status") != PowerRunning || d.Plan.Text("power") == PowerStopped {
-		return
-	}
-	planned, held, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits
-	if d.Actual != nil {
-		planned, held = d.PlannedSettings(), settings.Fields(d.Actual)
-		waits = settings.WaitsWithout(settings.ItemsOf(held["hotplug"]))
-	}
-	waiting := d.State.List("reboot_required")
-	for _, name := range d.Kind.pendingAttributes(planned, held, waits) {
-		if !slices.Contains(waiting, name) {
-			waiting = append(waiting, name)
-		}
-	}
-	d.Kind.warnPending(d.Diags, d.State.Integer("vmid"), waiting)
-}
-
-// warnPending warns about changes that are pending until the guest's next start. Terraform shows
-// only one of several warnings with the same summary.
-func (k *Kind) warnPending(diags *diag.Diagnostics, vmid int, waiting []string) {
-	// The boot order only matters at the next start anyway.
-	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
-	if len(waiting) == 0 {
-		return
-	}
-	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
-		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE, or set reboot = %q to let the apply do that.",
-			k.title(), vmid, strings.Join(waiting, ", "), rebootAuto))
-}
-
-// planAddresses marks the addresses that may change as unknown: those of all network devices if the
-// power state changes.
-func (d *Draft) planAddresses() {
-	if d.nicsChange() {
-		d.Plan.SetUnknown(addressAttributes...)
-		return
-	}
-	starts, devices, changed := d.changesPower(), settings.Entries(d.Plan.Values["addresses"]), false
-	for slot, device := range devices {
-		mac := settings.Fields(device)["mac"]
-		if !d.newMAC(slot).IsNull() {
-			mac = types.StringUnknown()
-		} else if !starts && !d.addressesMayChange(slot) {
-			continue
-		}
-		unknown := types.ListUnknown(types.StringType)
-		devices[slot] = types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{"mac": mac, "ipv4": unknown, "ipv6": unknown})
-		changed = true
-	}
-	if changed {
-		d.Plan.SetUnknown(addressAttributes...)
-		d.Plan.Values["addresses"] = types.MapValueMust(addressType, devices)
-	}
 }

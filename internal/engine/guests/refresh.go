@@ -140,7 +140,6 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	found := f.Guest
 	found.Node = f.Inspection.Node
 	f.readErr = errors.Join(r.Err(), readServices(ctx, f.Client, state, found, f.Importing))
-	f.kind.report(state, config, false)
 	state.Values["node"] = types.StringValue(f.Inspection.Node)
 	status := f.power(ctx)
 	state.Values["status"] = types.StringValue(status)
@@ -151,7 +150,14 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		state.Values[settings.AppliedName] = adopting.Value(f.kind.importedVolumes(state, config))
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
-	f.kind.reportAddresses(state, config, addresses, f.State.Values["addresses"], false)
+	cloudInit := loadCloudInit(ctx, f.Private, f.Diags)
+	if len(cloudInit.Keys) > 0 {
+		cloudInit.observe(f.Inspection.Node, f.Inspection.Status)
+		cloudInit.observeAddresses(addresses, f.State)
+		cloudInit.save(ctx, f.Private, f.Diags)
+	}
+	f.kind.report(state, config, cloudInit.keys(), false)
+	f.kind.reportAddresses(state, config, cloudInit.withhold(addresses), f.State.Values["addresses"], false)
 	f.kind.reportDeprecated(state, nil)
 	return state
 }

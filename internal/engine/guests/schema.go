@@ -31,12 +31,13 @@ const StatusGone = "gone"
 
 // Values of the settings that all guests have.
 const (
-	rebootNever    = "never"
-	rebootAuto     = "auto"
-	unknownRefuse  = "refuse"
-	unknownDestroy = "destroy"
-	removalDetach  = "detach"
-	removalDestroy = "destroy"
+	rebootNever     = "never"
+	rebootAuto      = "auto"
+	rebootCloudInit = "auto-cloud-init"
+	unknownRefuse   = "refuse"
+	unknownDestroy  = "destroy"
+	removalDetach   = "detach"
+	removalDestroy  = "destroy"
 )
 
 // SchemaTexts contains the kind-specific phrases for the descriptions of shared attributes.
@@ -98,10 +99,11 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 				"ipv6": computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
 			}},
 		},
-		macAddresses:      computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
-		"ipv4_address":    computed.String("The first IPv4 address in `addresses`, or null."),
-		"ipv6_address":    computed.String("The first IPv6 address in `addresses`, or null."),
-		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start."),
+		macAddresses:   computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
+		"ipv4_address": computed.String("The first IPv4 address in `addresses`, or null."),
+		"ipv6_address": computed.String("The first IPv6 address in `addresses`, or null."),
+		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start. " +
+			"For a VM these include changes of cloud-init, such as `ipconfig0`, and `seed`."),
 	})
 	return attributes
 }
@@ -178,6 +180,14 @@ func Reboot(kind string) settings.Setting {
 	}
 }
 
+// RebootOfVM returns the reboot setting of a VM, which also has cloud-init.
+func RebootOfVM() settings.Setting {
+	s := Reboot("VM")
+	s.Form = settings.Choice(rebootNever, rebootAuto, rebootCloudInit)
+	s.Doc += " `auto-cloud-init` also reboots for changes of `cloud_init` and `seed`, which `auto` leaves pending."
+	return s
+}
+
 // EnforcePower returns the enforce_power setting.
 func EnforcePower(kind string) settings.Setting {
 	return settings.Setting{
@@ -199,7 +209,7 @@ func RestoreMarker(kind, identity string) settings.Setting {
 // StopGroup returns the stop settings. whose names what has to shut down.
 func StopGroup(kind, whose string) *settings.Group {
 	return &settings.Group{
-		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped.", kind),
+		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped, also for a reboot.", kind),
 		Settings: []settings.Setting{
 			{
 				Name: "shutdown_timeout", Source: settings.Local, Absent: types.StringValue("60s"),

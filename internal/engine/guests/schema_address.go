@@ -17,29 +17,29 @@ type Methods struct {
 }
 
 // AddressGroups returns the ipv4 and ipv6 groups of an interface, which are stored in its slot's
-// property string.
-func AddressGroups(ipv4, ipv6 Methods) []*settings.Group {
+// property string. live is when a change takes effect.
+func AddressGroups(live settings.Live, ipv4, ipv6 Methods) []*settings.Group {
 	return []*settings.Group{
-		addressGroup("ipv4", "IPv4", "10.0.0.11/24", "", validators.IPv4CIDR(), validators.IPv4(), ipv4),
-		addressGroup("ipv6", "IPv6", "2001:db8::11/64", "6", validators.IPv6CIDR(), validators.IPv6(), ipv6),
+		addressGroup(live, "ipv4", "IPv4", "10.0.0.11/24", "", validators.IPv4CIDR(), validators.IPv4(), ipv4),
+		addressGroup(live, "ipv6", "IPv6", "2001:db8::11/64", "6", validators.IPv6CIDR(), validators.IPv6(), ipv6),
 	}
 }
 
-func addressGroup(name, title, example, suffix string, address, gateway validator.String, methods Methods) *settings.Group {
+func addressGroup(live settings.Live, name, title, example, suffix string, address, gateway validator.String, methods Methods) *settings.Group {
 	ip, gw := settings.Prop{Name: "ip" + suffix}, "gw"+suffix
 	return &settings.Group{
 		Name: name, Arrange: arrangeAddress, Doc: "The " + title + " address.",
 		Settings: []settings.Setting{
 			{
-				Name: "address", Live: settings.Immediate, Place: settings.IPAddress{Prop: ip}, Form: settings.Text{Validators: []validator.String{address}},
+				Name: "address", Live: live, Place: settings.IPAddress{Prop: ip}, Form: settings.Text{Validators: []validator.String{address}},
 				Doc: "A static address with its prefix length, such as `" + example + "`.",
 			},
 			{
-				Name: "gateway", Live: settings.Immediate, Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
+				Name: "gateway", Live: live, Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
 				Doc: "The gateway of a static address.",
 			},
 			{
-				Name: "method", Live: settings.Immediate, Place: settings.IPMethod{Prop: ip, Gateway: gw},
+				Name: "method", Live: live, Place: settings.IPMethod{Prop: ip, Gateway: gw},
 				Form: settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
 				Doc:  "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
 			},

@@ -8,7 +8,10 @@ import (
 )
 
 // MayWait reports whether PVE may list a change as pending until the next start.
-func MayWait(l Live) bool { return l != Immediate && l != AtRestartUnlisted }
+func MayWait(l Live) bool { return l != Immediate && l != AtRestartUnlisted && l != AtCloudInit }
+
+// WaitsForCloudInit reports whether a change takes effect only when cloud-init runs again.
+func WaitsForCloudInit(l Live) bool { return l == AtCloudInit }
 
 // features maps each hotplug mode to its word in a VM's hotplug setting.
 var features = map[Live]string{

@@ -89,6 +89,9 @@ const (
 	// AtRestartUnlisted changes take effect at the next start, but PVE treats them as applied immediately
 	// and does not list them as pending.
 	AtRestartUnlisted
+	// AtCloudInit changes take effect when cloud-init runs at the next boot. PVE does not list them as
+	// pending.
+	AtCloudInit
 	// MostlyImmediate changes take effect immediately, unless a device is added or removed.
 	MostlyImmediate
 	// HotplugDisk changes take effect immediately if the VM's hotplug setting includes the feature

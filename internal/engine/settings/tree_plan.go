@@ -139,6 +139,8 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 		return config
 	case !IsNull(config) && IsKnown(state) && s.Form.Same(state, config):
 		return state
+	case !IsNull(config) && p.Whole && state != nil && state.IsNull() && s.Form.Print(config) == "":
+		return state // PVE does not store an empty value.
 	case !IsNull(config):
 		return config
 	}

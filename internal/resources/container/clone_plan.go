@@ -109,6 +109,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.source, d.Actual = backup, kind.AllSettings(guests.EffectiveValues(backup))
+	c.CheckSourceAccess(ctx, backup, storageOfClone(d.Config, d.Defaults))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (backup.Get("unprivileged") == "1") {
 		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove the unprivileged attribute, or restore another backup.")
 	}
@@ -148,6 +149,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	c.PlaceClone(d.source.Node)
+	c.CheckSourceAccess(ctx, d.source, storageOfClone(d.Config, d.Defaults))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (d.source.Get("unprivileged") == "1") {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", d.source.VMID), "A clone keeps the unprivileged setting of its source. Remove the unprivileged attribute, or clone another container.")
 	}

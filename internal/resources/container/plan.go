@@ -52,6 +52,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			}
 		})
 	}
+	r.WarnSharedAddresses(begun)
 	if d.Creates() && d.Defaults.ReportInherited && !inherits(d.Config) && settings.IsNull(d.Plan.Values["unprivileged"]) {
 		d.Plan.Values["unprivileged"] = types.BoolValue(true)
 	}

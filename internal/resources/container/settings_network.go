@@ -73,7 +73,7 @@ var networkGroup = &settings.Group{
 				"Proxmox VE enables it on the initial interfaces of a container created from an OCI image. SLAAC is not supported.",
 		},
 	},
-	Groups: guests.AddressGroups(
+	Groups: guests.AddressGroups(settings.Immediate,
 		guests.Methods{Names: []string{methodDHCP, methodManual}, Doc: "`dhcp`, or `manual` to configure the address inside the container."},
 		guests.Methods{Names: []string{methodDHCP, methodAuto, methodManual}, Doc: "`dhcp`, `auto` (SLAAC), or `manual`."},
 	),

@@ -64,16 +64,21 @@ func addressing(values map[string]string, d settings.Document) map[string]guests
 		switch {
 		case down == "1":
 		case isSeeded:
-			how := func(family string) string {
-				fields := settings.Fields(settings.Fields(device)[family])
-				return cmp.Or(settings.TextOf(fields["address"]), settings.TextOf(fields["method"]))
-			}
-			given[slot] = guests.ParseAddressing(how("ipv4"), how("ipv6"))
+			given[slot] = seededAddressing(device)
 		case isGiven && settings.IsNull(d.Values["seed"]):
 			given[slot] = guests.AddressingOf(value)
 		}
 	}
 	return given
+}
+
+// seededAddressing returns the addressing of one of a seed's interfaces.
+func seededAddressing(device attr.Value) guests.Addressing {
+	how := func(family string) string {
+		fields := settings.Fields(settings.Fields(device)[family])
+		return cmp.Or(settings.TextOf(fields["address"]), settings.TextOf(fields["method"]))
+	}
+	return guests.ParseAddressing(how("ipv4"), how("ipv6"))
 }
 
 // addressesByMAC assigns the addresses that the agent reports to the network devices, by MAC
@@ -85,28 +90,16 @@ func addressesByMAC(values map[string]string, given map[string]guests.Addressing
 			slots[strings.ToUpper(mac)] = slot
 		}
 	}
-	found := guests.FoundAddresses{Slots: map[string][]netip.Prefix{}, Given: given}
+	found := guests.FoundAddresses{FromAgent: true, Slots: map[string][]netip.Prefix{}, Given: given}
 	found.AddByMAC(slots, interfaces)
 	return found
 }
 
-// addressSources returns the values that a network device's addresses depend on.
+// addressSources returns the values that a network device's addresses depend on, apart from cloud-init's.
 func addressSources(d settings.Document, slot string) []attr.Value {
-	of := func(name, attribute string) attr.Value {
-		if group := d.Values[name]; isUnknown(group) {
-			return group
-		}
-		return settings.Fields(d.Values[name])[attribute]
+	agent := d.Values[vmsettings.AgentGroup.Name]
+	if !isUnknown(agent) {
+		agent = settings.Fields(agent)["enabled"]
 	}
-	interfaces := func(name string) attr.Value {
-		all := of(name, "interfaces")
-		if isUnknown(all) {
-			return all
-		}
-		return settings.Entries(all)[slot]
-	}
-	return []attr.Value{
-		settings.Fields(settings.Entries(d.Values["network"])[slot])["mac_address"],
-		of(vmsettings.AgentGroup.Name, "enabled"), interfaces(vmsettings.CloudInitGroup.Name), interfaces("seed"),
-	}
+	return []attr.Value{settings.Fields(settings.Entries(d.Values["network"])[slot])["mac_address"], agent}
 }

@@ -32,6 +32,7 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	}
 	c.PlaceClone(template.Node)
 	d.checkInherited(template)
+	c.CheckSourceAccess(ctx, template, d.storage())
 	d.checkLinked(template)
 	d.checkPassthrough(c, template)
 	switch {
@@ -63,6 +64,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.checkInherited(backup)
+	c.CheckSourceAccess(ctx, backup, d.storage())
 	d.checkBackupDrives(backup)
 	var lacking []string
 	for slot, disk := range d.Elements("disks") {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -145,9 +144,6 @@ func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[strin
 	return err
 }
 
-// imageKey matches the keys whose values PVE writes into the cloud-init drive's image.
-var imageKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ipconfig\d+|name)$`)
-
 // outdatesImage reports whether an update changes the contents of a guest's cloud-init image. For
 // network devices, only the MAC address counts.
 func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool {
@@ -157,7 +153,7 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {
 		before, _ := vmsettings.NICMAC{}.Get(config.Wanted(key))
 		after, _ := vmsettings.NICMAC{}.Get(update.Set[key])
-		return imageKey.MatchString(key) || guestconfig.NetworkSlots.Has(key) && before != after
+		return guests.CloudInitKey.MatchString(key) || guestconfig.NetworkSlots.Has(key) && before != after
 	})
 }
 

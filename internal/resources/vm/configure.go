@@ -50,6 +50,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 		return err
 	}
 	a.Configured = true
+	a.recordCloudInit(ctx, config)
 	return a.recordVolumeUser(ctx)
 }
 
@@ -97,6 +98,9 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	}
 	if a.withoutUpgrade {
 		delete(update.Set, upgradeKey)
+	}
+	if written := cloudInitUpdate(config, update); len(written.Keys) > 0 {
+		a.cloudInitWritten = written
 	}
 	a.writesDrive = setsDrive(update)
 	a.outdatesImage = a.outdatesImage || outdatesImage(config, update)

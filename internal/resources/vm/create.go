@@ -20,6 +20,8 @@ type vmApply struct {
 	movedDrive driveLocation
 	// outdatesImage is set once a setting contained in the cloud-init image has been written.
 	outdatesImage bool
+	// cloudInitWritten contains the settings of the cloud-init drive that were written.
+	cloudInitWritten guests.CloudInitChanges
 }
 
 // Create creates the VM from a backup, from a template or from scratch. It then configures and

@@ -42,14 +42,14 @@ func config(attributes block) block {
 }
 
 // apply applies a configuration, and expects an empty plan afterwards. Warnings about pending
-// changes are allowed.
+// changes and the next boot are allowed.
 func (d *device) apply(t *testing.T, config block) {
 	t.Helper()
 	if d.State != nil {
 		d.Refresh(t)
 	}
 	waits := func(said *tfprotov6.Diagnostic) bool {
-		return said.Summary == "Changes are pending until the VM is rebooted"
+		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys")
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)

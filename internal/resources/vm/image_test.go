@@ -54,8 +54,8 @@ func TestCloudInitOfARunningVM(t *testing.T) {
 	if made := d.lab.Counters().Snapshot().Sub(before).Requests[regenerate]; made != 1 {
 		t.Errorf("the image was regenerated %d times, want 1", made)
 	}
-	if waits := d.State["reboot_required"].([]any); len(waits) != 0 {
-		t.Errorf("reboot_required is %v, want it empty", waits)
+	if waits := d.State["reboot_required"].([]any); len(waits) != 1 || waits[0] != "ipconfig0" {
+		t.Errorf("reboot_required is %v, want ipconfig0", waits)
 	}
 	d.reboots(t, "10.0.0.6")
 	d.apply(t, addressed("10.0.0.6"))

@@ -63,6 +63,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	if values[controllerKey] == "" {
 		values[controllerKey] = newController
 	}
+	bootFromImage(values, a.Plan)
 	if smbios := values[vmsettings.SMBIOSKey]; smbios != "" { // PVE generates a UUID only if no SMBIOS field is set.
 		if values[vmsettings.SMBIOSKey], err = (settings.Prop{Name: "uuid"}).Put(smbios, codec.NewUID()); err != nil {
 			return lifecycle.VMSpec{}, err

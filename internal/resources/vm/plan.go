@@ -62,6 +62,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			}
 		})
 	}
+	r.WarnSharedAddresses(begun)
 	d.planInherited()
 	d.Save(ctx, resp)
 }
@@ -87,11 +88,15 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planImports()
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
+	if d.Rebuilds && d.reinstalls.unfinished {
+		d.PlanUnfinished()
+	}
 	if movesCloudInitDrive(d.Config, d.State) {
 		d.Plan.SetUnknown("devices")
 	}
 	d.planBootOrder()
-	d.PlanRestart()
+	d.PlanRestart(d.cloudInitChanges(ctx)...)
+	d.warnNewInstance()
 	d.PlanApplied(ctx)
 }
 

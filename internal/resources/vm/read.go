@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -32,6 +33,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	state := f.Read(ctx)
 	if f.Importing {
 		fillImported(state, f.Inspection.Config)
+	}
+	if marker, _ := f.Inspection.Config.Marker(); marker.Creating && marker.Source == lifecycle.Reopened {
+		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
 	state.Values["status"] = types.StringValue(shownStatus(state.Text("status"), state))
 	noteReinstall(ctx, f)

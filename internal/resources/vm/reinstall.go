@@ -134,7 +134,7 @@ func diskSources(config, plan settings.Document, known []string, vm, template *g
 		if !isOwn || given == nil && !slices.Contains(known, slot) || slices.Contains(keptDisks(plan), slot) {
 			continue
 		}
-		source := cmp.Or(settings.TextOf(given["import_from"]), templateDisk(vm, template, slot), settings.TextOf(planned["import_from"]))
+		source := cmp.Or(settings.TextOf(given["import_from"]), templateDisk(vm, template, bootDisk(vm, plan), slot), settings.TextOf(planned["import_from"]))
 		if source != "" || !settings.IsNull(given["size_gib"]) {
 			sources[slot] = source
 		}
@@ -143,16 +143,16 @@ func diskSources(config, plan settings.Document, known []string, vm, template *g
 }
 
 // templateDisk returns the template's volume for a slot of the VM, or "". The VM's boot disk maps
-// to the template's boot disk, whatever its slot.
-func templateDisk(vm, template *guestconfig.Config, slot string) string {
+// to the template's boot disk, whatever its slot, unless both have disks in both slots.
+func templateDisk(vm, template *guestconfig.Config, boot, slot string) string {
 	if template == nil {
 		return ""
 	}
-	boot, _ := vm.BootDisk()
-	switch theirs, _ := template.BootDisk(); slot {
-	case boot:
+	switch theirs, _ := template.BootDisk(); {
+	case template.Volumes()[boot] != "" && vm.Volumes()[theirs] != "":
+	case slot == boot:
 		slot = theirs
-	case theirs:
+	case slot == theirs:
 		return ""
 	}
 	return template.Volumes()[slot]

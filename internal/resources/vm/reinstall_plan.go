@@ -166,7 +166,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 // effectOn returns whether a disk is kept or replaced, and what replaces it.
 func (d *vmDraft) effectOn(slot string) (effect, detail string) {
 	source, replaced := d.sources[slot]
-	switch boot, _ := d.vm.BootDisk(); {
+	switch boot := d.systemDisk(); {
 	case source != "":
 		return diskReplaced, " by a copy of " + source
 	case !d.sourcesKnown && (replaced || slot == boot):
@@ -219,10 +219,12 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	reject := func(cause, remedy string) {
 		d.Diags.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", d.vm.VMID, cause), remedy)
 	}
-	boot, _ := d.vm.BootDisk()
+	d.warnBootDisk()
+	boot := d.systemDisk()
 	switch template := d.reinstallFrom; {
 	case slices.Contains(keptDisks(d.Plan), boot):
-		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. Remove that disk from reinstall.keep.")
+		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. If "+boot+" is a data disk, "+
+			"set boot_order to start with the system disk. Otherwise remove it from reinstall.keep.")
 	case d.sourcesKnown && !d.replacesDisk(boot):
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
 	case template != nil && c.Node != "" && template.Node != c.Node:

@@ -3,6 +3,9 @@ package vm
 import (
 	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
@@ -25,7 +28,30 @@ func (d *vmDraft) uses() []tfbase.Use {
 			return need.Privilege == "VM.Config.Disk" && d.storage() == ""
 		}})
 	}
-	return slices.Concat(uses, d.usesOfNew(), d.usesOfInherited())
+	return slices.Concat(uses, d.usesOfNew(), d.usesOfInherited(), d.usesOfAddedVolumes())
+}
+
+// usesOfAddedVolumes returns the capability to add volumes without a storage attribute to an existing
+// VM. They go to the VM's storage, or else next to its boot disk.
+func (d *vmDraft) usesOfAddedVolumes() []tfbase.Use {
+	adds := false
+	d.eachVolume(func(slot string, _ path.Path, volume map[string]attr.Value) {
+		adds = adds || d.Device(slot) == "" && volume != nil && settings.IsNull(volume["storage"]) && settings.IsNull(volume["attach"])
+	})
+	if !adds || !d.State.Provisioned() || isUnknown(d.Plan.Values["storage"]) {
+		return nil
+	}
+	storage := d.Plan.Text("storage")
+	if vm, seen := d.Client.View.CachedConfig(kind.Kind, d.State.Text("node"), d.State.Integer("vmid")); seen && storage == "" {
+		storage = bootStorage(vm)
+	}
+	if storage == "" {
+		return nil
+	}
+	return []tfbase.Use{{
+		Capability: "vm.create", Action: "add a volume to the VM", Scope: privileges.Scope{kind.Content: {storage}},
+		Skip: func(need privileges.Need) bool { return need.Object() != kind.Content },
+	}}
 }
 
 // usesOfInherited returns the capabilities for the resource mappings of a template's devices, which

@@ -88,25 +88,26 @@ var NetworkGroup = &settings.Group{
 var CloudInitGroup = &settings.Group{
 	Name: "cloud_init", Presence: true, InDevices: true, // Its drive is listed in devices.
 	Doc: "PVE's built-in cloud-init settings. A cloud-init drive is added if the template has none. " +
-		"A change regenerates the drive and takes effect at the next boot; it does not reboot or replace the VM. " +
+		"A change regenerates the drive and takes effect at the next boot, at which cloud-init also creates new SSH host keys. " +
+		"Until then `reboot_required` lists it; only `reboot = \"auto-cloud-init\"` reboots the VM for it. " +
 		"The data source `proxmox_vm` shows the values inherited from the template.",
 	Settings: []settings.Setting{
 		{
-			Name: "user", Live: settings.Immediate, Key: "ciuser", Place: settings.Whole{},
+			Name: "user", Live: settings.AtCloudInit, Key: "ciuser", Place: settings.Whole{},
 			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "The user to create instead of the image's default user.",
 		},
 		{
-			Name: "ssh_keys", Live: settings.Immediate, Key: "sshkeys", Place: settings.Whole{},
+			Name: "ssh_keys", Live: settings.AtCloudInit, Key: "sshkeys", Place: settings.Whole{},
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
 			Doc:  "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them.",
 		},
 		{
-			Name: "upgrade", Live: settings.Immediate, Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
+			Name: "upgrade", Live: settings.AtCloudInit, Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
 			Doc: "Whether all packages are upgraded at the first boot.",
 		},
 		{
-			Name: "type", Live: settings.Immediate, Key: "citype", Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
+			Name: "type", Live: settings.AtCloudInit, Key: "citype", Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
 			Doc: "The cloud-init data format. If omitted, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
 		},
 		{
@@ -119,7 +120,7 @@ var CloudInitGroup = &settings.Group{
 			Doc: "The storage of the cloud-init drive. Defaults to the VM's `storage`. A change needs the VM to be stopped.",
 		},
 		{
-			Name: "password_wo", Live: settings.Immediate, Source: settings.Secret,
+			Name: "password_wo", Live: settings.AtCloudInit, Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc: "The user's password. Write-only: it is never stored in the state or plan. It is set when the VM is created and when `password_wo_version` changes. " +
 				"The first one configured for an imported VM that has a password is not written. Once it is removed, the next change of `cloud_init`, such as of `password_wo_version`, deletes the password.",
@@ -146,21 +147,21 @@ var CloudInitGroup = &settings.Group{
 			Doc:  "The DNS settings. If none are set, PVE uses the node's.",
 			Settings: []settings.Setting{
 				{
-					Name: "servers", Live: settings.Immediate, Key: "nameserver", Place: settings.Whole{},
+					Name: "servers", Live: settings.AtCloudInit, Key: "nameserver", Place: settings.Whole{},
 					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())}},
 					Doc:  "The name servers' addresses.",
 				},
 				{
-					Name: "domain", Live: settings.Immediate, Key: "searchdomain", Place: settings.Whole{},
+					Name: "domain", Live: settings.AtCloudInit, Key: "searchdomain", Place: settings.Whole{},
 					Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 					Doc:  "The search domain.",
 				},
 			},
 		},
 		{
-			Name: "interfaces", Slots: InterfaceSlots,
+			Name: "interfaces", Slots: InterfaceSlots, Live: settings.AtCloudInit,
 			Doc: "The IP configuration, by network device (`net0` …).",
-			Groups: guests.AddressGroups(
+			Groups: guests.AddressGroups(settings.AtCloudInit,
 				guests.Methods{Names: []string{methodDHCP}, Doc: "or `dhcp`."},
 				guests.Methods{Names: []string{methodDHCP, methodAuto}, Doc: "`dhcp`, or `auto` (SLAAC)."},
 			),
@@ -173,7 +174,7 @@ var InterfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipco
 
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
-		Name: name, Live: settings.Immediate, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
+		Name: name, Live: settings.AtCloudInit, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
 		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
 	}
 }

@@ -57,7 +57,7 @@ var Table = &settings.Group{
 				listvalidator.UniqueValues(),
 				listvalidator.ValueStringsAre(validators.Slot(append(slices.Clone(guestconfig.DiskSlots), "net", "usb", "hostpci"))),
 			}},
-			Doc: "The slots to boot from, in order, such as `[\"scsi0\", \"net0\"]`.",
+			Doc: "The slots to boot from, in order, such as `[\"scsi0\", \"net0\"]`. Without it, a new VM without a template boots from the disk that has `import_from`.",
 		},
 		{
 			Name: "hotplug", Key: "hotplug", Place: settings.Whole{}, Live: settings.MostlyImmediate, Absent: settings.TextSetOf(hotplugDefault...), Uses: []settings.Use{hardware},
@@ -123,7 +123,7 @@ var Table = &settings.Group{
 		guests.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
 			"Its errors fail the apply, `status` is `installing` meanwhile, and it requires `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),
 		guests.OnWaitTimeout("VM"),
-		guests.Reboot("VM"),
+		guests.RebootOfVM(),
 		guests.EnforcePower("VM"),
 		guests.RestoreMarker("VM", FallbackIdentity),
 	},

@@ -1,0 +1,134 @@
+package guests
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// The checks in this file cover objects that the configuration does not name, because the guest has
+// them from its source or from an earlier apply.
+
+// CheckSourceAccess rejects a new guest if the token may not use what its template or backup refers
+// to. PVE checks that even if the configuration replaces it afterwards. storage is the target of all
+// volumes, or "" if they keep their storages.
+func (c *Checker) CheckSourceAccess(ctx context.Context, source *guestconfig.Config, storage string) {
+	d := c.draft
+	action, cloned := "clone "+d.Kind.String()+" "+strconv.Itoa(source.VMID), !IsRestored(d.Plan)
+	if !cloned {
+		action = "restore the backup"
+	}
+	var needs []privileges.Need
+	if target := d.Config.Values["storage"]; cloned && storage == "" && (target == nil || !target.IsUnknown()) {
+		for slot, volid := range source.Volumes() {
+			if !isDetached(slot) {
+				needs = append(needs, needSpace(codec.Disk{Volume: volid}.Storage(), "create the clone's volumes"))
+			}
+		}
+	}
+	if name := source.Get("vmstatestorage"); cloned && name != "" {
+		needs = append(needs, needSpace(name, "inherit vm_state_storage"))
+	}
+	for _, drive := range source.CDROMs() {
+		if cloned && drive.Volume == "cdrom" {
+			needs = append(needs, privileges.Need{Path: "/", Privilege: "Sys.Console", Why: "inherit the node's CD-ROM drive"})
+		}
+	}
+	if slices.ContainsFunc(strings.Split(source.Get("rng0"), ","), func(property string) bool { return strings.TrimPrefix(property, "source=") == "/dev/hwrng" }) {
+		needs = append(needs, privileges.Need{Path: "/mapping/hwrng", Privilege: "Mapping.Use", Why: "inherit the node's source of random numbers"})
+	}
+	var ports []port
+	for key, value := range source.Current {
+		if guestconfig.NetworkSlots.Has(key) {
+			ports = append(ports, portOf(value))
+		}
+	}
+	c.require(ctx, action, needs, ports)
+}
+
+// checkInheritedAccess checks the storages of existing volumes that grow or are recreated, and the
+// inherited bridges of network devices that change.
+func (c *Checker) checkInheritedAccess(ctx context.Context) {
+	d := c.draft
+	var needs []privileges.Need
+	for slot, given := range d.configuredVolumes() {
+		disk, want := codec.ParseMount(d.Device(slot)), given["size_gib"]
+		grows := settings.IsKnown(want) && disk.Size != nil && settings.BytesOf(want) > *disk.Size && !disk.Size.Satisfies(settings.BytesOf(want))
+		if grows && !d.Rebuilds {
+			needs = append(needs, needSpace(disk.Storage(), "grow "+slot))
+		}
+	}
+	for slot, effect := range settings.Entries(d.Plan.Values["reinstallation"]) {
+		recreated := slices.Contains([]string{"replaced", "rebuilt"}, settings.TextOf(effect))
+		if d.Rebuilds && recreated && settings.IsNull(d.configuredVolumes()[slot]["storage"]) {
+			needs = append(needs, needSpace(codec.Disk{Volume: codec.VolumeIn(d.Device(slot))}.Storage(), "recreate "+slot))
+		}
+	}
+	var ports []port
+	configured := settings.Entries(d.Config.Values["network"])
+	d.EachChange(func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
+		steps := at.Steps()
+		if steps[0] != path.PathStepAttributeName("network") || len(steps) < 2 {
+			return
+		}
+		slot, _ := steps[1].(path.PathStepElementKeyString)
+		if p, known := d.plannedPort(string(slot)); known && settings.IsNull(settings.Fields(configured[string(slot)])["bridge"]) && p.bridge != d.Defaults.Bridge {
+			ports = append(ports, p)
+		}
+	})
+	c.require(ctx, "configure the "+d.Kind.String(), needs, ports)
+}
+
+// configuredVolumes returns the attributes of the configured volumes, by slot.
+func (d *Draft) configuredVolumes() map[string]map[string]attr.Value {
+	volumes := map[string]map[string]attr.Value{}
+	for _, g := range d.Kind.Table.Groups {
+		switch {
+		case g.Volume == nil:
+		case g.Slots == nil:
+			volumes[g.Device] = settings.Fields(d.Config.Values[g.Name])
+		default:
+			maps.Insert(volumes, d.Elements(g.Name))
+		}
+	}
+	return volumes
+}
+
+const storagesPath = "/storage/"
+
+func needSpace(storage, why string) privileges.Need {
+	return privileges.Need{Path: storagesPath + storage, Privilege: "Datastore.AllocateSpace", Why: why}
+}
+
+// require rejects the plan if the token lacks one of needs, or may not use one of ports.
+func (c *Checker) require(ctx context.Context, action string, needs []privileges.Need, ports []port) {
+	needs = slices.DeleteFunc(needs, func(need privileges.Need) bool { return need.Path == storagesPath }) // Not a volume.
+	if len(needs) == 0 && len(ports) == 0 {
+		return
+	}
+	held, err := c.Client.View.Permissions(ctx)
+	if err != nil {
+		explain.AddError(c.draft.Diags, "read the API token's privileges", err)
+		return
+	}
+	for _, each := range ports {
+		if lacking := each.forbiddenPath(held); lacking != "" {
+			needs = append(needs, privileges.Need{Path: lacking, Privilege: useNetwork, Why: "attach a guest to the bridge"})
+		}
+	}
+	slices.SortFunc(needs, func(a, b privileges.Need) int { return strings.Compare(a.Path+" "+a.Why, b.Path+" "+b.Why) })
+	_, lacks := privileges.CheckNeeds(held, slices.Compact(needs), nil, proxmox.Version{})
+	explain.AddMissingPrivileges(c.draft.Diags, action, held, lacks)
+}

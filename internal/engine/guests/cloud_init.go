@@ -1,0 +1,156 @@
+package guests
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"net/netip"
+	"regexp"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// cloud-init reads its drive only at boot. PVE lists the changes until the drive is regenerated, which
+// the apply does at once, and knows nothing about seeds. So the provider records them itself, together
+// with the VM's process, and reports them until another process runs the VM.
+
+// SeedKey stands for a changed seed in reboot_required.
+const SeedKey = "seed"
+
+// CloudInitKey matches the keys whose values PVE writes into the cloud-init drive's image.
+var CloudInitKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ipconfig\d+|name)$`)
+
+// isCloudInitKey reports whether an element of reboot_required is a cloud-init change.
+func (k *Kind) isCloudInitKey(key string) bool {
+	return k.Kind == guestconfig.KindVM && (key == SeedKey || CloudInitKey.MatchString(key))
+}
+
+// CloudInitChange is the value of one input of cloud-init before and after an update.
+type CloudInitChange struct{ Before, After string }
+
+// CloudInitChanges are the inputs of cloud-init that an update has written.
+type CloudInitChanges struct {
+	// Keys are by PVE's key, or [SeedKey]. Addresses are by the slot of the network device.
+	Keys, Addresses map[string]CloudInitChange
+}
+
+// privateCloudInit is the private state key of a [pendingCloudInit].
+const privateCloudInit = "cloud_init"
+
+// pendingCloudInit records the cloud-init changes that a running VM has not read yet.
+type pendingCloudInit struct {
+	// Node, PID and Uptime identify the VM's process. PID is 0 if it could not be read.
+	Node   string `json:"node"`
+	PID    int64  `json:"pid"`
+	Uptime int64  `json:"uptime"`
+	// Keys and Addresses contain a hash of each value that the VM booted with, so that a change that is
+	// reverted is no longer pending.
+	Keys      map[string]string `json:"keys"`
+	Addresses map[string]string `json:"addresses,omitempty"`
+}
+
+func loadCloudInit(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) pendingCloudInit {
+	pending, _ := tfbase.GetPrivate[pendingCloudInit](ctx, from, privateCloudInit, diags)
+	return pending
+}
+
+func (p *pendingCloudInit) save(ctx context.Context, to tfbase.PrivateWriter, diags *diag.Diagnostics) {
+	if len(p.Keys) == 0 {
+		tfbase.DropPrivate(ctx, to, privateCloudInit, diags)
+		return
+	}
+	tfbase.SetPrivate(ctx, to, privateCloudInit, p, diags)
+}
+
+// keys returns the pending keys, sorted.
+func (p *pendingCloudInit) keys() []string { return slices.Sorted(maps.Keys(p.Keys)) }
+
+// observe forgets the changes if the VM was stopped or restarted since. A process on another node proves
+// nothing, because a live migration starts one too.
+func (p *pendingCloudInit) observe(node string, status proxmox.GuestStatus) {
+	restarted := p.PID != 0 && node == p.Node && (int64(status.PID) != p.PID || int64(status.Uptime) < p.Uptime)
+	if restarted || !status.Running() {
+		*p = pendingCloudInit{}
+	}
+	if p.PID == 0 || node != p.Node {
+		p.Node, p.PID, p.Uptime = node, int64(status.PID), int64(status.Uptime)
+	}
+}
+
+// observeAddresses forgets the changes if the agent reports a pending static address that the VM did
+// not have in the last state. That is the only sign of a reboot from inside the VM.
+func (p *pendingCloudInit) observeAddresses(found FoundAddresses, last settings.Document) {
+	for slot := range p.Addresses {
+		held := settings.Fields(settings.Entries(last.Values["addresses"])[slot])
+		had := slices.Concat(settings.ItemsOf(held["ipv4"]), settings.ItemsOf(held["ipv6"]))
+		isNew := func(prefix netip.Prefix) bool {
+			return slices.Contains(found.Given[slot].Static, prefix.Addr()) && !slices.Contains(had, prefix.Addr().String())
+		}
+		if found.FromAgent && len(had) > 0 && slices.ContainsFunc(found.Slots[slot], isNew) {
+			*p = pendingCloudInit{}
+			return
+		}
+	}
+}
+
+// withhold removes the configured addresses that the VM does not have yet, so that its last known ones
+// are reported as stale.
+func (p *pendingCloudInit) withhold(found FoundAddresses) FoundAddresses {
+	if found.FromAgent {
+		return found
+	}
+	for slot := range p.Addresses {
+		delete(found.Slots, slot)
+		found.Stale = true
+	}
+	return found
+}
+
+// withChanges returns the hashes of the booted values that still differ after changes.
+func withChanges(booted map[string]string, changes map[string]CloudInitChange) map[string]string {
+	hash := func(value string) string {
+		const enough = 8
+		sum := sha256.Sum256([]byte(value))
+		return hex.EncodeToString(sum[:enough])
+	}
+	pending := map[string]string{}
+	maps.Copy(pending, booted)
+	for key, change := range changes {
+		if pending[key] == "" {
+			pending[key] = hash(change.Before)
+		}
+		if pending[key] == hash(change.After) {
+			delete(pending, key)
+		}
+	}
+	return pending
+}
+
+// RecordCloudInit records the cloud-init changes that were written to a running VM. It makes one API
+// call if any is pending.
+func (a *Apply) RecordCloudInit(ctx context.Context, changes CloudInitChanges) {
+	p := &a.cloudInit
+	if last := a.Status(); last == "" || last == PowerStopped {
+		*p = pendingCloudInit{}
+		return
+	}
+	if len(changes.Keys) == 0 && len(p.Keys) == 0 {
+		return
+	}
+	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
+	explain.AddWarning(a.Diags, "read the VM's status, so reboot_required may miss its next reboot", err)
+	if err == nil {
+		if p.observe(a.Guest.Node, status); !status.Running() {
+			return
+		}
+	}
+	p.Keys, p.Addresses = withChanges(p.Keys, changes.Keys), withChanges(p.Addresses, changes.Addresses)
+}

@@ -1,0 +1,93 @@
+package guests
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+// planAddresses marks the addresses that may change as unknown: those of all network devices if the
+// power state changes.
+func (d *Draft) planAddresses() {
+	if d.nicsChange() {
+		d.Plan.SetUnknown(addressAttributes...)
+		return
+	}
+	starts, devices, changed := d.changesPower() || d.reinstallChangesPower(), settings.Entries(d.Plan.Values["addresses"]), false
+	for slot, device := range devices {
+		fields, open := settings.Fields(device), families
+		reconfigured := d.changesCloudInitOf(slot)
+		switch {
+		case !d.newMAC(slot).IsNull():
+			fields["mac"] = types.StringUnknown()
+		case starts, d.addressesMayChange(slot), (reconfigured || d.addressIsPending(slot)) && !d.isNotRestarted():
+		case d.Rebuilds && d.State.Text("status") != PowerStopped:
+			open = slices.DeleteFunc(slices.Clone(families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
+		case reconfigured, d.Rebuilds:
+			open = nil
+		default:
+			continue
+		}
+		for _, family := range open {
+			fields[family] = types.ListUnknown(types.StringType)
+		}
+		devices[slot], changed = types.ObjectValueMust(addressType.AttrTypes, fields), true
+	}
+	if !changed {
+		return
+	}
+	d.Plan.SetUnknown("addresses_stale")
+	d.Plan.Values["addresses"] = types.MapValueMust(addressType, devices)
+	for _, family := range families {
+		d.Plan.Values[family+"_address"] = firstAddress(devices, family)
+	}
+}
+
+// addressesMayChange reports whether a network device's addresses may change without a boot.
+func (d *Draft) addressesMayChange(slot string) bool {
+	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.listedState(), slot), settings.IsSame)
+}
+
+// changesCloudInitOf reports whether cloud-init configures a network device differently at the next boot.
+func (d *Draft) changesCloudInitOf(slot string) bool {
+	return d.Changes() && !slices.EqualFunc(cloudInitInterfaces(d.Plan, slot), cloudInitInterfaces(d.listedState(), slot), settings.IsSame)
+}
+
+// cloudInitInterfaces returns how cloud_init and seed configure a network device. Each is nil if it
+// does not.
+func cloudInitInterfaces(d settings.Document, slot string) []attr.Value {
+	of := func(name string) attr.Value {
+		group := d.Values[name]
+		if all := settings.Fields(group)["interfaces"]; all != nil {
+			group = all
+		}
+		if group != nil && group.IsUnknown() {
+			return group
+		}
+		return settings.Entries(group)[slot]
+	}
+	return []attr.Value{of("cloud_init"), of("seed")}
+}
+
+// addressIsPending reports whether an earlier update may have changed the address that a network
+// device gets at the next boot.
+func (d *Draft) addressIsPending(slot string) bool {
+	pending := d.State.List("reboot_required")
+	return slices.Contains(pending, SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
+}
+
+// isNotRestarted reports whether a guest that is up is certainly not restarted.
+func (d *Draft) isNotRestarted() bool {
+	return d.State.Text("status") != PowerStopped && !d.Rebuilds && !d.Kind.Restarts(d.Plan, d.listedState())
+}
+
+// isOnlyStatic reports whether a list of addresses contains just the device's configured one.
+func (d *Draft) isOnlyStatic(slot string, list attr.Value) bool {
+	held := settings.ItemsOf(list)
+	return len(held) == 1 && slices.ContainsFunc(staticAddresses(d.Plan)[slot], func(address netip.Addr) bool { return address.String() == held[0] })
+}

@@ -1,0 +1,118 @@
+package guests
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Restarts reports whether the plan allows an update to reboot the guest.
+func (k *Kind) Restarts(plan, state settings.Document) bool {
+	stops := plan.Text("power") == PowerStopped && changesPower(plan, state)
+	if plan.Text("reboot") != rebootAuto && !rebootsForCloudInit(plan) || state.Text("status") != PowerRunning || !state.Provisioned() || stops {
+		return false
+	}
+	return len(k.rebootsFor(plan, state.List("reboot_required"))) > 0 || len(k.changesToRebootFor(plan, state)) > 0
+}
+
+// rebootsForCloudInit reports whether the plan may allow a reboot for changes of cloud-init.
+func rebootsForCloudInit(plan settings.Document) bool {
+	return plan.Text("reboot") == rebootCloudInit || plan.Values["reboot"].IsUnknown()
+}
+
+// rebootsFor returns the pending keys that count for the plan's reboot setting.
+func (k *Kind) rebootsFor(plan settings.Document, pending []string) []string {
+	if rebootsForCloudInit(plan) {
+		return pending
+	}
+	return slices.DeleteFunc(slices.Clone(pending), k.isCloudInitKey)
+}
+
+// changesToRebootFor returns the attributes whose change may stay pending, and counts for the plan's
+// reboot setting.
+func (k *Kind) changesToRebootFor(plan, state settings.Document) []string {
+	names := k.pendingAttributes(plan.Values, state.Values, settings.MayWait)
+	if rebootsForCloudInit(plan) {
+		names = append(names, k.cloudInitInputs(plan, state)...)
+	}
+	return names
+}
+
+// cloudInitInputs returns the changed attributes that cloud-init reads.
+func (k *Kind) cloudInitInputs(plan, state settings.Document) []string {
+	if k.Kind != guestconfig.KindVM {
+		return nil
+	}
+	return slices.DeleteFunc([]string{"cloud_init", "name", "seed"}, func(name string) bool {
+		return plan.Values[name].Equal(state.Values[name]) || name == "name" && CloudInitDrive(settings.Entries(state.Values["devices"])) == ""
+	})
+}
+
+// PlanRestart warns that the update may reboot the guest, or else about changes that will stay
+// pending. cloudInit lists the attributes that are known to change what cloud-init reads.
+func (d *Draft) PlanRestart(cloudInit ...string) {
+	if !d.Changes() && len(d.State.List("reboot_required")) == 0 {
+		return
+	}
+	d.Decided.Restarts = d.Kind.Restarts(d.Plan, d.listedState())
+	if d.Unfinished() || d.Rebuilds || len(d.Replaces) > 0 {
+		return
+	}
+	if !d.Decided.Restarts {
+		d.planPending(cloudInit)
+		return
+	}
+	d.Plan.SetUnknown("reboot_required")
+	why := "pending: " + strings.Join(d.State.List("reboot_required"), ", ")
+	if names := d.Kind.changesToRebootFor(d.Plan, d.State); len(names) > 0 {
+		why = "changing: " + strings.Join(names, ", ")
+	}
+	detail := fmt.Sprintf("%s %d may be restarted: the reboot attribute allows that if a change cannot be applied to the running %s (%s).",
+		d.Kind.title(), d.State.Integer("vmid"), d.Kind, why)
+	if len(cloudInit) > 0 && !rebootsForCloudInit(d.Plan) {
+		detail += " Otherwise these are pending until its next boot: " + strings.Join(cloudInit, ", ") + "."
+	}
+	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("The %s may be restarted", d.Kind), detail)
+}
+
+// planPending warns about changes that stay pending on a running guest. The next plan will be
+// empty, as if they were in effect.
+func (d *Draft) planPending(cloudInit []string) {
+	if d.State.Text("status") != PowerRunning || d.Plan.Text("power") == PowerStopped {
+		return
+	}
+	planned, held, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits
+	if d.Actual != nil {
+		planned, held = d.PlannedSettings(), settings.Fields(d.Actual)
+		waits = settings.WaitsWithout(settings.ItemsOf(held["hotplug"]))
+	}
+	waiting := d.State.List("reboot_required")
+	for _, name := range slices.Concat(d.Kind.pendingAttributes(planned, held, waits), cloudInit) {
+		if !slices.Contains(waiting, name) {
+			waiting = append(waiting, name)
+		}
+	}
+	d.Kind.warnPending(d.Diags, d.State.Integer("vmid"), waiting)
+}
+
+// warnPending warns about changes that are pending until the guest's next start. waiting has
+// attributes or PVE's keys.
+func (k *Kind) warnPending(diags *diag.Diagnostics, vmid int, waiting []string) {
+	// The boot order only matters at the next start anyway.
+	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
+	if len(waiting) == 0 {
+		return
+	}
+	mode := rebootAuto
+	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.isCloudInitKey) {
+		mode = rebootCloudInit
+	}
+	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
+		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE, or set reboot = %q to let the apply do that.",
+			k.title(), vmid, strings.Join(waiting, ", "), mode))
+}
