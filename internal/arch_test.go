@@ -40,7 +40,7 @@ var arrows = map[string][]string{
 	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
 	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"actions":      {"fenceconfig", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
-	"server":       {"tfbase"},
+	"server":       {"tfbase", "codec"},
 	"seedconfig":   {"engine", "tfbase", "privileges", "proxmox", "seed"},
 	"fenceconfig":  {"tfbase", "fencing", "privileges", "proxmox"},
 	"storagefiles": {"tfbase", "proxmox"},

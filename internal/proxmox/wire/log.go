@@ -6,14 +6,16 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 const redacted = "(hidden)"
 
 // secretParam matches the parameters whose values must be hidden. It must not match "keyboard",
 // whose values, such as "is", occur in PVE's own messages. "data" contains an ACME plugin's
-// credentials.
-var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|user-?data|^eab-`)
+// credentials, and the "url" of a download or a webhook may too.
+var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|^url$|user-?data|^eab-`)
 
 // logTransport logs each attempt. It hides parameters that may be secret, and never logs the token or a
 // response's body.
@@ -73,7 +75,7 @@ func paramsOf(req *http.Request) url.Values {
 func hide(params url.Values) map[string]string {
 	shown := make(map[string]string, len(params))
 	for name, values := range params {
-		shown[name] = strings.Join(values, ",")
+		shown[name] = codec.HideURLSecrets(strings.Join(values, ","))
 		if secretParam.MatchString(name) {
 			shown[name] = redacted
 		}

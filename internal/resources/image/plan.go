@@ -46,6 +46,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planNode(ctx, r)
 	d.planName(ctx)
 	d.planFile(ctx)
+	d.awaitUnknown()
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		r.check(ctx, &d)
 		d.announce(ctx, r.Data.Client)
@@ -66,6 +67,9 @@ type draft struct {
 	diags *diag.Diagnostics
 }
 
+// differs reports whether a planned value is known to differ from the state's.
+func differs(held, planned types.String) bool { return !planned.IsUnknown() && !planned.Equal(held) }
+
 // replace marks an attribute as forcing replacement.
 func (d *draft) replace(attribute string) { d.replaces.Append(path.Root(attribute)) }
 
@@ -81,10 +85,10 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 	default:
 		d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
 	}
-	if d.creates || d.plan.Node.Equal(d.state.Node) {
+	if d.creates || !differs(d.state.Node, d.plan.Node) {
 		return
 	}
-	if d.plan.Node.IsUnknown() || !r.Ready() {
+	if !r.Ready() {
 		d.replace("node")
 		return
 	}
@@ -108,7 +112,14 @@ func (d *draft) planFile(ctx context.Context) {
 		return
 	}
 	d.plan.VolumeID, d.plan.SizeBytes, d.plan.CreatedAt = d.state.VolumeID, d.state.SizeBytes, d.state.CreatedAt
-	if d.plan.SHA256 = d.state.SHA256; d.state.SHA256.IsNull() && d.verifies() {
+	if d.config.FileName.IsNull() && d.plan.FileName.IsUnknown() {
+		d.plan.FileName = d.state.FileName
+	}
+	switch d.plan.SHA256 = d.state.SHA256; {
+	case !d.state.SHA256.IsNull():
+	case !d.plan.Checksum.IsNull() && len(d.config.unknownInputs()) > 0:
+		d.plan.SHA256 = types.StringUnknown()
+	case d.verifies():
 		d.plan.SHA256 = d.plan.digest(localFile{})
 	}
 }
@@ -140,21 +151,26 @@ func (d *draft) warnMissing() {
 	d.diags.AddAttributeWarning(path.Root("source_file"), "The source file does not exist yet", detail)
 }
 
-// compare forces replacement if the configuration describes a different file than the existing one.
+// compare forces replacement if the configuration is known to describe a different file than the
+// existing one. An unknown value never does: guests are replaced along with their image.
 func (d *draft) compare() {
 	for attribute, values := range map[string][2]types.String{
 		"storage": {d.state.Storage, d.plan.Storage}, "content": {d.state.Content, d.plan.Content}, "file_name": {d.state.FileName, d.plan.FileName},
 	} {
-		if !values[0].Equal(values[1]) {
+		if differs(values[0], values[1]) {
 			d.replace(attribute)
 		}
 	}
+	if d.plan.FileName.IsUnknown() && len(d.config.unknownInputs()) == 0 {
+		d.replace("file_name") // The name of another source, which depends on its format.
+	}
 	switch was := d.state.download(); {
+	case d.config.SourceFile.IsUnknown():
 	case !d.config.SourceFile.IsNull():
 		d.compareLocal()
 	case d.config.URL.IsNull():
 		// An appliance is identified by its name. Without a source, the imported file is kept.
-	case !d.config.Compression.Equal(d.state.Compression) && was.URL != "":
+	case differs(d.state.Compression, d.config.Compression) && was.URL != "":
 		d.replace("compression")
 	default:
 		d.compareURL(was)
@@ -166,13 +182,12 @@ func (d *draft) compare() {
 func (d *draft) compareURL(was proxmox.Download) {
 	is := d.config.download()
 	switch {
-	case d.config.URL.IsUnknown(), d.config.Checksum.IsUnknown():
-		d.replace("url")
-		d.replace("checksum")
+	case d.config.Checksum.IsUnknown() && (was.Algorithm != "" || was.URL == ""):
 	case is.Algorithm != "" && is.Algorithm == was.Algorithm:
 		if is.Checksum != was.Checksum {
 			d.replace("checksum")
 		}
+	case d.config.URL.IsUnknown():
 	case was.URL != "" && is.URL != was.URL:
 		d.replace("url")
 	case !d.state.SourceFile.IsNull() && is.Checksum == "":
@@ -182,10 +197,6 @@ func (d *draft) compareURL(was proxmox.Download) {
 
 // compareLocal compares a local file's contents with those at the time of the upload or import.
 func (d *draft) compareLocal() {
-	if d.config.SourceFile.IsUnknown() {
-		d.replace("source_file")
-		return
-	}
 	found, err := readLocal(d.config.SourceFile.ValueString(), d.local)
 	if errors.Is(err, fs.ErrNotExist) && (len(d.replaces) > 0 || d.renamesSource()) {
 		d.replace("source_file")

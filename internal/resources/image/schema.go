@@ -19,7 +19,6 @@ import (
 
 var (
 	sources      = path.Expressions{path.MatchRoot("url"), path.MatchRoot("source_file"), path.MatchRoot("appliance")}
-	urlForm      = regexp.MustCompile(`^https?://[^/\s]+/\S+$`)
 	checksumForm = regexp.MustCompile(`^(md5:[0-9a-fA-F]{32}|sha1:[0-9a-fA-F]{40}|sha224:[0-9a-fA-F]{56}|sha256:[0-9a-fA-F]{64}|sha384:[0-9a-fA-F]{96}|sha512:[0-9a-fA-F]{128})$`)
 	// nameForm matches the names that PVE stores unchanged. It replaces other characters with
 	// underscores.
@@ -33,7 +32,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Manages a disk image, ISO image or container template on a storage.\n\n" +
 			"The file is downloaded from a URL (`url`) or from Proxmox VE's appliance list (`appliance`), or uploaded (`source_file`). An existing file of the " +
 			"same name is never overwritten or adopted: import it. A destroy deletes the file only if its size and modification time are unchanged, and no VM that the token can read " +
-			"has it in a drive. The [guide on images](../guides/images-and-templates.md) has more, including how to replace an image.",
+			"has it in a drive. A value that is unknown in the plan never forces replacement; if it turns out to differ, the next plan does. The [guide on images](../guides/images-and-templates.md) has more, including how to replace an image.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
@@ -56,15 +55,15 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"url": schema.StringAttribute{
 				Optional:   true,
-				Validators: []validator.String{stringvalidator.RegexMatches(urlForm, "must be the http or https URL of a file"), stringvalidator.ConflictsWith(sources[1:]...)},
-				MarkdownDescription: "The URL to download the file from. The node uses the proxy in the cluster's options; the provider (see `download_by`) uses `HTTPS_PROXY`. Put no " +
-					"secret in the URL: it appears in the state and in Proxmox VE's task log.",
+				Validators: []validator.String{fileURL{}, stringvalidator.ConflictsWith(sources[1:]...)},
+				MarkdownDescription: "The URL to download the file from. The node uses the proxy in the cluster's options; the provider (see `download_by`) uses `HTTPS_PROXY`. The provider's messages and logs omit the URL's " +
+					"user, password and query, but the whole URL is in the state and, if the node downloads it, in Proxmox VE's task log.",
 			},
 			"checksum": schema.StringAttribute{
 				Optional:   true,
 				Validators: []validator.String{ofURL, stringvalidator.RegexMatches(checksumForm, `must be an algorithm and its checksum in hexadecimal, such as "sha512:…"`)},
 				MarkdownDescription: "The checksum of the download before it is unpacked, such as `sha512:…` (or `md5`, `sha1`, `sha224`, `sha256`, `sha384`). A file that does not match " +
-					"is rejected. Changing the checksum forces replacement only if the algorithm stays the same. A value that is unknown during the plan also forces replacement.",
+					"is rejected. Changing the checksum forces replacement only if the algorithm stays the same.",
 			},
 			"compression": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("gz", "xz", "zst", "bz2", "lzo")},

@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -39,7 +40,7 @@ type origin struct {
 	maxBytes int64
 }
 
-func (o origin) String() string { return o.path + o.URL }
+func (o origin) String() string { return o.path + codec.HideURLSecrets(o.URL) }
 
 // open opens the origin without unpacking it.
 func (o origin) open(ctx context.Context) (io.ReadCloser, error) {
@@ -48,7 +49,7 @@ func (o origin) open(ctx context.Context) (io.ReadCloser, error) {
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, o.URL, nil)
 	if err != nil {
-		return nil, err
+		return nil, errInvalidURL // The parser's error quotes parts of the URL.
 	}
 	client := http.Client{Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,

@@ -1,5 +1,5 @@
-// Package printable removes control characters from the provider's diagnostics and limits
-// their length.
+// Package printable removes control characters and the secrets in URLs from the provider's
+// diagnostics, and limits their length.
 package printable
 
 import (
@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/server/packed"
 )
 
@@ -36,7 +37,7 @@ func sanitize(s string, longest int) string {
 			return -1
 		}
 		return r
-	}, s))
+	}, codec.HideURLSecrets(s)))
 	if len(clean) <= longest {
 		return string(clean)
 	}
@@ -48,6 +49,26 @@ func clean(diagnostics []*tfprotov6.Diagnostic) {
 	for _, each := range diagnostics {
 		each.Summary, each.Detail = sanitize(each.Summary, maxSummaryLength), sanitize(each.Detail, maxDetailLength)
 	}
+}
+
+// ConfigureProvider sanitizes the response's diagnostics.
+func (p printable) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+	resp, err := p.Server.ConfigureProvider(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// ValidateResourceConfig sanitizes the response's diagnostics, which quote invalid values.
+func (p printable) ValidateResourceConfig(
+	ctx context.Context, req *tfprotov6.ValidateResourceConfigRequest,
+) (*tfprotov6.ValidateResourceConfigResponse, error) {
+	resp, err := p.Server.ValidateResourceConfig(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
 }
 
 // ReadResource sanitizes the response's diagnostics.

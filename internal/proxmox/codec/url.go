@@ -1,0 +1,34 @@
+package codec
+
+import (
+	"regexp"
+	"strings"
+)
+
+var (
+	// urlInText matches what follows the scheme of a URL, without closing punctuation.
+	urlInText = regexp.MustCompile(`://[^\s"]*[^\s"'.,:;)]`)
+	// hostAndPort matches an authority without user information.
+	hostAndPort = regexp.MustCompile(`^(\[[^\]]*\]|[^:@]*)(:\d*)?$`)
+)
+
+// HideURLSecrets removes the user information and the query, which may be a signature, from each
+// URL in a text.
+func HideURLSecrets(text string) string {
+	const hidden = "***"
+	return urlInText.ReplaceAllStringFunc(text, func(found string) string {
+		rest, user := strings.TrimPrefix(found, "://"), ""
+		authority := rest[:strings.IndexAny(rest+"/", "/?")]
+		at := strings.LastIndex(authority, "@")
+		if at < 0 && !hostAndPort.MatchString(authority) {
+			at = strings.LastIndex(rest, "@") // The password has a slash or a question mark that is not escaped.
+		}
+		if at >= 0 {
+			rest, user = rest[at:], hidden
+		}
+		if before, _, hasQuery := strings.Cut(rest, "?"); hasQuery {
+			rest = before + "?" + hidden
+		}
+		return "://" + user + rest
+	})
+}
