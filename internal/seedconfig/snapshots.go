@@ -37,7 +37,7 @@ func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.G
 		return nil
 	}
 	snapshots, err := client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
-	explain.AddWarning(diags, fmt.Sprintf("check for outdated seeds in the snapshots of %s", guest), err)
+	explain.AddWarningAs(diags, "Cannot check for outdated seeds in snapshots", fmt.Sprintf("check for outdated seeds in the snapshots of %s", guest), err)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(snapshots)), func(volid string) bool {
 		name, isSeed := ParseName(volid)
 		return !isSeed || name.UID != guest.UID || slices.ContainsFunc(snapshots[volid], func(each string) bool { return each != snapshot })
@@ -57,7 +57,7 @@ func DeleteUnused(ctx context.Context, client *proxmox.Client, guest proxmox.Gue
 			err = client.Storage.Delete(ctx, own.Config().Node, volid)
 		}
 		if !proxmox.IsUncheckedVMs(err) {
-			explain.AddWarning(diags, "delete the outdated seed "+volid, err)
+			explain.AddWarningAs(diags, "Cannot delete an outdated seed", "delete the outdated seed "+volid, err)
 		}
 	}
 }

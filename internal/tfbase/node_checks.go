@@ -1,6 +1,7 @@
 package tfbase
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -49,10 +50,13 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 	switch {
 	case i < 0 && client.View.Expects("storage", name, node):
 		return proxmox.NodeStorage{Storage: name}, true
+	case i < 0 && mayBeHidden(ctx, client, name):
+		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)
+		detail = fmt.Sprintf("If the storage exists, grant the token Datastore.Audit and Datastore.AllocateSpace on /storage/%s. Storages that the "+
+			"token can see there: %s.", name, cmp.Or(strings.Join(storageNames(storages), ", "), "none"))
 	case i < 0:
 		summary = fmt.Sprintf("There is no storage %q on node %s", name, node)
-		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") +
-			". A storage is hidden if the token has neither Datastore.Audit nor Datastore.AllocateSpace on it."
+		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") + "."
 	case !bool(storages[i].Enabled):
 		summary = fmt.Sprintf("Storage %q is not enabled on node %s", name, node)
 		detail = "It is " + WhyNotEnabled(ctx, client, name) + ". Enable it in Proxmox VE, or choose another."
@@ -67,6 +71,12 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 	}
 	diags.AddAttributeError(at, summary, detail)
 	return proxmox.NodeStorage{}, false
+}
+
+// mayBeHidden reports whether PVE would omit a storage of this name from the token's lists.
+func mayBeHidden(ctx context.Context, client *proxmox.Client, storage string) bool {
+	held, err := client.View.Permissions(ctx)
+	return err != nil || !held.Holds("/storage/"+storage, "Datastore.Audit") && !held.Holds("/storage/"+storage, "Datastore.AllocateSpace")
 }
 
 // WhyNotEnabled returns the reason a storage is not enabled on a node, as a phrase to follow "it

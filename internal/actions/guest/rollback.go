@@ -48,7 +48,8 @@ var rollback = &operation{
 		case err != nil:
 			explain.AddError(diags, "list the snapshots of "+guest.String(), err)
 		case !slices.Contains(names, name):
-			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates the snapshot first.")
+			diags.AddAttributeWarning(path.Root("snapshot"), "The snapshot does not exist yet",
+				fmt.Sprintf("%s has no snapshot %q yet. ", guest, name)+"Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates the snapshot first.")
 		default:
 			checkMostRecent(ctx, client, guest, all, name, diags)
 		}

@@ -105,7 +105,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	for _, node := range nodes {
 		err := m.readNode(ctx, client, node.Node, found)
 		if apierrors.IsUnavailable(err) {
-			diags.AddWarning("Node "+node.Node+" does not respond", "Backups that only this node can read are omitted, so a guest's entry in the attribute latest may name an older backup, or be missing.")
+			diags.AddWarning("A node does not respond", "Node "+node.Node+" does not respond. Backups that only this node can read are omitted, so a guest's entry in the attribute latest may name an older backup, or be missing.")
 			continue
 		}
 		if err != nil {
@@ -176,7 +176,7 @@ func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 			diags.AddAttributeError(path.Root("storage"), summary, down+"Check it with `pvesm status`, and plan again when it is back.")
 			continue
 		}
-		diags.AddWarning(summary, down+"Its backups are not listed, so a guest's entry in the attribute latest may name an older backup on another storage, or be missing. "+
+		diags.AddWarning("Cannot list the backups on a storage that is not active", summary+". "+down+"Its backups are not listed, so a guest's entry in the attribute latest may name an older backup on another storage, or be missing. "+
 			"Check the storage with `pvesm status`. To get an error instead of this warning, set the attribute storage to the storage that you restore from.")
 	}
 }

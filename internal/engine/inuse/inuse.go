@@ -85,7 +85,7 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string,
 // Warn adds a warning that names the guests that use the object and the consequence for them.
 func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, outcome string) {
 	guests, err := u.guests(ctx, c.Client)
-	explain.AddWarning(c.Diags, "check which guests use "+object, err)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
 	if len(guests) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.JoinNames(guests), outcome))
 	}

@@ -44,6 +44,17 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	}
 }
 
+// withoutEmptyTexts sets empty strings to null, as they are in the resource.
+func (d *DataSource) withoutEmptyTexts(object attr.Value) attr.Value {
+	fields := settings.Fields(object)
+	for name, value := range fields {
+		if value.Equal(types.StringValue("")) {
+			fields[name] = types.StringNull()
+		}
+	}
+	return d.table.Object(fields)
+}
+
 // Read lists the objects.
 func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *datasource.ReadResponse) {
 	client := d.Client(&resp.Diagnostics)
@@ -58,7 +69,7 @@ func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 	listed := make(map[string]attr.Value, len(all))
 	for _, each := range all {
 		reader := settings.Reader{Values: each, Purpose: settings.Importing}
-		object := reader.Object(d.table, "", nil)
+		object := d.withoutEmptyTexts(reader.Object(d.table, "", nil))
 		explain.AddError(&resp.Diagnostics, "parse the list of "+d.kind.Plural, reader.Err())
 		listed[d.kind.id(settings.Document{Values: settings.Fields(object)})] = object
 	}

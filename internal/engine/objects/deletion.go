@@ -71,7 +71,7 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 		return
 	}
 	users, err := k.Deletion.UsedBy(ctx, c)
-	explain.AddWarning(c.Diags, "check what uses "+k.describe(c.State), err)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses "+k.describe(c.State), err)
 	if len(users) == 0 {
 		return
 	}

@@ -124,12 +124,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	})
 	switch {
 	case apierrors.IsUnavailable(err) && !imported:
-		explain.AddWarning(&resp.Diagnostics, "read "+r.Kind.describe(state)+"; its last known state is kept", err)
+		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read "+r.Kind.describe(state)+"; its last known state is kept", err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read "+r.Kind.describe(state), err)
 	case !there && r.Kind.mayBeHidden(ctx, client, state):
-		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.describe(state)+" still exists: the token lacks privileges",
-			"Proxmox VE does not list this object for a token that lacks the privileges to manage it. Grant the token these privileges "+
+		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.withArticle()+" still exists: the token lacks privileges",
+			"Proxmox VE does not list "+r.Kind.describe(state)+" for a token that lacks the privileges to manage it. Grant the token these privileges "+
 				"again. The last known state is kept.")
 	case !there:
 		resp.State.RemoveResource(ctx)

@@ -200,7 +200,7 @@ func (k *Kind) resolveUnknown(ctx context.Context, client *proxmox.Client, plan 
 	if err == nil && !there {
 		err = fmt.Errorf("the %s no longer exists", k.Noun)
 	}
-	explain.AddWarning(diags, "read "+k.describe(plan)+" after the change; the next refresh tries again", err)
+	explain.AddWarningAs(diags, "Cannot read an object after its change", "read "+k.describe(plan)+" after the change; the next refresh tries again", err)
 	values := proxmox.Object{}
 	maps.Copy(values, found)
 	maps.Copy(values, told)

@@ -159,14 +159,14 @@ func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Bef
 
 // warn adds a warning unless the fence is verified and durable.
 func warn(fence fencing.Request, proof fencing.Proof, diags *diag.Diagnostics) {
-	what, reasons := "("+fenceconfig.Describe(fence)+")", strings.Join(proof.Reasons, "\n")
+	reasons := "The fence is to " + fenceconfig.Describe(fence) + ".\n" + strings.Join(proof.Reasons, "\n")
 	switch proof.State {
 	case fencing.Transient:
-		diags.AddWarning("The fence "+what+" is in effect, but may not last", reasons)
+		diags.AddWarning("The fence is in effect, but may not last", reasons)
 	case fencing.Unknown:
-		diags.AddWarning("Cannot verify that the fence "+what+" is in effect", reasons)
+		diags.AddWarning("Cannot verify that the fence is in effect", reasons)
 	case fencing.Lapsed:
-		diags.AddWarning("The fence has lapsed "+what, reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true.")
+		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true.")
 	case fencing.Fenced:
 	}
 }

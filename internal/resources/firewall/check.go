@@ -142,8 +142,9 @@ func (c *check) takeover(ctx context.Context) {
 		}
 	}
 	if foreign > 0 {
-		c.diags.AddAttributeWarning(path.Root("rules"), fmt.Sprintf("%d %s of %s will be removed", foreign, explain.Plural(foreign, "rule", "rules"), c.scope),
-			"This resource manages the whole list of rules, and these rules are not in the configuration. To keep them, set ownership = "+
+		c.diags.AddAttributeWarning(path.Root("rules"), "Existing firewall rules will be removed",
+			fmt.Sprintf("%d %s of %s will be removed. ", foreign, explain.Plural(foreign, "rule", "rules"), c.scope)+
+				"This resource manages the whole list of rules, and these rules are not in the configuration. To keep them, set ownership = "+
 				"\"tagged\". To see them, import the firewall into this resource and plan again.")
 	}
 }

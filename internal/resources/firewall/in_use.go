@@ -59,6 +59,6 @@ func (c *check) usersOf(ctx context.Context, scope proxmox.FirewallScope, names 
 		return nil
 	}
 	users, err := c.client.Firewall.ReferencedBy(ctx, scope, names)
-	explain.AddWarning(c.diags, "check what uses "+join(names), err)
+	explain.AddWarningAs(c.diags, explain.UsersUnknown, "check what uses "+join(names), err)
 	return users
 }

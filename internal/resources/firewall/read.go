@@ -43,7 +43,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case (gone || apierrors.IsNoQuorum(err)) && r.Data.KeepsState(ctx, &resp.Diagnostics):
 		return
 	case gone && unmanaged:
-		resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" is gone: another guest has its VMID", err.Error())
+		resp.Diagnostics.AddWarning("A firewall is gone: another guest has its VMID",
+			"The firewall of "+j.scope.String()+" is gone: another guest has its VMID.\n\n"+err.Error())
 		fallthrough
 	case gone:
 		resp.State.RemoveResource(ctx)

@@ -125,8 +125,9 @@ func (j *job) keep(name proxmox.FirewallName, users []string) {
 	if j.destroying {
 		then = "Terraform no longer manages it: delete it in Proxmox VE once no rule refers to it."
 	}
-	j.diags.AddWarning(fmt.Sprintf("%s of %s was not deleted: it is in use", capitalize(name.String()), j.scope),
-		fmt.Sprintf("It is still used by %s, whose rules would have no effect without it. %s", strings.Join(users, ", "), then))
+	j.diags.AddWarning("An IP set, alias or security group was not deleted: it is in use",
+		fmt.Sprintf("%s of %s was not deleted. It is still used by %s, whose rules would have no effect without it. %s",
+			capitalize(name.String()), j.scope, strings.Join(users, ", "), then))
 }
 
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -136,7 +136,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if gone, unmanaged := classifyGone(err); gone {
 		if unmanaged {
-			resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" was not reset: another guest has its VMID", err.Error())
+			resp.Diagnostics.AddWarning("A firewall was not reset: another guest has its VMID", "The firewall of "+j.scope.String()+" was not reset: "+err.Error())
 		}
 		return
 	}
@@ -207,7 +207,7 @@ func (j *job) rollBack(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	j.was, j.want = j.want, ruleset{managed: j.want.managed}
-	explain.AddWarning(j.diags, "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
+	explain.AddWarningAs(j.diags, "Cannot remove a new security group", "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
 }
 
 // clear removes everything that the resource manages. It also deletes the security group if the
@@ -243,7 +243,8 @@ func (j *job) clear(ctx context.Context) error {
 		return err
 	}
 	if len(left.Rules) > 0 {
-		j.diags.AddWarning(fmt.Sprintf("The security group %s was not deleted: it is not empty", j.scope.Group), "It contains rules that this resource does not manage.")
+		j.diags.AddWarning("A security group was not deleted: it is not empty",
+			fmt.Sprintf("The security group %s was not deleted, because it contains rules that this resource does not manage.", j.scope.Group))
 		return nil
 	}
 	err = j.change(ctx, func(p proxmox.FirewallPermission) error { return j.client.Firewall.DeleteGroup(ctx, p, j.scope) })

@@ -76,7 +76,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		err = fmt.Errorf("storage %q of node %s does not list it", file.Storage, file.Node)
 	}
 	if err != nil {
-		explain.AddWarning(&resp.Diagnostics, "read the size of "+file.VolID()+" (the next refresh reads it again)", err)
+		explain.AddWarningAs(&resp.Diagnostics, "Cannot read the size of a new image", "read the size of "+file.VolID()+" (the next refresh reads it again)", err)
 		plan.SizeBytes, plan.CreatedAt = types.Int64Null(), types.StringNull()
 		tfbase.SetPrivate(ctx, resp.Private, privateTask, by, &resp.Diagnostics)
 	} else {
@@ -104,11 +104,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	found, there, err := client.View.File(ctx, state.Node.ValueString(), volid)
 	switch {
 	case apierrors.IsUnavailable(err), apierrors.IsNoStorage(err) && !apierrors.IsNotFound(err):
-		explain.AddWarning(&resp.Diagnostics, "read "+volid+"; its last known state is kept", err)
+		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read "+volid+"; its last known state is kept", err)
 	case err != nil && !apierrors.IsNotFound(err):
 		explain.AddError(&resp.Diagnostics, "read "+volid, err)
 	case !there:
-		resp.Diagnostics.AddWarning(volid+" no longer exists", "The next apply downloads or uploads it again.")
+		resp.Diagnostics.AddWarning("An image no longer exists", volid+" no longer exists. The next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
 	case !state.wasListed():
 		by, _ := tfbase.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)
@@ -118,22 +118,24 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.setListed(found)
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 	case !state.written().Same(found):
-		resp.Diagnostics.AddWarning(volid+" was changed outside Terraform", (&proxmox.FileChangedError{Expected: state.written(), Found: found}).Error()+". "+replacedFileRemedy)
+		resp.Diagnostics.AddWarning("An image was changed outside Terraform",
+			volid+" was changed outside Terraform: "+(&proxmox.FileChangedError{Expected: state.written(), Found: found}).Error()+". "+replacedFileRemedy)
 	}
 }
 
 // wasCreatedBy reports whether the existing file is the one that this resource created but could not
 // list at the time. It adds a warning if that cannot be verified.
 func wasCreatedBy(ctx context.Context, client *proxmox.Client, by codec.UPID, file proxmox.File, found proxmox.Volume, diags *diag.Diagnostics) bool {
+	const unverified = "Cannot verify that an image is the file that this resource created"
 	is, err := false, error(nil)
 	if !by.IsZero() {
 		is, err = client.Storage.IsCreatedBy(ctx, by, file, found)
 	}
 	if err != nil {
-		explain.AddWarning(diags, "find out whether "+file.VolID()+" is the file that this resource created", err)
+		explain.AddWarningAs(diags, unverified, "find out whether "+file.VolID()+" is the file that this resource created", err)
 	} else if !is {
-		diags.AddWarning("Cannot verify that "+file.VolID()+" is the file that this resource created",
-			fmt.Sprintf("The storage did not list the file right after its creation. The current file has %d bytes and was written at %s, which could not be matched to this resource's download or upload task. ", int64(found.Size), found.Written())+replacedFileRemedy)
+		diags.AddWarning(unverified,
+			fmt.Sprintf("The storage did not list %s right after its creation. The current file has %d bytes and was written at %s, which could not be matched to this resource's download or upload task. ", file.VolID(), int64(found.Size), found.Written())+replacedFileRemedy)
 	}
 	return is
 }

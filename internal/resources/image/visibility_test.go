@@ -65,7 +65,7 @@ func TestUnverifiedImageIsNotAdopted(t *testing.T) {
 		lab.Clock().Skew(test.later)
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/a.iso", []byte(test.content)))
 		lab.NextRun(t)
-		image.Refresh(t).Single(t, "Cannot verify that local:iso/a.iso is the file that this resource created", "terraform state rm")
+		image.Refresh(t).Single(t, "Cannot verify that an image is the file that this resource created", "local:iso/a.iso", "terraform state rm")
 		if plan, _ := image.Plan(t, config); plan == nil || !plan.Empty() {
 			t.Errorf("%s: the plan is not empty", name)
 		}

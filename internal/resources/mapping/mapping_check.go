@@ -152,7 +152,7 @@ func verifyPCIMapping(ctx context.Context, c *objects.Change) {
 			continue
 		}
 		all, err := c.Client.View.List(ctx, pciMappingsPath, nil, url.Values{"check-node": {node}})
-		explain.AddWarning(c.Diags, "check the PCI mappings on node "+node, err)
+		explain.AddWarningAs(c.Diags, "Cannot check the PCI mappings on a node", "check the PCI mappings on node "+node, err)
 		at := slices.IndexFunc(all, func(each proxmox.Object) bool { return each["id"] == name })
 		if at < 0 {
 			continue

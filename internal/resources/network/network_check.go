@@ -211,7 +211,7 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool {
 		return zone["bridge"] == name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), node))
 	})
-	explain.AddWarning(c.Diags, "check which SDN zones use "+bridge, err)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which SDN zones use "+bridge, err)
 	if len(zones) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. The VNets of these zones would stop working on this node. Move the "+
 			"zones to another bridge first.", bridge, objects.JoinNames(zones)))

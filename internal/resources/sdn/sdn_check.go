@@ -102,7 +102,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 		return
 	}
 	vnets, err := vnetsOf(ctx, c.Client, "", name)
-	explain.AddWarning(c.Diags, "check what uses SDN zone "+name, err)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses SDN zone "+name, err)
 	if dropped := inuse.RemovedNodes(c); dropped != nil && len(vnets) > 0 {
 		use := inuse.AttachedTo(vnets...)
 		use.OnNode = dropped
@@ -114,7 +114,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	var subnets []string
 	for _, vnet := range vnets {
 		found, err := subnetsOf(ctx, c.Client, vnet)
-		explain.AddWarning(c.Diags, "check what uses VNet "+vnet, err)
+		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses VNet "+vnet, err)
 		subnets = append(subnets, found...)
 	}
 	warnOfSubnets(c, subnets, "change the IPAM of zone "+name, "proxmox_sdn_zone.<name>.ipam")
@@ -129,12 +129,15 @@ func changesIPAM(ctx context.Context, c *objects.Change) bool {
 	return hasDHCP(c.Plan) && !hasDHCP(c.State) && zone["ipam"] == noIPAM
 }
 
+// subnetsInTheWay is true whatever happens to the subnets, which the CLI plans only later.
+const subnetsInTheWay = "This SDN change works only if the subnets are destroyed or replaced in the same run"
+
 // warnOfSubnets warns of an update that PVE rejects while subnets exist. It is no error, because
 // the same run may destroy them first.
 func warnOfSubnets(c *objects.Change, subnets []string, update, trigger string) {
 	if len(subnets) > 0 {
-		c.Diags.AddWarning("This SDN change fails while subnets exist", fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. Destroy "+
-			"the subnets first, or replace them in the same run by adding this to each proxmox_sdn_subnet:\n  lifecycle { "+
+		c.Diags.AddWarning(subnetsInTheWay, fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. If this plan destroys or replaces "+
+			"all of them, there is nothing to do. Otherwise the apply fails: destroy them first, or give each proxmox_sdn_subnet:\n  lifecycle { "+
 			"replace_triggered_by = [%s] }", update, objects.JoinNames(subnets), trigger))
 	}
 }
@@ -209,12 +212,13 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 		return
 	}
 	subnets, err := subnetsOf(ctx, c.Client, name)
-	explain.AddWarning(c.Diags, "check what uses VNet "+name, err)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses VNet "+name, err)
 	if moves {
 		warnOfSubnets(c, subnets, "move VNet "+name+" to another zone", "proxmox_sdn_vnet.<name>.zone")
 	}
 	if turnsAware && len(subnets) > 0 {
-		c.Diags.AddWarning("This SDN change fails while subnets exist", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.JoinNames(subnets)+". Destroy these subnets first, or remove vlan_aware.")
+		c.Diags.AddWarning(subnetsInTheWay, "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.JoinNames(subnets)+
+			". If this plan destroys all of them, there is nothing to do. Otherwise the apply fails: destroy them first, or remove vlan_aware.")
 	}
 }
 

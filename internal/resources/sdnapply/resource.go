@@ -88,8 +88,8 @@ func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.D
 			continue
 		}
 		if network, err := client.View.NetworkConfig(ctx, node.Node); err == nil && network.PendingDiff != "" {
-			diags.AddWarning("Pending interface changes on node "+node.Node+" are applied with the SDN",
-				"Applying the SDN reloads the node's network, which activates its pending interface changes. To avoid that, revert them in the web interface under System > Network of the node. The pending changes are:\n"+network.PendingDiff)
+			diags.AddWarning("Pending interface changes of a node are applied with the SDN",
+				"Applying the SDN reloads the network of node "+node.Node+", which activates its pending interface changes. To avoid that, revert them in the web interface under System > Network of the node. The pending changes are:\n"+network.PendingDiff)
 		}
 	}
 }

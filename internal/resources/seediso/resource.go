@@ -79,7 +79,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	written, _ := tfbase.GetPrivate[int64](ctx, req.Private, privateCTime, &resp.Diagnostics)
 	switch {
 	case apierrors.IsUnavailable(err):
-		explain.AddWarning(&resp.Diagnostics, "read the seed "+held.VolID+"; its last known state is kept", err)
+		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read the seed "+held.VolID+"; its last known state is kept", err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read the seed "+held.VolID, err)
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:

@@ -74,7 +74,7 @@ func (k imageStore) deleteUnused(ctx context.Context, outdated []image) []image 
 		if unused {
 			err = k.client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
-		explain.AddWarning(k.diags, "delete the outdated seed "+each.VolID, err)
+		explain.AddWarningAs(k.diags, "Cannot delete an outdated seed", "delete the outdated seed "+each.VolID, err)
 		return unused && err == nil
 	})
 }

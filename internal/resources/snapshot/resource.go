@@ -138,7 +138,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	label := fmt.Sprintf("The snapshot %q of guest %d", name, vmid)
 	guest, err := lifecycle.Find(ctx, client, vmid, state.UID.ValueString())
 	if isGuestGone(err) {
-		diags.AddWarning(label+" is gone", "Its guest no longer exists.")
+		diags.AddWarning("A snapshot is gone", label+" is gone. Its guest no longer exists.")
 		resp.State.RemoveResource(ctx)
 		return
 	}
@@ -149,14 +149,14 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasOwnership(err, proxmox.Unreachable):
-		explain.AddWarning(diags, "read the snapshot "+name+"; its last known state is kept", err)
+		explain.AddWarningAs(diags, explain.NotRefreshed, "read the snapshot "+name+"; its last known state is kept", err)
 	case err != nil:
 		explain.AddError(diags, "read the snapshot "+name, err)
 	case !exists:
-		diags.AddWarning(label+" is gone", "It was deleted outside Terraform.")
+		diags.AddWarning("A snapshot is gone", label+" is gone. It was deleted outside Terraform.")
 		resp.State.RemoveResource(ctx)
 	case !state.matches(found):
-		diags.AddWarning(label+" was replaced outside Terraform", "It was deleted, and a new snapshot of the same name was created. The "+
+		diags.AddWarning("A snapshot was replaced outside Terraform", label+" was deleted, and a new snapshot of the same name was created. The "+
 			"new one is left unchanged.")
 		resp.State.RemoveResource(ctx)
 	default:
@@ -236,7 +236,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	case err != nil:
 		explain.AddError(diags, "delete the snapshot "+name, err)
 	case !same:
-		diags.AddWarning(fmt.Sprintf("The snapshot %q was already deleted", name), "A different snapshot now has its name, and was not deleted.")
+		diags.AddWarning("A snapshot was already deleted", fmt.Sprintf("A different snapshot now has the name %q, and was not deleted.", name))
 	}
 }
 

@@ -247,14 +247,14 @@ func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	inuse.WarnOfACLEntries(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
 
 	pools, err := poolsWith(ctx, c.Client, name)
-	explain.AddWarning(c.Diags, "check which pools have storage "+name, err)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which pools have storage "+name, err)
 	if len(pools) > 0 {
 		c.Diags.AddWarning("Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. Users "+
 			"lose the access that they have through these pools, and a new storage of the same name must be added to them again.", name, objects.JoinNames(pools)))
 	}
 	if c.Plan.Text("name") != name {
 		jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
-		explain.AddWarning(c.Diags, "check which backup jobs use storage "+name, err)
+		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which backup jobs use storage "+name, err)
 		if len(jobs) > 0 {
 			c.Diags.AddWarning("Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.JoinNames(jobs)))
 		}
@@ -301,7 +301,7 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome string, affected func(proxmox.Volume) bool) {
 	name := c.State.Text("name")
 	volumes, err := guestVolumesOn(ctx, c.Client, name)
-	explain.AddWarning(c.Diags, "check whether guests have volumes on storage "+name, err)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
 	var guests []string
 	for _, volume := range volumes {
 		if affected(volume) {

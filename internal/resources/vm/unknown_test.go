@@ -46,7 +46,7 @@ resource "terraform_data" "later" {
 }
 resource "proxmox_vm" "test" {
   name     = "acc-cloned"
-  template = local.templates["`+template+`"]
+  template = local.templates["` + template + `"]
   power    = "stopped"
 }
 `)
@@ -65,7 +65,9 @@ resource "proxmox_vm" "test" {
 
 func TestUnknownValuesAreAppliedInOneRun(t *testing.T) {
 	t.Parallel()
-	disks := func(more block) block { return block{"disks": merged(block{"scsi0": block{"import_from": image}}, more)} }
+	disks := func(more block) block {
+		return block{"disks": merged(block{"scsi0": block{"import_from": image}}, more)}
+	}
 	fromImage := merged(disks(nil), block{"template": nil, "reinstall": block{}})
 	for name, test := range map[string]struct {
 		before, after block

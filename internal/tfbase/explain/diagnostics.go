@@ -37,6 +37,24 @@ func AddWarning(diags *diag.Diagnostics, action string, err error) {
 	diags.AddWarning(summary, detail)
 }
 
+// AddWarningAs is like [AddWarning] for an action that names an object. The summary names none, so
+// that the CLI can fold the warnings of many resources.
+func AddWarningAs(diags *diag.Diagnostics, summary, action string, err error) {
+	if err == nil {
+		return
+	}
+	failure, detail := describe(action, err)
+	diags.AddWarning(summary, failure+".\n\n"+detail)
+}
+
+// Summaries for [AddWarningAs].
+const (
+	// NotRefreshed is for a resource that could not be read.
+	NotRefreshed = "Cannot refresh a resource; its last known state is kept"
+	// UsersUnknown is for an object whose users could not be listed.
+	UsersUnknown = "Cannot check what uses an object"
+)
+
 // describe formats an error. The summary has the action and the cause; the detail has the client's
 // message and the remedy.
 func describe(action string, err error) (summary, detail string) {

@@ -30,8 +30,12 @@ func AddMissingPrivileges(diags *diag.Diagnostics, action string, held proxmox.P
 				"privileges.\n\nRequired privileges:\n"+strings.Join(lines, "\n"))
 		return true
 	}
+	missing, hint := strings.Join(lines, "\n"), "Privileges granted on a pool apply to its guests."
+	if strings.Contains(missing, "{") {
+		hint = "A name in braces is a placeholder for any object of that kind. " + hint
+	}
 	diags.AddError(fmt.Sprintf("Cannot %s: the API token lacks %s", action, Plural(len(lines), "a privilege", "privileges")),
-		"These are missing:\n"+strings.Join(lines, "\n")+"\n\nA name in braces is a placeholder for any object of that kind. Privileges granted on a pool apply to its guests.\n\n"+PrivilegeSeparationHint)
+		"These are missing:\n"+missing+"\n\n"+hint+"\n\n"+PrivilegeSeparationHint)
 	return true
 }
 

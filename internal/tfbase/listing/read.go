@@ -46,7 +46,7 @@ func read(ctx context.Context, kind Importer, result list.ListResult) *list.List
 func skipWithWarning(result list.ListResult, problems diag.Diagnostics) *list.ListResult {
 	diags := result.Diagnostics
 	for _, each := range problems {
-		diags.AddWarning("Cannot read "+result.DisplayName+", so it is not listed: "+each.Summary(), each.Detail())
+		diags.AddWarning("An object that cannot be read is not listed", "Cannot read "+result.DisplayName+", so it is not listed: "+each.Summary()+".\n\n"+each.Detail())
 	}
 	return &list.ListResult{Diagnostics: diags}
 }
