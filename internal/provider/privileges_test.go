@@ -107,7 +107,7 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 			nil,
 		},
 		"a storage that does not exist": {
-			"proxmox_vm", "makes", machine(protocol.Object{"node": "pve1", "storage": "misspelt"}), []string{`There is no storage "misspelt" on node pve1`},
+			"proxmox_vm", "makes", machine(protocol.Object{"node": "pve1", "storage": "misspelt"}), []string{`The token cannot see a storage "misspelt" on node pve1`},
 		},
 		"a seed that replaces the template's cloud-init drive": {
 			"proxmox_vm", "makes", machine(protocol.Object{"seed": protocol.Object{"storage": "seeds", "user_data": "#cloud-config\n"}}),

@@ -168,7 +168,8 @@ func (s *search) byUID(ctx context.Context, uid string) (proxmox.Guest, error) {
 
 func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Guest, error) {
 	if !s.bounds.Contains(vmid) {
-		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's vmid_range, %s, so the provider cannot manage it", vmid, s.bounds)
+		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's vmid_range, %s, so the provider cannot manage it: "+
+			"widen the range, or import the guest with a provider alias whose range contains it", vmid, s.bounds)
 	}
 	listed, ok, err := s.client.View.Guest(ctx, vmid)
 	switch {

@@ -61,7 +61,8 @@ func readSource(ctx context.Context, client *proxmox.Client, vmid int) (*guestco
 	case err != nil:
 		return nil, err
 	case !listed:
-		return nil, fmt.Errorf("there is no guest %d in the cluster, or the token cannot see it, which requires VM.Audit on /vms/%d", vmid, vmid)
+		return nil, fmt.Errorf("there is no guest %d in the cluster, or the token cannot see it, which requires VM.Audit on /vms/%d: "+
+			"set clone_from to the VMID of an existing container (`pct list` on a node), or grant the privilege", vmid, vmid)
 	case guest.Type != string(guestconfig.KindContainer):
 		return nil, fmt.Errorf("guest %d is a VM, not a container", vmid)
 	}

@@ -60,5 +60,5 @@ func TestPendingInterfaceChangesWarn(t *testing.T) {
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/network", byhand.Params{"iface": "vmbr9", "type": "bridge"}, nil))
 	_, diagnostics := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{})
-	diagnostics.Single(t, "on node pve1 are applied with the SDN", "vmbr9")
+	diagnostics.Single(t, "are applied with the SDN", "node pve1", "vmbr9")
 }

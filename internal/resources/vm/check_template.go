@@ -146,7 +146,8 @@ func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guest
 		return nil, err
 	}
 	if free {
-		return nil, fmt.Errorf("%w %d in the cluster", errNoGuest, vmid)
+		return nil, fmt.Errorf("%w %d in the cluster: set template to the VMID of an existing template (`qm list` on a node, or the data source "+
+			"proxmox_template), or create it with the resource proxmox_template", errNoGuest, vmid)
 	}
 	return nil, fmt.Errorf("guest %d exists, but the token cannot see it: the privilege VM.Audit on /vms/%d is missing, and VM.Clone is needed too", vmid, vmid)
 }
