@@ -104,15 +104,14 @@ func (ch *configChange) deleteOption(g *guest, key string, log logger) (bool, er
 	if err := ch.mayDelete(g, key, value); err != nil {
 		return false, err
 	}
-	delete(g.pending, key)
-	switch {
-	case strings.HasPrefix(key, "unused"):
+	if strings.HasPrefix(key, "unused") { // If this fails, a pending value stays too.
 		if err := ch.c.lab.deallocate(ch.c, g, key, parseDrive(value), true); err != nil {
 			return false, err
 		}
-		delete(g.conf, key)
-		return true, nil
-	case key == "tags":
+	}
+	delete(g.pending, key)
+	switch {
+	case strings.HasPrefix(key, "unused"), key == "tags":
 		delete(g.conf, key)
 		return true, nil
 	case isDriveSlot(key) && isPending:

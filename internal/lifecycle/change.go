@@ -19,15 +19,16 @@ import (
 // Configure reverts it. It returns the configuration from before the change.
 func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
+	t := newTraces(c, guest)
 	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
 		if err != nil || isEmptyUpdate(update) {
 			return err
 		}
 		tried = update
-		return write(ctx, c, guest, own, update)
+		return write(ctx, t, own, update)
 	})
-	return before, revertRejected(ctx, c, guest, before, tried, err)
+	return before, t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err))
 }
 
 // revertRejected reverts what a rejected change left pending, and returns the change's error.
@@ -42,35 +43,46 @@ func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 
 // write applies one update. An update that creates or deletes a VM's volume runs as a task: outside
 // a task, ZFS times out after 10 seconds and the API after 30.
-func write(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
+func write(ctx context.Context, t *traces, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
+	c, guest := t.c, t.guest
 	if guest.GuestKind() == guestconfig.KindContainer || !needsStorage(own.Config(), update) {
 		return c.Guests(guest.GuestKind()).Update(ctx, own, update)
 	}
 	if err := checkImportSources(ctx, c, own.Node(), update.Set); err != nil {
 		return err
 	}
-	upid, err := c.VMs.UpdateAsync(ctx, own, update)
-	if err != nil {
-		return err
-	}
-	_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
-	return err
+	t.writesTo(storagesOf(update.Set)...)
+	return t.delete(ctx, own, deletedBy(own.Config(), update), nil, func() (codec.UPID, error) { return c.VMs.UpdateAsync(ctx, own, update) })
 }
 
 // newVolume matches a drive value that requests a new volume: a storage with a size, or
 // "cloudinit".
 var newVolume = regexp.MustCompile(`:(\d+(\.\d+)?|cloudinit)$`)
 
-// needsStorage reports whether a change creates or deletes a volume. PVE deletes the volume of a
-// cloud-init drive when the drive is removed or replaced.
+// needsStorage reports whether a change creates or deletes a volume.
 func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
-	drives := config.CDROMs()
 	for slot, value := range u.Set {
-		if guestconfig.VolumeSlots.Has(slot) && newVolume.MatchString(codec.VolumeIn(value)) || drives[slot].IsCloudInit() {
+		if guestconfig.VolumeSlots.Has(slot) && newVolume.MatchString(codec.VolumeIn(value)) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(u.Delete, func(slot string) bool { return guestconfig.UnusedSlots.Has(slot) || drives[slot].IsCloudInit() })
+	return slices.ContainsFunc(u.Delete, guestconfig.UnusedSlots.Has) || len(deletedBy(config, u)) > 0
+}
+
+// deletedBy returns the volumes that a change deletes: unused ones that it removes, and that of a
+// cloud-init drive that it removes or replaces.
+func deletedBy(config *guestconfig.Config, u proxmox.ConfigUpdate) (volids []string) {
+	for slot, drive := range config.CDROMs() {
+		if _, set := u.Set[slot]; drive.IsCloudInit() && (set || slices.Contains(u.Delete, slot)) {
+			volids = append(volids, drive.Volume)
+		}
+	}
+	for slot, disk := range config.Unused() {
+		if slices.Contains(u.Delete, slot) {
+			volids = append(volids, disk.Volume)
+		}
+	}
+	return volids
 }
 
 func isEmptyUpdate(u proxmox.ConfigUpdate) bool {

@@ -38,6 +38,10 @@ type creator struct {
 	// conflict is why the last VMID was unavailable. That VMID was not listed, so the token cannot
 	// see all guests.
 	conflict error
+	// traces has the volumes that failed attempts may have left under this VMID. sent is when the
+	// last request was.
+	traces *traces
+	sent   time.Time
 }
 
 // outcome is the result of trying one VMID.
@@ -69,6 +73,7 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 		if result == outcomeCreated {
 			return k.verify(ctx)
 		}
+		k.warnUnproven()
 		k.c.IDs.MarkTaken(k.candidate)
 		if k.vmid != 0 {
 			return Created{Warnings: k.warnings}, &proxmox.TakenError{VMID: k.candidate, Detail: k.conflict.Error()}
@@ -79,6 +84,8 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 // tryVMID repeats the create request until the outcome for the VMID is known.
 func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 	var result outcome
+	k.traces = newTraces(k.c, k.guest())
+	k.traces.writesTo(k.storages...)
 	err := k.c.Retry(ctx, func() (bool, error) {
 		var err error
 		result, err = k.decide(ctx, k.sendLimited(ctx))
@@ -102,6 +109,7 @@ func (k *creator) sendAndWait(ctx context.Context, description string) error {
 	}
 	graced, cancel := withGrace(ctx)
 	defer cancel()
+	k.sent = k.c.Clock.Now()
 	upid, err := k.call(graced, k.candidate, description)
 	if err != nil {
 		k.responseLost = k.responseLost || apierrors.IsLostResponse(err) || apierrors.IsNoWorker(err)
@@ -109,7 +117,7 @@ func (k *creator) sendAndWait(ctx context.Context, description string) error {
 	}
 	k.c.IDs.TrackClone(upid)
 	k.started = true
-	result, err := k.c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: k.progress})
+	result, err := k.traces.wait(ctx, upid, proxmox.WaitOptions{Progress: k.progress})
 	k.warnings = append(k.warnings, warningsOf(result)...)
 	return err
 }
@@ -179,6 +187,11 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	if s.Ownership() == proxmox.Stub && apierrors.IsNoWorker(cause) {
 		k.warnings = append(k.warnings, k.stubWarning(s))
 	}
+	if s.Ownership() == proxmox.Gone {
+		if err := k.freeFailedAttempt(ctx, cause); err != nil {
+			return 0, errors.Join(cause, err)
+		}
+	}
 	switch {
 	case !passing:
 		return 0, cause
@@ -195,7 +208,7 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 // leftover handles a volume that an earlier guest with this VMID left on a storage, when PVE needs
 // the same volume name, as for a cloud-init drive. Automatic allocation skips the VMID.
 func (k *creator) leftover(cause error) (outcome, error) {
-	err := fmt.Errorf("no guest has VMID %d, but a leftover volume with that VMID exists: if nothing uses it, delete it with \"pvesm free\": %w", k.candidate, cause)
+	err := &VolumeInTheWayError{VMID: k.candidate, Err: cause}
 	if k.vmid != 0 {
 		return 0, err
 	}
@@ -213,6 +226,7 @@ func (k *creator) stubWarning(s proxmox.Observation) string {
 
 // failed returns the error, together with the guest if one exists or may exist.
 func (k *creator) failed(ctx context.Context, err error) (Created, error) {
+	k.warnUnproven()
 	k.c.IDs.Release(k.candidate)
 	if !k.responseLost && !k.started {
 		return Created{Warnings: k.warnings}, k.wrapError(privileges.IdentifyMissing(ctx, k.c, err, k.capability, k.currentScope()))
@@ -242,6 +256,10 @@ func (k *creator) guest() proxmox.Guest {
 // verify reads the new guest and checks that it is on the requested node and has our marker.
 func (k *creator) verify(ctx context.Context) (Created, error) {
 	k.started = true
+	if err := k.freeThroughGuest(ctx); err != nil {
+		return k.failed(ctx, err)
+	}
+	k.warnUnproven()
 	own, err := k.c.Gate.Own(ctx, k.guest())
 	if err != nil {
 		return k.failed(ctx, err)

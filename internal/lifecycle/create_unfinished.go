@@ -17,11 +17,11 @@ import (
 // unfinished guest with this name. A provider that is killed during a clone leaves such a guest,
 // because PVE continues the clone.
 func checkUnfinished(ctx context.Context, c *proxmox.Client, o createRequest) (*unfinishedCheck, error) {
-	s := &unfinishedCheck{c: c, createRequest: o}
+	s := &unfinishedCheck{c: c, createRequest: o, holders: map[int]*guestconfig.Config{}}
 	for first := true; ; first = false {
 		err := s.round(ctx, first)
 		if err == nil && len(s.undecided) == 0 {
-			return s, nil
+			return s, s.finishHolders(ctx)
 		}
 		if err == nil {
 			o.report("waiting for other clones in the VMID range to finish: %s", s.names())
@@ -50,6 +50,8 @@ type unfinishedCheck struct {
 	warnings  []string
 	// sameName are the finished managed guests that have the same name as the new one.
 	sameName []string
+	// holders have the leftovers of earlier attempts to create the guest, by VMID.
+	holders map[int]*guestconfig.Config
 }
 
 func (s *unfinishedCheck) names() string {
@@ -213,6 +215,9 @@ func appendNew(list []string, text string) []string {
 const Reopened = "changing"
 
 func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided bool, _ error) {
+	if s.noteHolder(config) {
+		return false, nil
+	}
 	name := config.Name()
 	marker, marked := config.Marker()
 	if marked && marker.Creating && !WasFinished(marker) && name == s.name {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -13,26 +14,27 @@ import (
 // configuration that the gate read. If it selects none, no request is sent.
 func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slots func(*guestconfig.Config) []string) error {
 	var tried proxmox.ConfigUpdate
+	t := newTraces(c, guest)
 	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		if tried.Delete = slots(own.Config()); len(tried.Delete) == 0 {
 			return nil
 		}
-		return deleteVolumes(ctx, c, own, tried)
+		return deleteVolumes(ctx, t, own, tried)
 	})
-	return revertRejected(ctx, c, guest, before, tried, err)
+	return t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err))
 }
 
 // deleteVolumes applies an update whose deleted keys are volumes, and waits for its task.
-func deleteVolumes(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
-	volumes, err := c.Gate.OwnVolumes(ctx, own, update.Delete...)
+func deleteVolumes(ctx context.Context, t *traces, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
+	volumes, err := t.c.Gate.OwnVolumes(ctx, own, update.Delete...)
 	if err != nil {
 		return err
 	}
-	upid, err := c.VMs.DeleteVolumes(ctx, volumes, update.Set)
-	if err == nil {
-		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
+	volids := make([]string, len(update.Delete))
+	for i, slot := range update.Delete {
+		volids[i] = codec.VolumeIn(own.Config().Get(slot))
 	}
-	return err
+	return t.delete(ctx, own, volids, nil, func() (codec.UPID, error) { return t.c.VMs.DeleteVolumes(ctx, volumes, update.Set) })
 }
 
 // UnusedSlotsOf returns a selector for [DeleteVolumes] that picks the unused slots containing the

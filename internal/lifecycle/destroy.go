@@ -43,7 +43,7 @@ type Destroyed struct {
 	// Unmanaged is set if the guest was already gone and another guest had its VMID. That guest was
 	// left untouched.
 	Unmanaged *proxmox.OwnershipError
-	// Warnings come from PVE, for example about a volume that could not be removed.
+	// Warnings come from PVE, for example about a storage that no longer exists.
 	Warnings []string
 }
 
@@ -78,14 +78,34 @@ func (e *StaleLockError) Unwrap() error { return e.Err }
 //
 // The destroy request is sent before the stop. PVE rejects it for a running guest, but checks
 // protection and HA first. So a guest is never stopped unless it can be destroyed, and a stopped
-// guest takes only two requests.
+// guest takes only two requests, and a share of its storages' lists.
+//
+// Volumes that PVE fails to delete are deleted afterwards. If that fails too, the error is a
+// [*LeftoverError], and calling Destroy again continues, although the guest is gone.
 func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) (Destroyed, error) {
-	d := &destruction{c: c, guest: guest, o: o}
+	d := newDestruction(c, guest, o)
+	if _, err := d.run(ctx); err != nil {
+		return Destroyed{}, err
+	}
+	if err := d.freeLeftovers(ctx); err != nil {
+		return Destroyed{}, fmt.Errorf("destroy %s: %w", d.guest, err)
+	}
+	return d.result, nil
+}
+
+func newDestruction(c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) *destruction {
+	t := newTraces(c, guest)
+	t.gone = true
+	return &destruction{c: c, guest: guest, o: o, traces: t}
+}
+
+// run destroys the guest itself.
+func (d *destruction) run(ctx context.Context) (Destroyed, error) {
 	if err := d.awaitTask(ctx); err != nil {
 		return Destroyed{}, err
 	}
-	err := c.Retry(ctx, func() (again bool, _ error) {
-		err := c.RunHeavy(ctx, limiter.Site{Node: d.guest.Node}, d.try)
+	err := d.c.Retry(ctx, func() (again bool, _ error) {
+		err := d.try(ctx)
 		if err == nil {
 			return false, nil
 		}
@@ -103,6 +123,12 @@ type destruction struct {
 	guest  proxmox.Guest
 	o      DestroyOptions
 	result Destroyed
+	// site is where the destroy task runs.
+	site limiter.Site
+	// traces has the volumes that were to be deleted. found is what is left of them, or nil if the
+	// task's end was not seen.
+	traces *traces
+	found  *findings
 	// requested is set once a destroy request has, or may have, been accepted.
 	requested bool
 	// released is set once HA and replication are removed.
@@ -123,13 +149,30 @@ func (d *destruction) awaitTask(ctx context.Context) error {
 	return nil
 }
 
-// try makes one attempt: it checks ownership and sends the destroy request.
+// queuedAfter is the wait for the limiter after which the guest is read again.
+const queuedAfter = 250 * time.Millisecond
+
+// try makes one attempt, as soon as the limits of the guest's node and storages allow.
 func (d *destruction) try(ctx context.Context) error {
 	own, err := d.c.Gate.Own(ctx, d.guest)
 	if err != nil {
 		return err
 	}
-	d.guest.Node = own.Node()
+	d.site = limiter.Site{Node: own.Node(), Storages: ownStorages(own.Config())}
+	read := d.c.Clock.Now()
+	return d.c.RunHeavy(ctx, d.site, func(ctx context.Context) error {
+		if d.c.Clock.Now().Sub(read) > queuedAfter {
+			if own, err = d.c.Gate.Own(ctx, d.guest); err != nil {
+				return err
+			}
+		}
+		return d.request(ctx, own)
+	})
+}
+
+// request checks the guest, sends the destroy request and reads the result.
+func (d *destruction) request(ctx context.Context, own *proxmox.Owned) error {
+	d.guest.Node, d.traces.guest.Node = own.Node(), own.Node()
 	if err := d.checkDestroyable(own.Config()); err != nil {
 		return err
 	}
@@ -139,14 +182,25 @@ func (d *destruction) try(ctx context.Context) error {
 	if d.o.BeforeDelete != nil {
 		return errUnprepared
 	}
-	upid, err := d.c.Guests(d.guest.GuestKind()).Delete(ctx, own, proxmox.DeleteOptions{Purge: d.o.Purge, DestroyUnreferencedDisks: d.o.DestroyUnreferencedDisks})
-	d.requested = d.requested || err == nil || apierrors.IsLostResponse(err)
-	if err != nil {
-		return err
+	result, err := d.delete(ctx, own)
+	if err == nil {
+		d.readResult(ctx, own.Config(), result)
 	}
-	result, err := d.c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: d.o.Progress})
-	d.result.Warnings = append(d.result.Warnings, warningsOf(result)...)
 	return err
+}
+
+// delete starts the destroy task and waits for it.
+func (d *destruction) delete(ctx context.Context, own *proxmox.Owned) (proxmox.TaskResult, error) {
+	defer d.c.Storage.ExpectResult(own.Node(), d.site.Storages)()
+	upid, err := d.c.Guests(d.guest.GuestKind()).Delete(ctx, own, proxmox.DeleteOptions{Purge: d.o.Purge, DestroyUnreferencedDisks: d.o.DestroyUnreferencedDisks})
+	if err == nil || apierrors.IsLostResponse(err) {
+		d.requested, d.traces.all = true, d.o.DestroyUnreferencedDisks
+		d.traces.expectGone(referencesOf(own.Config()).deleted...)
+	}
+	if err != nil {
+		return proxmox.TaskResult{}, err
+	}
+	return d.c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: d.o.Progress})
 }
 
 // checkDestroyable checks for conditions that PVE rejects only inside the task, or not at all. The lock
@@ -186,6 +240,8 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 		return d.released, released
 	case errors.Is(err, errUnprepared):
 		return d.prepare(ctx)
+	case d.replaceDeleted(ctx, err):
+		return true, err
 	case apierrors.IsNotFound(err):
 		return d.firstNotFound(), err
 	case apierrors.IsRunning(err):

@@ -9,7 +9,7 @@ package lifecycle
 
 import (
 	"context"
-	"strings"
+	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -27,20 +27,25 @@ func performAt(ctx context.Context, c *proxmox.Client, at limiter.Site, guest pr
 	return used.Config(), err
 }
 
-// warningsOf returns the warning lines of a task's log, or the whole tail if the task had warnings
-// but no line is marked as one.
-func warningsOf(r proxmox.TaskResult) []string {
-	if r.Warnings == 0 {
-		return nil
-	}
-	var lines []string
-	for _, line := range r.LogTail {
-		if strings.HasPrefix(line, "WARN") {
-			lines = append(lines, line)
+// performOn is like performAt, for a task on storages that follow from the guest's configuration.
+func performOn(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, storages func(*guestconfig.Config) []string, call func(*proxmox.Owned) error,
+) (*guestconfig.Config, error) {
+	if own.Config() == nil {
+		var err error
+		if own, err = c.Gate.Own(ctx, guest); err != nil {
+			return nil, err
 		}
 	}
-	if lines == nil {
-		return r.LogTail
+	return performAt(ctx, c, limiter.Site{Node: own.Node(), Storages: storages(own.Config())}, guest, own, call)
+}
+
+// warningsOf returns the warning lines of a task's log, or its last lines if the task had warnings
+// but no line is marked as one.
+func warningsOf(r proxmox.TaskResult) []string {
+	lines := r.Log.Warnings()
+	if len(lines) == 0 && r.Warnings > 0 {
+		return slices.Clone(r.Log.Tail())
 	}
 	return lines
 }

@@ -8,14 +8,21 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // Move moves a guest's volume to another storage, converts it to another format, or both; "" keeps
 // the current value. It does nothing if the volume already matches. A container must be stopped,
 // and its volumes have no choice of format. It returns the configuration from before the move.
+//
+// If the source, or the copy of a failed attempt, cannot be deleted, the error is a
+// [*LeftoverError].
 func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
-	return performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{storage}}, guest, own, func(own *proxmox.Owned) error {
+	t := newTraces(c, guest)
+	t.replacedIn = slot
+	storages := func(config *guestconfig.Config) []string {
+		return append(storagesIn(codec.VolumeIn(config.Get(slot))), storage)
+	}
+	before, err := performOn(ctx, c, guest, own, storages, func(own *proxmox.Owned) error {
 		disk, err := codec.ParseDisk(own.Config().Get(slot))
 		if err != nil || disk.Storage() == "" {
 			return fmt.Errorf("%s has no disk in slot %s", guest, slot)
@@ -28,16 +35,13 @@ func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if err != nil {
 			return err
 		}
-		var upid codec.UPID
-		if guest.GuestKind() == guestconfig.KindContainer {
-			upid, err = c.Containers.MoveMount(ctx, volume, target)
-		} else {
-			upid, err = c.VMs.MoveDisk(ctx, volume, target, format)
-		}
-		if err != nil {
-			return err
-		}
-		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
-		return err
+		t.writesTo(target)
+		return t.delete(ctx, own, []string{disk.Volume}, progress, func() (codec.UPID, error) {
+			if guest.GuestKind() == guestconfig.KindContainer {
+				return c.Containers.MoveMount(ctx, volume, target)
+			}
+			return c.VMs.MoveDisk(ctx, volume, target, format)
+		})
 	})
+	return before, t.cleanUp(ctx, err)
 }

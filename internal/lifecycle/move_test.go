@@ -10,6 +10,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
+// endsWithLog returns the steps of a task that succeeds, and whose log is read nonetheless.
+func endsWithLog(upid string) []pvetest.Step {
+	return append(pvetest.TaskSteps(upid, "OK"), pvetest.On("GET /nodes/pve1/tasks/"+upid+"/log?limit=10000&start=0").Data(nil))
+}
+
 func TestMoveDisk(t *testing.T) {
 	t.Parallel()
 
@@ -18,7 +23,7 @@ func TestMoveDisk(t *testing.T) {
 	here := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
 	there := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "scsi0", "fast:10000/vm-10000-disk-0.raw,size=4G"))
 	call := pvetest.On("POST /nodes/pve1/qemu/10000/move_disk").With("disk", "scsi0").With("delete", "1").With("digest", "d1")
-	moved := pvetest.Steps(here, call.With("storage", "fast").Data(upid), pvetest.TaskSteps(upid, "OK"))
+	moved := pvetest.Steps(here, call.With("storage", "fast").Data(upid), endsWithLog(upid))
 	tests := map[string]struct {
 		slot, storage, format string
 		steps                 []pvetest.Step
@@ -27,7 +32,7 @@ func TestMoveDisk(t *testing.T) {
 		"moves":                 {"scsi0", "fast", "", moved, ""},
 		"already moved":         {"scsi0", "fast", "", pvetest.Steps(there), ""},
 		"already moved and raw": {"scsi0", "fast", "raw", pvetest.Steps(there), ""},
-		"another format":        {"scsi0", "", "raw", pvetest.Steps(here, call.With("storage", "local").With("format", "raw").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
+		"another format":        {"scsi0", "", "raw", pvetest.Steps(here, call.With("storage", "local").With("format", "raw").Data(upid), endsWithLog(upid)), ""},
 		"response lost":         {"scsi0", "fast", "", pvetest.Steps(here, call.Cut(), there), ""},
 		"concurrent change":     {"scsi0", "fast", "", pvetest.Steps(here, call.Fail(500, "detected modified configuration - file changed by other user? Try again."), there), ""},
 		"no such disk":          {"scsi1", "fast", "", pvetest.Steps(here), "no disk in slot scsi1"},
@@ -62,7 +67,7 @@ func TestConfigureDeletesVolumesOfRejectedChange(t *testing.T) {
 		pvetest.On(pvetest.ReadGuest).Data(reverted))
 	removed := pvetest.On(writeInTask).With("delete", "unused1")
 
-	_, err := Configure(t.Context(), script(t, pvetest.Steps(list, removed.Data(upid), pvetest.TaskSteps(upid, "OK"))...), ourGuest(), nil, fixed(update))
+	_, err := Configure(t.Context(), script(t, pvetest.Steps(list, removed.Data(upid), endsWithLog(upid))...), ourGuest(), nil, fixed(update))
 	if err == nil || !strings.Contains(err.Error(), "hotplug problem") || strings.Contains(err.Error(), "unused") {
 		t.Errorf("got %v", err)
 	}

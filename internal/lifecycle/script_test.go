@@ -3,6 +3,9 @@ package lifecycle
 import (
 	"context"
 	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -31,11 +34,32 @@ func withoutOperations(handler http.Handler) http.Handler {
 	})
 }
 
+// withCleanStorages responds to the reads that verify a task's result as a PVE that has deleted
+// every volume, to a token that may see them all. Leftovers are tested against the lab.
+func withCleanStorages(handler http.Handler) http.Handler {
+	var destroyed atomic.Bool
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		switch {
+		case strings.HasSuffix(r.URL.Path, "/content") && slices.Contains([]string{"images", "rootdir"}, query.Get("content")),
+			strings.HasSuffix(r.URL.Path, "/tasks") && (query.Get("typefilter") == "qmdestroy" || query.Has("since")):
+			_, _ = w.Write([]byte(`{"data":[]}`))
+		case strings.HasSuffix(r.URL.Path, "/access/permissions") && destroyed.Load():
+			_, _ = w.Write([]byte(`{"data":{"/":{"Datastore.Allocate":1}}}`))
+		case strings.HasSuffix(r.URL.Path, "/pve1/storage") && destroyed.Load():
+			_, _ = w.Write([]byte(`{"data":[{"storage":"local","content":"images,rootdir"}]}`))
+		default:
+			destroyed.CompareAndSwap(false, r.Method == http.MethodDelete)
+			handler.ServeHTTP(w, r)
+		}
+	})
+}
+
 // fakeClient returns a client for a PVE implemented by handler. It never really sleeps, and sends
 // each request once.
 func fakeClient(t *testing.T, handler http.Handler, change ...func(*proxmox.Options)) *proxmox.Client {
 	t.Helper()
-	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(withoutOperations(handler)))
+	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(withoutOperations(withCleanStorages(handler))))
 	o := proxmox.Options{
 		Connection: proxmox.Connection{
 			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: pvetest.NewIdleClock(),

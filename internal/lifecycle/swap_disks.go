@@ -169,6 +169,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		storages = append(storages, codec.Disk{Volume: codec.VolumeIn(value)}.Storage())
 	}
 	var tried proxmox.ConfigUpdate
+	t := newTraces(c, guest)
 	before, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
 		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks); err != nil || isEmptyUpdate(tried) {
 			return err
@@ -179,9 +180,9 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		if err := checkSwappable(ctx, c, own.Config()); err != nil {
 			return err
 		}
-		return write(ctx, c, guest, own, tried)
+		return write(ctx, t, own, tried)
 	})
-	return revertRejected(ctx, c, guest, before, tried, err)
+	return t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err))
 }
 
 // stagingUpdate returns the update that stages the disks that are not yet staged or swapped.
@@ -265,6 +266,7 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 // reuse their names afterward. completion may be nil. It returns the resulting configuration.
 func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
+	t := newTraces(c, guest)
 	before, err := perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
 		swap, inProgress := SwapOf(own.Config())
 		if tried = (proxmox.ConfigUpdate{}); !inProgress {
@@ -275,10 +277,10 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 			return err
 		}
 		tried = proxmox.ConfigUpdate{Set: map[string]string{"description": description}, Delete: UnusedSlotsOf(swap.Old...)(own.Config())}
-		return deleteVolumes(ctx, c, own, tried)
+		return deleteVolumes(ctx, t, own, tried)
 	})
-	if err != nil {
-		return nil, revertRejected(ctx, c, guest, before, tried, err)
+	if err := t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err)); err != nil {
+		return nil, err
 	}
 	after := *before
 	after.Current = maps.Clone(before.Current)

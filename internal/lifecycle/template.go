@@ -1,31 +1,106 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// MakeTemplate converts a managed VM to a template, unless it already is one. Creating the VM with
-// the template flag is not enough: PVE would not convert imported disks to base images, which
-// linked clones need.
+// MakeTemplate converts a managed VM to a template, and its disks to base images, which linked
+// clones need. It does what is left to do: PVE sets the template flag first, and keeps it if a
+// disk's conversion fails. Creating the VM with that flag is not enough, because PVE would not
+// convert imported disks.
 func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, progress func(line string)) error {
-	_, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
-		if own.Config().Template() {
-			return nil
-		}
-		volumes, err := c.Gate.OwnVolumes(ctx, own, slices.Sorted(maps.Keys(own.Config().Volumes()))...)
-		if err != nil {
+	// converted has the slots whose own conversion has succeeded, and "" for that of the VM.
+	converted := map[string]bool{}
+	for asked := false; ; own = nil {
+		done := false
+		config, err := performOn(ctx, c, guest, own, ownStorages, func(own *proxmox.Owned) error {
+			slot := ""
+			if own.Config().Template() {
+				slots, err := UnconvertedSlots(ctx, c, own.Config())
+				if done = len(slots) == 0; done {
+					return err
+				}
+				slot = slots[0]
+			}
+			if converted[slot] {
+				return fmt.Errorf("the conversion task succeeded, but %s is not converted", cmp.Or(slot, "the VM"))
+			}
+			asked = true
+			err := convert(ctx, c, own, slot, progress)
+			converted[slot] = err == nil
 			return err
-		}
-		upid, err := c.VMs.ConvertToTemplate(ctx, volumes)
-		if err != nil {
+		})
+		switch {
+		case err != nil || done && !asked:
 			return err
+		case done:
+			return CheckVolumesExist(ctx, c, config, volumeSlots(config)...)
 		}
+	}
+}
+
+// convert converts one disk of a template, or the whole VM if slot is "".
+func convert(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, slot string, progress func(line string)) error {
+	defer c.Storage.ExpectResult(own.Node(), ownStorages(own.Config()))()
+	start := func() (codec.UPID, error) {
+		if slot != "" {
+			volume, err := c.Gate.OwnVolume(ctx, own, slot)
+			if err != nil {
+				return codec.UPID{}, err
+			}
+			return c.VMs.ConvertToBase(ctx, volume)
+		}
+		volumes, err := c.Gate.OwnVolumes(ctx, own, volumeSlots(own.Config())...)
+		if err != nil {
+			return codec.UPID{}, err
+		}
+		return c.VMs.ConvertToTemplate(ctx, volumes)
+	}
+	upid, err := start()
+	if err == nil {
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
-		return err
-	})
+	}
 	return err
+}
+
+// baseImageStorages are the types of storages that have base images.
+var baseImageStorages = []string{"dir", "nfs", "cifs", "glusterfs", "btrfs", "lvmthin", proxmox.ZFS, "zfs", "rbd"}
+
+// UnconvertedSlots returns the sorted slots of a template's own disks that should be base images
+// and are not. It makes no call if all disks are.
+func UnconvertedSlots(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (slots []string, _ error) {
+	volumes := config.Volumes()
+	for _, slot := range volumeSlots(config) {
+		disk := codec.Disk{Volume: volumes[slot]}
+		if disk.IsBase() || guestconfig.UnusedSlots.Has(slot) || codec.VolumeOwner(disk.Volume) != config.VMID {
+			continue
+		}
+		storages, err := c.View.Storages(ctx, config.Node)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool {
+			return s.Storage == disk.Storage() && slices.Contains(baseImageStorages, s.Type)
+		}) {
+			slots = append(slots, slot)
+		}
+	}
+	return slots, nil
+}
+
+func volumeSlots(config *guestconfig.Config) []string {
+	return slices.Sorted(maps.Keys(config.Volumes()))
+}
+
+// ownStorages returns the storages of a guest's own volumes.
+func ownStorages(config *guestconfig.Config) []string {
+	return storagesIn(referencesOf(config).deleted...)
 }

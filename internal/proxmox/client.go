@@ -97,7 +97,7 @@ func (c *Client) initServices() {
 	c.Containers = &ContainerService{GuestService{c: c, kind: guestconfig.KindContainer}}
 	c.HA = &HAService{c: c}
 	c.Replication = &ReplicationService{c: c}
-	c.Storage = &StorageService{c: c}
+	c.Storage = &StorageService{c: c, results: newResultLists()}
 	c.Access = &AccessService{c: c}
 	c.Pools = &PoolService{c: c}
 	c.Tasks = &TaskService{c: c}
@@ -171,6 +171,11 @@ func (c *Client) IsRoot() bool { return c.options.Username == rootUser }
 func (c *Client) Caller() (user, token string) {
 	user, _, _ = strings.Cut(c.options.TokenID+c.options.Username, "!")
 	return user, c.options.TokenID
+}
+
+// Started reports whether a task was started with the client's token, or by its user if it has none.
+func (c *Client) Started(task codec.UPID) bool {
+	return task.User == c.options.TokenID+c.options.Username
 }
 
 // setNonEmpty sets a parameter unless its value is empty.

@@ -84,6 +84,12 @@ func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, s
 	return s.task(ctx, own, http.MethodPost, []string{"move_volume"}, params, withDigest)
 }
 
+// DeleteUnused removes unused volumes from a container and deletes them.
+func (s *ContainerService) DeleteUnused(ctx context.Context, volumes *OwnedVolumes) error {
+	own, slots := volumes.open()
+	return s.Update(ctx, own, ConfigUpdate{Delete: slots})
+}
+
 // ConvertToTemplate turns a stopped container into a template, and all its volumes into base volumes.
 // PVE responds before its task, vztemplate, has ended.
 func (s *ContainerService) ConvertToTemplate(ctx context.Context, volumes *OwnedVolumes) error {

@@ -69,6 +69,8 @@ type OwnershipError struct {
 	UID string
 	// Detail describes what was found.
 	Detail string
+	// Found is the configuration of the guest that has the VMID, if it was read.
+	Found *guestconfig.Config
 }
 
 func (e *OwnershipError) Error() string {

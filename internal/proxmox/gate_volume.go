@@ -90,6 +90,9 @@ func (g *Gate) OwnVolumes(ctx context.Context, own *Owned, slots ...string) (*Ow
 // checkOwner returns an error unless the volume in a slot belongs to vmid.
 func (g *Gate) checkOwner(ctx context.Context, config *guestconfig.Config, slot string, vmid int) error {
 	volid := codec.VolumeIn(config.Get(slot))
+	if volid == "" && guestconfig.UnusedSlots.Has(slot) {
+		volid = codec.VolumeIn(config.Pending[slot]) // It was added while the guest ran.
+	}
 	if volid == "" {
 		return fmt.Errorf("%s has no storage volume in %s", NameGuest(config.Kind, config.VMID, "", config.Node), slot)
 	}

@@ -21,6 +21,7 @@ type StorageService struct {
 	c *Client
 	// transfers contains each [File] that is being downloaded or uploaded.
 	transfers sync.Map
+	results   *resultLists
 }
 
 // NodeStorage is a storage as one node sees it. Sizes are in bytes.

@@ -250,7 +250,8 @@ func (s *StorageService) IsCreatedBy(ctx context.Context, by codec.UPID, file Fi
 		return false, nil
 	}
 	size := ""
-	for _, line := range s.c.Tasks.tail(ctx, by) {
+	log, _ := s.c.Tasks.ReadLog(ctx, by) // Without it, the size is not compared.
+	for _, line := range log {
 		if told := textSize.FindStringSubmatch(line); told != nil {
 			size = told[1]
 		}

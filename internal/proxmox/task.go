@@ -43,10 +43,10 @@ type Task struct {
 type TaskResult struct {
 	UPID       codec.UPID
 	ExitStatus string
-	// Warnings is the number of warnings. If there are any, LogTail contains the last lines of the
-	// log.
+	// Warnings is the number of warnings.
 	Warnings int
-	LogTail  []string
+	// Log is nil unless it was read: for a task with warnings, or with [WaitOptions.ReadLog].
+	Log TaskLog
 }
 
 // TaskSource selects which tasks to list.

@@ -63,7 +63,7 @@ func TestWait(t *testing.T) {
 		"after polling": {[]reply{running, running, taskResponse("OK")}, nil, 0, "", nil, 3, 0},
 		"warnings":      {[]reply{running, taskResponse("WARNINGS: 1")}, []reply{logAnswer(2, "WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1")}, 1, "", []string{"WARN: no efidisk configured! Using temporary efivars disk.", "TASK WARNINGS: 1"}, 2, 1},
 		"failure":       {[]reply{taskResponse("volume 'local:110/vm-110-disk-0.raw' does not exist")}, []reply{logAnswer(1, "TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist")}, 0, "volume 'local:110/vm-110-disk-0.raw' does not exist", []string{"TASK ERROR: volume 'local:110/vm-110-disk-0.raw' does not exist"}, 1, 1},
-		"long log":      {[]reply{taskResponse("received interrupt")}, []reply{logAnswer(90, "first"), logAnswer(90, "last", "TASK ERROR: received interrupt")}, 0, "received interrupt", []string{"last", "TASK ERROR: received interrupt"}, 1, 2},
+		"long log":      {[]reply{taskResponse("received interrupt")}, []reply{logAnswer(3, "first"), logAnswer(3, "last", "TASK ERROR: received interrupt")}, 0, "received interrupt", []string{"first", "last", "TASK ERROR: received interrupt"}, 1, 2},
 		"no log":        {[]reply{taskResponse("received interrupt")}, []reply{failure(403, "Permission check failed (/nodes/pve1, Sys.Audit)")}, 0, "received interrupt", nil, 1, 1},
 		"a restart of the node": {[]reply{
 			running, lost(), lost(), lost(), lost(), lost(), lost(), failure(595, "Connection refused"), failure(596, "Connection timed out"),
@@ -76,7 +76,7 @@ func TestWait(t *testing.T) {
 			pve := newRecordedPVE(t).on(startStatus, test.status...).on(startLog, test.log...)
 			result, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{})
 			var failed *apierrors.TaskError
-			tail := result.LogTail
+			tail := []string(result.Log)
 			if errors.As(err, &failed) {
 				tail = failed.LogTail
 			}
@@ -93,14 +93,34 @@ func TestWait(t *testing.T) {
 	}
 }
 
-func TestLastLogLines(t *testing.T) {
+// TestWholeLogIsRead buries a warning under the progress that Ceph reports, and a long log's cause
+// of failure under its progress.
+func TestWholeLogIsRead(t *testing.T) {
 	t.Parallel()
-	pve := newRecordedPVE(t).on(startStatus, taskResponse("x")).on(startLog, logAnswer(90, "first"), logAnswer(90, "last"))
-	if _, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{}); err == nil {
-		t.Error("failed task: got no error, want one")
+	const warning = "WARN: Could not remove disk 'ceph:vm-110-disk-0', check manually: cfs-lock 'storage-ceph' error: got lock request timeout"
+	lines := []string{"trying to acquire cfs lock 'storage-ceph' ...", warning}
+	for i := range 30 {
+		lines = append(lines, fmt.Sprintf("step %d", i))
 	}
-	if got := pve.last(t, startLog).params; got.Get("start") != "70" || got.Get("limit") != "20" {
-		t.Errorf("the end of a log of 90 lines was read with %v", got)
+	for i := range 100 {
+		lines = append(lines, fmt.Sprintf("Removing image: %d%% complete...", i), "transferred 1.0 MiB of 4.0 MiB (25.00%)", "drive-scsi0: transferred 0.0 B of 4.0 MiB (0.00%) in 0s")
+	}
+	lines = append(lines, "Removing image: 100% complete...done.")
+	wait := func(exit string) (TaskResult, error) {
+		pve := newRecordedPVE(t).on(startStatus, taskResponse(exit)).on(startLog, logAnswer(len(lines), lines[:50]...), logAnswer(len(lines), lines[50:]...))
+		result, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{})
+		if start := pve.last(t, startLog).params.Get("start"); start != "50" {
+			t.Errorf("the second page starts at line %s", start)
+		}
+		return result, err
+	}
+	result, err := wait("WARNINGS: 1")
+	if err != nil || !slices.Equal(result.Log.Warnings(), []string{warning}) || !slices.Equal(result.Log.Volumes().NotDeleted, []string{"ceph:vm-110-disk-0"}) {
+		t.Errorf("got %q, %v", result.Log, err)
+	}
+	var failed *apierrors.TaskError
+	if _, err = wait("x"); !errors.As(err, &failed) || !slices.Equal(failed.LogTail, lines[12:32]) {
+		t.Errorf("got %#v", err)
 	}
 }
 

@@ -29,9 +29,10 @@ const (
 
 // WaitOptions configures [TaskService.Wait].
 type WaitOptions struct {
-	// Progress receives new lines of the task's log every few seconds. If it is nil, the log of a
-	// successful task is not read.
+	// Progress receives new lines of the task's log every few seconds. It may be nil.
 	Progress func(line string)
+	// ReadLog requests the log of a task that ends OK. PVE does not count every error as a warning.
+	ReadLog bool
 }
 
 // waiter polls one task.
@@ -111,34 +112,19 @@ func (w *waiter) reportLines(ctx context.Context) {
 
 func (w *waiter) finish(ctx context.Context, exitStatus string) (TaskResult, error) {
 	result := TaskResult{UPID: w.upid, ExitStatus: exitStatus}
+	if exitStatus != "OK" || w.ReadLog {
+		result.Log, _ = w.tasks.ReadLog(ctx, w.upid) // The exit status is known without it.
+	}
 	if exitStatus == "OK" {
 		return result, nil
 	}
-	tail := w.tasks.tail(ctx, w.upid)
 	count, warned := strings.CutPrefix(exitStatus, "WARNINGS: ")
 	if !warned {
-		return TaskResult{}, &apierrors.TaskError{UPID: w.upid, ExitStatus: exitStatus, LogTail: tail}
+		return TaskResult{}, &apierrors.TaskError{UPID: w.upid, ExitStatus: exitStatus, Log: result.Log, LogTail: result.Log.Tail()}
 	}
-	result.LogTail = tail
 	result.Warnings = 1
 	if n, err := strconv.Atoi(count); err == nil {
 		result.Warnings = n
 	}
 	return result, nil
-}
-
-// tail returns the last lines of the log, or nil if it cannot be read.
-func (s *TaskService) tail(ctx context.Context, upid codec.UPID) []string {
-	lines, total, err := s.Log(ctx, upid, 0, logTail)
-	if err != nil {
-		return nil
-	}
-	if total <= len(lines) {
-		return lines
-	}
-	last, _, err := s.Log(ctx, upid, total-logTail, logTail)
-	if err != nil {
-		return lines
-	}
-	return last
 }

@@ -23,6 +23,13 @@ func (s *VMService) ConvertToTemplate(ctx context.Context, volumes *OwnedVolumes
 	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{}, withoutDigest)
 }
 
+// ConvertToBase converts one volume of a template to a base image, which finishes a conversion that
+// failed halfway. It does nothing on a storage that has no base images.
+func (s *VMService) ConvertToBase(ctx context.Context, volume *OwnedVolume) (codec.UPID, error) {
+	own, slot := volume.open()
+	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{"disk": {slot}}, withoutDigest)
+}
+
 // CreateVMRequest describes a new VM that is not a clone.
 type CreateVMRequest struct {
 	Node              string

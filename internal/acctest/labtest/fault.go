@@ -16,13 +16,7 @@ func Inject(t testing.TB, lab *pvelab.Lab, fault pvelab.Fault) (remove func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	check := sync.OnceFunc(func() { wantFired(t, lab, id, fault) })
-	t.Cleanup(check)
-
-	return func() {
-		check()
-		lab.Faults().Remove(id)
-	}
+	return untilRemoved(t, lab, id, fault)
 }
 
 // InjectTask adds a task fault and returns its ID. The test fails if the fault has not fired when
@@ -39,7 +33,35 @@ func InjectTask(t testing.TB, lab *pvelab.Lab, fault pvelab.TaskFault) int {
 	return id
 }
 
-func wantFired[F pvelab.Fault | pvelab.TaskFault](t testing.TB, lab *pvelab.Lab, id int, fault F) {
+// InjectStorageLock is like [Inject], for timeouts on a storage's lock.
+func InjectStorageLock(t testing.TB, lab *pvelab.Lab, fault pvelab.StorageLockFault) (remove func()) {
+	t.Helper()
+
+	id, err := lab.Faults().AddStorageLock(fault)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return untilRemoved(t, lab, id, fault)
+}
+
+// untilRemoved returns the function that removes a fault, and checks that it fired.
+func untilRemoved[F anyFault](t testing.TB, lab *pvelab.Lab, id int, fault F) (remove func()) {
+	t.Helper()
+
+	check := sync.OnceFunc(func() { wantFired(t, lab, id, fault) })
+	t.Cleanup(check)
+
+	return func() {
+		check()
+		lab.Faults().Remove(id)
+	}
+}
+
+type anyFault interface {
+	pvelab.Fault | pvelab.TaskFault | pvelab.StorageLockFault
+}
+
+func wantFired[F anyFault](t testing.TB, lab *pvelab.Lab, id int, fault F) {
 	t.Helper()
 
 	if lab.Faults().Hits(id) == 0 && !t.Failed() && !t.Skipped() {

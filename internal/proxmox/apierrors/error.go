@@ -55,8 +55,9 @@ func (e *Error) explanation() string {
 type TaskError struct {
 	UPID       codec.UPID
 	ExitStatus string
-	// LogTail contains the last lines of the task's log, oldest first. It may be empty.
-	LogTail []string
+	// Log is the task's log without its reports of progress, and LogTail the last lines of that.
+	// Both may be empty.
+	Log, LogTail []string
 }
 
 func (e *TaskError) Error() string {

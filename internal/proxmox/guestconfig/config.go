@@ -235,14 +235,15 @@ func property(value, name string) string {
 }
 
 // PendingKeys returns the keys with pending changes, sorted. It omits a container volume whose only
-// change is size=, because that merely records the volume's actual size.
+// change is size=, because that merely records the volume's actual size, and an unused volume, which
+// no restart puts to use.
 func (c *Config) PendingKeys() []string {
 	sizeless := func(line string) []string {
 		return slices.DeleteFunc(strings.Split(line, ","), func(property string) bool { return strings.HasPrefix(property, "size=") })
 	}
 	keys := slices.Clone(c.PendingDelete)
 	for key, value := range c.Pending {
-		if !IsMount(key) || !slices.Equal(sizeless(value), sizeless(c.Current[key])) {
+		if !UnusedSlots.Has(key) && (!IsMount(key) || !slices.Equal(sizeless(value), sizeless(c.Current[key]))) {
 			keys = append(keys, key)
 		}
 	}

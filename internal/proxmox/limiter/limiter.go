@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/wire"
@@ -13,7 +14,7 @@ import (
 
 // Limiter limits the heavy tasks that run at once on each node and on each storage.
 //
-// A configured limit is fixed. Without one, tasks are unlimited until one fails because PVE is
+// A configured limit is fixed. Without one, tasks are unlimited until one finds PVE
 // overloaded. The limit then becomes half the number that were running, and rises by one after
 // every few successes.
 type Limiter struct {
@@ -67,9 +68,21 @@ func (l *Limiter) Run(ctx context.Context, at Site, task func(context.Context) e
 	if err != nil {
 		return err
 	}
-	err = task(wire.WithoutLockRetry(ctx))
-	l.leave(places, number, err)
+	var noted atomic.Bool
+	err = task(context.WithValue(wire.WithoutLockRetry(ctx), overloadKey{}, &noted))
+	l.leave(places, number, err == nil, noted.Load() || apierrors.IsOverload(err))
 	return err
+}
+
+// overloadKey is the context key of a running task's overload flag.
+type overloadKey struct{}
+
+// NoteOverload records that the task that ctx belongs to found PVE overloaded, even if it succeeds.
+// Outside [Limiter.Run] it does nothing.
+func NoteOverload(ctx context.Context) {
+	if noted, ok := ctx.Value(overloadKey{}).(*atomic.Bool); ok {
+		noted.Store(true)
+	}
 }
 
 func (l *Limiter) placesOf(at Site) []*place {
@@ -118,16 +131,16 @@ func (l *Limiter) enter(ctx context.Context, places []*place) (number int, err e
 	return l.started, nil
 }
 
-func (l *Limiter) leave(places []*place, number int, err error) {
+func (l *Limiter) leave(places []*place, number int, succeeded, overloaded bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range places {
 		switch {
 		case p.fixed:
-		case err == nil:
-			p.rise()
-		case apierrors.IsOverload(err) && number > p.halvedAt:
+		case overloaded && number > p.halvedAt:
 			p.halve(l.started)
+		case succeeded && !overloaded:
+			p.rise()
 		}
 		p.running--
 	}

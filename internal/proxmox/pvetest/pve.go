@@ -258,7 +258,7 @@ func TaskSteps(upid, exit string) []Step {
 	path := "GET /nodes/pve1/tasks/" + upid
 	steps := []Step{On(path + "/status").Data(map[string]any{"status": "stopped", "exitstatus": exit})}
 	if exit != "OK" {
-		steps = append(steps, On(path+"/log?limit=20&start=0").Data([]map[string]any{{"n": 1, "t": "TASK ERROR: " + exit}}))
+		steps = append(steps, On(path+"/log?limit=10000&start=0").Data([]map[string]any{{"n": 1, "t": "TASK ERROR: " + exit}}))
 	}
 	return steps
 }

@@ -1,0 +1,85 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// readResult finds out what a destroy task that succeeded has left. config is the guest's last
+// configuration. The log is read only if the storages' lists do not suffice.
+func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config, result proxmox.TaskResult) {
+	t := d.traces
+	t.read(result.Log, false)
+	found := t.find(ctx, nil)
+	// PVE 8 ends the task OK in any case. A snapshot's memory, and unreferenced disks, can be on any storage.
+	mayHideFailure := config.Kind == guestconfig.KindVM && (config.Get("parent") != "" || found.partial) || d.o.DestroyUnreferencedDisks
+	if result.Log == nil && (mayHideFailure || !found.isEmpty()) {
+		var err error
+		result.Log, err = d.c.Tasks.ReadLog(ctx, result.UPID)
+		t.read(result.Log, false)
+		if t.troubled = t.troubled || err != nil; t.troubled {
+			found = t.find(ctx, nil)
+		}
+	}
+	d.found = &found
+	d.result.Warnings = append(d.result.Warnings, slices.DeleteFunc(warningsOf(result), proxmox.IsAboutLeftover)...)
+}
+
+// freeLeftovers deletes what is left of the guest, which no longer exists.
+func (d *destruction) freeLeftovers(ctx context.Context) error {
+	t := d.traces
+	if d.result.Unmanaged != nil {
+		holder, err := findHolder(ctx, d.c, d.guest, d.result.Unmanaged.Found)
+		if holder == nil {
+			return err
+		}
+		d.result.Unmanaged = nil
+		return finishHolder(ctx, d.c, holder)
+	}
+	if d.found == nil { // The task's end was not seen.
+		if !t.readLastDestroy(ctx) && d.requested && d.guest.GuestKind() == guestconfig.KindVM {
+			t.troubled = true
+		}
+		d.found = new(t.find(ctx, nil))
+	}
+	if err := t.freeOrphans(ctx, *d.found, "", ""); err != nil {
+		return err
+	}
+	if err := t.doubt(); err != nil {
+		d.result.Warnings = append(d.result.Warnings, err.Error())
+	}
+	return ctx.Err()
+}
+
+// replaceDeleted prepares the retry of a container's destroy, and reports whether it did. A task
+// that fails halfway leaves the container with volumes that no longer exist. On Ceph and LVM every
+// later task then fails to delete those, so empty ones are created under their names.
+func (d *destruction) replaceDeleted(ctx context.Context, cause error) (replaced bool) {
+	var failed *apierrors.TaskError
+	if d.guest.GuestKind() != guestconfig.KindContainer || !errors.As(cause, &failed) {
+		return false
+	}
+	named := func(volid string) bool { return strings.Contains(failed.ExitStatus, keyOf(volid).name) }
+	_, err := performAt(ctx, d.c, d.site, d.guest, nil, func(own *proxmox.Owned) error {
+		volumes := own.Config().Volumes()
+		missing := missingVolumes(ctx, d.c, own.Config(), slices.DeleteFunc(referencesOf(own.Config()).deleted, func(volid string) bool { return !named(volid) }))
+		for slot, volid := range volumes {
+			if slices.Contains(missing, volid) {
+				volume, err := d.c.Gate.OwnVolume(ctx, own, slot)
+				if err != nil {
+					return err
+				}
+				replaced = true
+				return d.c.Storage.Recreate(ctx, volume)
+			}
+		}
+		return nil
+	})
+	return replaced && err == nil
+}

@@ -1,0 +1,181 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
+)
+
+// Deleting a volume by its ID needs Datastore.Allocate, which allows deleting everything on the
+// storage. So a leftover is added to its guest as an unused volume and deleted there, through the
+// volume gate. That task fails if the deletion does, and the volume stays on record.
+
+// FreeLeftovers deletes the volumes that a [*LeftoverError] named, if they still exist and the guest
+// does not have them attached.
+func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
+	t := newTraces(c, guest)
+	t.expectLeft(volids...)
+	return t.free(ctx)
+}
+
+// cleanUp deletes what the tasks of an operation on a guest left, and adds any failure to the
+// operation's error.
+func (t *traces) cleanUp(ctx context.Context, cause error) error {
+	if t.find(ctx, nil).isEmpty() {
+		return cause
+	}
+	err := t.free(ctx)
+	if err == nil {
+		err = t.doubt()
+	}
+	if err == nil {
+		return cause
+	}
+	return errors.Join(cause, err)
+}
+
+// free deletes the leftovers of a guest that exists.
+func (t *traces) free(ctx context.Context) error {
+	err := t.tryFree(ctx)
+	if err == nil {
+		clear(t.unwanted)
+		return nil
+	}
+	return &LeftoverError{VMID: t.guest.VMID, Volumes: t.suspects(), Err: err}
+}
+
+func (t *traces) tryFree(ctx context.Context) error {
+	own, err := t.c.Gate.Own(ctx, t.guest)
+	if err != nil {
+		return err
+	}
+	t.guest.Node = own.Node()
+	f := t.find(ctx, own.Config())
+	if t.settle(f); len(f.left) == 0 {
+		return nil
+	}
+	if f.err != nil {
+		return f.err
+	}
+	if t.replacedIn != "" {
+		if err := CheckVolumesExist(ctx, t.c, own.Config(), t.replacedIn); err != nil {
+			clear(t.unwanted) // They are the only copy.
+			return fmt.Errorf("%s is kept because %w", strings.Join(f.left, ", "), err)
+		}
+	}
+	if err := addUnused(ctx, t.c, t.guest, own, f.left); err != nil {
+		return err
+	}
+	if err := deleteUnused(ctx, t.c, t.guest, f.left); err != nil {
+		return err
+	}
+	for _, storage := range storagesIn(f.left...) {
+		listed, _, _ := t.list(ctx, storage) // The task fails if a deletion does, so this list may.
+		for _, volume := range listed {
+			if _, unwanted := t.unwanted[keyOf(volume.VolID)]; unwanted {
+				return fmt.Errorf("storage %s still lists %s", storage, volume.VolID)
+			}
+		}
+	}
+	return nil
+}
+
+// addUnused adds volumes to a guest as unused ones, unless it refers to them.
+func addUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, volids []string) error {
+	_, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+		set := asUnused(own.Config(), volids)
+		if len(set) == 0 {
+			return nil
+		}
+		return c.Guests(guest.GuestKind()).Update(ctx, own, proxmox.ConfigUpdate{Set: set})
+	})
+	return err
+}
+
+// asUnused returns free unused slots for the volumes that a configuration does not refer to.
+func asUnused(config *guestconfig.Config, volids []string) map[string]string {
+	refs, set, number := referencesOf(config), map[string]string{}, 0
+	for _, volid := range volids {
+		if key := keyOf(volid); refs.attached[key] || refs.unused[key] != "" {
+			continue
+		}
+		for ; ; number++ {
+			if slot := "unused" + strconv.Itoa(number); config.Get(slot)+config.Pending[slot]+set[slot] == "" {
+				set[slot] = volid
+				break
+			}
+		}
+	}
+	return set
+}
+
+// deleteUnused deletes those of the volumes that a guest has as unused ones.
+func deleteUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
+	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storagesIn(volids...)}, guest, nil, func(own *proxmox.Owned) error {
+		var slots []string
+		refs := referencesOf(own.Config())
+		for _, volid := range volids {
+			if slot := refs.unused[keyOf(volid)]; slot != "" {
+				slots = append(slots, slot)
+			}
+		}
+		switch {
+		case len(slots) == 0:
+			return nil
+		case protected(own.Config()):
+			return ErrProtected
+		}
+		volumes, err := c.Gate.OwnVolumes(ctx, own, slots...)
+		if err != nil {
+			return err
+		}
+		if guest.GuestKind() == guestconfig.KindContainer {
+			return c.Containers.DeleteUnused(ctx, volumes)
+		}
+		upid, err := c.VMs.DeleteVolumes(ctx, volumes, nil)
+		if err == nil {
+			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
+		}
+		return err
+	})
+	return err
+}
+
+// CheckVolumesExist returns an error if the storage lacks the volume in one of a guest's slots. It
+// passes over a storage whose volumes cannot be listed.
+func CheckVolumesExist(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slots ...string) error {
+	volids := make([]string, len(slots))
+	for i, slot := range slots {
+		volids[i] = codec.VolumeIn(config.Get(slot))
+	}
+	if missing := missingVolumes(ctx, c, config, volids); len(missing) > 0 {
+		return fmt.Errorf("the guest refers to %s, which its storage does not have", strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+// missingVolumes returns those of a guest's own volumes that are proven not to exist.
+func missingVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string) (missing []string) {
+	volids = slices.DeleteFunc(slices.Clone(volids), func(volid string) bool { return codec.VolumeOwner(volid) != config.VMID })
+	t := newTraces(c, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node})
+	t.troubled = true // An empty list needs confirming.
+	for _, storage := range storagesIn(volids...) {
+		listed, complete, _ := t.list(ctx, storage)
+		for _, volid := range volids {
+			key := keyOf(volid)
+			if complete && key.storage == storage && !slices.ContainsFunc(listed, func(v proxmox.Volume) bool { return keyOf(v.VolID) == key }) {
+				missing = append(missing, volid)
+			}
+		}
+	}
+	slices.Sort(missing)
+	return slices.Compact(missing)
+}
