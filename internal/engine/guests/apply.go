@@ -208,22 +208,25 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	case err == nil:
 		return true
 	case ctx.Err() != nil && begun:
-		a.Diags.AddWarning(unfinished+"the run was interrupted",
-			"The guest is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes provisioning the guest.")
+		a.Diags.AddWarning("The guest is not fully provisioned: the run was interrupted",
+			unfinished+"the run was interrupted. The guest is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes provisioning the guest.")
 	case errors.As(err, &unwritten):
-		a.Diags.AddWarning(unfinished+"its marker could not be updated",
-			"The guest is in the state with provisioned = false; the next apply writes the marker, the provider's ownership line in the guest's notes.\n\n"+unwritten.err.Error())
+		a.Diags.AddWarning("The guest is not fully provisioned: its marker could not be updated",
+			unfinished+"its marker could not be updated. The guest is in the state with provisioned = false; the next apply writes the marker, the provider's ownership line in the guest's notes.\n\n"+unwritten.err.Error())
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail && !a.First:
-		a.Diags.AddWarning(fmt.Sprintf("%s %d was started, but the provider %s", a.Kind.title(), a.Guest.VMID, waited.outcome()),
-			"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
+		a.Diags.AddWarning("The guest was started, but the wait for it failed",
+			fmt.Sprintf("%s %d was started, but the provider %s. ", a.Kind.title(), a.Guest.VMID, waited.outcome())+
+				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
 		return true
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail:
-		a.Diags.AddWarning(unfinished+waited.outcome(),
-			fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
-				"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", OnTimeoutFail, a.Kind, waited.Err))
+		a.Diags.AddWarning("The guest is not fully provisioned: the wait for it failed",
+			unfinished+waited.outcome()+". "+
+				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
+					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", OnTimeoutFail, a.Kind, waited.Err))
 	case begun && waited == nil && errors.Is(err, context.DeadlineExceeded):
-		a.Diags.AddWarning(fmt.Sprintf("%stimed out after %s", unfinished, a.timeout),
-			"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
+		a.Diags.AddWarning("The guest is not fully provisioned: the apply timed out",
+			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+
+				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
 	default:
 		explain.AddError(a.Diags, a.action, err, a.untaintAdvice()...)
@@ -253,15 +256,16 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	case err == nil:
 		a.task, a.created = codec.UPID{}, true
 	}
-	summary := fmt.Sprintf("%s %d was created with warnings", a.Kind.title(), a.Guest.VMID)
+	summary, heading := fmt.Sprintf("The %s was created with warnings", a.Kind), fmt.Sprintf("%s %d was created with warnings", a.Kind.title(), a.Guest.VMID)
 	if err != nil {
-		summary = fmt.Sprintf("Proxmox VE reported warnings while creating the %s", a.Kind)
+		summary, heading = fmt.Sprintf("Proxmox VE reported warnings while creating the %s", a.Kind), "While trying to "+a.action
 	}
-	warn(a.Diags, summary, created.Warnings)
+	warn(a.Diags, summary, heading, created.Warnings)
 	if len(created.SameName) > 0 {
-		a.Diags.AddWarning(fmt.Sprintf("Another %s has the same name as %s %d", a.Kind, a.Kind, a.Guest.VMID),
-			fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
-				"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.SameName, "; ")))
+		a.Diags.AddWarning(fmt.Sprintf("Another %s has the same name", a.Kind),
+			fmt.Sprintf("Another %s has the same name as %s %d. ", a.Kind, a.Kind, a.Guest.VMID)+
+				fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
+					"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.SameName, "; ")))
 	}
 	return err
 }

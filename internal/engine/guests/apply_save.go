@@ -52,7 +52,7 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 		a.saveApplied(state)
 	}
 	state.SetUnknownsNull()
-	explain.AddWarning(a.Diags, "read all settings of "+a.Kind.Describe(state), a.readErr)
+	explain.AddWarningAs(a.Diags, "Cannot read all settings of the guest", "read all settings of "+a.Kind.Describe(state), a.readErr)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx)
 	ownership := proxmox.Ours

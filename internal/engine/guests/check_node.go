@@ -59,8 +59,9 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 	}
 	switch {
 	case apierrors.IsLocked(err):
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply", d.Kind.title(), d.State.Integer("vmid"), target),
-			"A task is running on it, perhaps a migration to that node: "+err.Error())
+		d.Diags.AddAttributeWarning(here, "The guest is locked, so its migration is only checked during the apply",
+			fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply. ", d.Kind.title(), d.State.Integer("vmid"), target)+
+				"A task is running on it, perhaps a migration to that node: "+err.Error())
 		return true
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", d.Kind, from, target), err)
@@ -68,7 +69,9 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", d.Kind, from, target),
 			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. Configure node = %q, or add %s to allowed_nodes.", refusal, from, from))
 	default:
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied", d.Kind.title(), d.State.Integer("vmid"), from, target), how)
+		d.Diags.AddAttributeWarning(here, "The guest is migrated when this plan is applied",
+			fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. ", d.Kind.title(), d.State.Integer("vmid"), from, target)+
+				how)
 		return true
 	}
 	return false

@@ -103,9 +103,10 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 		}
 	}
 	slices.Sort(fresh)
-	d.Diags.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), strings.Join(fresh, ", ")+" will be new and empty",
-		fmt.Sprintf("Changing the slot does not move a volume. When this plan is applied, %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
-			strings.Join(goes, ", "), again))
+	d.Diags.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), "A volume in another slot will be new and empty",
+		strings.Join(fresh, ", ")+" will be new and empty. "+
+			fmt.Sprintf("Changing the slot does not move a volume. When this plan is applied, %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
+				strings.Join(goes, ", "), again))
 }
 
 // looksLike reports whether every configured attribute of a device equals that of held.

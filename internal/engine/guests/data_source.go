@@ -114,7 +114,7 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Importing}
 	state.Put(r.Object(d.table, "", nil))
 	guest := proxmox.Guest{Kind: d.kind.Kind, VMID: listed.VMID, Node: listed.Node}
-	explain.AddWarning(&resp.Diagnostics, fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readServices(ctx, client, state, guest, true)))
+	explain.AddWarningAs(&resp.Diagnostics, "Cannot read all settings of the guest", fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readServices(ctx, client, state, guest, true)))
 	d.kind.report(state, config, nil, false)
 	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)

@@ -80,9 +80,11 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	case err != nil:
 		explain.AddError(d.Diags, "destroy "+who, err)
 	case destroyed.Unmanaged != nil:
-		d.Diags.AddWarning(who+" was already deleted", destroyed.Unmanaged.Error())
+		d.Diags.AddWarning("A guest was already deleted",
+			who+" was already deleted. "+
+				destroyed.Unmanaged.Error())
 	}
-	warn(d.Diags, who+" was destroyed with warnings", destroyed.Warnings)
+	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
 	return err == nil
 }
 

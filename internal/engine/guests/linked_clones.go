@@ -23,7 +23,7 @@ func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.
 		return
 	}
 	clones, err := r.Kind.linkedClones(ctx, r.Data.Client, vmid)
-	explain.AddWarning(diags, fmt.Sprintf("look for linked clones of template %d", vmid), err)
+	explain.AddWarningAs(diags, "Cannot look for linked clones of the template", fmt.Sprintf("look for linked clones of template %d", vmid), err)
 	var managed, unmanaged []string
 	for _, clone := range clones {
 		guestName, marked := identify(ctx, r.Data.Client, clone)
@@ -42,8 +42,9 @@ func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.
 				"To leave the template in place, remove it from the state instead.")
 	}
 	if len(managed) > 0 {
-		diags.AddWarning(fmt.Sprintf("Template %d has linked clones, which must be destroyed first", vmid),
-			strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
+		diags.AddWarning("The template has linked clones, which must be destroyed first",
+			fmt.Sprintf("Template %d has linked clones, which must be destroyed first:\n", vmid)+
+				strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
 				"If the clones set the reinstall attribute, set lifecycle { create_before_destroy = true } on the template.")
 	}
 }

@@ -69,7 +69,7 @@ func (l loss) warnLosses(ctx context.Context, diags *diag.Diagnostics) {
 	default:
 		diags.AddWarning("A guest has a firewall, ACL entries, HA rules or backup jobs, which are deleted with it", who+":\n"+bullets(lost)+condition)
 	}
-	explain.AddWarning(diags, "list everything that is deleted with "+who, unread)
+	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
 }
 
 // who names the guest for messages.

@@ -91,11 +91,15 @@ func inspectGuest(ctx context.Context, client *proxmox.Client, k *Kind, state se
 		}
 		state.Values["marked"] = types.BoolValue(false)
 		state.Save(ctx, &resp.State.Raw, diags)
-		diags.AddWarning(who+" has lost its marker", problem.Error())
+		diags.AddWarning("A guest has lost its marker",
+			who+" has lost its marker. "+
+				problem.Error())
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
-		diags.AddWarning(who+" cannot be reached", problem.Error()+"\n\nIts last known state is kept.")
+		diags.AddWarning("A guest cannot be reached",
+			who+" cannot be reached. "+
+				problem.Error()+"\n\nIts last known state is kept.")
 	default:
 		explain.AddError(diags, "read "+who, problem)
 	}
@@ -164,7 +168,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 
 // Save writes the state that was read.
 func (f *Refresh) Save(ctx context.Context, state settings.Document) {
-	explain.AddWarning(f.Diags, "read all settings of "+f.kind.Describe(state), f.readErr)
+	explain.AddWarningAs(f.Diags, "Cannot read all settings of the guest", "read all settings of "+f.kind.Describe(state), f.readErr)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	SaveFallbackIdentity(ctx, f.Private, f.Inspection.Config, f.Diags)
 	f.resource.NoteRefreshed(ctx, state, f.Private, f.Diags)

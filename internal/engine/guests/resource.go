@@ -54,8 +54,9 @@ func StopOptions(d settings.Document) (timeout time.Duration, force bool) {
 	return timeout, !known || flag.IsNull() || flag.ValueBool()
 }
 
-func warn(diags *diag.Diagnostics, summary string, warnings []string) {
+// warn reports the warnings of a task, if it has any. heading names the guest.
+func warn(diags *diag.Diagnostics, summary, heading string, warnings []string) {
 	if len(warnings) > 0 {
-		diags.AddWarning(summary, strings.Join(warnings, "\n"))
+		diags.AddWarning(summary, heading+":\n"+strings.Join(warnings, "\n"))
 	}
 }

@@ -59,8 +59,9 @@ func (d *Draft) PlanRestore(known bool) {
 			return
 		}
 		if d.State.Provisioned() {
-			d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is not restored: it was imported", d.Kind.title(), d.State.Integer("vmid")),
-				"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
+			d.Diags.AddAttributeWarning(here, "An imported guest is not restored",
+				fmt.Sprintf("%s %d is not restored: it was imported. ", d.Kind.title(), d.State.Integer("vmid"))+
+					"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
 					"To recreate the guest from the backup, run terraform apply with -replace and its address.")
 		}
 	}
@@ -121,8 +122,8 @@ func (c *Checker) checkOriginalStorages(ctx context.Context, backup *guestconfig
 // WarnMissingFromBackup warns about configured volumes that are missing from the backup.
 func (c *Checker) WarnMissingFromBackup(slots []string) {
 	if len(slots) > 0 {
-		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for "+strings.Join(slots, ", "),
-			"Each of these volumes was excluded from the backup or added later, and is created empty.")
+		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for some volumes",
+			"The backup has no data for "+strings.Join(slots, ", ")+". Each of these volumes was excluded from the backup or added later, and is created empty.")
 	}
 }
 

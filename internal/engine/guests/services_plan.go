@@ -67,8 +67,9 @@ func (d *Draft) warnHAPowerChange() {
 		want = d.Plan.Text("power")
 	}
 	if verb := haVerbs[want]; verb != "" {
-		d.Diags.AddAttributeWarning(at, fmt.Sprintf("The HA manager %s %s %d during the apply", verb, d.Kind, d.State.Integer("vmid")),
-			fmt.Sprintf("The guest is currently %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Text("status")))
+		d.Diags.AddAttributeWarning(at, "The HA manager changes the guest's power state during the apply",
+			fmt.Sprintf("The HA manager %s %s %d during the apply. ", verb, d.Kind, d.State.Integer("vmid"))+
+				fmt.Sprintf("The guest is currently %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Text("status")))
 	}
 }
 
@@ -123,8 +124,9 @@ func (c *Checker) checkHA(ctx context.Context) {
 		return
 	}
 	if listed, ok, err := c.Client.View.Guest(ctx, d.State.Integer("vmid")); err == nil && ok && listed.HAState != "" {
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("HA already manages %s %d", d.Kind, d.State.Integer("vmid")),
-			"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")
+		d.Diags.AddAttributeWarning(here, "HA already manages the guest",
+			fmt.Sprintf("HA already manages %s %d. ", d.Kind, d.State.Integer("vmid"))+
+				"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")
 	}
 }
 
@@ -145,8 +147,9 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 		return
 	}
 	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The HA manager moves the %s to %s once this plan is applied", d.Kind, strings.Join(nodes, " or ")),
-			fmt.Sprintf("The HA group %s prefers other nodes over %s. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
+		d.Diags.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied",
+			fmt.Sprintf("The HA manager moves the %s to %s once this plan is applied. ", d.Kind, strings.Join(nodes, " or "))+
+				fmt.Sprintf("The HA group %s prefers other nodes over %s. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
 	}
 }
 
@@ -168,8 +171,9 @@ func (c *Checker) checkReplication(ctx context.Context) {
 			continue
 		}
 		if job, exists := there[target]; exists && d.State.Exists() {
-			d.Diags.AddAttributeWarning(at, fmt.Sprintf("%s %d is already replicated to %s", d.Kind.title(), d.State.Integer("vmid"), target),
-				fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
+			d.Diags.AddAttributeWarning(at, "The guest is already replicated to that node",
+				fmt.Sprintf("%s %d is already replicated to %s. ", d.Kind.title(), d.State.Integer("vmid"), target)+
+					fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
 		} else if target == c.Node {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", d.Kind, target), "Choose another node as the replication target.")
 		}

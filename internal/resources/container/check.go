@@ -78,8 +78,8 @@ func (d *containerDraft) checkBackups() {
 		}
 	}
 	if len(open) > 0 {
-		d.Diags.AddAttributeWarning(settings.At("mount_points"), "No backup will include "+strings.Join(open, ", "),
-			"Unlike a VM's disks, mount points are excluded from backups by default. Set backup = true, or backup = false to silence this warning.")
+		d.Diags.AddAttributeWarning(settings.At("mount_points"), "No backup will include some mount points",
+			"No backup will include "+strings.Join(open, ", ")+". Unlike a VM's disks, mount points are excluded from backups by default. Set backup = true, or backup = false to silence this warning.")
 	}
 }
 

@@ -180,8 +180,9 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	if c.Node == d.source.Node {
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("node"), fmt.Sprintf("The container is cloned on %s, and migrated to %s before its first start", d.source.Node, c.Node),
-		fmt.Sprintf("The source, container %d, is on %s. One apply both clones and migrates.", d.source.VMID, d.source.Node))
+	d.Diags.AddAttributeWarning(settings.At("node"), "The container is cloned on another node, and migrated before its first start",
+		fmt.Sprintf("The container is cloned on %s, and migrated to %s before its first start. ", d.source.Node, c.Node)+
+			fmt.Sprintf("The source, container %d, is on %s. One apply both clones and migrates.", d.source.VMID, d.source.Node))
 	beside, err := c.Client.View.Storages(ctx, d.source.Node)
 	switch {
 	case err != nil:

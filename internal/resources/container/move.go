@@ -90,8 +90,9 @@ func (d *containerDraft) planStop() {
 			fmt.Sprintf("The storage of a volume of %s is unknown until apply. If it differs, the apply shuts the container down for the move, and starts it again.", kind.Describe(d.State)))
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Container %d will be stopped while its volumes move", d.State.Integer("vmid")),
-		"Proxmox VE cannot move a volume of a running container. The apply shuts the container down for the move, and starts it again.")
+	d.Diags.AddAttributeWarning(settings.At("reboot"), "The container will be stopped while its volumes move",
+		fmt.Sprintf("Container %d will be stopped while its volumes move. ", d.State.Integer("vmid"))+
+			"Proxmox VE cannot move a volume of a running container. The apply shuts the container down for the move, and starts it again.")
 }
 
 // checkMoves rejects moving volumes that belong to other guests or are configured by ID, and moves

@@ -209,8 +209,9 @@ func (d *containerDraft) mayTrigger() bool {
 func (d *containerDraft) warnNewTrigger() {
 	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
 	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) {
-		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), fmt.Sprintf("Container %d is not reinstalled by this apply", d.State.Integer("vmid")),
-			"reinstall was just added to the configuration, so this apply only records its trigger. A later change of trigger reinstalls the container.")
+		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), "The container is not reinstalled by this apply",
+			fmt.Sprintf("Container %d is not reinstalled by this apply. ", d.State.Integer("vmid"))+
+				"reinstall was just added to the configuration, so this apply only records its trigger. A later change of trigger reinstalls the container.")
 	}
 }
 

@@ -44,8 +44,9 @@ func (d *containerDraft) planReinstall(verb string) {
 	}
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
 	d.setVolumesUnknown(func(string) bool { return true })
-	d.Diags.AddAttributeWarning(settings.At("template"), fmt.Sprintf("Container %d %s reinstalled", d.State.Integer("vmid"), verb),
-		"A reinstall stops, destroys and recreates the container under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
+	d.Diags.AddAttributeWarning(settings.At("template"), "The container "+verb+" reinstalled",
+		fmt.Sprintf("Container %d %s reinstalled. ", d.State.Integer("vmid"), verb)+
+			"A reinstall stops, destroys and recreates the container under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
 			"entries and kept volumes. Its volumes:\n\n"+
 			strings.Join(lines, "\n"))
 }

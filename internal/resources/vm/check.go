@@ -59,8 +59,9 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	case !d.attached(slot, real, disk):
 		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" already has a volume", "The slot contains "+real.Volume+". Choose a free slot.")
 	case settings.IsKnown(disk["import_from"]) && settings.Entries(d.State.Values["disks"])[slot] == nil && !d.Imported:
-		d.Diags.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: "+slot+" already exists", "The slot already contains "+real.Volume+", and import_from only creates new disks. "+
-			"If an interrupted apply imported this disk, no action is needed. Otherwise remove the disk in Proxmox VE, or choose another slot.")
+		d.Diags.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: the disk already exists",
+			"Cannot import an image: "+slot+" already exists. The slot already contains "+real.Volume+", and import_from only creates new disks. "+
+				"If an interrupted apply imported this disk, no action is needed. Otherwise remove the disk in Proxmox VE, or choose another slot.")
 	case real.Size != nil:
 		d.checkGrowth(at, slot, disk["size_gib"], *real.Size, "is")
 	}

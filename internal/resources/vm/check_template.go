@@ -75,8 +75,9 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 			d.Diags.AddAttributeError(at, "Cannot restore "+slot+" to a host device", "PVE restores it from the backup as a volume. "+
 				"Remove host_device from this disk, and set the VM's storage attribute.")
 		case device:
-			d.Diags.AddAttributeWarning(at, slot+" is not restored: it is a host device", "The device is attached with its current content. Two "+
-				"running VMs that share a device destroy its data: keep the original VM stopped.")
+			d.Diags.AddAttributeWarning(at, "A host device is not restored",
+				slot+" is not restored: it is a host device. The device is attached with its current content. Two "+
+					"running VMs that share a device destroy its data: keep the original VM stopped.")
 		case !held && settings.IsNull(disk["import_from"]) && !isHeld(disk):
 			lacking = append(lacking, slot)
 		}

@@ -134,7 +134,8 @@ func (d *vmDraft) checkCrossNodeClone(ctx context.Context, c *guests.Checker, te
 			"The template's disks are not on shared storage. Create the VM on that node, or remove linked_clone.")
 	default:
 		d.relocates = true
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The VM is cloned on %s, and migrated to %s before its first start", template.Node, c.Node),
-			fmt.Sprintf("PVE clones to another node only between shared storages, and %s and %s do not share %s. Both steps run in the same apply.", template.Node, c.Node, way.local))
+		d.Diags.AddAttributeWarning(here, "The VM is cloned on another node, and migrated before its first start",
+			fmt.Sprintf("The VM is cloned on %s, and migrated to %s before its first start. ", template.Node, c.Node)+
+				fmt.Sprintf("PVE clones to another node only between shared storages, and %s and %s do not share %s. Both steps run in the same apply.", template.Node, c.Node, way.local))
 	}
 }

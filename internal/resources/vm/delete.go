@@ -38,9 +38,10 @@ func heldSnapshotsDeletion(ctx context.Context, d *guests.Deletion) func(context
 	if err != nil {
 		return nil // The destroy reports it.
 	}
+	const summary = "Cannot delete the snapshots inside a proxmox_volume"
 	action := "delete the snapshots of " + kind.Describe(d.State) + ", which stay inside its proxmox_volume"
 	snapshots, err := d.Client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
-	explain.AddWarning(d.Diags, action, err)
+	explain.AddWarningAs(d.Diags, summary, action, err)
 	var names []string
 	for _, volid := range volumes {
 		names = append(names, snapshots[volid]...)
@@ -54,6 +55,6 @@ func heldSnapshotsDeletion(ctx context.Context, d *guests.Deletion) func(context
 			_, err := lifecycle.DeleteSnapshot(ctx, d.Client, guest, name, func(proxmox.Snapshot) bool { return true })
 			failed = errors.Join(failed, err)
 		}
-		explain.AddWarning(d.Diags, action, failed)
+		explain.AddWarningAs(d.Diags, summary, action, failed)
 	}
 }

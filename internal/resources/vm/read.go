@@ -21,7 +21,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if f.Gone() {
-		f.Diags.AddWarning(kind.Describe(f.State)+" no longer exists", f.GoneReason())
+		f.Diags.AddWarning("A VM no longer exists",
+			kind.Describe(f.State)+" no longer exists. "+
+				f.GoneReason())
 		if !leavesSeeds(ctx, f) {
 			resp.State.RemoveResource(ctx)
 			return

@@ -45,8 +45,9 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 		return err
 	}
 	if err := a.wait(ctx); err != nil {
-		a.Diags.AddWarning(fmt.Sprintf("The old disks of VM %d are kept as unused disks", a.Guest.VMID),
-			"They are deleted once a later apply finishes the reinstall.")
+		a.Diags.AddWarning("The VM's old disks are kept as unused disks",
+			fmt.Sprintf("The old disks of VM %d are kept as unused disks. ", a.Guest.VMID)+
+				"They are deleted once a later apply finishes the reinstall.")
 		return err
 	}
 	if err := a.FinishSwap(ctx); err != nil {

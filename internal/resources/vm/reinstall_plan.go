@@ -131,8 +131,9 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	case !d.Rebuilds:
 		return
 	case !r.wanted && !r.possible, r.hasSwapped(d.Plan) && !r.possible:
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("An unfinished reinstall of VM %d will be cleaned up", vmid),
-			"The disks in use stay as they are. The apply deletes the disks left over from the reinstall, and starts the VM if it was "+
+		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be cleaned up",
+			fmt.Sprintf("An unfinished reinstall of VM %d will be cleaned up. ", vmid)+
+				"The disks in use stay as they are. The apply deletes the disks left over from the reinstall, and starts the VM if it was "+
 				"running before. With reboot = \"auto\", the apply restarts a running VM that has pending changes.")
 		if !r.wanted {
 			return
@@ -158,8 +159,9 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		d.Plan.Values[reinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
 	if !r.hasSwapped(d.Plan) {
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("VM %d %s reinstalled", vmid, verb),
-			"The new disks are created first; a running VM is then shut down, and started with them. The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
+		d.Diags.AddAttributeWarning(here, "The VM "+verb+" reinstalled",
+			fmt.Sprintf("VM %d %s reinstalled. ", vmid, verb)+
+				"The new disks are created first; a running VM is then shut down, and started with them. The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
 	}
 }
 

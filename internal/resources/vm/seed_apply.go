@@ -178,7 +178,7 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 		if err == nil && len(users) == 0 {
 			err = a.Client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
-		explain.AddWarning(a.Diags, "delete the outdated seed "+each.VolID, err)
+		explain.AddWarningAs(a.Diags, "Cannot delete the outdated seed", "delete the outdated seed "+each.VolID, err)
 		return err == nil && len(users) == 0
 	})
 }

@@ -40,7 +40,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	unmoved := note.Node == f.Inspection.Node && note.CTime != 0
 	switch {
 	case err != nil:
-		explain.AddWarning(f.Diags, "read the seed "+volid+"; its last known state is kept", err)
+		explain.AddWarningAs(f.Diags, "Cannot read the seed; its last known state is kept", "read the seed "+volid+"; its last known state is kept", err)
 	case size == 0 && note.Node != "" && note.Node != f.Inspection.Node:
 		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", note.Node, f.Inspection.Node)
 	case size == 0:
@@ -59,7 +59,8 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		}
 		return
 	}
-	f.Diags.AddWarning(problem, "The next apply restores the VM's cloud-init seed.")
+	f.Diags.AddWarning("The VM's seed is missing or was changed",
+		problem+". The next apply restores the VM's cloud-init seed.")
 	// The image is dropped from the state but may still exist, so list it for deletion.
 	lost := seedImage{cmp.Or(note.Node, f.Inspection.Node), volid}
 	if !slices.Contains(note.Outdated, lost) {
@@ -83,8 +84,9 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 		if err != nil || size != 0 {
 			continue // Do not warn if the check fails.
 		}
-		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), fmt.Sprintf("%s is not on node %s", volid, f.Inspection.Node),
-			kind.Describe(state)+" refers to this image and cannot start on that node. The image was deleted, or the VM was migrated: "+
+		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), "An image in a CD-ROM drive is not on the VM's node",
+			fmt.Sprintf("%s is not on node %s. ", volid, f.Inspection.Node)+
+				kind.Describe(state)+" refers to this image and cannot start on that node. The image was deleted, or the VM was migrated: "+
 				"an image on a storage that is not shared has to be on the VM's own node.")
 	}
 }
@@ -157,7 +159,7 @@ func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.D
 	for _, place := range seedPlaces(ctx, state, known, diags) {
 		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
 		if err != nil && !apierrors.IsNoStorage(err) {
-			explain.AddWarning(diags, "search for seeds of "+kind.Describe(state)+" that an interrupted run left behind", err)
+			explain.AddWarningAs(diags, "Cannot search for seeds that an interrupted run left behind", "search for seeds of "+kind.Describe(state)+" that an interrupted run left behind", err)
 		}
 		for _, image := range images {
 			found, ok := seedconfig.ParseName(image.VolID)
@@ -216,7 +218,8 @@ func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
 	for _, each := range left {
 		names = append(names, each.VolID+" on "+each.Node)
 	}
-	f.Diags.AddWarning(kind.Describe(f.State)+" was deleted, but its seed still exists",
-		strings.Join(names, "; ")+".\n\nThe VM stays in the state with the status \"gone\" until an apply replaces or destroys it, which deletes the seed.")
+	f.Diags.AddWarning("A VM was deleted, but its seed still exists",
+		kind.Describe(f.State)+" was deleted, but its seed still exists: "+
+			strings.Join(names, "; ")+".\n\nThe VM stays in the state with the status \"gone\" until an apply replaces or destroys it, which deletes the seed.")
 	return true
 }

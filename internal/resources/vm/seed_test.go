@@ -165,7 +165,7 @@ func TestEjectedSeedIsReinsertedOrDeleted(t *testing.T) {
 			d.apply(t, seeded(nil, nil))
 			first := d.image(t)
 			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide2": "none,media=cdrom"}))
-			if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "is no longer in its drive") {
+			if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Detail, "is no longer in its drive") {
 				t.Errorf("want one warning about the ejected seed, got %v", told)
 			}
 			if back {
@@ -191,7 +191,7 @@ func TestManuallyReplacedSeedIsDetected(t *testing.T) {
 	d.lab.Clock().Skew(time.Minute) // PVE reports whole seconds.
 	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 	d.lab.NextRun(t) // The list of images is cached for a while within a run.
-	if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "was changed outside Terraform") {
+	if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Detail, "was changed outside Terraform") {
 		t.Fatalf("want one warning about the changed seed, got %v", told)
 	}
 	d.apply(t, seeded(nil, nil))

@@ -88,15 +88,20 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 
 	switch problem := look.Err(guest); {
 	case look.Ownership.Lost():
-		diags.AddWarning(templateKind.Describe(state)+" no longer exists", problem.Error())
+		diags.AddWarning("A template no longer exists",
+			templateKind.Describe(state)+" no longer exists. "+
+				problem.Error())
 		resp.State.RemoveResource(ctx)
 		return
 	case !look.Ownership.Owned():
-		diags.AddWarning(templateKind.Describe(state)+" cannot be read", problem.Error()+"\n\nIts last known state is kept.")
+		diags.AddWarning("A template cannot be read",
+			templateKind.Describe(state)+" cannot be read. "+
+				problem.Error()+"\n\nIts last known state is kept.")
 		return
 	}
 	if look.Ownership == proxmox.Ours && !look.Config.Template() {
-		diags.AddWarning(templateKind.Describe(state)+" is no longer a template", "It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
+		diags.AddWarning("A template was converted to a VM",
+			templateKind.Describe(state)+" is no longer a template. It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
 	reader := &settings.Reader{Values: guests.EffectiveValues(look.Config), Purpose: settings.Refreshing}
 	if settings.IsNull(state.Values["name"]) {

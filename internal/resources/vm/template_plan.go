@@ -181,8 +181,9 @@ func (r *Template) planTemplateReplacement(ctx context.Context, d *vmDraft) {
 	case len(d.Replaces) > 0:
 		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
 		if vmid.Equal(d.State.Values["vmid"]) {
-			d.Diags.AddAttributeWarning(path.Root("vmid"), fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks", d.State.Integer("vmid")),
-				"VMs are replaced or reinstalled when their template changes to another VMID. To give the clones the new disks, remove or change the template's vmid, or change reinstall.trigger of the VMs.")
+			d.Diags.AddAttributeWarning(path.Root("vmid"), "The template will be replaced under the same VMID, so its clones keep their disks",
+				fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks. ", d.State.Integer("vmid"))+
+					"VMs are replaced or reinstalled when their template changes to another VMID. To give the clones the new disks, remove or change the template's vmid, or change reinstall.trigger of the VMs.")
 		}
 	case d.Creates():
 		// With -replace, only this second plan sees the replacement, and the CLI drops its
