@@ -189,7 +189,8 @@ func TestGuestIsNotDestroyedBeforeItsAdoption(t *testing.T) {
 				if s.api == "lxc" {
 					listed = object{"mount_points": object{"mp5": object{"path": "/data"}}}
 				}
-				run(t, r, step{Config: with(with(s.config, listed), object{"description": "listed"})})
+				run(t, r, step{Config: with(s.config, listed)})
+				r.WantSettled(t, step{Config: with(s.config, listed)})
 				run(t, r, step{}).Planning.WantContains(t, "has data disks", s.volume[0])
 			})
 		}
@@ -370,5 +371,35 @@ func TestReplacementWarningsFold(t *testing.T) {
 	}
 	if len(summaries) != 3 {
 		t.Errorf("got the summaries %v, want three that both guests share", summaries)
+	}
+}
+
+func TestRemovedDiskWarnsOfTheDestroy(t *testing.T) {
+	t.Parallel()
+	const blocks = "blocks the guest's destroy"
+	disk := func(more object) object { return object{"disks": object{"scsi1": with(object{"size_gib": 1}, more)}} }
+	anyDisks := object{"on_destroy": object{"unknown_disks": "destroy"}}
+	for name, test := range map[string]struct {
+		subject
+		before, after object
+		slot          string
+	}{
+		"disk": {vm, disk(nil), nil, "scsi1"}, "TPM": {vm, object{"tpm": object{}}, nil, "tpmstate0"},
+		"mount point": {container, object{"mount_points": object{"mp0": object{"size_gib": 1, "path": "/data"}}}, nil, "mp0"},
+		"on_removal":  {vm, disk(object{"on_removal": "destroy"}), nil, ""}, "unknown_disks": {vm, disk(nil), anyDisks, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := applied(t, newLab(t, nil), test.resource, with(test.config, test.before))
+			removal := run(t, r, step{Config: with(test.config, test.after)}).Planning
+			if test.slot == "" {
+				if run(t, r, step{}); removal.Contains(blocks) {
+					t.Errorf("false warning: %s", removal)
+				}
+				return
+			}
+			removal.Single(t, blocks, test.slot+" (local-zfs:", `20000 "web"`)
+			r.Run(t, step{}).Planning.Single(t, "Cannot destroy", "unused0")
+		})
 	}
 }

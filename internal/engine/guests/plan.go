@@ -38,6 +38,9 @@ type Draft struct {
 	Actual attr.Value
 	// Rebuilds is set if the update recreates the guest under the same VMID.
 	Rebuilds bool
+	// AddsDrive describes a drive outside the table that the update adds, which a running guest
+	// gets only at its next start. It is "" if there is none.
+	AddsDrive string
 	// Replaces lists the attributes that force replacement.
 	Replaces path.Paths
 	// Predecessor is the VMID of the replaced guest in the second plan of a replacement, and
@@ -89,6 +92,7 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	}
 	d.keepNullEntries()
 	d.forgetImported(ctx)
+	d.recordListedVolumes()
 	if d.Creates() {
 		d.Predecessor, _ = tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags)
 	}
@@ -108,6 +112,7 @@ func (r *Resource) PlanReplacement(ctx context.Context, d *Draft, req resource.M
 		return
 	}
 	d.WarnReplacedImages()
+	d.warnDetached()
 	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
 	if len(d.Replaces) > 0 {
 		r.planDestroy(ctx, req, resp)

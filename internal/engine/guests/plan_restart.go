@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -59,7 +60,11 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 	if !d.Changes() && len(d.State.List("reboot_required")) == 0 {
 		return
 	}
-	d.Decided.Restarts = d.Kind.Restarts(d.Plan, d.listedState())
+	state := d.listedState()
+	if d.AddsDrive != "" {
+		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(append(state.List("reboot_required"), d.AddsDrive)))
+	}
+	d.Decided.Restarts = d.Kind.Restarts(d.Plan, state)
 	if d.Unfinished() || d.Rebuilds || len(d.Replaces) > 0 {
 		return
 	}
@@ -68,7 +73,7 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 		return
 	}
 	d.Plan.SetUnknown("reboot_required")
-	why := "pending: " + strings.Join(d.State.List("reboot_required"), ", ")
+	why := "pending: " + strings.Join(state.List("reboot_required"), ", ")
 	if names := d.Kind.changesToRebootFor(d.Plan, d.State); len(names) > 0 {
 		why = "changing: " + strings.Join(names, ", ")
 	}

@@ -63,8 +63,11 @@ func (a *vmApply) write(ctx context.Context) error {
 		err = a.Configure(ctx, a.compare)
 	}
 	order := settings.At("boot_order")
-	if err != nil || !a.writesDrive || settings.IsNull(a.Managed.Values["boot_order"]) && !a.Decided.Removed.Has(order) {
+	switch {
+	case err != nil || !a.writesDrive:
 		return err
+	case settings.IsNull(a.Managed.Values["boot_order"]) && !a.Decided.Removed.Has(order):
+		return a.keepBootOrder(ctx)
 	}
 	a.Rewrite(order)
 	return a.Configure(ctx, a.compare)

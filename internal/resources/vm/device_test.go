@@ -49,7 +49,8 @@ func (d *device) apply(t *testing.T, config block) {
 		d.Refresh(t)
 	}
 	waits := func(said *tfprotov6.Diagnostic) bool {
-		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys")
+		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys") ||
+			strings.HasSuffix(said.Summary, "blocks the guest's destroy")
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)

@@ -175,7 +175,7 @@ func knowsTemplate(state settings.Document) bool {
 // appends each new CD-ROM drive to it, and drops removed devices.
 func (d *vmDraft) planBootOrder() {
 	imported := settings.IsNull(d.Config.Values["boot_order"]) && !settings.IsNull(d.Plan.Values["boot_order"])
-	if imported && d.Differs("disks", vmsettings.CDROMGroup.Name, "seed") {
+	if imported && d.Differs("disks", vmsettings.CDROMGroup.Name) {
 		d.Plan.SetUnknown("boot_order")
 	}
 }

@@ -28,12 +28,15 @@ type seedWork struct {
 	stateSlot string
 	// macs are the MAC addresses that the seed assigns to network devices that do not exist yet.
 	macs map[string]string
+	// bootOrder lists the devices that the VM booted from before the apply, or is nil.
+	bootOrder []string
 }
 
 // placeSeed uploads the planned image before the guest's configuration refers to it.
 func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) error {
 	held, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
 	a.seed.stateSlot = held.Slot.ValueString()
+	a.seed.noteBootOrder(config)
 	wanted, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags)
 	if !ok {
 		a.seed.note.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
@@ -258,6 +261,7 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 	}
 	ejected := map[string]string{}
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		a.seed.noteBootOrder(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range config.Current {
 			if guestconfig.DiskSlots.Has(slot) && a.isOwnSeed(mediumIn(value)) {

@@ -23,6 +23,9 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 		return
 	}
 	d.Plan.SetUnknown("devices", "reboot_required")
+	if d.seedNeedsDrive() {
+		d.AddsDrive = "a drive for the seed"
+	}
 }
 
 func (d *vmDraft) planGivenSeed(ctx context.Context) {
@@ -63,7 +66,7 @@ func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	if d.Creates() || !settings.IsKnown(name) || !given.Interfaces.IsNull() && (d.MACsChange() || settings.IsNull(d.State.Values["addresses"])) {
 		return nil
 	}
-	uid := d.State.Text("uid")
+	uid := d.Plan.Text("uid") // The state has none until an adopted VM is marked.
 	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guests.MACs(d.State)}
 }
 
@@ -74,6 +77,7 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	if !ok || planned["volume_id"] == nil || !planned["volume_id"].IsUnknown() {
 		return
 	}
+	d.warnFirstSeed(given)
 	if storage := given.Storage; !storage.IsUnknown() {
 		seedconfig.CheckStorage(ctx, c.Client, c.Node, storage.ValueString(), settings.At("seed").AtName("storage"), d.Diags)
 	}

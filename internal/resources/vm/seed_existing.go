@@ -1,0 +1,86 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+)
+
+// warnFirstSeed warns that cloud-init treats an existing VM that gets a seed as a new machine.
+func (d *vmDraft) warnFirstSeed(given seedModel) {
+	if !d.State.Provisioned() || d.Rebuilds || !settings.IsNull(d.State.Values["seed"]) || !given.InstanceID.IsNull() {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("seed"), "A VM that gets a seed runs the user data at its next boot, and creates new SSH host keys",
+		fmt.Sprintf("The seed gives %s a new instance id, so cloud-init treats it as a new machine. To run nothing again, set seed.instance_id to the "+
+			"current one, which is in the guest's /var/lib/cloud/data/instance-id.", kind.Describe(d.State)))
+}
+
+// seedNeedsDrive reports whether the planned seed may go into a drive that the VM does not have yet.
+func (d *vmDraft) seedNeedsDrive() bool {
+	slot := settings.Fields(d.Plan.Values["seed"])["slot"]
+	switch {
+	case settings.IsNull(d.Plan.Values["seed"]):
+		return false
+	case settings.IsKnown(slot):
+		return d.Device(settings.TextOf(slot)) == ""
+	case !settings.IsNull(settings.Fields(d.Config.Values["seed"])["slot"]) || d.Plan.Values["seed"].IsUnknown():
+		return true
+	}
+	free := func(slot string) bool {
+		_, configured := settings.Entries(d.Config.Values["cdrom"])[slot]
+		return !configured && (d.Device(slot) == "" || mediumIn(d.Device(slot)) == vmsettings.NoMedium)
+	}
+	if drive := guests.CloudInitDrive(settings.Entries(d.State.Values["devices"])); drive != "" && settings.Entries(d.Config.Values["cdrom"])[drive] == nil {
+		return false
+	}
+	i := slices.IndexFunc(cloudInitSlots, free)
+	return i >= 0 && d.Device(cloudInitSlots[i]) == ""
+}
+
+// noteBootOrder records the boot order from before the apply's first write.
+func (s *seedWork) noteBootOrder(config *guestconfig.Config) {
+	if s.bootOrder == nil {
+		s.bootOrder = bootDevices(config)
+	}
+}
+
+// bootDevices returns the devices in a VM's boot order, with pending changes, or nil if it has none.
+func bootDevices(config *guestconfig.Config) []string {
+	order, found := strings.CutPrefix(config.Wanted("boot"), "order=")
+	if !found {
+		return nil
+	}
+	return strings.Split(order, ";")
+}
+
+// keepBootOrder takes the seed's drive out of an existing VM's boot order again, where PVE has
+// appended it. A seed does not boot, and the new order would be pending until a reboot.
+func (a *vmApply) keepBootOrder(ctx context.Context) error {
+	slots := []string{a.seed.stateSlot}
+	if a.seed.wanted != nil {
+		slots = append(slots, a.seed.wanted.Slot.ValueString())
+	}
+	slots = slices.DeleteFunc(slots, func(slot string) bool {
+		_, configured := settings.Entries(a.Managed.Values["cdrom"])[slot]
+		return slot == "" || configured || slices.Contains(a.seed.bootOrder, slot)
+	})
+	if a.First || a.seed.bootOrder == nil || len(slots) == 0 {
+		return nil
+	}
+	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		order := bootDevices(config)
+		kept := slices.DeleteFunc(slices.Clone(order), func(slot string) bool { return slices.Contains(slots, slot) })
+		if len(kept) == len(order) || len(kept) == 0 {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		return proxmox.ConfigUpdate{Set: map[string]string{"boot": "order=" + strings.Join(kept, ";")}}, nil
+	})
+}
