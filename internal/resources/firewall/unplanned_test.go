@@ -111,3 +111,39 @@ func TestRuleThatAcceptsAll(t *testing.T) {
 		t.Errorf("an unchanged security group warns: %s", diagnostics)
 	}
 }
+
+// TestUnknownValues makes a leaf, an entry and a whole attribute unknown. Each turns out as it is in a
+// new firewall, unchanged, and null.
+func TestUnknownValues(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	config := of(20000, object{
+		"options": object{"enabled": true, "policy_in": "DROP"}, "rules": []any{port("22", object{"source": "10.0.0.1"})}, "ownership": "exclusive",
+		"ip_sets": object{"admins": []any{"10.0.9.1"}}, "aliases": object{"lan": "10.0.0.0/8"}, "spoof_protection": object{"net0": []any{"10.0.0.11"}},
+		"foreign": false,
+	})
+	wall := lab.Manage(t, "proxmox_firewall")
+	for _, path := range []string{
+		"options", "options.policy_in", "options.ebtables", "rules", "rules[0]", "rules[0].source", "ownership", "foreign", "ip_sets", `ip_sets["admins"]`,
+		"aliases", `aliases["lan"]`, "spoof_protection", `spoof_protection["net0"]`, "comment", "comments", "tag", "scope", "scope.vm", "scope.node",
+	} {
+		outcomes := []object{config, config}
+		if !slices.Contains([]string{"rules[0]", "scope", "scope.vm"}, path) {
+			outcomes = append(outcomes, config.With(t, path, nil))
+		}
+		for _, outcome := range append(outcomes, nil) {
+			step := protocol.Step{Config: outcome, Unknown: []string{path}}
+			if outcome == nil {
+				step.Unknown = nil
+			}
+			saved := wall.Run(t, step)
+			if len(saved.Diagnostics().Errors()) != 0 || (saved.Verb == protocol.Replace) != saved.Planning.Contains("An unknown value forces replacement") {
+				t.Errorf("%s is unknown: %s: %s", path, saved.Verb, saved.Diagnostics())
+			}
+			if outcome != nil {
+				wall.WantSettled(t, step)
+			}
+		}
+	}
+}

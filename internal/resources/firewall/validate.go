@@ -3,8 +3,10 @@ package firewall
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -31,7 +33,9 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	}
 	v.kind, _ = config.kind(ctx, v.diags)
 	if v.kind == "" {
-		v.reject(path.Root("scope"), "must set exactly one of vm, container, node, cluster (true) and security_group")
+		if !hasUnknown(config.Scope) {
+			v.reject(path.Root("scope"), "must set exactly one of vm, container, node, cluster (true) and security_group")
+		}
 		return
 	}
 	v.ownership()
@@ -54,6 +58,14 @@ func (v *validation) reject(at path.Path, text string) {
 	v.diags.AddAttributeError(at, "Invalid firewall", fmt.Sprintf("%s %s.", at, text))
 }
 
+// isSet reports whether a value is known to be set. An unknown one may turn out null.
+func isSet(value attr.Value) bool { return !value.IsNull() && !value.IsUnknown() }
+
+// setsAny reports whether a map is known to have an entry.
+func setsAny(m types.Map) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(m.Elements())), isSet)
+}
+
 func (v *validation) ofGuest() bool { return proxmox.FirewallScope{Kind: v.kind}.IsGuest() }
 
 func (v *validation) ownership() {
@@ -69,7 +81,7 @@ func (v *validation) ownership() {
 	case !tagged && !m.Tag.IsNull():
 		v.reject(path.Root("tag"), "is only valid with ownership = \"tagged\"")
 	}
-	if v.kind != proxmox.FirewallGroup && !m.Comment.IsNull() {
+	if v.kind != proxmox.FirewallGroup && isSet(m.Comment) {
 		v.reject(path.Root("comment"), "is only valid for security groups")
 	}
 	v.storableComment(path.Root("comment"), m.Comment.ValueString())
@@ -81,7 +93,7 @@ func (v *validation) ownership() {
 func (v *validation) options() {
 	for _, o := range options {
 		value := v.model.Options.Attributes()[o.name]
-		if value == nil || value.IsNull() || o.appliesTo(v.kind) {
+		if value == nil || !isSet(value) || o.appliesTo(v.kind) {
 			continue
 		}
 		v.reject(path.Root("options").AtName(o.name), "is only valid for "+o.scopeNames())
@@ -89,7 +101,7 @@ func (v *validation) options() {
 	if limit, _ := optionValue(v.model, "log_rate_limit").(types.String); limit.ValueString() != "" && !rateLimitForm.MatchString(limit.ValueString()) {
 		v.reject(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
 	}
-	if len(entries(v.model.Spoofing)) > 0 && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
+	if setsAny(v.model.Spoofing) && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
 		v.reject(path.Root("spoof_protection"), "requires the MAC filter, which options.mac_filter disables")
 	}
 }
@@ -121,11 +133,10 @@ func (v *validation) rules() {
 
 func (v *validation) names() {
 	m := v.model
-	named := len(entries(m.IPSets)) + len(entries(m.Aliases))
-	if named > 0 && !v.ofGuest() && v.kind != proxmox.FirewallCluster {
+	if (setsAny(m.IPSets) || setsAny(m.Aliases)) && !v.ofGuest() && v.kind != proxmox.FirewallCluster {
 		v.reject(path.Root("ip_sets"), "and aliases are only valid for guests and the cluster")
 	}
-	if len(entries(m.Spoofing)) > 0 && !v.ofGuest() {
+	if setsAny(m.Spoofing) && !v.ofGuest() {
 		v.reject(path.Root("spoof_protection"), "is only valid for guests")
 	}
 	for name, value := range entries(m.IPSets) {
