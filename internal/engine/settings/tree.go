@@ -379,7 +379,7 @@ func (g *Group) Walk(at path.Path, value attr.Value, visit func(path.Path)) {
 func (g *Group) walkObject(at path.Path, value attr.Value, visit func(path.Path)) {
 	attributes := Fields(value)
 	for i := range g.Settings {
-		if s := &g.Settings[i]; s.Source != Local && !IsNull(attributes[s.Name]) {
+		if s := &g.Settings[i]; s.Source != Local && s.Source != Reported && !IsNull(attributes[s.Name]) {
 			visit(at.AtName(s.Name))
 		}
 	}

@@ -86,7 +86,7 @@ func (d *containerDraft) checkBackups() {
 // checkWaitHasAddress warns if a new container waits for an address but configures none. PVE does not
 // bring up an interface without an address, unless the OS type is unmanaged.
 func (d *containerDraft) checkWaitHasAddress() {
-	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Text("power") == guests.PowerStopped || d.Config.Values["network"].IsUnknown() || d.Plan.Text("os_type") == unmanagedOS {
+	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Text("power") == guests.PowerStopped || d.HasUnknown("network") || d.Plan.Text("os_type") == unmanagedOS {
 		return
 	}
 	for _, device := range d.Elements("network") {

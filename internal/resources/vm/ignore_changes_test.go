@@ -51,7 +51,7 @@ func TestIgnoredAttributesStayWhenTheyAreDropped(t *testing.T) {
 			"disks": block{"scsi0": block{"size_gib": 4, "on_removal": "detach"}, "scsi1": block{"size_gib": 1, "on_removal": "destroy"}},
 		},
 		"password": {"cloud_init": block{"user": "ops", "password_wo": "secret"}},
-		"seed":     {"seed": block{"storage": "seeds", "user_data_wo": "#cloud-config\nhostname: a\n"}},
+		"seed":     {"seed": block{"storage": "seeds", "user_data_wo": "#cloud-config\nhostname: a\n", "user_data_wo_version": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -118,7 +118,7 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 		}
 	})
 	if !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && settings.IsNull(settings.Fields(d.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
-		!isUnknown(d.Config.Values["storage"]) && !isUnknown(d.Config.Values["disks"]) {
+		!isUnknown(d.Config.Values["storage"]) && !d.HasUnknown("disks") {
 		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set the VM's storage attribute, or the provider's defaults.storage.")
 	}
 	d.checkSystem()
@@ -147,7 +147,7 @@ func (d *vmDraft) checkSystem() {
 		return
 	}
 	for _, name := range []string{"disks", "cdrom", "boot_order"} {
-		if isUnknown(d.Config.Values[name]) {
+		if d.HasUnknown(name) {
 			return
 		}
 	}

@@ -89,7 +89,7 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 
 // note identifies a fact about the plan for a prior state. The fact "" is that it is no replacement.
 func (s *server) note(typeName string, prior *tfprotov6.DynamicValue, fact string) string {
-	return fmt.Sprintf("%s %s %s %s", *s.endpoint.Load(), typeName, fact, prior.MsgPack)
+	return fmt.Sprintf("%s %s %s %s", *s.endpoint.Load(), typeName, fact, canonical(prior))
 }
 
 // take removes a note, and reports whether it was left by the plan that this one repeats.

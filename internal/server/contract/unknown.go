@@ -2,6 +2,7 @@ package contract
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
@@ -113,4 +114,17 @@ func nextHasUnknown(d *msgpack.Decoder) bool {
 		}
 	}
 	return false
+}
+
+// canonical returns a known value in an encoding that does not depend on the order of its keys.
+func canonical(value *tfprotov6.DynamicValue) []byte {
+	var decoded any
+	if err := msgpack.Unmarshal(value.MsgPack, &decoded); err != nil {
+		return value.MsgPack
+	}
+	sorted, err := json.Marshal(decoded)
+	if err != nil {
+		return value.MsgPack
+	}
+	return sorted
 }
