@@ -241,6 +241,11 @@ func (c *call) rewriteDrives(set guestConfig) error {
 				text := "'import-from' requires special syntax - use <storage ID>:0,import-from=<source>"
 				return badParams(map[string]string{key: text})
 			}
+			for _, option := range map[string][]string{"efidisk0": words("efitype pre-enrolled-keys"), "tpmstate0": words("version")}[key] {
+				if d[option] == "" {
+					return badParams(map[string]string{key: fmt.Sprintf("need to specify '%s' when using 'import-from'", option)})
+				}
+			}
 		}
 		if d["media"] == "" && (d.file() == "none" || d.file() == "cdrom") {
 			d["media"] = "cdrom"

@@ -216,6 +216,10 @@ func (m *diskCreator) imported(key string, d drive) error {
 
 // copyImage creates a drive's volume as a copy of another volume.
 func (m *diskCreator) copyImage(d drive, src *volume) (*volume, error) {
+	if l := m.c.lab; src.vmid == m.g.vmid && l.guests[m.g.vmid] == m.g && !l.has(ownImports) {
+		m.log("trying to acquire lock...")
+		return nil, fail("cannot import from '%s' - %s", src.volid, lockText(m.g.vmid))
+	}
 	storageID, _, _ := d.newDisk()
 	s, err := m.storage(storageID)
 	if err != nil {

@@ -37,10 +37,6 @@ func (m *diskCreator) fromOVA(key string, d drive, disk volumeName) error {
 		return err
 	}
 	m.log("finished extracting to %s", extracted.volid)
-	if creating := l.guests[m.g.vmid] != m.g; !creating && !l.has(ovaIntoVM) {
-		m.log("trying to acquire lock...")
-		return fail("cannot import from '%s' - %s", extracted.volid, lockText(m.g.vmid))
-	}
 	v, err := m.copyImage(d, extracted)
 	if err != nil {
 		return err

@@ -72,9 +72,9 @@ const (
 	ctPreconditions = feature(pve90)
 	// destroyWarnings: a volume that cannot be found or freed causes a task warning.
 	destroyWarnings = feature(pve92)
-	// ovaIntoVM: a disk from an OVA can be imported into an existing VM. Older versions block on
-	// the VM's own lock.
-	ovaIntoVM = feature(pve92)
+	// ownImports: an existing VM can import one of its own volumes, such as a disk extracted from an
+	// OVA. Older versions block on the VM's own lock.
+	ownImports = feature(pve92)
 	// resizePreallocation: a resize passes the preallocation mode to qemu-img.
 	resizePreallocation = feature(pve92)
 	// bareBooleans: a property string's default key also accepts "yes" and "on".

@@ -133,11 +133,17 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if err == nil {
 			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
 		}
-		if apierrors.IsSameSize(err) {
+		if hasSizeAlready(err, has, size) {
 			return nil // Only size= in the configuration is stale.
 		}
 		return err
 	})
+}
+
+// hasSizeAlready reports whether a resize failed because the volume already has the size. On LVM it
+// can be larger than its size= option shows.
+func hasSizeAlready(err error, shown *codec.Size, size codec.Size) bool {
+	return apierrors.IsSameSize(err) || apierrors.IsShrinking(err) && shown != nil && shown.MayCover(size)
 }
 
 // RegenerateCloudInit rebuilds the image in a VM's cloud-init drive. See

@@ -50,6 +50,9 @@ type ReinstallSpec struct {
 	// OldConfig is the container's configuration at the start of the reinstall, by key. The holder
 	// records it for a run that finds the container gone.
 	OldConfig map[string]string
+	// OldSource identifies what the container was created from so far. The holder records it, so that
+	// a later run can tell that the configuration was reverted.
+	OldSource string
 	// Check is called right before the container is destroyed, with its remaining configuration. An
 	// error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
@@ -248,6 +251,8 @@ func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconf
 			return &KeptVolumeMissingError{Slot: slot}
 		case here && !mount.IsVolume():
 			return fmt.Errorf("%s is in reinstall.keep, but it mounts %s, which is not a storage volume", slot, mount.Volume)
+		case here && mount.IsDirectorySubvolume():
+			return fmt.Errorf("%s is in reinstall.keep, but Proxmox VE cannot reassign the subvolume %s", slot, mount.Volume)
 		}
 	}
 	return nil

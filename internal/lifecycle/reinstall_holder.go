@@ -91,6 +91,8 @@ type Holder struct {
 	WasRunning bool
 	// OldConfig is the other container's configuration at the start of its reinstall, by key.
 	OldConfig map[string]string
+	// OldSource identifies what the other container was created from before its reinstall, or is "".
+	OldSource string
 	// HasAccess is set if it has a complete copy of the other container's firewall and ACL.
 	HasAccess bool
 
@@ -146,7 +148,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
 			found = append(found, Holder{
 				Guest: held, Slots: heldSlots(config), WasRunning: running, HasAccess: !marker.Creating,
-				OldConfig: parseOldConfig(config.Description()), replicas: replicasIn(config.Description()),
+				OldConfig: parseOldConfig(config.Description()), OldSource: parseOldSource(config.Description()), replicas: replicasIn(config.Description()),
 			})
 		}
 	}
@@ -277,6 +279,9 @@ func (r *reinstallation) createHolder(ctx context.Context) error {
 		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
 	for _, job := range r.replicas {
 		spec.Description += job.line() + "\n"
+	}
+	if r.spec.OldSource != "" {
+		spec.Description += oldSourceKey + r.spec.OldSource + "\n"
 	}
 	spec.Description += oldConfigLine(r.spec.OldConfig, len(spec.Description))
 	spec.Settings = map[string]string{}

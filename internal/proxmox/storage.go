@@ -39,6 +39,9 @@ type NodeStorage struct {
 	Avail   codec.Int  `json:"avail"`
 	// Formats is filled by [StorageService.List] only.
 	Formats codec.DiskFormats `json:"format"`
+	// Unprobed is set if the node did not report the storage in time. The sizes are then 0, and an
+	// enabled storage is assumed to be active.
+	Unprobed bool `json:"-"`
 }
 
 // ZFS is the only storage type whose volumes PVE replicates.
@@ -60,7 +63,15 @@ func (s NodeStorage) Allows(content string) bool { return slices.Contains(s.Cont
 // StorageConfig is a storage's entry in the cluster configuration.
 type StorageConfig struct {
 	Storage  string     `json:"storage"`
+	Type     string     `json:"type"`
+	Content  NameList   `json:"content"`
+	Shared   codec.Bool `json:"shared"`
 	Disabled codec.Bool `json:"disable"`
+	// VolumeChains is set if snapshots are chains of qcow2 volumes.
+	VolumeChains codec.Bool `json:"snapshot-as-volume-chain"`
+	// VolumeGroup and Pool are what a block storage is built on.
+	VolumeGroup string `json:"vgname"`
+	Pool        string `json:"pool"`
 	// Nodes are the nodes that the storage is restricted to. Empty means all.
 	Nodes NameList `json:"nodes"`
 	// Path is the directory of a file-based storage.

@@ -34,6 +34,10 @@ type View struct {
 	expected map[viewID]bool
 	// planned are the files that this run has yet to create.
 	planned map[viewID]PlannedFile
+	// plannedGuests are the guests that this run creates, by VMID.
+	plannedGuests map[int]map[string]PlannedGuest
+	// slowStorages is when a node's list of storages last timed out.
+	slowStorages map[string]time.Time
 }
 
 // viewKey is the key of a cached T. The type parameter prevents collisions with values of other
@@ -61,7 +65,10 @@ type viewEntry struct {
 }
 
 func newView(c *Client) *View {
-	return &View{c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewID]bool{}, planned: map[viewID]PlannedFile{}}
+	return &View{
+		c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewID]bool{}, planned: map[viewID]PlannedFile{},
+		plannedGuests: map[int]map[string]PlannedGuest{}, slowStorages: map[string]time.Time{},
+	}
 }
 
 // Guests lists the VMs and containers that the token can see.
@@ -171,13 +178,6 @@ const tagStyleTTL = time.Hour
 // TagsKeepCase is the cached form of [ClusterService.TagsKeepCase].
 func (v *View) TagsKeepCase(ctx context.Context) (bool, error) {
 	return shared(ctx, v, viewKey[bool]{viewID{what: "tag style", ttl: tagStyleTTL}}, v.c.Cluster.TagsKeepCase)
-}
-
-// Storages lists the storages of a node.
-func (v *View) Storages(ctx context.Context, node string) ([]NodeStorage, error) {
-	return shared(ctx, v, viewKey[[]NodeStorage]{viewID{what: "storages", node: node}}, func(ctx context.Context) ([]NodeStorage, error) {
-		return v.c.Storage.List(ctx, node)
-	})
 }
 
 // StorageConfigs lists the storages that the token can see, on all nodes.

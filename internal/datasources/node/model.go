@@ -29,7 +29,7 @@ type storageModel struct {
 	Type           string   `tfsdk:"type"`
 	ContentTypes   []string `tfsdk:"content_types"`
 	Enabled        bool     `tfsdk:"enabled"`
-	Active         bool     `tfsdk:"active"`
+	Active         *bool    `tfsdk:"active"`
 	Shared         bool     `tfsdk:"shared"`
 	AvailableBytes *int64   `tfsdk:"available_bytes"`
 }
@@ -70,9 +70,12 @@ func fromStorages(list []proxmox.NodeStorage) map[string]storageModel {
 
 func fromStorage(s proxmox.NodeStorage) storageModel {
 	storage := storageModel{
-		Type: s.Type, ContentTypes: s.Content, Enabled: bool(s.Enabled), Active: bool(s.Active), Shared: bool(s.Shared),
+		Type: s.Type, ContentTypes: s.Content, Enabled: bool(s.Enabled), Shared: bool(s.Shared),
 	}
-	if s.Active {
+	if s.Unprobed {
+		return storage
+	}
+	if storage.Active = new(bool(s.Active)); s.Active {
 		storage.AvailableBytes = new(int64(s.Avail))
 	}
 	return storage

@@ -45,7 +45,7 @@ func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnos
 	if !node.Online() {
 		return m
 	}
-	err := r.readDetails(ctx, node.Node, &m)
+	err := r.readDetails(ctx, node.Node, &m, diags)
 	action := fmt.Sprintf("read node %q", node.Node)
 	if apierrors.IsUnavailable(err) {
 		explain.AddWarning(diags, action, err)
@@ -55,7 +55,7 @@ func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnos
 	return m
 }
 
-func (r reader) readDetails(ctx context.Context, name string, m *model) error {
+func (r reader) readDetails(ctx context.Context, name string, m *model, diags *diag.Diagnostics) error {
 	version, err := r.client.Nodes.Version(ctx, name)
 	if err != nil {
 		return fmt.Errorf("version: %w", err)
@@ -67,6 +67,10 @@ func (r reader) readDetails(ctx context.Context, name string, m *model) error {
 	storages, err := r.client.View.Storages(ctx, name)
 	if err != nil {
 		return fmt.Errorf("storages: %w", err)
+	}
+	if len(storages) > 0 && storages[0].Unprobed {
+		diags.AddWarning("A node timed out reading its storages",
+			fmt.Sprintf("One of the storages of node %s is slow or does not respond, so active and available_bytes are null for all. `pvesm status` on the node shows which.", name))
 	}
 	m.Version = nilIfZero(version.String())
 	m.Bridges = fromInterfaces(bridges)

@@ -89,7 +89,7 @@ func storageAttributes() map[string]schema.Attribute {
 		"type":            computed.String("The kind of storage, such as `dir`, `lvmthin` or `nfs`."),
 		"content_types":   computed.StringSet("The allowed content types: `images` (VM disks), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets`, `import`."),
 		"enabled":         computed.Bool("Whether the storage is enabled."),
-		"active":          computed.Bool("Whether the node can use the storage now."),
+		"active":          computed.Bool("Whether the node can use the storage now. Null if the node timed out reading its storages."),
 		"shared":          computed.Bool("Whether the storage is shared: all nodes see the same content."),
 		"available_bytes": computed.Int64("The free space, in bytes. Null when the storage is not active."),
 	}

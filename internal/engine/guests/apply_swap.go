@@ -26,6 +26,11 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	swap.Stopped, a.reached = !wasUp && (swap.Stopped || !resumed), PowerStopped
+	if a.Decided.CopiesEFIDisk {
+		if err := lifecycle.UnlinkEFIDisk(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
+			return swap, fmt.Errorf("copy the EFI disk: %w", err)
+		}
+	}
 	if err := lifecycle.SwapDisks(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
 		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}

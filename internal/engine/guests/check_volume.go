@@ -48,6 +48,15 @@ func (c *Checker) RejectSnapshotted(ctx context.Context, moves map[string]path.P
 	}
 }
 
+// NotePlanned records a new guest's volumes, by slot, for the plans of resources that refer to it.
+func (c *Checker) NotePlanned(volumes map[string]proxmox.PlannedVolume) {
+	d := c.draft
+	if c.Node == "" {
+		volumes = nil
+	}
+	c.Client.View.PlanGuest(d.Config.Integer("vmid"), proxmox.PlannedGuest{Kind: d.Kind.Kind, Template: c.data.ForTemplates, Node: c.Node, Volumes: volumes})
+}
+
 // ReplicationTargets returns the target nodes of all the guest's replication jobs, managed or not.
 func (c *Checker) ReplicationTargets(ctx context.Context) ([]string, error) {
 	jobs, err := c.Client.View.ReplicationJobs(ctx)

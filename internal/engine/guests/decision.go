@@ -24,6 +24,11 @@ type Decision struct {
 	// Rebuilds is set if the update reinstalls the guest, or finishes an earlier reinstall.
 	// Reinstalls is set if that replaces volumes.
 	Rebuilds, Reinstalls bool
+	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
+	// reinstall.
+	UndoesReinstall bool
+	// CopiesEFIDisk is set if a reinstall turns a VM's linked EFI disk into a full copy.
+	CopiesEFIDisk bool
 	// Restarts is set if the apply may reboot the guest for changes that are pending.
 	Restarts bool
 	// StopsToMove is set if a running container is stopped while its volumes move.

@@ -16,12 +16,22 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
+// destroyedTemplate is the kind under which the client's view records the VMID of a template that this
+// run destroys or replaces.
+const destroyedTemplate = "destroyed template"
+
+// DestroysTemplate reports whether a plan of this run has destroyed or replaced a template.
+func (c *Checker) DestroysTemplate(vmid int) bool {
+	return c.Client.View.Expects(destroyedTemplate, strconv.Itoa(vmid), "")
+}
+
 // CheckLinkedClones reports, once per run, the linked clones that prevent a template from being
 // destroyed. Managed clones are only a warning, because the run can replace them first.
 func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.Diagnostics) {
 	if vmid == 0 || !r.Ready() || !r.Data.Claim("linked clones of "+strconv.Itoa(vmid)) {
 		return
 	}
+	r.Data.Client.View.Expect(destroyedTemplate, strconv.Itoa(vmid))
 	clones, err := r.Kind.linkedClones(ctx, r.Data.Client, vmid)
 	explain.AddWarningAs(diags, "Cannot look for linked clones of the template", fmt.Sprintf("look for linked clones of template %d", vmid), err)
 	var managed, unmanaged []string
@@ -45,7 +55,8 @@ func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.
 		diags.AddWarning("The template has linked clones, which must be destroyed first",
 			fmt.Sprintf("Template %d has linked clones, which must be destroyed first:\n", vmid)+
 				strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
-				"If the clones set the reinstall attribute, set lifecycle { create_before_destroy = true } on the template.")
+				"If the clones set the reinstall attribute, set lifecycle { create_before_destroy = true } on the template. "+
+				"A disk that a reinstall keeps stays linked until it is moved to another storage.")
 	}
 }
 

@@ -94,7 +94,8 @@ func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, 
 // MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.
 func MoveGuestsFirst(c *objects.Change) string {
 	if !c.Plan.Exists() {
-		return "\n\nChange these guests first so that they no longer use it, unless this run also destroys or changes them."
+		return "\n\nChange these guests first so that they no longer use it. If this run also destroys or changes them, they must refer to this " +
+			"resource or name it in depends_on, or it may be deleted before them."
 	}
 	return "\n\nFor a rename, reference this resource in the guests' configuration and give this resource `lifecycle { create_before_destroy = true }`, so that the " +
 		"guests move to the new object before the old one is deleted. That does not work if the old and the new object have the same name."

@@ -280,3 +280,6 @@ func (k *Kind) keysWhere(match func(*settings.Setting) bool) []string {
 }
 
 func isAlwaysSent(s *settings.Setting) bool { return s.AlwaysSent }
+
+// IsRefresh reports whether [Kind.Inspect] runs after a refresh rather than a change.
+func (c *Change) IsRefresh() bool { return c.found != nil }

@@ -72,6 +72,9 @@ var (
 	// An overcommitted thin pool warns of "running out of space" at every allocation, even when empty.
 	textNoSpace = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
 		`|: out of space|size is greater than available space|free space in thin pool \S+ reached threshold`)
+	textStorageDead     = regexp.MustCompile(`'storage-[^']*'-locked command timed out`)
+	textNoLogicalVolume = regexp.MustCompile(`no such logical volume`)
+	textShrinking       = regexp.MustCompile(`shrinking disks is not supported|unable to shrink disk size`)
 	// A download does not overwrite an existing file.
 	textFileTaken        = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
 	textDirectoryMissing = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +

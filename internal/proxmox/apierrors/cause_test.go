@@ -112,7 +112,8 @@ func TestTextsAreRecorded(t *testing.T) {
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
-		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textFileTaken, textDirectoryMissing, textChecksum,
+		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking,
+		textFileTaken, textDirectoryMissing, textChecksum,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
 			if !matchesAny(said, regexp.MustCompile(alternative)) {

@@ -3,6 +3,7 @@ package codec
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -53,10 +54,19 @@ func (d Disk) IsBase() bool { return baseVolume.MatchString(d.Volume) }
 // LVM-thin, where the template can be deleted, a linked clone has an ordinary name.
 func (d Disk) IsLinked() bool { return linkedVolume.MatchString(d.Volume) }
 
+// BaseOwner returns the VMID of the template that a linked clone's volume depends on, or 0.
+func (d Disk) BaseOwner() int {
+	if found := linkedVolume.FindStringSubmatch(d.Volume); found != nil {
+		owner, _ := strconv.Atoi(found[1])
+		return owner
+	}
+	return 0
+}
+
 var (
 	cloudInitVolume = regexp.MustCompile(`[:/](vm-\d+-)?cloudinit(\.(raw|qcow2|qed|vmdk|cow|cloop|qcow))?$`)
 	baseVolume      = regexp.MustCompile(`[:/]base-\d+-[^/]+$`)
-	linkedVolume    = regexp.MustCompile(`[:/]base-\d+-[^/]+/`)
+	linkedVolume    = regexp.MustCompile(`[:/]base-(\d+)-[^/]+/`)
 )
 
 // Storage returns the volume's storage, or "" for an empty drive, the node's physical drive, or a

@@ -43,3 +43,8 @@ func (m Mount) Storage() string {
 	}
 	return storage
 }
+
+// IsDirectorySubvolume reports whether the volume is a subvolume on a directory or Btrfs storage.
+func (m Mount) IsDirectorySubvolume() bool {
+	return m.IsVolume() && strings.HasSuffix(m.Volume, ".subvol")
+}

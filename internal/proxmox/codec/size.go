@@ -84,3 +84,9 @@ const extent = 4 << 20
 func (s Size) Satisfies(requested Size) bool {
 	return s == requested || s == (requested+extent-1)/extent*extent
 }
+
+// MayCover reports whether a volume that was created with this size may already have the requested
+// one, because its storage rounded it up.
+func (s Size) MayCover(requested Size) bool {
+	return s <= requested && requested <= (s+extent-1)/extent*extent
+}

@@ -96,7 +96,7 @@ func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
 	case req.Context().Err() != nil:
 		// A canceled call says nothing about the target.
 	case err != nil && current.Context().Err() != nil:
-		return nil, unresponsiveError(req, apiPath(req))
+		return nil, unresponsiveError(req, nodesPath+nodeOf(apiPath(req)))
 	case silent && isRead(req):
 		t.outages.recordFailure(place, asked, t.clock.Now())
 	case silent: // A mutation may time out because of its own work.
@@ -126,7 +126,7 @@ func (t *retryTransport) retryable(req *http.Request, err error) bool {
 	case req.Context().Err() != nil:
 		return false
 	case isRead(req):
-		return apierrors.CanRetryRead(err)
+		return apierrors.CanRetryRead(err) && (!skipsTimeoutRetry(req.Context()) || !apierrors.IsProxyTimeout(err))
 	default:
 		return !isGuarded(req.Context()) && apierrors.CanResendChange(err) && (!skipsLockRetry(req.Context()) || !apierrors.IsLockTimeout(err))
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -65,7 +66,11 @@ func (s *outageTracker) check(req *http.Request, now time.Time) error {
 
 // unresponsiveError returns an error that satisfies [apierrors.IsUnavailable].
 func unresponsiveError(req *http.Request, place string) error {
-	return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: cmp.Or(nodeOf(place), req.URL.Host), Err: errUnresponsive}
+	cause := errUnresponsive
+	if strings.HasPrefix(place, nodesPath+nodeOf(place)+"/storage") {
+		cause = apierrors.ErrStorageTimedOut
+	}
+	return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: cmp.Or(nodeOf(place), req.URL.Host), Err: cause}
 }
 
 // findDown returns the target along a path that was recently found to be down, if any.

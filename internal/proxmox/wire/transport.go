@@ -204,6 +204,16 @@ func WithoutLockRetry(ctx context.Context) context.Context {
 
 func skipsLockRetry(ctx context.Context) bool { return ctx.Value(noLockRetryKey{}) != nil }
 
+type noTimeoutRetryKey struct{}
+
+// WithoutTimeoutRetry marks a read that is not repeated after PVE's proxy has given up on it,
+// because its caller has another source.
+func WithoutTimeoutRetry(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noTimeoutRetryKey{}, true)
+}
+
+func skipsTimeoutRetry(ctx context.Context) bool { return ctx.Value(noTimeoutRetryKey{}) != nil }
+
 func isLate(ctx context.Context, now time.Time) bool {
 	end, _ := ctx.Value(guardedKey{}).(time.Time)
 	return !end.IsZero() && now.After(end)

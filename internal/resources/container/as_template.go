@@ -204,6 +204,8 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 		case i < 0: // checkClone reports it.
 		case !slices.Contains(linkable, storages[i].Type):
 			refuse(fmt.Sprintf("The source's %s is on storage %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
+		case mount.IsDirectorySubvolume():
+			refuse(fmt.Sprintf("The source's %s is a subvolume on Btrfs. Create the template's volumes with a size_gib above 0", slot))
 		case isElsewhere(mount, configured[slot]):
 			refuse(fmt.Sprintf("A linked clone's %s must stay on the template's storage, %s. Remove that volume's storage attribute", slot, mount.Storage()))
 		case !bool(storages[i].Shared) && c.Node != d.source.Node:

@@ -85,6 +85,7 @@ func (d *containerDraft) fill(ctx context.Context) {
 	d.planTemplateVolumes()
 	d.PlanReported(ctx)
 	d.planVolumes()
+	d.planUndo(ctx)
 	d.planStop()
 	d.PlanRestart()
 	d.PlanApplied(ctx)
@@ -94,6 +95,10 @@ func (d *containerDraft) fill(ctx context.Context) {
 func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
 	stands := d.checkOperation(ctx, c)
 	c.CheckValues(ctx)
+	if d.Creates() && isLinked(d.Config) && isClone(d.Config) {
+		tfbase.CheckPlannedTemplate(ctx, c.Client, kind.Kind, d.Config.Integer("clone_from"), d.Diags)
+	}
+	d.notePlanned(c)
 	if !stands || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
 		return
 	}

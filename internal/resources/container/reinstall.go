@@ -56,7 +56,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		return err
 	}
 	err = a.RecordCreated(lifecycle.Reinstall(ctx, a.Client, lifecycle.ReinstallSpec{
-		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had,
+		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: sourceOf(a.State),
 		WasRunning:  a.State.Text("status") == guests.PowerRunning,
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]),
 		Check: func(config *guestconfig.Config) error {

@@ -260,6 +260,10 @@ func (d *containerDraft) checkKept() {
 		case d.Device(slot) == "":
 			d.Diags.AddAttributeError(here, slot+" in reinstall.keep does not exist", "The container has no volume in that slot. Remove the slot from reinstall.keep.")
 		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.Integer("vmid")):
+		case codec.ParseMount(d.Device(slot)).IsDirectorySubvolume():
+			d.Diags.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
+				"A kept volume is reassigned to a temporary container, which Proxmox VE cannot do with a volume that has size_gib = 0 on such a storage. "+
+					"Move it to a ZFS storage in an earlier apply, or copy its data to a mount point with a size.")
 		case !settings.IsNull(settings.Fields(mount)["volume"]):
 			d.Diags.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set", "A kept volume is renamed during the reinstall. Remove the volume attribute, or remove the slot from reinstall.keep. Bind mounts and devices keep their data anyway.")
 		}

@@ -89,7 +89,7 @@ var volumeSettings = []settings.Setting{
 		Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.Immediate,
 		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
 		Doc: "The size in GiB, which must be a whole number of MiB. A volume can only grow: the plan rejects a smaller size. `0` is a " +
-			"subvolume without a size limit, on a ZFS, Btrfs or directory storage.",
+			"subvolume without a size limit, on a ZFS, Btrfs or directory storage. Only ZFS can give it a size later.",
 	},
 	{
 		Name: "acl", Place: settings.Prop{Name: "acl"}, Form: settings.Boolean{},

@@ -1,14 +1,9 @@
 package container
 
 import (
-	"cmp"
-	"context"
 	"fmt"
-	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -28,31 +23,6 @@ func (d *containerDraft) checkSizes() {
 				fmt.Sprintf("The volume is %s, but %s is configured. PVE can neither shrink a volume nor remove its size limit: "+
 					"configure at least size_gib = %v.",
 					real.Size, size, settings.InGiB(*real.Size)))
-		}
-	}
-}
-
-// blockStorages lists the storage types that do not support subvolumes.
-var blockStorages = []string{"lvm", "lvmthin", "rbd", "iscsi", "iscsidirect", "zfs"}
-
-// checkUnlimited rejects a volume without a size limit on a storage that has only block volumes.
-func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) {
-	configured := volumeValues(d.Config, "storage")
-	for slot, want := range volumeValues(d.Config, "size_gib") {
-		real := codec.ParseMount(d.Device(slot))
-		unlimited := real.Size != nil && *real.Size == 0
-		if settings.IsKnown(want) {
-			unlimited = settings.BytesOf(want) == 0
-		}
-		if !unlimited || configured[slot] != nil && configured[slot].IsUnknown() {
-			continue
-		}
-		name := cmp.Or(settings.TextOf(configured[slot]), real.Storage(), d.Defaults.Storage)
-		storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
-		if i >= 0 && slices.Contains(blockStorages, storages[i].Type) {
-			d.Diags.AddAttributeError(volumeAt(slot).AtName("size_gib"), fmt.Sprintf("Cannot put %s on %s without a size", slot, name),
-				fmt.Sprintf("size_gib = 0 is a subvolume without a limit, which needs a ZFS, Btrfs or directory storage; %s is %s. Set a size, or choose another storage.", name, storages[i].Type))
 		}
 	}
 }

@@ -41,6 +41,9 @@ func (a *containerApply) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if a.Decided.UndoesReinstall {
+		return a.undoReinstall(ctx, holders)
+	}
 	if len(holders) > 0 || a.Decided.Reinstalls {
 		return a.reinstall(ctx)
 	}

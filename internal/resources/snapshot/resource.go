@@ -31,7 +31,7 @@ type Resource struct{ tfbase.ResourceBase }
 // New returns the resource.
 func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "snapshot"}} }
 
-// ModifyPlan rejects a snapshot that PVE could not take of an existing guest.
+// ModifyPlan rejects a snapshot that PVE could not take of its guest.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	if !req.Plan.Raw.IsNull() {
@@ -44,13 +44,14 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	plan := tfbase.Get[model](ctx, req.Plan, diags)
-	if diags.HasError() || plan.VMID.IsUnknown() || !r.Data.RequireVMIDRange(diags) {
+	if diags.HasError() || !r.Data.RequireVMIDRange(diags) {
 		return
 	}
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	vmid := int(plan.VMID.ValueInt64())
-	if r.IsReplaced(vmid) {
+	tfbase.CheckPlannedSnapshot(ctx, r.Data.Client, vmid, diags)
+	if plan.VMID.IsUnknown() || r.IsReplaced(vmid) {
 		return // The current guest is irrelevant to its replacement.
 	}
 	guest, err := lifecycle.Find(ctx, r.Data.Client, vmid, "")

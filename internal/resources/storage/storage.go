@@ -25,7 +25,7 @@ var storage = objects.Kind{
 		"encryption key**, so the provider rejects deleting a storage that has a key unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
-	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: encodeStorage, Deletion: storageDeletion,
+	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: encodeStorage, Deletion: storageDeletion, Inspect: warnIfInactive,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{

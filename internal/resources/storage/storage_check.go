@@ -19,6 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -243,7 +245,7 @@ func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 // with it.
 func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	warnOfVolumes(ctx, c, "Deleting a storage that guests use", "No data on the storage is deleted."+inuse.MoveGuestsFirst(c), func(proxmox.Volume) bool { return true })
+	warnOfVolumes(ctx, c, "Deleting a storage that guests use", "No data on the storage is deleted. Without the storage, destroying the guests cannot delete their volumes."+inuse.MoveGuestsFirst(c), func(proxmox.Volume) bool { return true })
 	inuse.WarnOfACLEntries(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
 
 	pools, err := poolsWith(ctx, c.Client, name)
@@ -303,14 +305,36 @@ func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome stri
 	volumes, err := guestVolumesOn(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
 	var guests []string
+	twinned := len(volumes) > 0 && hasTwin(ctx, c.Client, name)
 	for _, volume := range volumes {
-		if affected(volume) {
+		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
 			guests = append(guests, strconv.Itoa(int(volume.VMID)))
 		}
 	}
 	if len(guests) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("These guests have volumes on storage %s and do not start without them: %s. %s", name, objects.JoinNames(slices.Compact(guests)), outcome))
 	}
+}
+
+// hasTwin reports whether another storage is built on the same directory, volume group or pool, and
+// so may list the same volumes.
+func hasTwin(ctx context.Context, client *proxmox.Client, name string) bool {
+	configs, _ := client.View.StorageConfigs(ctx) // Without the list, all volumes count.
+	at := slices.IndexFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == name })
+	return at >= 0 && slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool {
+		own := configs[at]
+		return s.Storage != name && s.Type == own.Type && s.Path == own.Path && s.VolumeGroup == own.VolumeGroup && s.Pool == own.Pool
+	})
+}
+
+// mayReferTo reports false if the owner of a volume is known not to name it by this storage.
+func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) bool {
+	owner, listed, err := client.View.Guest(ctx, int(volume.VMID))
+	if err != nil || !listed {
+		return true
+	}
+	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
+	return err != nil || slices.ContainsFunc(slices.Collect(maps.Values(config.Current)), func(value string) bool { return codec.VolumeIn(value) == volume.VolID })
 }
 
 // guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by

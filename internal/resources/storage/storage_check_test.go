@@ -133,7 +133,7 @@ func TestStoragePlansEmptyAfterApply(t *testing.T) {
 		"implied": {"shared": true, "nfs": o{"server": "2001:db8::1", "export": "/Büro"}},
 		"texts":   {"cifs": o{"server": "nas", "share": "a – b 日本", "domain": " 0 ", "folder": "/à%20b"}},
 		"zeros":   {"retention": o{"keep_all": false, "keep_daily": 7}, "dir": o{"path": "/srv/z"}},
-		"empty":   {"retention": o{}, "nodes": []any{}, "rbd": o{"monitors": []any{"[2001:db8::1]:3300", "192.0.2.1"}, "keyring_wo": "[client.admin]\n\tkey = a\n"}},
+		"empty":   {"retention": o{}, "nodes": []any{}, "rbd": o{"monitors": []any{"[2001:db8::1]:3300", "192.0.2.1"}, "keyring_wo": "[client.admin]\n\tkey = YQ==\n"}},
 		"pinned":  {"pbs": o{"server": "pbs", "datastore": "a", "username": "a@pbs", "fingerprint": "sha256 Fingerprint=" + fingerprint + "\n"}},
 	}
 	objects := map[string]*protocol.Resource{}
@@ -171,4 +171,43 @@ func TestLVMOnISCSI(t *testing.T) {
 	objecttest.Settle(t, lab, object, older)
 	objecttest.PlanOf(t, lab, target, objecttest.With(san, o{"name": "san2"})).Single(t, "used by storage disks", "replace_triggered_by")
 	target.Apply(t, nil).Single(t, "it is in use", "storage disks")
+}
+
+func TestStorageWithoutItsPool(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	lab.Faults().MissingPool("none", true)
+	for name, config := range map[string]o{"lvm": {"volume_group": "none"}, "zfspool": {"pool": "none"}, "rbd": {"pool": "none"}} {
+		found := lab.Manage(t, "proxmox_storage").Apply(t, o{"name": name, name: config, "nodes": []any{"pve2"}})
+		if found.Warnings().Single(t, "not active", "pve2", "none"); len(found.Errors()) > 0 {
+			t.Error(found)
+		}
+	}
+	thin := o{"name": "thin", "lvmthin": o{"volume_group": "none", "thin_pool": "data"}}
+	lab.Manage(t, "proxmox_storage").Apply(t, thin).Errors().Single(t, "the logical volume does not exist", "none/data", "lvcreate")
+}
+
+func TestStorageDeletionAsksForADependency(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	object := lab.Manage(t, "proxmox_storage")
+	objecttest.Settle(t, lab, object, o{"name": "extra", "lvmthin": o{"volume_group": "pve", "thin_pool": "extra"}})
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "extra:1"}))
+	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "depends_on", "cannot delete their volumes")
+}
+
+// Two storages on one pool list the same volumes.
+func TestStorageWarnsOnlyOfGuestsThatReferToIt(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	config := o{"name": "second", "lvmthin": o{"volume_group": "pve", "thin_pool": "data"}}
+	object := lab.Manage(t, "proxmox_storage")
+	objecttest.Settle(t, lab, object, config)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "local-lvm:1"}))
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 102, byhand.Params{"scsi0": "second:1"}))
+	objecttest.Post(t, lab, "/nodes/pve1/storage/second/content", byhand.Params{"vmid": 101, "filename": "vm-101-disk-0", "size": "1G"})
+	found := objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"enabled": false}))
+	if found.Single(t, "102"); found.Contains("101") {
+		t.Errorf("VM 101 does not refer to the storage: %s", found)
+	}
 }

@@ -23,6 +23,9 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	if node := d.Plan.Values["node"]; settings.IsKnown(node) {
 		c.Node = settings.TextOf(node)
 	}
+	if isLinked(d.Config) {
+		tfbase.CheckPlannedTemplate(ctx, c.Client, kind.Kind, d.Config.Integer("template"), d.Diags)
+	}
 	if !settings.IsKnown(d.Config.Values["template"]) {
 		return
 	}

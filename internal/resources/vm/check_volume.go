@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -52,6 +53,26 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 		}
 	})
 	c.RejectSnapshotted(ctx, moves)
+}
+
+// notePlanned records a new VM's disks for the plans of its clones and snapshots.
+func (d *vmDraft) notePlanned(c *guests.Checker) {
+	if !d.Creates() {
+		return
+	}
+	volumes := map[string]proxmox.PlannedVolume{}
+	if d.template != nil && !isUnknown(d.Config.Values["disks"]) {
+		for slot := range d.template.Disks() {
+			volumes[slot] = proxmox.PlannedVolume{Storage: d.storageOfNew(slot)}
+		}
+	}
+	d.eachVolume(func(slot string, _ path.Path, volume map[string]attr.Value) {
+		delete(volumes, slot)
+		if volume != nil && guestconfig.DiskSlots.Has(slot) && !isUnknown(volume["storage"]) && settings.IsNull(volume["attach"]) {
+			volumes[slot] = proxmox.PlannedVolume{Storage: cmp.Or(settings.TextOf(volume["storage"]), d.storageOfNew(slot)), Format: settings.TextOf(volume["format"])}
+		}
+	})
+	c.NotePlanned(volumes)
 }
 
 // storageOfNew returns the default storage for a new volume, or "" if it is not known.

@@ -131,6 +131,7 @@ func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) b
 		default:
 			d.checkNew(ctx, c)
 		}
+		d.notePlanned(c)
 		d.checkAddressConfigured()
 		return true
 	}

@@ -30,6 +30,7 @@ const reinstallationName = "reinstallation"
 const (
 	diskKept     = "kept"
 	diskReplaced = "replaced"
+	diskCopied   = "copied"
 )
 
 func keptDisks(d settings.Document) []string {
@@ -151,6 +152,9 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		effect, detail := d.effectOn(slot)
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
+	if d.Decided.CopiesEFIDisk = d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
+		effects[lifecycle.EFISlot], lines = types.StringValue(diskCopied), append(lines, "  "+lifecycle.EFISlot+": copied with its data, so that it no longer depends on the template")
+	}
 	verb := "may be"
 	if r.wanted {
 		verb = "is"
@@ -246,6 +250,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		}
 	}
 	d.checkNewDisks(ctx, c, reject)
+	d.checkStillLinked(ctx, c)
 	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
 	// a call to check that, not the plan that the apply repeats.
 	if _, refreshed := d.Client.View.CachedConfig(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
@@ -277,6 +282,9 @@ func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject f
 		} else if source != "" {
 			d.checkImport(ctx, c, at, slot, source, given["size_gib"])
 		}
+	}
+	if d.Decided.CopiesEFIDisk {
+		note.Old = append(note.Old, d.vm.Volumes()[lifecycle.EFISlot])
 	}
 	d.CheckDescription(note.Encode())
 }

@@ -82,7 +82,7 @@ func reportedAttributes() map[string]schema.Attribute {
 		"addresses_stale": computed.Bool("Whether `addresses` contains the last known values because the guest agent does not respond. " +
 			"The agent's addresses are matched to network devices by MAC address, so interfaces inside the guest, such as container bridges, are omitted, " +
 			"as are loopback, link-local and multicast addresses. Without an agent, the addresses are those configured for cloud-init."),
-		reinstallationName: computed.StringMap("What the planned or the last reinstall does to each disk, by slot: `kept` or `replaced`. Null if the VM was never reinstalled."),
+		reinstallationName: computed.StringMap("What the planned or the last reinstall does to each disk, by slot: `kept`, `replaced`, or `copied` for the EFI disk of a linked clone. Null if the VM was never reinstalled."),
 		"devices": computed.StringMap("All drives and network devices by slot, configured here or not, in PVE's configuration syntax. " +
 			"Detached volumes are `unused0` and so on."),
 	}

@@ -158,6 +158,7 @@ func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guests.Checker) {
 			return
 		}
 		c.CheckNodeOfNew(ctx)
+		d.notePlanned(c)
 		for slot, disk := range d.Elements("disks") {
 			d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
 		}

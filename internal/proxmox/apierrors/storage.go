@@ -1,0 +1,38 @@
+package apierrors
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+)
+
+// statusProxyTimeout is the response of PVE's proxy after it has waited 30 seconds for a node or its
+// daemon.
+const statusProxyTimeout = 596
+
+// IsProxyTimeout reports whether PVE's proxy gave up waiting for a response.
+func IsProxyTimeout(err error) bool {
+	e, ok := AsResponse(err)
+	return ok && e.Status == statusProxyTimeout
+}
+
+// ErrStorageTimedOut is the cause of a read that was not sent, because its storage has just timed
+// out.
+var ErrStorageTimedOut = errors.New("a recent request for the storage timed out")
+
+var storagePath = regexp.MustCompile(`^/nodes/[^/]+/storage/`)
+
+// IsStorageTimeout reports whether a node took too long to read a storage.
+func IsStorageTimeout(err error) bool {
+	e, ok := AsResponse(err)
+	return errors.Is(err, ErrStorageTimedOut) || ok && IsProxyTimeout(e) && e.Method == http.MethodGet && storagePath.MatchString(e.Path)
+}
+
+// IsStorageDead reports whether a task gave up on a storage that does not respond.
+func IsStorageDead(err error) bool { return matchesAny(reasons(err), textStorageDead) }
+
+// IsNoLogicalVolume reports whether LVM lacks a thin pool or a volume.
+func IsNoLogicalVolume(err error) bool { return matchesAny(reasons(err), textNoLogicalVolume) }
+
+// IsShrinking reports whether a resize was rejected because the volume is larger than requested.
+func IsShrinking(err error) bool { return matchesAny(reasons(err), textShrinking) }

@@ -1,0 +1,67 @@
+package container
+
+import (
+	"context"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// planUndo plans to undo an unfinished reinstall that the configuration no longer asks for, if the
+// old container still exists.
+func (d *containerDraft) planUndo(ctx context.Context) {
+	if !d.Unfinished() || d.Client == nil || len(d.Replaces) > 0 || d.HasUnknown("template") || d.HasUnknown("reinstall") {
+		return
+	}
+	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.Integer("vmid"), Node: d.State.Text("node"), UID: d.State.Text("uid")}
+	if named, err := lifecycle.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
+		return
+	}
+	holders, _ := lifecycle.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
+	if len(holders) != 1 || !d.isReverted(holders[0]) {
+		return
+	}
+	here := settings.At("reinstall")
+	switch intact, err := lifecycle.CanUndoReinstall(ctx, d.Client, guest); {
+	case err != nil:
+		explain.AddAttributeError(d.Diags, here, "check whether the reinstall of "+kind.Describe(d.State)+" can be undone", err)
+	case intact:
+		d.Decided.UndoesReinstall, d.Decided.Reinstalls = true, false
+		d.Plan.Values["reinstallation"] = d.State.Values["reinstallation"]
+		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be undone",
+			fmt.Sprintf("The configuration no longer asks for the reinstall of container %d, which keeps all of its data. "+
+				"The apply removes the temporary container, and starts the container if it was running before.", guest.VMID))
+	default:
+		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be finished",
+			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
+				"The container is created from the configured template, with its kept volumes.", guest.VMID))
+	}
+}
+
+// isReverted reports whether the configuration asks for the container as it was before the holder's
+// reinstall. The state does not suffice: an interrupted run saves what it planned.
+func (d *containerDraft) isReverted(holder lifecycle.Holder) bool {
+	switch {
+	case settings.IsNull(d.Plan.Values["reinstall"]):
+		return true
+	case holder.OldSource != "":
+		return holder.OldSource == sourceOf(d.Plan)
+	}
+	return sourceOf(d.Plan) == sourceOf(d.State)
+}
+
+// undoReinstall restores the old container, and applies the rest of the plan as in any update.
+func (a *containerApply) undoReinstall(ctx context.Context, holders []lifecycle.Holder) error {
+	for _, holder := range holders {
+		if err := lifecycle.UndoReinstall(ctx, a.Client, a.Guest, holder, a.Plan.Text("power") != guests.PowerStopped, a.PowerOptions(ctx)); err != nil {
+			return err
+		}
+	}
+	a.First = false
+	return a.change(ctx)
+}

@@ -1,0 +1,62 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+)
+
+// A volume of a linked clone that a reinstall keeps still depends on the old template, which then
+// cannot be destroyed.
+
+// staysLinked reports whether a slot has a linked clone's volume that the reinstall does not
+// replace, and that the same apply does not move.
+func (d *vmDraft) staysLinked(slot string) bool {
+	disk := codec.Disk{Volume: d.vm.Volumes()[slot]}
+	stays := disk.IsLinked() && !codec.IsForeign(disk.Volume, d.vm.VMID) && !d.replacesDisk(slot)
+	d.eachVolume(func(configured string, _ path.Path, volume map[string]attr.Value) {
+		differs := func(name, real string) bool {
+			return !settings.IsNull(volume[name]) && settings.TextOf(volume[name]) != real
+		}
+		stays = stays && (configured != slot || !differs("storage", disk.Storage()) && !differs("format", disk.VolumeFormat()))
+	})
+	return stays
+}
+
+// canCopyEFIDisk reports whether the reinstall can turn a linked EFI disk into a full copy.
+func (d *vmDraft) canCopyEFIDisk(ctx context.Context) bool {
+	return !d.reinstalls.hasSwapped(d.Plan) && d.staysLinked(lifecycle.EFISlot) && lifecycle.CanUnlinkEFIDisk(ctx, d.Client, d.vm)
+}
+
+// checkStillLinked warns of the volumes that stay linked to a template, and rejects them if this run
+// destroys that template.
+func (d *vmDraft) checkStillLinked(ctx context.Context, c *guests.Checker) {
+	here, volumes := settings.At(vmsettings.ReinstallGroup.Name), d.vm.Volumes()
+	swap, _ := lifecycle.SwapOf(d.vm)
+	removed := guests.Removed("disks", d.Applied, d.Config)
+	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
+		mayBeReplaced := !d.sourcesKnown && d.vm.Disks()[slot].Volume != "" && !slices.Contains(keptDisks(d.Plan), slot)
+		goes := mayBeReplaced || slices.Contains(swap.Old, volumes[slot]) || slices.Contains(removed, slot)
+		if goes || !d.staysLinked(slot) || slot == lifecycle.EFISlot && d.Decided.CopiesEFIDisk {
+			continue
+		}
+		template := codec.Disk{Volume: volumes[slot]}.BaseOwner()
+		cause := fmt.Sprintf("The reinstall of VM %d keeps %s, which is a linked clone of template %d.", d.vm.VMID, slot, template)
+		const remedy = " To make it a full copy, set its storage attribute to another storage. A later apply can move it back."
+		if c.DestroysTemplate(template) {
+			d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot reinstall VM %d: %s depends on a template that this run destroys", d.vm.VMID, slot), cause+remedy)
+		} else {
+			d.Diags.AddAttributeWarning(here, "A kept disk stays linked to its template", cause+" Proxmox VE does not destroy a template that has linked clones."+remedy)
+		}
+	}
+}

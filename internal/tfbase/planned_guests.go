@@ -1,0 +1,79 @@
+package tfbase
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// The CLI plans a guest before the resources that refer to it, so these can check a guest that does
+// not exist yet. If its VMID is unknown, they cannot tell which new guest they refer to, or whether
+// they refer to one at all. They then only warn, and only if every new guest has the problem.
+
+// CheckPlannedTemplate rejects a linked clone of a template that this run creates on a storage
+// without linked clones. vmid is 0 if it is unknown.
+func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, vmid int, diags *diag.Diagnostics) {
+	templates := slices.DeleteFunc(client.View.PlannedGuests(vmid), func(g proxmox.PlannedGuest) bool { return !g.Template || g.Kind != kind })
+	volume := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, format string) bool { return s.LacksLinkedClones(kind, format) })
+	if volume != "" {
+		reportPlanned(diags, path.Root("linked_clone"), vmid, "The new template's storage does not support linked clones",
+			"This run creates the template with "+volume+". Remove linked_clone for a full copy, or put the template on LVM-thin, ZFS or Ceph.")
+	}
+}
+
+// CheckPlannedSnapshot rejects a snapshot of a guest that this run creates on a storage without
+// snapshots. vmid is 0 if it is unknown.
+func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int, diags *diag.Diagnostics) {
+	guests := slices.DeleteFunc(client.View.PlannedGuests(vmid), func(g proxmox.PlannedGuest) bool { return g.Template })
+	if volume := lackingVolume(ctx, client, guests, proxmox.NodeStorage.LacksSnapshots); volume != "" {
+		reportPlanned(diags, path.Root("vmid"), vmid, "The new guest's storage does not support snapshots",
+			"This run creates the guest with "+volume+". Put all of its volumes on a storage with snapshots, such as LVM-thin, ZFS or Ceph, "+
+				"or make a VM's disks files in the format qcow2.")
+	}
+}
+
+// lackingVolume describes a volume whose storage lacks a feature, if every guest has such a volume.
+// Otherwise it returns "".
+func lackingVolume(ctx context.Context, client *proxmox.Client, guests []proxmox.PlannedGuest, lacks func(s proxmox.NodeStorage, format string) bool) string {
+	var found []string
+	for i, guest := range guests {
+		if len(guest.Volumes) == 0 {
+			return ""
+		}
+		storages, _ := client.View.Storages(ctx, guest.Node) // Without the list, the apply checks the guest.
+		for _, slot := range slices.Sorted(maps.Keys(guest.Volumes)) {
+			volume := guest.Volumes[slot]
+			at := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == volume.Storage })
+			if at < 0 || !lacks(storages[at], volume.Format) {
+				continue
+			}
+			if volume.Format == proxmox.FormatSubvolume {
+				slot += " as a subvolume (size_gib = 0)"
+			}
+			found = append(found, fmt.Sprintf("%s on storage %s, of type %s", slot, volume.Storage, storages[at].Type))
+			break
+		}
+		if len(found) <= i {
+			return ""
+		}
+	}
+	if len(found) == 0 {
+		return ""
+	}
+	return slices.Min(found)
+}
+
+func reportPlanned(diags *diag.Diagnostics, at path.Path, vmid int, summary, detail string) {
+	if vmid != 0 {
+		diags.AddAttributeError(at, summary, detail)
+		return
+	}
+	diags.AddAttributeWarning(at, summary, detail+" Otherwise the apply fails, unless the VMID, which is not known yet, turns out to be that of another guest.")
+}
