@@ -1,6 +1,7 @@
 package firewall_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -161,21 +162,22 @@ func (f *fleet) replace(t *testing.T, savedPlan bool) {
 	uids, vmids := f.identities(t, "uid"), f.identities(t, "vmid")
 	var plan string
 	if flags := f.next(t); savedPlan {
-		plan = acctest.MustRun(t, f.workspace, append([]string{"plan", "-out=saved"}, flags...)...)
+		plan = acctest.MustRun(t, f.workspace, append([]string{"plan", "-json", "-out=saved"}, flags...)...)
 		acctest.MustRun(t, f.workspace, "apply", "saved")
 	} else {
-		plan = acctest.MustRun(t, f.workspace, append([]string{"apply", "-auto-approve"}, flags...)...)
+		plan = acctest.MustRun(t, f.workspace, append([]string{"apply", "-json", "-auto-approve"}, flags...)...)
 	}
-	plan = acctest.Unwrap(plan)
+	plan = diagnosticsIn(plan)
 	newUIDs, newVMIDs := f.identities(t, "uid"), f.identities(t, "vmid")
 	for _, guest := range f.guests {
 		name := guest.name()
 		if newUIDs[name] == uids[name] {
 			t.Errorf("%s was not replaced", name)
 		}
-		who := fmt.Sprintf("%s %q has ", vmids[name], name)
+		who := fmt.Sprintf("%s %s %q:", map[string]string{"vm": "VM", "container": "container"}[guest.kind], vmids[name], name)
 		for _, warning := range []string{
-			who + "data disks", who + "snapshots", "firewall " + guest.kind + "/" + vmids[name] + " (rules: 1,",
+			"data disks, which are destroyed with it: " + who, "snapshots, which are deleted with it: " + who,
+			"firewall " + guest.kind + "/" + vmids[name] + " (rules: 1,",
 			"ACL entry @ops:PVEVMUser:/vms/" + vmids[name], "HA rule " + name + " (deleted", "backup job " + name + " (deleted",
 		} {
 			if !strings.Contains(plan, warning) {
@@ -185,6 +187,23 @@ func (f *fleet) replace(t *testing.T, savedPlan bool) {
 		f.wantDependants(t, guest, newVMIDs[name])
 	}
 	acctest.EmptyPlan(t, f.workspace)
+}
+
+// diagnosticsIn returns the diagnostics in the CLI's JSON output, which does not fold them.
+func diagnosticsIn(output string) string {
+	var all strings.Builder
+	for line := range strings.Lines(output) {
+		var message struct {
+			Diagnostic struct {
+				Summary string `json:"summary"`
+				Detail  string `json:"detail"`
+			} `json:"diagnostic"`
+		}
+		if json.Unmarshal([]byte(line), &message) == nil {
+			all.WriteString(message.Diagnostic.Summary + ": " + message.Diagnostic.Detail + "\n")
+		}
+	}
+	return all.String()
 }
 
 // wantDependants checks that all of a guest's dependents exist in PVE.
