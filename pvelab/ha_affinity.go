@@ -111,8 +111,8 @@ func (l *Lab) failbackNode(sid string, s *haService) string {
 // startNode returns the node that a stopped service is moved to before it starts, or "" if it
 // stays. Only the cluster option ha-rebalance-on-start moves it.
 func (l *Lab) startNode(sid string, s *haService) string {
-	best := l.bestNodes(sid)
-	if parsePairs(l.clusterState.options["crs"])["ha-rebalance-on-start"] != "1" || len(best) == 0 || len(l.dependents(sid)) > 0 {
+	best, g := l.bestNodes(sid), l.guests[l.ha.resources[sid].vmid]
+	if parsePairs(l.clusterState.options["crs"])["ha-rebalance-on-start"] != "1" || len(best) == 0 || len(l.dependents(sid)) > 0 || g == nil || g.run != nil {
 		return ""
 	}
 	if node := l.leastUsed(best); node != s.node {

@@ -208,6 +208,8 @@ step_token() {
 	done
 	ensure_acl "/storage/$SEED_STORAGE" "$SEED_ROLE" 0
 	ensure_acl "/sdn/zones/localnetwork/$BRIDGE" PVESDNUser 1
+	# For a USB mapping that does not exist, which keeps a local proxmox_volume on its node.
+	ensure_acl /mapping/usb/terraform-volume-holder PVEMappingUser 0
 	# For the cluster's name, and the nodes' clocks and versions.
 	ensure_acl / "$VIEW_ROLE" 0
 	ensure_acl /nodes "$VIEW_ROLE" 1

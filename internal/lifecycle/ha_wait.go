@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -56,7 +57,8 @@ func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, look
 	}
 }
 
-// awaitMove waits until HA has migrated a guest, and fails if HA does not start in time.
+// awaitMove waits until HA has migrated a guest, and fails if HA does not accept that in time. A node
+// migrates only a few HA guests at a time; the others wait without a lock.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) error {
 	look := func() (haProgress, error) {
 		s, err := c.Gate.Observe(ctx, guest)
@@ -68,10 +70,19 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 		case s.Node() == target:
 			return haDone, nil
 		}
+		guest.Node = s.Node()
 		return haWaiting, nil
 	}
-	return pollHA(ctx, c, proxmox.HARetryInterval, look,
-		fmt.Errorf("timed out waiting for the HA manager to start migrating %s: its HA rules may restrict it to other nodes", guest))
+	late := fmt.Errorf("timed out waiting for the HA manager to start migrating %s: check its HA rules, and its node's tasks for a failed migration", guest)
+	for {
+		if err := pollHA(ctx, c, proxmox.HARetryInterval, look, late); !errors.Is(err, late) {
+			return err
+		}
+		status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+		if status.HA.State != proxmox.HAMigrate && !apierrors.IsNotFound(err) {
+			return late
+		}
+	}
 }
 
 // awaitHA waits until HA has completed the start or stop that a task requested. For any other task
@@ -88,12 +99,17 @@ func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid c
 // error or takes too long.
 func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want PowerState, o PowerOptions) error {
 	look := func() (haProgress, error) {
-		status, err := statusAnywhere(ctx, c, guest)
+		status, node, err := statusAnywhere(ctx, c, guest)
 		switch {
 		case err != nil || status.Status == "":
 			return haWaiting, err
 		case status.IsUp() == (want == PowerRunning):
+			if o.Located != nil {
+				o.Located(node)
+			}
 			return haDone, nil
+		case status.HA.State == proxmox.HAMigrate, status.HA.State == proxmox.HARebalance:
+			return haActing, nil
 		case status.HA.State == proxmox.HAError:
 			return haWaiting, fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\": set its "+
 				"HA state to disabled to clear the error", guest, want)
@@ -107,10 +123,14 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 
 // statusAnywhere reads a guest's status on whichever node it is now, because HA may start it on
 // another node. The status is empty if the guest is not found.
-func statusAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.GuestStatus, error) {
+func statusAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (_ proxmox.GuestStatus, node string, _ error) {
 	s, err := c.Gate.Observe(ctx, guest)
 	if err != nil || s.Config() == nil {
-		return proxmox.GuestStatus{}, err
+		return proxmox.GuestStatus{}, "", err
 	}
-	return c.Guests(guest.GuestKind()).Status(ctx, s.Node(), guest.VMID)
+	status, err := c.Guests(guest.GuestKind()).Status(ctx, s.Node(), guest.VMID)
+	if apierrors.IsNotFound(err) { // It has just moved.
+		return proxmox.GuestStatus{}, "", nil
+	}
+	return status, s.Node(), err
 }

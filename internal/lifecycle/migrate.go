@@ -26,6 +26,16 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		if err != nil {
 			return err
 		}
+		var move HAMove
+		if status.HA.Managed {
+			guest.Node = own.Node()
+			if move, err = CheckHAMove(ctx, c, guest, target); err != nil {
+				return err
+			}
+			if move.Refusal != "" {
+				return fmt.Errorf("cannot migrate to %s: %s", target, move.Refusal)
+			}
+		}
 		var upid codec.UPID
 		if guest.GuestKind() == guestconfig.KindContainer {
 			restarts = restarts || status.Running()
@@ -38,8 +48,10 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		}
 		defer c.View.Drop(target)
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: o.Progress})
-		if err == nil && upid.Type == taskHAMigrate {
-			err = awaitMove(ctx, c, guest, target)
+		for _, each := range append([]proxmox.Guest{guest}, move.Along...) {
+			if err == nil && upid.Type == taskHAMigrate {
+				err = awaitMove(ctx, c, each, target)
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("cannot migrate to %s: %w", target, err)

@@ -31,6 +31,8 @@ type PowerOptions struct {
 	ForceStop bool
 	// Progress receives the lines of the task log. It may be nil.
 	Progress func(line string)
+	// Located receives the node on which HA has started or stopped the guest. It may be nil.
+	Located func(node string)
 
 	wait idleWait
 }

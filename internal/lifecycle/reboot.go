@@ -117,7 +117,7 @@ func reboot(
 func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	since := c.Clock.Now()
 	for {
-		status, err := statusAnywhere(ctx, c, guest)
+		status, _, err := statusAnywhere(ctx, c, guest)
 		switch {
 		case err != nil && !apierrors.CanKeepPolling(err):
 			return err

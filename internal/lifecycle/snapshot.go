@@ -95,6 +95,9 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		if same = !exists || isMeant(found); err != nil || !exists || !same {
 			return err
 		}
+		if _, err := CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotDeletion); err != nil {
+			return err
+		}
 		return runOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
 	})
 	return same, err
@@ -111,6 +114,9 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 	_, err = performIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, progress, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), name); err != nil || !exists {
 			return orMissing(err, guest, name)
+		}
+		if _, err := CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotRollback); err != nil {
+			return err
 		}
 		return runOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"rollback", progress, func(own *proxmox.Owned) (codec.UPID, error) { return service.Rollback(ctx, own, name) })
 	})

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -29,24 +29,20 @@ func volumeHolderName(name string) string { return "volume-" + name }
 
 // CreateVolume creates a volume. If a killed run left an unused one with the same name, it takes
 // that over instead and returns a warning.
-func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (v HeldVolume, warnings []string, _ error) {
-	v, found, err := takeOverVolume(ctx, c, s)
-	if err == nil && !found {
-		v, warnings, err = createHolder(ctx, c, s)
+func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVolume, []string, error) {
+	v, warnings, err := takeOverVolume(ctx, c, s)
+	if err != nil || v.Secured {
+		return v, warnings, err
 	}
+	v, more, err := createHolder(ctx, c, s)
 	var unfinished *UnfinishedError
 	if errors.As(err, &unfinished) { // PVE was still creating it during the first check.
 		c.View.Drop(unfinished.Node)
-		cause := err
-		if v, found, err = takeOverVolume(ctx, c, s); err == nil && !found {
-			err = cause
+		if v, warnings, again := takeOverVolume(ctx, c, s); again != nil || v.Secured {
+			return v, warnings, again
 		}
 	}
-	if found {
-		warnings = append(warnings, fmt.Sprintf("%s was left by an interrupted apply. No VM had used it, so the provider reused it "+
-			"instead of creating another volume.", v.ID()))
-	}
-	return v, warnings, err
+	return v, append(warnings, more...), err
 }
 
 func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVolume, []string, error) {
@@ -58,18 +54,25 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	if s.Format != "" {
 		disk = withProperty(disk, "format", s.Format)
 	}
+	settings, _, err := NewGuards(ctx, c, s)
+	if err != nil {
+		return HeldVolume{}, nil, err
+	}
+	maps.Copy(settings, map[string]string{volumeSlot: withProperty(disk, "backup", "0"), "protection": "1", "boot": bootNetwork})
 	note := HeldVolume{Slot: volumeSlot, Name: s.Name, user: volumeNew}
 	created, err := CreateVM(ctx, c, VMSpec{
-		Node: s.Node, Pool: s.Pool, Name: volumeHolderName(s.Name), UID: codec.NewUID(),
-		Description: "This VM owns a data volume that another VM uses. Do not start it. Destroying it destroys the data.\n\n" + note.line(),
-		// Boot only from the network, which it lacks, so that an accidental start does not boot
-		// from the data.
-		Settings: map[string]string{volumeSlot: withProperty(disk, "backup", "0"), "protection": "1", "boot": "n"},
+		Node: s.Node, Pool: s.Pool, Name: volumeHolderName(s.Name), UID: codec.NewUID(), Settings: settings,
+		Description: "This VM owns a data volume that another VM uses. Do not start it. Destroying it destroys the data. " +
+			"Its machine type and its USB device, if any, prevent a start and a migration.\n\n" + note.line(),
 	})
 	if err != nil {
 		return HeldVolume{}, created.Warnings, err
 	}
-	config, err := c.Complete(ctx, created.Guest, created.Own.Completion())
+	var config *guestconfig.Config
+	err = withReceipt(created.Guest.UID, func() (err error) {
+		config, err = c.Complete(ctx, created.Guest, created.Own.Completion())
+		return err
+	})
 	if err != nil {
 		return HeldVolume{}, created.Warnings, err
 	}
@@ -81,17 +84,12 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	return v, created.Warnings, nil
 }
 
-// takeOverAge is how long a finished volume that was never attached is treated as left by a killed
-// run. The provider may be killed after its last call, before Terraform saves the volume in the
-// state.
-const takeOverAge = 24 * time.Hour
-
-// takeOverVolume finds a volume that a killed run created for the same request. The holder gets a
-// new UID, so that two states never share it.
-func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ HeldVolume, found bool, _ error) {
+// takeOverVolume finds a volume that a killed run created for the same request, and returns it as
+// Secured. The holder gets a new UID, so that two states never share it.
+func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ HeldVolume, warnings []string, _ error) {
 	listed, err := c.View.Guests(ctx)
 	if err != nil {
-		return HeldVolume{}, false, err
+		return HeldVolume{}, nil, err
 	}
 	for _, guest := range listed {
 		if guest.Type != string(guestconfig.KindVM) || !c.VMIDRange().Contains(guest.VMID) || c.IDs.IsOurs(guest.VMID) {
@@ -105,39 +103,56 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 		if err != nil || !HoldsVolumes(config) {
 			continue
 		}
-		if v, found, err := takeOverHolder(ctx, c, s, config); err != nil || found {
-			return v, found, err
+		v, named := FindVolume(config, "", s.Name)
+		if !named || v.user != volumeNew {
+			continue
+		}
+		marker, _ := config.Marker()
+		if interrupted := takeReceipt(marker.UID); !marker.Creating && !interrupted {
+			warnings = append(warnings, fmt.Sprintf("%s has the same name, and was never attached. It is left alone, because it may be in another "+
+				"Terraform state. If an interrupted apply left it, import it and destroy it.", v.ID()))
+			continue
+		}
+		if v, found, err := takeOverHolder(ctx, c, s, v); err != nil {
+			return HeldVolume{}, nil, err
+		} else if found {
+			return v, []string{v.ID() + " was left by an interrupted apply. No VM had used it, so the provider reused it instead of creating another volume."}, nil
 		}
 	}
-	return HeldVolume{}, false, nil
+	return HeldVolume{}, warnings, nil
 }
 
-// takeOverHolder takes over a holder whose volume matches the request and is unused. An unfinished
-// holder whose volume does not match is deleted.
-func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config *guestconfig.Config) (_ HeldVolume, found bool, _ error) {
-	marker, _ := config.Marker()
-	v, named := FindVolume(config, "", s.Name)
-	fits := v.Holder.Node == s.Node && v.Disk.Storage() == s.Storage && v.Disk.Size != nil && v.Disk.Size.Satisfies(s.Size) &&
+// fits reports whether a volume is what the request would create.
+func (s VolumeSpec) fits(v HeldVolume) bool {
+	return v.Holder.Node == s.Node && v.Disk.Storage() == s.Storage && v.Disk.Size != nil && v.Disk.Size.Satisfies(s.Size) &&
 		(s.Format == "" || v.Disk.VolumeFormat() == s.Format)
-	recent := c.Clock.Now().Sub(time.Unix(config.CTime(), 0)) < takeOverAge
-	switch {
-	case !named || v.user != volumeNew, !marker.Creating && (!fits || !recent):
-		return HeldVolume{}, false, nil
-	case !fits:
+}
+
+// takeOverHolder takes over the holder of an interrupted creation if its volume is unused. If the
+// volume does not match the request, it is deleted.
+func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v HeldVolume) (_ HeldVolume, found bool, _ error) {
+	if !s.fits(v) {
 		return HeldVolume{}, false, DeleteVolume(ctx, c, v)
 	}
 	if users, err := VolumeUsers(ctx, c, v); err != nil || len(users) > 0 {
 		return HeldVolume{}, false, err
 	}
-	uid := codec.NewUID()
-	err := changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
-		if now.user != volumeNew {
-			return proxmox.ConfigUpdate{}, fmt.Errorf("another run attached %s in the meantime: apply again", now.ID())
+	before, _ := v.config.Marker()
+	uid, wasCreating := codec.NewUID(), before.Creating
+	build := func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		if marker, _ := config.Marker(); now.user != volumeNew || wasCreating && !marker.Creating {
+			return proxmox.ConfigUpdate{}, fmt.Errorf("another run finished or attached %s in the meantime: apply again", now.ID())
+		}
+		guards, err := guardUpdate(ctx, c, now)
+		if err != nil {
+			return guards, err
 		}
 		update, err := noteUpdate(config, uid, now.Slot, now.line())
+		maps.Copy(update.Set, guards.Set)
 		update.Set["protection"] = "1"
 		return update, err
-	})
+	}
+	err := withReceipt(uid, func() error { return changeVolume(ctx, c, v, build) })
 	if proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stub) {
 		return HeldVolume{}, false, nil // This run was deleting it.
 	}
@@ -146,16 +161,17 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config
 }
 
 // GrowVolume grows a volume through the managed VM that has it attached, so that a running VM sees
-// the new size. If there is none, it uses the holder.
+// the new size. If there is none, it uses the holder. v has the actual size, see [ReadVolume].
 func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
+	defer c.View.DropDisks(v.Disk.Storage())
 	user, err := ResizingUser(ctx, c, v)
 	switch {
 	case err != nil:
-		return err
+	case v.Disk.Size != nil && v.Disk.Size.Satisfies(size):
 	case user == nil:
-		_, err = Grow(ctx, c, v.Holder, nil, v.Slot, size, nil)
+		err = growThrough(ctx, c, v, v.Holder, size)
 	default:
-		err = growAttached(ctx, c, v, *user, size)
+		err = growThrough(ctx, c, v, user.Guest, size)
 	}
 	if err != nil {
 		return err
@@ -193,12 +209,17 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 	return through, nil
 }
 
-func growAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, user VolumeUser, size codec.Size) error {
-	_, err := perform(ctx, c, user.Guest, nil, func(own *proxmox.Owned) error {
+// growThrough resizes a volume through a VM. Unlike [Grow], it ignores the size in the VM's
+// configuration, which a rollback through another VM leaves too large.
+func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through proxmox.Guest, size codec.Size) error {
+	_, err := perform(ctx, c, through, nil, func(own *proxmox.Owned) error {
 		slots := guestconfig.SlotsOf(own.Config().Current, v.ID())
-		if len(slots) == 0 { // The attachment is only pending.
-			_, err := Grow(ctx, c, v.Holder, nil, v.Slot, size, nil)
-			return err
+		switch {
+		case len(slots) > 0:
+		case through.VMID == v.Holder.VMID:
+			return fmt.Errorf("%s no longer has %s", v.Holder, v.ID())
+		default: // The attachment is only pending.
+			return growThrough(ctx, c, v, v.Holder, size)
 		}
 		holder, err := c.Gate.Own(ctx, v.Holder)
 		if err != nil {
@@ -212,20 +233,27 @@ func growAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, user Vol
 		if err == nil {
 			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
 		}
+		if apierrors.IsSameSize(err) {
+			return nil
+		}
 		return err
 	})
 	return err
 }
 
-// DeleteVolume deletes a volume that no guest references, and its holder unless that has other
-// disks. After a failure, the holder's protection is restored.
+// DeleteVolume deletes a volume that no guest references, its old copies, and its holder unless
+// that has other disks. After a failure, the holder's protection is restored.
 func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
-	users, err := VolumeUsers(ctx, c, v)
-	if err != nil {
-		return err
-	}
-	if len(users) > 0 {
-		return &VolumeInUseError{Volume: v.ID(), Users: users}
+	for _, volid := range append(v.OldCopies(), v.ID()) {
+		each := v
+		each.Disk = codec.Disk{Volume: volid}
+		users, err := VolumeUsers(ctx, c, each)
+		if err != nil {
+			return err
+		}
+		if len(users) > 0 {
+			return &VolumeInUseError{Volume: volid, Users: users}
+		}
 	}
 	before, err := setProtection(ctx, c, v.Holder, false)
 	if err != nil {
@@ -240,6 +268,9 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 		return nil
 	}
 	err = DeleteVolumes(ctx, c, v.Holder, nil, func(config *guestconfig.Config) []string { return guestconfig.SlotsOf(config.Current, v.ID()) })
+	if err == nil && len(v.OldCopies()) > 0 {
+		err = DeleteVolumes(ctx, c, v.Holder, nil, UnusedSlotsOf(v.OldCopies()...))
+	}
 	_, again := Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		// Keep the last line: without any, the holder would look like an ordinary VM.
 		if config.Get(v.Slot) != "" || len(volumeLines(config.Description())) == 1 {
@@ -252,16 +283,26 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	return errors.Join(err, again)
 }
 
-// onlyHolds returns an error if a holder owns any volume other than v.
+// onlyHolds returns an error if a holder owns any volume other than v and its old copies.
 func onlyHolds(config *guestconfig.Config, v HeldVolume) error {
-	disks := config.Disks()
-	maps.Copy(disks, config.Unused())
-	for slot, disk := range disks {
-		if disk.Volume != v.ID() && !codec.IsForeign(disk.Volume, config.VMID) {
-			return fmt.Errorf("the helper VM that owns the volume is not destroyed, because it also owns %s in %s", disk.Volume, slot)
-		}
+	if others := otherVolumes(config, v); len(others) > 0 {
+		return fmt.Errorf("the helper VM that owns the volume is not destroyed, because it also owns %s", others[0])
 	}
 	return nil
+}
+
+// otherVolumes returns the sorted IDs of a holder's own disks, except v and its old copies.
+func otherVolumes(config *guestconfig.Config, v HeldVolume) []string {
+	disks, copies := config.Disks(), v.OldCopies()
+	maps.Copy(disks, config.Unused())
+	var others []string
+	for _, disk := range disks {
+		if disk.Volume != v.ID() && !slices.Contains(copies, disk.Volume) && !codec.IsForeign(disk.Volume, config.VMID) {
+			others = append(others, disk.Volume)
+		}
+	}
+	slices.Sort(others)
+	return others
 }
 
 func setProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, on bool) (*guestconfig.Config, error) {

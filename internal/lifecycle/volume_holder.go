@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,6 +26,9 @@ const (
 	volumeNew = "new"
 )
 
+// bootNetwork makes a holder boot only from the network, so that it never boots from the data.
+const bootNetwork = "n"
+
 // HeldVolume is a volume owned by a holder.
 type HeldVolume struct {
 	Holder proxmox.Guest
@@ -32,15 +36,40 @@ type HeldVolume struct {
 	Disk   codec.Disk
 	// Name is "" if the holder's notes have no line for the slot.
 	Name string
-	// Secured is set if the holder is configured as [SecureVolume] leaves it.
+	// Secured is set if the holder is configured as [SecureVolume] leaves it, apart from its guards.
 	Secured bool
+	// Former are the IDs that the volume had before its holder's disk was moved, if the caller knows.
+	Former []string
 
 	// user is the last field of the volume's line.
 	user string
+	// config is the holder's configuration.
+	config *guestconfig.Config
 }
 
 // ID returns the volume ID.
 func (v HeldVolume) ID() string { return v.Disk.Volume }
+
+// HolderHas reports whether the volume's holder has a volume among its disks.
+func (v HeldVolume) HolderHas(volid string) bool { return v.config.SlotOf(volid) != "" }
+
+// OldCopies returns the volumes that moves of this one left as unused disks of its holder.
+func (v HeldVolume) OldCopies() []string {
+	var copies []string
+	for _, slot := range UnusedSlotsOf(v.Former...)(v.config) {
+		copies = append(copies, codec.VolumeIn(v.config.Get(slot)))
+	}
+	return copies
+}
+
+// Remainder returns the volumes for which the holder outlives this one, unless another held volume
+// is among them.
+func (v HeldVolume) Remainder() []string {
+	if slices.ContainsFunc(OwnDisks(v.config), func(other HeldVolume) bool { return other.Name != "" && other.Slot != v.Slot }) {
+		return nil
+	}
+	return otherVolumes(v.config, v)
+}
 
 func (v HeldVolume) line() string {
 	return strings.TrimSuffix(volumeKey+v.Slot+"/"+v.Name+"/"+v.user, "/")
@@ -72,12 +101,12 @@ func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	holder := proxmox.Guest{
 		Kind: guestconfig.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(),
 	}
-	safe := marked && !marker.Creating && protected(config) && config.Get("onboot") != "1"
+	safe := marked && !marker.Creating && protected(config) && config.Get("onboot") != "1" && config.Wanted("boot") == bootNetwork
 	noted, disks := volumeLines(config.Description()), config.Disks()
 	var volumes []HeldVolume
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		v := noted[slot]
-		v.Holder, v.Slot, v.Disk = holder, slot, disks[slot]
+		v.Holder, v.Slot, v.Disk, v.config = holder, slot, disks[slot], config
 		backup, _ := v.Disk.Get("backup")
 		v.Secured = safe && v.Name != "" && backup == "0"
 		if v.Disk.Storage() != "" && !codec.IsForeign(v.ID(), config.VMID) {
@@ -101,6 +130,9 @@ func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, boo
 	return volumes[i], true
 }
 
+// ErrNotHeld reports a volume whose owner exists but is not its holder.
+var ErrNotHeld = errors.New("is not a proxmox_volume")
+
 // LookUpVolume finds a volume and its holder by volume ID. It fails unless the owner is a managed
 // holder.
 func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVolume, error) {
@@ -120,7 +152,7 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	}
 	v, found := FindVolume(s.Config(), volid, "")
 	if !found || v.Name == "" || !HoldsVolumes(s.Config()) {
-		return HeldVolume{}, fmt.Errorf("%s is not a proxmox_volume: its owner, VM %d, is not one of the stopped helper VMs that the provider keeps for volumes. Import it as a proxmox_volume first", volid, owner.VMID)
+		return HeldVolume{}, fmt.Errorf("%s %w: its owner, VM %d, is not one of the stopped helper VMs that the provider keeps for volumes. Import it as a proxmox_volume first", volid, ErrNotHeld, owner.VMID)
 	}
 	return v, nil
 }
@@ -167,18 +199,20 @@ func withProperty(line, name, value string) string {
 	return strings.Join(append(kept, name+"="+value), ",")
 }
 
-// SecureVolume records a volume's name in its holder's notes, protects the holder, turns off its
-// start at boot, and excludes the volume from the holder's backups, because the VM that uses it
-// backs it up.
+// SecureVolume records a volume's name in its holder's notes, protects and guards the holder, turns
+// off its start at boot, and excludes the volume from the holder's backups, because the VM that
+// uses it backs it up.
 func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name string) error {
 	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
-		if now.Secured && now.Name == name {
-			return proxmox.ConfigUpdate{}, nil
+		guards, err := guardUpdate(ctx, c, now)
+		if err != nil || now.Secured && now.Name == name {
+			return guards, err
 		}
 		renames := config.Name() == volumeHolderName(now.Name) && now.Name != name
 		now.Name = name
 		update, err := noteUpdate(config, v.Holder.UID, now.Slot, now.line())
-		update.Set["protection"] = "1"
+		maps.Copy(update.Set, guards.Set)
+		update.Set["protection"], update.Delete = "1", guards.Delete
 		if renames {
 			update.Set["name"] = volumeHolderName(name)
 		}
@@ -186,7 +220,10 @@ func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name str
 			update.Set[now.Slot] = withProperty(config.Get(now.Slot), "backup", "0")
 		}
 		if config.Get("onboot") == "1" {
-			update.Delete = []string{"onboot"}
+			update.Delete = append(update.Delete, "onboot")
+		}
+		if config.Get("boot") != bootNetwork {
+			update.Set["boot"] = bootNetwork
 		}
 		return update, err
 	})

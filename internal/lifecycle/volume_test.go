@@ -64,6 +64,7 @@ func TestSecondUserOfAVolumeIsRefusedAfterARace(t *testing.T) {
 
 	asRoot(t, lab, "DELETE", "/nodes/pve1/qemu/20001")
 	pvetest.NoError(t, NoteVolumeUser(t.Context(), c, v.ID(), 20002))
+	asRoot(t, lab, "PUT", "/nodes/pve1/qemu/20000/config", "delete", "machine,usb0")
 	asRoot(t, lab, "POST", "/nodes/pve1/qemu/20000/status/start")
 	wantInUse(t, CheckVolumeFree(t.Context(), labClient(t, lab), v, 20002), "the helper VM that owns the volume, which must stay stopped")
 	for _, volid := range []string{"local:iso/a.iso", "local-lvm:vm-100-disk-0", "local-lvm:vm-20002-disk-0", "local-lvm:vm-20007-disk-0"} {
@@ -104,16 +105,18 @@ func TestCreateVolumeTakesOverMatchingHolder(t *testing.T) {
 	larger.Size = 2 << 30
 	for name, test := range map[string]struct {
 		unfinished bool
+		killed     bool
 		age        time.Duration
 		spec       VolumeSpec
 		holders    int
 		takenOver  bool
 	}{
-		"unfinished":               {unfinished: true, age: 2 * takeOverAge, spec: dataVolume, holders: 1, takenOver: true},
+		"unfinished":               {unfinished: true, age: 48 * time.Hour, spec: dataVolume, holders: 1, takenOver: true},
 		"unfinished, another size": {unfinished: true, spec: larger, holders: 1},
-		"finished":                 {spec: dataVolume, holders: 1, takenOver: true},
+		"finished":                 {spec: dataVolume, holders: 2},
+		"finished, but killed":     {killed: true, spec: dataVolume, holders: 1, takenOver: true},
 		"finished, another size":   {spec: larger, holders: 2},
-		"finished long ago":        {age: 2 * takeOverAge, spec: dataVolume, holders: 2},
+		"finished long ago":        {age: 48 * time.Hour, spec: dataVolume, holders: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -122,8 +125,12 @@ func TestCreateVolumeTakesOverMatchingHolder(t *testing.T) {
 			if test.unfinished {
 				labtest.Inject(t, lab, pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve1/qemu/20000/config", Status: http.StatusInternalServerError, Text: "not now"})
 			}
-			if _, _, err := CreateVolume(t.Context(), labClient(t, lab), dataVolume); (err != nil) != test.unfinished {
+			first, _, err := CreateVolume(t.Context(), labClient(t, lab), dataVolume)
+			if (err != nil) != test.unfinished {
 				t.Fatalf("the first run ends with %v", err)
+			}
+			if test.killed {
+				_ = withReceipt(first.Holder.UID, func() error { return errors.New("killed") })
 			}
 			lab.Clock().Skew(0)
 			data, c := lab.Contents(20000)["scsi0"], labClient(t, lab)

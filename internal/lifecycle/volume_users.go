@@ -1,10 +1,10 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -47,21 +47,32 @@ func (e *VolumeInUseError) Error() string {
 	return fmt.Sprintf("%s is in use by %s", e.Volume, strings.Join(names, ", "))
 }
 
-// AttachedVMs lists the VMs that have a volume in a current or pending drive. If a node does not
-// respond, it returns the VMs found so far and a [*proxmox.UncheckedVMsError].
-func AttachedVMs(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUser, error) {
-	shared, err := c.View.IsShared(ctx, v.Holder.Node, v.Disk.Storage())
+// attachedGuests lists the guests other than except that have a volume in a current or pending
+// slot. node is one that has the volume. If a node does not respond, it returns the guests found so
+// far and a [*proxmox.UncheckedVMsError].
+func attachedGuests(ctx context.Context, c *proxmox.Client, node, volid string, except int) ([]VolumeUser, error) {
+	storage, _, _ := codec.SplitVolID(volid)
+	shared, err := c.View.SharesStorage(ctx, node, storage)
 	if err != nil {
 		return nil, err
 	}
-	found, err := c.Storage.VolumeUsers(ctx, v.Holder.Node, shared, v.ID())
+	found, unchecked := c.Storage.VolumeUsers(ctx, node, shared, volid)
+	if unchecked != nil && !proxmox.IsUncheckedVMs(unchecked) {
+		return nil, unchecked
+	}
 	var users []VolumeUser
 	for _, each := range found {
-		if each.VMID != v.Holder.VMID {
+		if each.VMID != except {
 			users = append(users, userOf(c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: each.VMID, Node: each.Node, UID: each.UID}, each.Name, each.Slot))
 		}
 	}
-	return users, err
+	containers, err := searchUsers(ctx, c, node, volid, func(guest proxmox.Resource) (VolumeUser, error) {
+		if guest.Type != string(guestconfig.KindContainer) || guest.VMID == except {
+			return VolumeUser{}, nil
+		}
+		return readUser(ctx, c, guest, volid)
+	})
+	return append(users, containers...), cmp.Or(err, unchecked)
 }
 
 // userOf builds a VolumeUser, treating a marked guest outside the range as unmanaged.
@@ -72,14 +83,35 @@ func userOf(c *proxmox.Client, guest proxmox.Guest, name, slot string) VolumeUse
 	return VolumeUser{Guest: guest, Name: name, Slot: slot}
 }
 
-// VolumeUsers extends [AttachedVMs] with the containers that mount the volume and the guests whose
-// snapshots reference it. It fails if a guest cannot be reached.
+// VolumeUsers lists the guests that have a volume attached or in a snapshot. If a node does not
+// respond, it returns the guests found so far and a [*proxmox.UncheckedVMsError].
 func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUser, error) {
-	users, err := AttachedVMs(ctx, c, v)
-	if err != nil {
-		return nil, err
+	users, unchecked := attachedGuests(ctx, c, v.Holder.Node, v.ID(), v.Holder.VMID)
+	if unchecked != nil && !proxmox.IsUncheckedVMs(unchecked) {
+		return nil, unchecked
 	}
-	shared, err := c.View.IsShared(ctx, v.Holder.Node, v.Disk.Storage())
+	others, err := searchUsers(ctx, c, v.Holder.Node, v.ID(), func(guest proxmox.Resource) (VolumeUser, error) {
+		if guest.VMID == v.Holder.VMID || slices.ContainsFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == guest.VMID }) {
+			return VolumeUser{}, nil
+		}
+		// Even a guest without a parent may have snapshots, on a branch that it was rolled back from.
+		kind := guestconfig.Kind(guest.Type)
+		snapshots, err := c.View.SnapshotsByVolume(ctx, kind, guest.Node, guest.VMID)
+		if err != nil || len(snapshots[v.ID()]) == 0 {
+			return VolumeUser{}, err
+		}
+		user, err := readUser(ctx, c, guest, v.ID())
+		user.Snapshots = snapshots[v.ID()]
+		return user, err
+	})
+	return append(users, others...), cmp.Or(err, unchecked)
+}
+
+// searchUsers calls read for each guest that can reach a volume, and returns those that use it. Its
+// error is a [*proxmox.UncheckedVMsError] if the only problem is a node that does not respond.
+func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, read func(proxmox.Resource) (VolumeUser, error)) ([]VolumeUser, error) {
+	storage, _, _ := codec.SplitVolID(volid)
+	shared, err := c.View.SharesStorage(ctx, node, storage)
 	if err != nil {
 		return nil, err
 	}
@@ -90,26 +122,32 @@ func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 	const atOnce = 8
 	var all errgroup.Group
 	all.SetLimit(atOnce)
-	others := make([]VolumeUser, len(listed))
+	users, unchecked := make([]VolumeUser, len(listed)), make([]error, len(listed))
 	for i, guest := range listed {
-		known := slices.ContainsFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == guest.VMID })
-		if known || guest.VMID == v.Holder.VMID || !shared && guest.Node != v.Holder.Node {
+		if !shared && guest.Node != node {
 			continue
 		}
-		all.Go(func() (err error) {
-			others[i], err = otherUse(ctx, c, guest, v.ID())
+		all.Go(func() error {
+			user, err := read(guest)
 			if err == nil || apierrors.IsNotFound(err) || apierrors.IsPermission(err) {
+				users[i] = user
 				return nil
 			}
-			return fmt.Errorf("cannot check whether %s uses %s: %w", proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, guest.Node), v.ID(), err)
+			err = fmt.Errorf("cannot check whether %s uses %s: %w", proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, guest.Node), volid, err)
+			if apierrors.IsUnavailable(err) {
+				unchecked[i] = &proxmox.UncheckedVMsError{Err: err}
+				return nil
+			}
+			return err
 		})
 	}
 	err = all.Wait()
-	return append(users, slices.DeleteFunc(others, func(u VolumeUser) bool { return u.Slot == "" && len(u.Snapshots) == 0 })...), err
+	users = slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == 0 || u.Slot == "" && len(u.Snapshots) == 0 })
+	return users, cmp.Or(err, cmp.Or(unchecked...))
 }
 
-// otherUse finds a volume among a guest's mount points and snapshots.
-func otherUse(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, volid string) (VolumeUser, error) {
+// readUser describes a guest, with the mount point that contains a volume, if any.
+func readUser(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, volid string) (VolumeUser, error) {
 	kind := guestconfig.Kind(guest.Type)
 	config, err := c.View.GuestConfig(ctx, kind, guest.Node, guest.VMID)
 	if err != nil {
@@ -124,17 +162,29 @@ func otherUse(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, vo
 			}
 		}
 	}
-	// Even a guest without a parent may have snapshots, on a branch that it was rolled back from.
-	snapshots, err := c.Guests(kind).SnapshotsByVolume(ctx, guest.Node, guest.VMID)
-	user.Snapshots = snapshots[volid]
-	return user, err
+	return user, nil
 }
 
-// CheckVolumeFree returns a [*VolumeInUseError] unless a VM may attach the volume. vmid is 0 for a
-// VM that does not exist yet. On a node that does not respond, only the VM that attached the volume
-// last counts; otherwise any node being down would block every attachment.
+// CheckVolumeFree returns an error unless a VM may attach the volume: a [*VolumeInUseError] if
+// another guest has it, or has a snapshot whose rollback would erase it. vmid is 0 for a VM that
+// does not exist yet.
 func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int) error {
-	users, err := AttachedVMs(ctx, c, v)
+	if err := CheckVolumeExists(ctx, c, v); err != nil {
+		return err
+	}
+	return checkUsers(ctx, c, v, vmid, true)
+}
+
+// checkUsers returns a [*VolumeInUseError] if a guest other than vmid has the volume. On a node
+// that does not respond, only the VM that attached the volume last counts; otherwise any node being
+// down would block every attachment.
+func checkUsers(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int, withSnapshots bool) (err error) {
+	var users []VolumeUser
+	if withSnapshots {
+		users, err = VolumeUsers(ctx, c, v)
+	} else {
+		users, err = attachedGuests(ctx, c, v.Holder.Node, v.ID(), v.Holder.VMID)
+	}
 	if proxmox.IsUncheckedVMs(err) {
 		err = checkNotedUser(ctx, c, v, vmid)
 	}
@@ -157,7 +207,7 @@ func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid 
 // checkNotedUser returns an error if another VM attached the volume last and either still has it or
 // cannot be read.
 func checkNotedUser(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int) error {
-	last, _ := strconv.Atoi(v.user)
+	last := v.LastUser()
 	if last == 0 || last == vmid {
 		return nil
 	}

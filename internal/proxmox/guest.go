@@ -296,16 +296,30 @@ func (s *GuestService) SnapshotsByVolume(ctx context.Context, node string, vmid 
 	}
 	names := map[string][]string{}
 	for _, snapshot := range snapshots {
-		var values map[string]json.RawMessage
-		if err := s.c.get(ctx, s.path(node, vmid, "snapshot", snapshot.Name, "config"), nil, &values); err != nil {
-			return nil, fmt.Errorf("cannot read snapshot %s: %w", snapshot.Name, err)
+		volumes, err := s.SnapshotVolumes(ctx, node, vmid, snapshot.Name)
+		if err != nil {
+			return nil, err
 		}
-		for slot, raw := range values {
-			value, err := codec.Scalar(raw)
-			if volid := codec.VolumeIn(value); err == nil && volid != "" && (guestconfig.VolumeSlots.Has(slot) || guestconfig.IsMount(slot)) {
-				names[volid] = append(names[volid], snapshot.Name)
-			}
+		for _, volid := range volumes {
+			names[volid] = append(names[volid], snapshot.Name)
 		}
 	}
 	return names, nil
+}
+
+// SnapshotVolumes returns the sorted IDs of the volumes and images in a snapshot.
+func (s *GuestService) SnapshotVolumes(ctx context.Context, node string, vmid int, name string) ([]string, error) {
+	var values map[string]json.RawMessage
+	if err := s.c.get(ctx, s.path(node, vmid, "snapshot", name, "config"), nil, &values); err != nil {
+		return nil, fmt.Errorf("cannot read snapshot %s: %w", name, err)
+	}
+	var volumes []string
+	for slot, raw := range values {
+		value, err := codec.Scalar(raw)
+		if volid := codec.VolumeIn(value); err == nil && volid != "" && (guestconfig.VolumeSlots.Has(slot) || guestconfig.IsMount(slot)) {
+			volumes = append(volumes, volid)
+		}
+	}
+	slices.Sort(volumes)
+	return slices.Compact(volumes), nil
 }

@@ -6,12 +6,9 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
@@ -47,6 +44,10 @@ const (
 	HADisabled = "disabled"
 	HAIgnored  = "ignored"
 	HAError    = "error"
+	// HAMigrate is the state of a guest from the time that the manager accepts its migration.
+	HAMigrate = "migrate"
+	// HARebalance is the state of a guest that is migrated before its start.
+	HARebalance = "request_start_balance"
 )
 
 // HAResource is a guest managed by HA.
@@ -187,99 +188,3 @@ func (r HAResource) WantsUp() bool { return r.Requested == HAStarted || r.Reques
 
 // IsDown reports whether the guest is stopped and not requested to run.
 func (r HAResource) IsDown() bool { return !r.WantsUp() && r.State == HAStopped }
-
-// HABinding is a rule or group that restricts an HA guest to certain nodes. The manager moves the
-// guest back if it is elsewhere.
-type HABinding struct {
-	// Name is the name of the rule or group, or "" if the guest is unrestricted.
-	Name  string
-	Nodes []string
-}
-
-// Allows reports whether the guest may stay on a node.
-func (b HABinding) Allows(node string) bool { return b.Name == "" || slices.Contains(b.Nodes, node) }
-
-// Binding returns a guest's strict node-affinity rule or, before PVE 9, its restricted group. It
-// needs Sys.Audit on /.
-func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int) (HABinding, error) {
-	var rules []struct {
-		Name    string     `json:"rule"`
-		Nodes   string     `json:"nodes"`
-		Strict  codec.Bool `json:"strict"`
-		Disable codec.Bool `json:"disable"`
-	}
-	err := s.c.get(ctx, at("cluster", "ha", "rules"), url.Values{"type": {"node-affinity"}, "resource": {HASID(kind, vmid)}}, &rules)
-	if apierrors.IsNotImplemented(err) {
-		return s.groupOf(ctx, kind, vmid)
-	}
-	for _, rule := range rules {
-		if bool(rule.Strict) && !bool(rule.Disable) {
-			return HABinding{rule.Name, haNodes(rule.Nodes)}, nil
-		}
-	}
-	return HABinding{}, err
-}
-
-// HAGroup is a group of nodes for HA guests, as used before PVE 9.
-type HAGroup struct {
-	Name  string `json:"group"`
-	Nodes string `json:"nodes"`
-	// Restricted is set if the group's guests may not run on other nodes.
-	Restricted codec.Bool `json:"restricted"`
-}
-
-// Preferred returns the group's nodes with the highest priority. Guests are placed on these as long
-// as one is available.
-func (g HAGroup) Preferred() []string {
-	var preferred []string
-	highest := -1
-	for each := range strings.SplitSeq(g.Nodes, ",") {
-		node, text, _ := strings.Cut(strings.TrimSpace(each), ":")
-		switch priority, _ := strconv.Atoi(text); {
-		case priority > highest:
-			preferred, highest = []string{node}, priority
-		case priority == highest:
-			preferred = append(preferred, node)
-		}
-	}
-	return preferred
-}
-
-// Groups lists the HA groups. It needs Sys.Audit on /. PVE 9 rejects the call, because it has
-// migrated groups to rules.
-func (s *HAService) Groups(ctx context.Context) ([]HAGroup, error) {
-	var groups []HAGroup
-	err := s.c.get(ctx, at("cluster", "ha", "groups"), nil, &groups)
-	return groups, err
-}
-
-func (s *HAService) groupOf(ctx context.Context, kind guestconfig.Kind, vmid int) (HABinding, error) {
-	var resources []struct {
-		SID   string `json:"sid"`
-		Group string `json:"group"`
-	}
-	if err := s.c.get(ctx, at("cluster", "ha", "resources"), nil, &resources); err != nil {
-		return HABinding{}, err
-	}
-	groups, err := s.Groups(ctx)
-	if err != nil {
-		return HABinding{}, err
-	}
-	for _, resource := range resources {
-		for _, group := range groups {
-			if resource.SID == HASID(kind, vmid) && resource.Group == group.Name && bool(group.Restricted) {
-				return HABinding{group.Name, haNodes(group.Nodes)}, nil
-			}
-		}
-	}
-	return HABinding{}, nil
-}
-
-// haNodes returns the nodes in a list such as "pve1:2,pve2", without their priorities.
-func haNodes(list string) []string {
-	nodes := strings.Split(list, ",")
-	for i, each := range nodes {
-		nodes[i], _, _ = strings.Cut(strings.TrimSpace(each), ":")
-	}
-	return nodes
-}

@@ -22,6 +22,8 @@ type Inventory struct {
 	pools map[string]bool
 	// storages maps each available storage of a node to its content types.
 	storages map[nodeStorage]string
+	// shared reports, for each listed storage, whether it is shared.
+	shared map[string]bool
 }
 
 // has reports whether a guest is listed.
@@ -49,6 +51,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 		return Inventory{}, err
 	}
 	found, nodes := Inventory{indexes: make(map[int]int, len(resources)), storages: map[nodeStorage]string{}, pools: map[string]bool{}}, nodeStatuses{}
+	found.shared = map[string]bool{}
 	for _, r := range resources {
 		switch r.Type {
 		case "pool":
@@ -59,6 +62,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 		case "node":
 			nodes[r.Node] = r.Status
 		case "storage":
+			found.shared[r.Storage] = bool(r.Shared)
 			if r.Status == storageAvailable {
 				found.storages[nodeStorage{r.Node, r.Storage}] = r.Content
 			}

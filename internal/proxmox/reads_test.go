@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestHABinding checks that only a strict rule, or before PVE 9 a restricted group, binds a guest.
+// TestHABinding checks that a rule, or before PVE 9 a group, binds a guest.
 func TestHABinding(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -30,9 +30,9 @@ func TestHABinding(t *testing.T) {
 			c.post(t, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "ignored"})
 			c.post(t, "/cluster/ha/rules", byhand.Params{"rule": name, "type": "node-affinity", "resources": sid, "nodes": "pve1:2,pve2", "strict": strict})
 		}
-		for vmid, name := range map[int]string{500: "", 501: "strict"} {
+		for vmid, name := range map[int]string{500: "loose", 501: "strict"} {
 			binding, err := c.HA.Binding(t.Context(), guestconfig.KindVM, vmid)
-			if err != nil || binding.Name != name || !binding.Allows("pve1") || binding.Allows("pve3") != (name == "") {
+			if err != nil || binding.Name != name || binding.Strict != (name == "strict") || !binding.Failback || binding.Priorities["pve1"] != 2 {
 				t.Errorf("%d is bound by %+v, %v", vmid, binding, err)
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -130,5 +132,14 @@ func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use 
 		Capability: "volume.attach", Action: "attach " + volid,
 		Scope: privileges.Scope{"images": {storage}, "source": {strconv.Itoa(codec.VolumeOwner(volid))}},
 		Skip:  func(need privileges.Need) bool { return spared && need.Object() != "vmid" },
+	}
+}
+
+// WarnUnseenUsers warns if a guest that the token cannot see may use a volume. risk is what the
+// planned change would do to such a guest.
+func WarnUnseenUsers(ctx context.Context, client *proxmox.Client, volid, risk string, diags *diag.Diagnostics) {
+	if held, err := client.View.Permissions(ctx); err != nil || !held.Below("/vms", "VM.Audit") {
+		diags.AddWarning("The API token cannot see every guest that may use a volume",
+			"If a guest that the token cannot see has "+volid+" attached, "+risk+". Check that in Proxmox VE, or grant VM.Audit on /vms so that the provider can.")
 	}
 }

@@ -32,7 +32,8 @@ var migrate = &operation{
 	verb: "migrate", timeout: "1h",
 	doc: "Migrates a VM or a container to another node.\n\n" +
 		"A running VM is migrated live. A container is shut down, moved and started again. If the guest's resource sets another `node`, the next apply moves " +
-		"the guest back. To prevent that, list both nodes in the resource's `allowed_nodes`.",
+		"the guest back. To prevent that, list both nodes in the resource's `allowed_nodes`. HA also migrates the guests that a positive affinity rule ties to it: " +
+		"the plan names them, and fails if one is unmanaged.",
 	attributes: map[string]schema.Attribute{
 		"node": schema.StringAttribute{
 			Required: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "The target node. Nothing happens if the guest is already there.",
@@ -55,7 +56,7 @@ var migrate = &operation{
 			explain.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
 			return
 		}
-		if guest.GuestKind() != guestconfig.KindVM {
+		if checkHA(ctx, client, guest, target, diags); diags.HasError() || guest.GuestKind() != guestconfig.KindVM {
 			return
 		}
 		migration, err := client.VMs.CheckMigration(ctx, guest.Node, guest.VMID, target)
@@ -82,6 +83,29 @@ var migrate = &operation{
 		}
 		return err
 	},
+}
+
+// checkHA reports what the HA rules make of the migration.
+func checkHA(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, target string, diags *diag.Diagnostics) {
+	var move lifecycle.HAMove
+	var reversal string
+	status, err := client.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	if err == nil && status.HA.Managed {
+		if move, err = lifecycle.CheckHAMove(ctx, client, guest, target); err == nil {
+			reversal, err = move.Reversal(ctx, client, guest, target, status.Running())
+		}
+	}
+	explain.AddError(diags, fmt.Sprintf("check whether %s can be migrated to %s", guest, target), err)
+	if move.Refusal != "" {
+		diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot migrate %s to %s", guest, target), "The migration is not possible: "+move.Refusal+".")
+		return
+	}
+	if len(move.Along) > 0 {
+		diags.AddWarning("HA migrates other guests too", fmt.Sprintf("A positive HA affinity rule ties these guests to %s: %s.", guest, move.AlongNames()))
+	}
+	if reversal != "" {
+		diags.AddWarning("HA will undo a migration", fmt.Sprintf("%s does not stay on %s: %s.", guest, target, reversal))
+	}
 }
 
 // checkTargetStorage rejects a target storage that PVE would ignore. The request to the HA manager

@@ -29,7 +29,8 @@ var rollback = &operation{
 	doc: "Rolls a VM or a container back to a snapshot: **all data written since is lost**.\n\n" +
 		"Disks and configuration are restored. Proxmox VE stops a running guest, and the action starts it again. The guest resumes where it was if the snapshot " +
 		"includes its memory. Settings that the rollback changes show as drift in the next plan. ZFS, and storages with `snapshot-as-volume-chain`, roll back " +
-		"to the most recent snapshot only, so the plan rejects an older snapshot. The action waits for a backup in progress.",
+		"to the most recent snapshot only, so the plan rejects an older snapshot. The action waits for a backup in progress. It fails if the snapshot includes a volume that another guest uses or owns, " +
+		"except a `proxmox_volume` that the guest still has attached.",
 	attributes: map[string]schema.Attribute{
 		"snapshot": schema.StringAttribute{Required: true, MarkdownDescription: "The snapshot's name."},
 	},
@@ -51,7 +52,7 @@ var rollback = &operation{
 			diags.AddAttributeWarning(path.Root("snapshot"), "The snapshot does not exist yet",
 				fmt.Sprintf("%s has no snapshot %q yet. ", guest, name)+"Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates the snapshot first.")
 		default:
-			checkMostRecent(ctx, client, guest, all, name, diags)
+			checkRollback(ctx, client, guest, all, name, diags)
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
@@ -64,14 +65,22 @@ var rollback = &operation{
 	},
 }
 
-// checkMostRecent rejects a rollback that newer snapshots prevent.
-func checkMostRecent(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, all []proxmox.Snapshot, name string, diags *diag.Diagnostics) {
+// checkRollback rejects a rollback that newer snapshots prevent, or that would reach a volume of
+// another guest.
+func checkRollback(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, all []proxmox.Snapshot, name string, diags *diag.Diagnostics) {
 	var block proxmox.RollbackBlock
+	var foreign []string
 	config, err := client.Pending(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 	if err == nil {
 		block, err = client.Guests(guest.GuestKind()).RollbackBlock(ctx, config, all, name)
 	}
-	explain.AddError(diags, fmt.Sprintf("check whether %s can be rolled back to %q", guest, name), err)
+	if err == nil {
+		foreign, err = lifecycle.CheckSnapshotVolumes(ctx, client, config, name, lifecycle.SnapshotRollback)
+	}
+	explain.AddError(diags, fmt.Sprintf("roll back %s to %q", guest, name), err)
+	for _, volid := range foreign {
+		tfbase.WarnUnseenUsers(ctx, client, volid, "the rollback erases what that guest wrote", diags)
+	}
 	if block.Volume != "" {
 		diags.AddAttributeError(path.Root("snapshot"), fmt.Sprintf("Cannot roll back %s: %q is not its most recent snapshot", guest, name),
 			fmt.Sprintf("The storage of %s can only roll back to the most recent snapshot. Delete the newer ones first, in a separate apply: %s.",

@@ -363,6 +363,11 @@ func (a *Apply) recordIdentity(config *guestconfig.Config) {
 // read rereads the configuration for the state.
 func (a *Apply) read(ctx context.Context) error {
 	config, err := a.Client.Pending(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
+	if apierrors.IsNotFound(err) { // HA may have moved it.
+		a.permission = nil
+		config, err = a.Permit(ctx)
+		a.permission = nil
+	}
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,10 @@ func (a *Apply) Start(ctx context.Context) error {
 	if err := a.start(ctx); err != nil {
 		return err
 	}
-	return a.applyServices(ctx)
+	if err := a.applyServices(ctx); err != nil {
+		return err
+	}
+	return a.returnToNode(ctx)
 }
 
 // start sets a new guest's initial power state. A newly created guest is stopped; one left by an
@@ -86,6 +89,9 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	if err := a.applyServices(ctx); err != nil {
 		return false, err
 	}
+	if err := a.returnToNode(ctx); err != nil {
+		return false, err
+	}
 	if err := a.read(ctx); err != nil {
 		return false, err
 	}
@@ -116,7 +122,7 @@ func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
 
 // PowerOptions returns the planned options for power changes.
 func (a *Apply) PowerOptions(ctx context.Context) lifecycle.PowerOptions {
-	options := lifecycle.PowerOptions{Progress: progress(ctx)}
+	options := lifecycle.PowerOptions{Progress: progress(ctx), Located: func(node string) { a.Guest.Node = node }}
 	options.ShutdownTimeout, options.ForceStop = StopOptions(a.Plan)
 	return options
 }

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -54,8 +55,10 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 	d := c.draft
 	from, target := d.State.Text("node"), d.Plan.Text("node")
 	here := settings.At("node")
-	if err == nil && refusal == "" {
-		refusal = c.haPlacementConflict(ctx, target)
+	if err == nil {
+		var along, byHA string
+		along, byHA, err = c.checkHAMove(ctx, target)
+		how, refusal = how+along, cmp.Or(byHA, refusal)
 	}
 	switch {
 	case apierrors.IsLocked(err):
@@ -75,22 +78,6 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 		return true
 	}
 	return false
-}
-
-// haPlacementConflict explains why the HA manager would move the guest back from target, or returns "". PVE
-// lists such a node as allowed, and does migrate the guest there first. If the token cannot read
-// the binding, the problem only shows up later.
-func (c *Checker) haPlacementConflict(ctx context.Context, target string) string {
-	d := c.draft
-	vmid := d.State.Integer("vmid")
-	if listed, ok, err := c.Client.View.Guest(ctx, vmid); err != nil || !ok || listed.HAState == "" {
-		return ""
-	}
-	binding, err := c.Client.HA.Binding(ctx, d.Kind.Kind, vmid)
-	if err != nil || binding.Allows(target) {
-		return ""
-	}
-	return fmt.Sprintf("HA keeps it on %s (%s), and would move it back", strings.Join(binding.Nodes, ", "), binding.Name)
 }
 
 // ExplainNode reports a failed query of the node, with the node's own problem as the cause if it

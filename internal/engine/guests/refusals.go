@@ -82,7 +82,7 @@ func (r *Resource) checkLoss(ctx context.Context, l loss, diags *diag.Diagnostic
 		refusals = []refusal{r.Kind.noTemplate()}
 	default:
 		guest.Adopting = false
-		refusals = r.Kind.refusals(guest, config)
+		refusals = append(r.Kind.refusals(guest, config), r.foreignUses(ctx, guest.VMID, diags)...)
 		if refused, found := unmanagedServices(ctx, client, guest, listedHA(ctx, client, guest.VMID)); found {
 			refusals = append(refusals, refused)
 		}

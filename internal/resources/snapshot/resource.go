@@ -40,7 +40,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !req.State.Raw.IsNull() && !req.Plan.Raw.IsNull() {
 		r.planGuest(ctx, req, resp)
 	}
-	if !r.Ready() || !r.MayChange(ctx, req, resp) || !req.State.Raw.IsNull() || req.Plan.Raw.IsNull() {
+	if !r.Ready() || !r.MayChange(ctx, req, resp) {
+		return
+	}
+	if !req.State.Raw.IsNull() {
+		if req.Plan.Raw.IsNull() {
+			r.checkDeletion(ctx, tfbase.Get[model](ctx, req.State, diags), diags)
+		}
 		return
 	}
 	plan := tfbase.Get[model](ctx, req.Plan, diags)
@@ -74,6 +80,29 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest),
 			"All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. Move them there first, or "+
 				"back up the guest instead.")
+	}
+}
+
+// checkDeletion rejects a deletion that would reach a volume of another guest.
+func (r *Resource) checkDeletion(ctx context.Context, state model, diags *diag.Diagnostics) {
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
+	client, name := r.Data.Client, state.Name.ValueString()
+	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
+	if err != nil {
+		return // The guest is gone, or the deletion reports the error.
+	}
+	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
+	if err != nil {
+		return
+	}
+	if found, exists, _ := lifecycle.FindSnapshot(ctx, client, config, name); !exists || !state.matches(found) {
+		return
+	}
+	foreign, err := lifecycle.CheckSnapshotVolumes(ctx, client, config, name, lifecycle.SnapshotDeletion)
+	explain.AddError(diags, "delete the snapshot "+name, err)
+	for _, volid := range foreign {
+		tfbase.WarnUnseenUsers(ctx, client, volid, "deleting the snapshot can corrupt its data", diags)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
 	defer cancel()
-	if d == nil {
+	if d == nil || !checkHeldSurvive(ctx, d, resp.Private) {
 		return
 	}
 	d.BeforeDelete = heldSnapshotsDeletion(ctx, d)

@@ -59,15 +59,22 @@ func importHeld(state settings.Document, vmid int) {
 // planRelease records, for the plans of volumes, that the VM will be destroyed.
 func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	if r.Ready() && req.Plan.Raw.IsNull() {
-		r.Data.Volumes.Destroy(settings.Load(ctx, req.State, diags).Integer("vmid"))
+		state := settings.Load(ctx, req.State, diags)
+		r.Data.Volumes.Destroy(state.Integer("vmid"))
+		rejectMovedHeld(state, diags)
 	}
 }
 
-// planHeld checks the VM's volumes for conflicts with the other plans of the run. It also runs for
-// a plan without changes, and makes no API call.
-func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
-	name := d.Plan.Values["name"]
-	if d.Client == nil || len(d.Replaces) > 0 || !settings.IsKnown(name) {
+// planHeld checks that the VM's volumes are where it expects them, and checks them for conflicts
+// with the other plans of the run. It also runs for a plan without changes.
+func (d *vmDraft) planHeld(ctx context.Context, data *tfbase.ProviderData, resp *resource.ModifyPlanResponse) {
+	d.recordAttaches(ctx, resp)
+	if len(d.Replaces) > 0 {
+		rejectMovedHeld(d.State, d.Diags)
+		return
+	}
+	d.planMovedHeld()
+	if d.Client == nil || !settings.IsKnown(d.Plan.Values["name"]) {
 		return
 	}
 	for slot := range settings.Entries(d.State.Values["devices"]) {
@@ -79,6 +86,9 @@ func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
 	}
 	for slot, volid := range heldVolumes(d.Config) {
 		claim := tfbase.VolumeClaim{By: d.diskName(slot), Held: volid == codec.VolumeIn(d.Device(slot))}
+		if claim.Held && volid != "" {
+			d.checkAttachedHeld(ctx, slot, volid)
+		}
 		if other := data.Volumes.Claim(volid, claim); volid != "" && other != "" {
 			d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", volid, other, claim.By))
 		}
@@ -123,12 +133,16 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 			ok = false
 		}
 	}
+	own := d.Device(slot) != "" && !codec.IsForeign(had, d.State.Integer("vmid")) && !d.Unfinished()
 	switch inherited := d.template != nil && d.template.Get(slot) != ""; {
 	case inherited && guests.IsRestored(d.Plan):
 		d.Diags.AddAttributeWarning(heldAt(slot), "A proxmox_volume is not restored from the backup",
 			slot+" gets the volume with its current data. The copy from the backup stays as an unused disk of the VM; to use that copy "+
 				"instead, remove the disk's volume attribute.")
-	case inherited, d.Device(slot) != "" && !codec.IsForeign(had, d.State.Integer("vmid")) && !d.Unfinished():
+	case own && isHeld(imported) && had != "":
+		explain.AddAttributeError(d.Diags, heldAt(slot), "keep the proxmox_volume in "+slot, movedError(slot, had))
+		return false
+	case inherited, own:
 		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the slot contains one of the VM's own drives", slot), "Choose a free slot.")
 		return false
 	}
@@ -139,7 +153,7 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData, slot, volid string) {
 	v, err := lifecycle.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
-		if !data.IsManaged(volid) { // Otherwise this run adopts it first.
+		if !errors.Is(err, lifecycle.ErrNotHeld) || !data.IsManaged(volid) { // Otherwise this run adopts it first.
 			explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		}
 		return
@@ -148,19 +162,30 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 		return
 	}
 	d.checkVolumeReachable(ctx, c, slot, volid, v.Holder.Node)
+	d.warnMovedWhileAttached(slot, v)
+	tfbase.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", d.Diags)
 	var inUse *lifecycle.VolumeInUseError
 	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.Integer("vmid")); !errors.As(err, &inUse) {
-		explain.AddAttributeError(d.Diags, heldAt(slot), "check whether "+volid+" is in use", err)
+		explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		return
 	}
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
-	switch first := inUse.Users[0]; {
-	case len(inUse.Users) > 1 || first.Guest.UID == "":
-		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". Attaching a volume twice corrupts its data: detach it from the other VM first.")
-	case !d.Creates() || first.Name != d.Plan.Text("name"):
+	first := inUse.Users[0]
+	switch replaced := d.Creates() && first.Name == d.Plan.Text("name"); {
+	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !data.Volumes.Destroys(first.Guest.VMID):
+		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+freeingAdvice(inUse)+".")
+	case !replaced:
 		d.Diags.AddAttributeWarning(heldAt(slot), "A volume to be attached is still in use",
 			inUse.Error()+". The apply fails unless that VM is destroyed or detaches the volume first; use depends_on, or two applies.")
 	}
+}
+
+// freeingAdvice explains why a volume cannot be attached, and how to free it.
+func freeingAdvice(inUse *lifecycle.VolumeInUseError) string {
+	if slices.ContainsFunc(inUse.Users, func(user lifecycle.VolumeUser) bool { return user.Slot != "" }) {
+		return "Attaching a volume twice corrupts its data: detach it from the other VM first"
+	}
+	return "A rollback to such a snapshot would erase what this VM writes: delete the snapshot in a separate apply first"
 }
 
 // checkVolumeReachable rejects a volume on a node's local storage unless the VM stays on that node.
@@ -227,8 +252,7 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 		}
 		var inUse *lifecycle.VolumeInUseError
 		if errors.As(err, &inUse) {
-			return fmt.Errorf("%w. Attaching a volume twice corrupts its data, so nothing was changed. Detach it from the other VM "+
-				"first; a VM with a proxmox_volume cannot have create_before_destroy", err)
+			return fmt.Errorf("%w, so nothing was changed. %s; a VM with a proxmox_volume cannot have create_before_destroy", err, freeingAdvice(inUse))
 		}
 		if err != nil {
 			return err

@@ -76,8 +76,7 @@ func TestMoveByHA(t *testing.T) {
 }
 
 // TestMoveAgainstHA checks that the plan rejects a node that HA's rules forbid, because PVE would
-// move the VM there and HA would move it back. A disabled rule or a preference does not restrict
-// the node.
+// move the VM there and HA would move it back. With failback, a preference does that too.
 func TestMoveAgainstHA(t *testing.T) {
 	t.Parallel()
 	for version, binds := range map[string]func(d *device, strict int){
@@ -100,11 +99,7 @@ func TestMoveAgainstHA(t *testing.T) {
 				d.apply(t, at("pve1"))
 				binds(d, strict)
 				d.lab.NextRun(t)
-				if strict == 1 {
-					d.wantPlanError(t, at("pve2"), "HA keeps it on pve1 (home)")
-				} else if plan, diagnostics := d.Plan(t, at("pve2")); plan == nil {
-					t.Errorf("the plan failed although the HA node is only a preference: %s", diagnostics)
-				}
+				d.wantPlanError(t, at("pve2"), []string{"HA prefers pve1 (home)", "HA keeps it on pve1 (home)"}[strict])
 			})
 		}
 	}

@@ -51,7 +51,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.trackSystem(ctx, req, resp)
 	d.fill(ctx)
 	r.PlanReplacement(ctx, begun, req, resp)
-	d.planHeld(r.Data)
+	d.planHeld(ctx, r.Data, resp)
 	if d.NeedsCheck() {
 		d.checkSettings()
 		d.planImportedPassword(ctx, req.Private)

@@ -46,6 +46,20 @@ type fallbackIdentity struct {
 	CTime      int64  `json:"ctime"`
 }
 
+// privateFormer is the private state key of [lifecycle.HeldVolume.Former].
+const privateFormer = "former"
+
+// reference is what the state knows about where a volume is.
+type reference struct {
+	holder proxmox.Guest
+	former []string
+}
+
+func (m *model) reference(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) reference {
+	former, _ := tfbase.GetPrivate[[]string](ctx, private, privateFormer, diags)
+	return reference{m.holder(ctx, private, diags), former}
+}
+
 // holder returns the VM that owns the volume, according to the state.
 func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
 	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)

@@ -26,6 +26,9 @@ import (
 // the second time without the state but with the first plan's private state.
 const privatePlanned = "planned"
 
+// privateMissing is the private state key that marks the replacement of a missing volume.
+const privateMissing = "missing"
+
 // ModifyPlan plans the computed attributes, and rejects changes that would fail or endanger data. A
 // plan without changes makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
@@ -43,7 +46,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	case diags.HasError():
 	case req.Plan.Raw.IsNull():
 		if r.Ready() && r.Data.RequireQuorum(ctx, diags) {
-			r.checkDelete(ctx, &state, state.holder(ctx, req.Private, diags), diags)
+			r.checkDelete(ctx, &state, state.reference(ctx, req.Private, diags), diags)
 		}
 	case req.State.Raw.IsNull():
 		plan := r.planCreate(ctx, config, req, diags)
@@ -83,13 +86,33 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		plan.Node = r.defaultNode(ctx, plan.Storage, diags)
 	}
 	var where tfbase.NewVolume
-	if storage, ok := r.checkStorage(ctx, &plan, diags); ok && storage.Type != "" && !bool(storage.Shared) {
-		where.Node = plan.Node.ValueString()
+	if storage, ok := r.checkStorage(ctx, &plan, diags); ok && storage.Type != "" {
+		if !bool(storage.Shared) {
+			where.Node = plan.Node.ValueString()
+		}
+		if tfbase.Get[model](ctx, req.Config, diags).Format.IsNull() && slices.Contains(needQcow2, storage.Type) {
+			plan.Format = types.StringValue("qcow2")
+		}
+		r.warnUnguarded(ctx, &plan, diags)
 	}
 	r.Data.Volumes.Create(plan.Name.ValueString(), where)
 	r.Data.PlanVMID(ctx, 0, diags)
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
 	return plan
+}
+
+// needQcow2 are the storage types on which a volume in the default format, raw, would prevent
+// snapshots of the VM that uses it.
+var needQcow2 = []string{"dir", "nfs", "cifs", "glusterfs"}
+
+// warnUnguarded warns if the token cannot keep bulk actions from a new holder.
+func (r *Resource) warnUnguarded(ctx context.Context, plan *model, diags *diag.Diagnostics) {
+	spec := lifecycle.VolumeSpec{Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(), Pool: r.Data.Defaults.Pool}
+	if _, complete, err := lifecycle.NewGuards(ctx, r.Data.Client, spec); err == nil && !complete {
+		diags.AddWarning("A bulk action can start or migrate the holder VM of a volume",
+			fmt.Sprintf("That can corrupt %s, or take it from the VM that uses it. To prevent it, the API token needs VM.Config.HWType on the holder VM "+
+				"and, for a local storage, Mapping.Use on %s.", plan, lifecycle.GuardMappingPath))
+	}
 }
 
 // defaultNode returns the provider's default node, or else the only node, or else the first node
@@ -176,30 +199,43 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	if !changes && len(resp.RequiresReplace) == 0 || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
-	holder := state.holder(ctx, req.Private, diags)
+	ref := state.reference(ctx, req.Private, diags)
 	if len(resp.RequiresReplace) > 0 {
 		diags.AddWarning("Replacing a volume destroys its data",
 			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data: remove the volume from the "+
 				"disks of the VM that uses it and apply; then, in Proxmox VE, move the disk of VM %d, the stopped helper VM that owns the volume, to the new "+
 				"storage or format; then plan again.",
-				state, state.VolumeID.ValueString(), holder.VMID))
-		r.checkDelete(ctx, state, holder, diags)
+				state, state.VolumeID.ValueString(), ref.holder.VMID))
+		r.checkDelete(ctx, state, ref, diags)
 		return plan
 	}
-	r.checkUpdate(ctx, &plan, state, holder, diags)
+	v, err := locate(ctx, r.Data.Client, state, ref)
+	if err == nil {
+		err = r.Data.Client.Gate.CheckRange(ref.holder)
+	}
+	if err != nil {
+		explain.AddError(diags, "update "+state.String(), err)
+		return plan
+	}
+	actual, err := lifecycle.ReadVolume(ctx, r.Data.Client, v)
+	switch {
+	case actual.Missing:
+		plan.VolumeID = types.StringUnknown()
+		resp.RequiresReplace.Append(path.Root("volume_id"))
+		tfbase.SetPrivate(ctx, resp.Private, privateMissing, true, diags)
+	case err != nil && !plan.SizeGiB.Equal(state.SizeGiB):
+		explain.AddAttributeError(diags, path.Root("size_gib"), "read the size of "+state.String(), err)
+	default:
+		r.checkUpdate(ctx, &plan, state, actual, diags)
+	}
 	return plan
 }
 
 // checkUpdate checks an in-place update.
-func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
-	client := r.Data.Client
-	v, err := locate(ctx, client, state, holder)
-	if err == nil {
-		err = client.Gate.CheckRange(holder)
-	}
-	if err != nil {
-		explain.AddError(diags, "update "+state.String(), err)
-		return
+func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual lifecycle.VolumeState, diags *diag.Diagnostics) {
+	client, v := r.Data.Client, actual.HeldVolume
+	if actual.Started {
+		tfbase.Use{Capability: "vm.stop", Action: "stop the holder VM of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
 	}
 	if backup, _ := v.Disk.Get("backup"); v.Holder.UID == "" || backup != "0" {
 		diags.AddWarning("The VM that owns the volume will be marked and protected",
@@ -222,9 +258,8 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 // checkGrowth rejects shrinking a volume, and resizing one that another running guest has open.
 func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model, diags *diag.Diagnostics) {
 	here, real := path.Root("size_gib"), state.size()
-	// The holder's configuration does not reflect a resize through the VM that uses the volume.
-	if listed, found, err := client.View.File(ctx, v.Holder.Node, v.ID()); err == nil && found {
-		real = max(real, codec.Size(listed.Size))
+	if v.Disk.Size != nil {
+		real = *v.Disk.Size
 	}
 	if plan.size() < real && !real.Satisfies(plan.size()) {
 		diags.AddAttributeError(here, fmt.Sprintf("Cannot shrink %s", state),
@@ -233,14 +268,15 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVo
 	}
 	_, err := lifecycle.ResizingUser(ctx, client, v)
 	explain.AddAttributeError(diags, here, "grow "+state.String(), err)
+	tfbase.WarnUnseenUsers(ctx, client, v.ID(), "growing it while that guest runs can corrupt its data", diags)
 }
 
 var errUnmarked = errors.New("its holder VM, the stopped VM that owns it, has no marker in its notes. Apply once with the volume in the configuration, which writes " +
 	"the marker, or remove the volume from the Terraform state")
 
 // checkDelete rejects deleting a volume that a guest uses and will keep using.
-func (r *Resource) checkDelete(ctx context.Context, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
-	v, err := locate(ctx, r.Data.Client, state, holder)
+func (r *Resource) checkDelete(ctx context.Context, state *model, ref reference, diags *diag.Diagnostics) {
+	v, err := locate(ctx, r.Data.Client, state, ref)
 	switch {
 	case errors.Is(err, errGone):
 		return
@@ -248,8 +284,22 @@ func (r *Resource) checkDelete(ctx context.Context, state *model, holder proxmox
 		err = errUnmarked
 	case err == nil:
 		err = r.checkUsers(ctx, v, diags)
+		if copies := v.OldCopies(); len(copies) > 0 {
+			diags.AddWarning("Old copies of a volume are deleted with it",
+				fmt.Sprintf("Moving %s left these unused disks of its holder VM: %s.", state, strings.Join(copies, ", ")))
+		}
+		warnOfRemainder(v, diags)
 	}
 	addDeleteError(diags, state, err)
+}
+
+// warnOfRemainder warns of a holder that outlives its last volume.
+func warnOfRemainder(v lifecycle.HeldVolume, diags *diag.Diagnostics) {
+	if others := v.Remainder(); len(others) > 0 {
+		diags.AddWarning("The holder VM of a deleted volume is kept",
+			fmt.Sprintf("%s also owns %s, which Terraform does not manage. If you do not need that data, turn off the VM's protection and remove it in Proxmox VE.",
+				v.Holder, strings.Join(others, ", ")))
+	}
 }
 
 // checkReplaced is [Resource.checkDelete] for a replacement that the user requested.
@@ -267,6 +317,7 @@ func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags
 	if err != nil {
 		return err
 	}
+	tfbase.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
 	kept := r.Data.Volumes.Delete(v.ID())
 	users = slices.DeleteFunc(users, func(user lifecycle.VolumeUser) bool { return r.Data.Volumes.Destroys(user.Guest.VMID) })
 	inUse := &lifecycle.VolumeInUseError{Volume: v.ID(), Users: users}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -59,7 +60,8 @@ var errGone = errors.New("the volume no longer exists")
 
 // locate reads the holder in one call, and finds the volume in it. A holder that lost its marker
 // but still has the volume is returned without a uid, so that the data stays in the state.
-func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmox.Guest) (lifecycle.HeldVolume, error) {
+func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference) (lifecycle.HeldVolume, error) {
+	holder := ref.holder
 	s, err := client.Gate.Observe(ctx, holder)
 	if err != nil {
 		return lifecycle.HeldVolume{}, err
@@ -72,6 +74,9 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 		return lifecycle.HeldVolume{}, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	}
 	v, found := lifecycle.FindVolume(config, m.VolumeID.ValueString(), m.Name.ValueString())
+	if v.Former = ref.former; v.ID() != m.VolumeID.ValueString() {
+		v.Former = append(v.Former, m.VolumeID.ValueString())
+	}
 	// The adoption of another volume, or a killed adoption, may have marked it.
 	adopted := holder.UID == "" && lifecycle.HoldsVolumes(config)
 	// Terraform drops private state when the provider is killed in an update.
@@ -102,7 +107,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
-	v, err := locate(ctx, client, &state, state.holder(ctx, resp.Private, diags))
+	v, err := locate(ctx, client, &state, state.reference(ctx, resp.Private, diags))
 	switch {
 	case errors.Is(err, errGone):
 		diags.AddWarning("The "+state.String()+" was deleted outside Terraform", err.Error())
@@ -112,8 +117,19 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case err != nil:
 		explain.AddError(diags, "read "+state.String(), err)
 	default:
-		uid := state.UID
-		state.setFrom(v)
+		actual, err := lifecycle.ReadVolume(ctx, client, v)
+		explain.AddWarning(diags, "check that a volume exists and has its size", err)
+		warnOfState(&state, actual, diags)
+		uid, size := state.UID, state.SizeGiB
+		state.setFrom(actual.HeldVolume)
+		if err != nil && !size.IsNull() {
+			state.SizeGiB = size
+		}
+		if copies := v.OldCopies(); len(copies) > 0 {
+			tfbase.SetPrivate(ctx, resp.Private, privateFormer, copies, diags)
+		} else {
+			tfbase.DropPrivate(ctx, resp.Private, privateFormer, diags)
+		}
 		if v.Holder.UID == "" {
 			state.UID = uid // The next apply writes the marker again.
 		}
@@ -123,7 +139,23 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 }
 
-// Update marks and protects the holder, renames and grows the volume, and migrates the holder.
+// warnOfState warns of a volume that is missing, or whose holder runs.
+func warnOfState(state *model, v lifecycle.VolumeState, diags *diag.Diagnostics) {
+	if v.Started {
+		diags.AddWarning("The holder VM of a volume is running",
+			fmt.Sprintf("%s has %s open, which can corrupt its data if another VM uses it. The next apply stops the holder VM; or stop it in Proxmox VE.", v.Holder, state))
+	}
+	if !v.Missing {
+		return
+	}
+	detail := fmt.Sprintf("The storage does not have %s (%s), so the plan replaces it with an empty volume. If the storage is not mounted, mount it and plan again.", state, v.ID())
+	if user := v.LastUser(); user != 0 {
+		detail += fmt.Sprintf(" VM %d used it last: if the disk was moved there, the data is now one of that VM's own disks.", user)
+	}
+	diags.AddWarning("A volume no longer exists", detail)
+}
+
+// Update stops, marks and protects the holder, renames and grows the volume, and migrates the holder.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
 	plan := tfbase.Get[model](ctx, req.Plan, diags)
@@ -133,9 +165,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
 	defer cancel()
-	holder := state.holder(ctx, req.Private, diags)
-	defer r.Data.Volumes.LockHolder(holder.VMID)()
-	v, err := locate(bounded, client, &state, holder)
+	ref := state.reference(ctx, req.Private, diags)
+	defer r.Data.Volumes.LockHolder(ref.holder.VMID)()
+	v, err := locate(bounded, client, &state, ref)
 	if err == nil {
 		plan.UID, err = change(bounded, client, v, &plan, &state)
 	}
@@ -158,11 +190,22 @@ func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume,
 			return uid, fmt.Errorf("cannot add a marker to the notes of the VM that owns the volume: %w", err)
 		}
 	}
+	resizes := !plan.SizeGiB.Equal(state.SizeGiB)
+	actual, err := lifecycle.ReadVolume(ctx, client, v)
+	if err != nil && resizes {
+		return uid, err
+	}
+	if actual.Started {
+		// A shutdown would let an operating system that booted from the volume write to it.
+		if _, err := lifecycle.Power(ctx, client, v.Holder, nil, lifecycle.PowerStopped, lifecycle.PowerOptions{}); err != nil {
+			return uid, fmt.Errorf("cannot stop the VM that owns the volume: %w", err)
+		}
+	}
 	if err := lifecycle.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
 		return uid, fmt.Errorf("cannot protect the VM that owns the volume: %w", err)
 	}
-	if !plan.SizeGiB.Equal(state.SizeGiB) {
-		if err := lifecycle.GrowVolume(ctx, client, v, plan.size()); err != nil {
+	if resizes {
+		if err := lifecycle.GrowVolume(ctx, client, actual.HeldVolume, plan.size()); err != nil {
 			return uid, fmt.Errorf("grow it: %w", err)
 		}
 	}
@@ -183,16 +226,32 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
-	holder := state.holder(ctx, req.Private, diags)
-	defer r.Data.Volumes.LockHolder(holder.VMID)()
-	v, err := locate(ctx, client, &state, holder)
+	ref := state.reference(ctx, req.Private, diags)
+	defer r.Data.Volumes.LockHolder(ref.holder.VMID)()
+	wasMissing, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMissing, diags)
+	tfbase.DropPrivate(ctx, resp.Private, privateMissing, diags) // After an error, the CLI saves the private state.
+	v, err := locate(ctx, client, &state, ref)
 	switch {
 	case errors.Is(err, errGone):
 		return
 	case err == nil && v.Holder.UID == "":
 		err = errUnmarked
-	case err == nil:
+	case err == nil && wasMissing:
+		err = checkStillMissing(ctx, client, v)
+	}
+	if err == nil {
 		err = lifecycle.DeleteVolume(ctx, client, v)
 	}
-	addDeleteError(diags, &state, err)
+	if addDeleteError(diags, &state, err); err == nil {
+		warnOfRemainder(v, diags)
+	}
+}
+
+// checkStillMissing returns an error if a volume that is replaced because it was missing is back.
+func checkStillMissing(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume) error {
+	listed, err := client.View.Disk(ctx, v.Holder.Node, v.ID())
+	if err == nil && !listed.Missing {
+		return fmt.Errorf("%s was missing during the plan, but exists again. Nothing was deleted: plan again", v.ID())
+	}
+	return err
 }

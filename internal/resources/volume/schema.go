@@ -31,8 +31,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.DNSName(), stringvalidator.LengthAtMost(longestName)},
-				MarkdownDescription: "The volume's name: letters, digits, dots and hyphens. It must be unique in the configuration, and should be unique among the volumes " +
-					"in `vmid_range`: after an interrupted apply, the next apply finds the volume by its name.",
+				MarkdownDescription: "The volume's name: letters, digits, dots and hyphens. It must be unique in the configuration: " +
+					"after an interrupted apply, the next apply finds the unfinished volume by its name.",
 			},
 			"storage": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.StorageName()},
@@ -52,14 +52,14 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"format": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf("raw", "qcow2", "vmdk")},
-				MarkdownDescription: "The disk format: `raw`, `qcow2` or `vmdk`, if the storage supports it. Defaults to the storage's " +
-					"format. Changing this **destroys the volume and its data**, and creates an empty one.",
+				MarkdownDescription: "The disk format: `raw`, `qcow2` or `vmdk`, if the storage supports it. Defaults to `qcow2` on directory, NFS and SMB " +
+					"storages, where `raw` prevents snapshots of the VM that uses the volume, and otherwise to the storage's format. Changing this **destroys the volume and its data**, and creates an empty one.",
 			},
 			"volume_id":   computed.String("The volume's id, such as `ceph:vm-20001-disk-0`, for `disks.*.volume` of a VM."),
 			"holder_vmid": computed.Int64("The VMID of the holder VM, the stopped helper VM that owns the volume."),
 			"uid":         computed.String("The random id in the marker, a line in the notes of the volume's holder VM (the stopped helper VM that owns the volume). The marker proves that this resource manages that VM."),
-			"protected": computed.Bool("Whether the stopped helper VM that owns the volume has its ownership marker in its notes, is protected, does not start at boot, and excludes the " +
-				"volume from its backups. While this is `false`, the next apply restores these settings."),
+			"protected": computed.Bool("Whether the stopped helper VM that owns the volume has its ownership marker in its notes, is stopped and protected, cannot be started " +
+				"or taken from a local volume by a bulk action (as far as the API token may set that), and excludes the volume from its backups. While this is `false`, the next apply restores these settings."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}

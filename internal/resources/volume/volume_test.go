@@ -234,7 +234,7 @@ func TestHolderDriftIsRepaired(t *testing.T) {
 	lab := newLab(t, "9.2")
 	volume, volid := created(t, lab, "local-lvm")
 	uid := volume.State["uid"]
-	for _, drift := range [][]string{{"protection", "0"}, {"onboot", "1"}, {"scsi0", volid}, {"description", "tidied up"}} {
+	for _, drift := range [][]string{{"protection", "0"}, {"onboot", "1"}, {"boot", "order=scsi0"}, {"delete", "machine"}, {"delete", "usb0"}, {"scsi0", volid}, {"description", "tidied up"}} {
 		do(t, lab, "PUT", holderPath+"/config", drift...)
 		refresh(t, lab, volume)
 		volume.State.Want(t, object{"protected": false})
@@ -279,22 +279,17 @@ func TestFailedDeletionProtectsTheHolderAgain(t *testing.T) {
 	wantEmpty(t, lab, volume, volumeOn("local-lvm", nil))
 }
 
-func TestOnlyAnUnusedVolumeOfTheSameNameIsTakenOver(t *testing.T) {
+func TestVolumeOfAnotherStateIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
-	first, volid := created(t, lab, "local-lvm")
+	first, volid := created(t, lab, "shared-nfs")
 	second := lab.Manage(t, "proxmox_volume")
-	apply(t, lab, second, volumeOn("local-lvm", nil)).WantContains(t, "was left by an interrupted apply")
-	second.State.Want(t, object{"volume_id": volid})
-	first.Refresh(t).Warnings().WantContains(t, "was deleted outside Terraform")
-
-	vm := lab.Manage(t, "proxmox_vm")
-	apply(t, lab, vm, vmWith(volid, nil))
-	apply(t, lab, vm, nil)
-	if _, third := created(t, lab, "local-lvm"); third == volid {
-		t.Error("a volume with data was taken over")
+	apply(t, lab, second, volumeOn("shared-nfs", nil)).WantContains(t, volid+" has the same name", "It is left alone")
+	if second.State["volume_id"] == volid {
+		t.Error("the volume was taken over")
 	}
-	wantEmpty(t, lab, second, volumeOn("local-lvm", nil))
+	wantEmpty(t, lab, first, volumeOn("shared-nfs", nil))
+	wantEmpty(t, lab, second, volumeOn("shared-nfs", nil))
 }
 
 func TestImportAndList(t *testing.T) {

@@ -1,0 +1,100 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// HAMove is what the HA rules make of the migration of an HA guest.
+type HAMove struct {
+	// Along are the managed guests that HA migrates with it.
+	Along []proxmox.Guest
+	// Refusal is why the migration must not be requested, or "".
+	Refusal string
+
+	affinity proxmox.HAAffinity
+}
+
+// CheckHAMove checks the migration of an HA guest against the resource affinity rules. It is
+// refused if HA would also migrate a guest that is not provably managed.
+func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) (HAMove, error) {
+	affinity, err := c.HA.Affinity(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	move := HAMove{affinity: affinity}
+	if err != nil {
+		return move, err
+	}
+	if blockers := affinity.Blockers[target]; len(blockers) > 0 {
+		move.Refusal = fmt.Sprintf("a negative HA affinity rule keeps it apart from %s on %s", strings.Join(blockers, ", "), target)
+		return move, nil
+	}
+	var unmanaged []string
+	for _, sid := range affinity.Dependents {
+		kind, vmid := proxmox.ParseHASID(sid)
+		listed, _, err := c.View.Guest(ctx, vmid)
+		if err != nil {
+			return move, err
+		}
+		if listed.Node == target {
+			continue
+		}
+		var notOurs *proxmox.OwnershipError
+		switch other, err := c.Gate.Marked(ctx, kind, vmid); {
+		case err == nil:
+			move.Along = append(move.Along, other)
+		case errors.As(err, &notOurs), !c.VMIDRange().Contains(vmid):
+			unmanaged = append(unmanaged, proxmox.NameGuest(kind, vmid, listed.Name, listed.Node))
+		default:
+			return move, fmt.Errorf("cannot read %s, which HA migrates with it: %w", sid, err)
+		}
+	}
+	if len(unmanaged) > 0 {
+		move.Refusal = "a positive HA affinity rule would also migrate guests that are unmanaged, or that the provider cannot read: " +
+			strings.Join(unmanaged, ", ") + ". Take them out of the rule, or migrate the guest in Proxmox VE"
+	}
+	return move, nil
+}
+
+// AlongNames names the guests that HA migrates too.
+func (m HAMove) AlongNames() string {
+	names := make([]string, len(m.Along))
+	for i, guest := range m.Along {
+		names[i] = guest.String()
+	}
+	return strings.Join(names, ", ")
+}
+
+// Reversal returns why HA would move the guest away from target again, or "". PVE allows such a
+// migration. Without Sys.Audit on /, the rules are unknown and the result is "". started reports
+// whether the guest will be running.
+func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, started bool) (string, error) {
+	binding, err := c.HA.Binding(ctx, guest.GuestKind(), guest.VMID, m.affinity.Dependents...)
+	if apierrors.IsPermission(err) {
+		return "", nil
+	}
+	if err != nil || binding.Name == "" {
+		return "", err
+	}
+	if _, listed := binding.Priorities[target]; binding.Strict && !listed {
+		return fmt.Sprintf("HA keeps it on %s (%s), and would move it back", strings.Join(slices.Sorted(maps.Keys(binding.Priorities)), ", "), binding.Name), nil
+	}
+	nodes, err := c.View.Nodes(ctx)
+	var online []string
+	for _, node := range nodes {
+		if node.Online() {
+			online = append(online, node.Node)
+		}
+	}
+	preferred := slices.DeleteFunc(binding.Preferred(online), func(node string) bool { return len(m.affinity.Blockers[node]) > 0 })
+	if !started || !binding.Failback || len(preferred) == 0 || slices.Contains(preferred, target) {
+		return "", err
+	}
+	return fmt.Sprintf("HA prefers %s (%s), and would move it back. To prevent that, change the priorities, or turn off failback "+
+		"(ha.failback; on PVE 8, the group's nofailback) in a separate apply first", strings.Join(preferred, ", "), binding.Name), nil
+}

@@ -1,0 +1,162 @@
+package proxmox
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// HAAffinity is what the resource affinity rules mean for the migration of an HA guest. It names
+// guests by their HA resource IDs.
+type HAAffinity struct {
+	// Dependents are migrated with the guest.
+	Dependents []string
+	// Blockers are, by node, the guests that the guest must stay apart from.
+	Blockers map[string][]string
+}
+
+// Affinity reads a guest's resource affinity from the precondition check of a migration, which
+// needs only VM.Migrate. It is empty before PVE 9.
+func (s *HAService) Affinity(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (HAAffinity, error) {
+	type obstacles map[string]struct {
+		Blocking []struct {
+			SID string `json:"sid"`
+		} `json:"blocking-ha-resources"`
+	}
+	var check struct {
+		Dependents  []string  `json:"dependent-ha-resources"`
+		OfVM        obstacles `json:"not_allowed_nodes"`
+		OfContainer obstacles `json:"not-allowed-nodes"`
+	}
+	err := s.c.get(ctx, s.c.Guests(kind).path(node, vmid, "migrate"), nil, &check)
+	if apierrors.IsNotImplemented(err) {
+		return HAAffinity{}, nil
+	}
+	affinity := HAAffinity{Dependents: check.Dependents, Blockers: map[string][]string{}}
+	for _, nodes := range []obstacles{check.OfVM, check.OfContainer} {
+		for name, against := range nodes {
+			for _, blocker := range against.Blocking {
+				affinity.Blockers[name] = append(affinity.Blockers[name], blocker.SID)
+			}
+		}
+	}
+	return affinity, err
+}
+
+// ParseHASID is the inverse of [HASID].
+func ParseHASID(sid string) (kind guestconfig.Kind, vmid int) {
+	prefix, id, _ := strings.Cut(sid, ":")
+	vmid, _ = strconv.Atoi(id) // 0 is no guest.
+	if prefix == "ct" {
+		return guestconfig.KindContainer, vmid
+	}
+	return guestconfig.KindVM, vmid
+}
+
+// HABinding is the node affinity rule or the group of an HA guest.
+type HABinding struct {
+	// Name is the name of the rule or group, or "" if the guest has none.
+	Name string
+	// Priorities has the listed nodes.
+	Priorities map[string]int
+	// Strict is set if the guest may not run on other nodes. Failback is set if the manager moves
+	// the started guest to a node of the highest priority.
+	Strict, Failback bool
+}
+
+// Preferred returns the sorted nodes that have the highest priority among the given ones.
+func (b HABinding) Preferred(among []string) []string {
+	var preferred []string
+	for _, node := range slices.Sorted(maps.Keys(b.Priorities)) {
+		switch {
+		case !slices.Contains(among, node):
+		case len(preferred) == 0 || b.Priorities[node] > b.Priorities[preferred[0]]:
+			preferred = []string{node}
+		case b.Priorities[node] == b.Priorities[preferred[0]]:
+			preferred = append(preferred, node)
+		}
+	}
+	return preferred
+}
+
+// Binding returns a guest's node affinity rule or, before PVE 9, its group. The rule of one of its
+// dependents applies to it too. It needs Sys.Audit on /.
+func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int, dependents ...string) (HABinding, error) {
+	sid := HASID(kind, vmid)
+	var resource struct {
+		Group    string      `json:"group"`
+		Failback *codec.Bool `json:"failback"`
+	}
+	if err := s.c.get(ctx, at("cluster", "ha", "resources", sid), nil, &resource); err != nil {
+		return HABinding{}, err
+	}
+	var rules []struct {
+		Name      string     `json:"rule"`
+		Nodes     string     `json:"nodes"`
+		Resources NameList   `json:"resources"`
+		Strict    codec.Bool `json:"strict"`
+		Disable   codec.Bool `json:"disable"`
+	}
+	err := s.c.get(ctx, at("cluster", "ha", "rules"), url.Values{"type": {"node-affinity"}}, &rules)
+	if apierrors.IsNotImplemented(err) {
+		return s.groupBinding(ctx, resource.Group)
+	}
+	applies := func(each string) bool { return each == sid || slices.Contains(dependents, each) }
+	for _, rule := range rules {
+		if !bool(rule.Disable) && slices.ContainsFunc(rule.Resources, applies) {
+			return HABinding{rule.Name, haPriorities(rule.Nodes), bool(rule.Strict), resource.Failback == nil || bool(*resource.Failback)}, nil
+		}
+	}
+	return HABinding{}, err
+}
+
+func (s *HAService) groupBinding(ctx context.Context, name string) (HABinding, error) {
+	groups, err := s.Groups(ctx)
+	for _, group := range groups {
+		if group.Name == name {
+			return HABinding{name, haPriorities(group.Nodes), bool(group.Restricted), !bool(group.NoFailback)}, nil
+		}
+	}
+	return HABinding{}, err
+}
+
+// HAGroup is a group of nodes for HA guests, as used before PVE 9.
+type HAGroup struct {
+	Name  string `json:"group"`
+	Nodes string `json:"nodes"`
+	// Restricted is set if the group's guests may not run on other nodes.
+	Restricted codec.Bool `json:"restricted"`
+	NoFailback codec.Bool `json:"nofailback"`
+}
+
+// Preferred returns the group's nodes with the highest priority. Guests are placed on these as long
+// as one is available.
+func (g HAGroup) Preferred() []string {
+	priorities := haPriorities(g.Nodes)
+	return HABinding{Priorities: priorities}.Preferred(slices.Collect(maps.Keys(priorities)))
+}
+
+// Groups lists the HA groups. It needs Sys.Audit on /. PVE 9 rejects the call, because it has
+// migrated groups to rules.
+func (s *HAService) Groups(ctx context.Context) ([]HAGroup, error) {
+	var groups []HAGroup
+	err := s.c.get(ctx, at("cluster", "ha", "groups"), nil, &groups)
+	return groups, err
+}
+
+// haPriorities parses a list such as "pve1:2,pve2".
+func haPriorities(list string) map[string]int {
+	priorities := map[string]int{}
+	for each := range strings.SplitSeq(list, ",") {
+		node, priority, _ := strings.Cut(strings.TrimSpace(each), ":")
+		priorities[node], _ = strconv.Atoi(priority) // It defaults to 0.
+	}
+	return priorities
+}

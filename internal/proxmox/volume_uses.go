@@ -1,0 +1,136 @@
+package proxmox
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// SharesStorage is like [View.IsShared], but prefers the cluster's resource list, which does not
+// make the node probe its storages.
+func (v *View) SharesStorage(ctx context.Context, node, storage string) (bool, error) {
+	found, err := v.Inventory(ctx)
+	if isShared, listed := found.shared[storage]; err != nil || listed {
+		return isShared, err
+	}
+	return v.IsShared(ctx, node, storage)
+}
+
+// DiskListing is what a storage reports about a VM's volume.
+type DiskListing struct {
+	// Size is 0 if it is unknown.
+	Size codec.Size
+	// Missing is set only if the volume is proven not to exist for the node.
+	Missing bool
+}
+
+// Disk looks up a VM's volume as a node sees it, in a cached list that serves all nodes if the
+// storage is shared. A volume is missing only if an active storage does not list it now, and the
+// token would see it.
+func (v *View) Disk(ctx context.Context, node, volid string) (DiskListing, error) {
+	const content = "images"
+	storage, _, err := codec.SplitVolID(volid)
+	if err != nil {
+		return DiskListing{}, err
+	}
+	key := viewKey[map[string]codec.Size]{viewID{what: "files", node: node, id: storage + ":" + content}}
+	if isShared, _ := v.SharesStorage(ctx, node, storage); isShared { // Otherwise the node's own list serves.
+		key.place.node = ""
+	}
+	list := func(ctx context.Context) (map[string]codec.Size, error) {
+		volumes, err := v.c.Storage.Content(ctx, node, storage, content)
+		sizes := make(map[string]codec.Size, len(volumes))
+		for _, volume := range volumes {
+			sizes[volume.VolID] = codec.Size(volume.Size)
+		}
+		return sizes, err
+	}
+	sizes, err := shared(ctx, v, key, list)
+	if size, listed := sizes[volid]; err != nil || listed || !v.ShowsVolumes(ctx, storage, codec.VolumeOwner(volid), false) {
+		return DiskListing{Size: size}, err
+	}
+	status, err := v.c.Storage.Status(ctx, node, storage)
+	switch {
+	case err != nil:
+		return DiskListing{}, err
+	case !bool(status.Active) || !status.Allows(content):
+		return DiskListing{}, fmt.Errorf("storage %s is not active on node %s, or does not allow disk images", storage, node)
+	}
+	sizes, err = list(ctx)
+	size, listed := sizes[volid]
+	return DiskListing{Size: size, Missing: err == nil && !listed}, err
+}
+
+// DropDisks invalidates the cached lists of a storage.
+func (v *View) DropDisks(storage string) { v.dropFiles(storage, 0) }
+
+// SnapshotsByVolume is the cached form of [GuestService.SnapshotsByVolume]. The result is at most
+// five seconds old, is shared, and must not be modified.
+func (v *View) SnapshotsByVolume(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (map[string][]string, error) {
+	return shared(ctx, v, snapshotsKey(node, vmid), func(ctx context.Context) (map[string][]string, error) {
+		return v.c.Guests(kind).SnapshotsByVolume(ctx, node, vmid)
+	})
+}
+
+// ForeignUse is a volume of one guest in a slot of another.
+type ForeignUse struct {
+	Volume, Slot string
+	// User has the volume in Slot.
+	User Resource
+}
+
+func (u ForeignUse) String() string {
+	return fmt.Sprintf("%s is in use by %s (%s)", u.Volume, NameGuest(guestconfig.Kind(u.User.Type), u.User.VMID, u.User.Name, u.User.Node), u.Slot)
+}
+
+// foreignUsesTTL is long, because the list costs a call for each guest that was not just refreshed.
+const foreignUsesTTL = 10 * time.Minute
+
+// ForeignUses returns where other guests have attached the volumes of a guest. All guests are read
+// once for all callers. Those that cannot be read are omitted.
+func (v *View) ForeignUses(ctx context.Context, owner int) ([]ForeignUse, error) {
+	byOwner, err := shared(ctx, v, viewKey[map[int][]ForeignUse]{viewID{what: "foreign uses", ttl: foreignUsesTTL}}, v.foreignUses)
+	return slices.Clone(byOwner[owner]), err
+}
+
+func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
+	guests, err := v.Guests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var mu sync.Mutex
+	configs := map[int]*guestconfig.Config{}
+	readEach(guests, func(guest Resource) {
+		if bool(guest.Template) || v.c.isUnresponsive(guest.Node) {
+			return
+		}
+		if config, err := v.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID); err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			configs[guest.VMID] = config
+		}
+	})
+	byOwner := map[int][]ForeignUse{}
+	for _, guest := range guests {
+		config := configs[guest.VMID]
+		if config == nil {
+			continue
+		}
+		for _, slot := range config.ForeignSlots() {
+			volid := codec.VolumeIn(config.Get(slot))
+			// A volume that its owner does not refer to outlives it.
+			if owner := configs[codec.VolumeOwner(volid)]; owner != nil && !guestconfig.UnusedSlots.Has(slot) &&
+				slices.Contains(slices.Collect(maps.Values(owner.Volumes())), volid) {
+				guest.Name = config.Name()
+				byOwner[owner.VMID] = append(byOwner[owner.VMID], ForeignUse{Volume: volid, Slot: slot, User: guest})
+			}
+		}
+	}
+	return byOwner, nil
+}

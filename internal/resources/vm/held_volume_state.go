@@ -1,0 +1,144 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// privateAttaches is the private state key of the volumes that a planned new VM attaches. The CLI
+// passes it to the deletion of the VM that it replaces.
+const privateAttaches = "attaches"
+
+// checkAttachedHeld rejects keeping a volume that the VM's node no longer has. The refresh of the
+// volume has usually read the storage's list already.
+func (d *vmDraft) checkAttachedHeld(ctx context.Context, slot, volid string) {
+	node := d.State.Text("node")
+	if listed, _ := d.Client.View.Disk(ctx, node, volid); !listed.Missing { // The refresh of the volume reports any error.
+		return
+	}
+	const open = " If the VM is running, it may still have the deleted volume open: copy the data that it wrote since before you stop it."
+	v, err := lifecycle.LookUpVolume(ctx, d.Client, volid)
+	if err != nil || v.Holder.Node == node || lifecycle.CheckVolumeExists(ctx, d.Client, v) != nil {
+		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("The volume in %s no longer exists", slot),
+			fmt.Sprintf("%s has %s in %s, but the storage does not have it. Restore the volume, or remove %[3]s from the VM's disks attribute.", kind.Describe(d.State), volid, slot)+open)
+		return
+	}
+	d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("The volume in %s is on another node than its VM", slot),
+		fmt.Sprintf("%s is on node %s, but %s is on a local storage of node %s, with its holder VM %d. In Proxmox VE, migrate the holder VM to %[2]s "+
+			"(remove its USB device first, if it has one), and then stop and start the VM.", kind.Describe(d.State), node, volid, v.Holder.Node, v.Holder.VMID)+open)
+}
+
+// warnMovedWhileAttached warns if the VM switches to a copy of the volume that it has, which was
+// made by moving the holder's disk.
+func (d *vmDraft) warnMovedWhileAttached(slot string, v lifecycle.HeldVolume) {
+	if had := codec.VolumeIn(d.Device(slot)); codec.VolumeOwner(had) == v.Holder.VMID && !v.HolderHas(had) {
+		d.Diags.AddAttributeWarning(heldAt(slot), "A volume was moved while it was attached",
+			fmt.Sprintf("%s still has %s in %s, and gets the copy %s. The copy lacks what the VM wrote after the move: save that data before you apply.",
+				kind.Describe(d.State), had, slot, v.ID()))
+	}
+}
+
+// checkMovedHeld returns an error if a slot that the state has a proxmox_volume in now contains a
+// disk of the VM itself. PVE's Move Storage does that, and may delete the volume. device returns
+// the value of a slot.
+func checkMovedHeld(state settings.Document, device func(slot string) string) error {
+	var moved []error
+	for _, slot := range slices.Sorted(maps.Keys(heldVolumes(state))) {
+		if volid := codec.VolumeIn(device(slot)); state.Provisioned() && volid != "" && !codec.IsForeign(volid, state.Integer("vmid")) {
+			moved = append(moved, movedError(slot, volid))
+		}
+	}
+	return errors.Join(moved...)
+}
+
+func movedError(slot, volid string) error {
+	return fmt.Errorf("the data of the proxmox_volume in %s was moved to %s, which belongs to the VM and would be destroyed with it. To make it a "+
+		"proxmox_volume again, reassign the disk to a new, stopped VM in Proxmox VE, and import it as adopt:<new volume id>. To keep it as "+
+		"a disk of the VM, remove the volume attribute from %[1]s, and apply that first", slot, volid)
+}
+
+// planMovedHeld makes a moved proxmox_volume an ordinary disk once its volume attribute is removed.
+func (d *vmDraft) planMovedHeld() {
+	disks, configured := settings.Entries(d.Plan.Values[vmsettings.DisksGroup.Name]), heldVolumes(d.Config)
+	for slot := range heldVolumes(d.State) {
+		if _, held := configured[slot]; held || !settings.IsKnown(disks[slot]) || codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.Integer("vmid")) {
+			continue
+		}
+		fields := settings.Fields(disks[slot])
+		fields[vmsettings.HeldName] = types.StringNull()
+		disks[slot] = vmsettings.DisksGroup.Object(fields)
+		d.Plan.Values[vmsettings.DisksGroup.Name] = vmsettings.DisksGroup.Mapping(disks)
+	}
+}
+
+// rejectMovedHeld rejects the plan to destroy a VM whose proxmox_volume has become its own disk.
+func rejectMovedHeld(state settings.Document, diags *diag.Diagnostics) {
+	devices := settings.Entries(state.Values["devices"])
+	explain.AddError(diags, "destroy "+kind.Describe(state), checkMovedHeld(state, func(slot string) string { return settings.TextOf(devices[slot]) }))
+}
+
+// recordAttaches records the volumes of a planned new VM, see [privateAttaches].
+func (d *vmDraft) recordAttaches(ctx context.Context, resp *resource.ModifyPlanResponse) {
+	volumes := slices.DeleteFunc(slices.Sorted(maps.Values(heldVolumes(d.Config))), func(volid string) bool { return volid == "" })
+	if d.Creates() && len(volumes) > 0 {
+		tfbase.SetPrivate(ctx, resp.Private, privateAttaches, volumes, d.Diags)
+	}
+}
+
+// checkHeldSurvive reports whether the VM can be destroyed without losing the data of a
+// proxmox_volume, and whether its replacement, if any, can attach its volumes.
+func checkHeldSurvive(ctx context.Context, d *guests.Deletion, private guests.PrivateState) bool {
+	attaches, _ := tfbase.GetPrivate[[]string](ctx, private, privateAttaches, d.Diags)
+	tfbase.DropPrivate(ctx, private, privateAttaches, d.Diags) // After an error, the CLI saves the private state.
+	if len(heldVolumes(d.State))+len(attaches) == 0 {
+		return true
+	}
+	s, err := d.Client.Gate.Observe(ctx, proxmox.Guest{Kind: kind.Kind, VMID: d.State.Integer("vmid"), Node: d.State.Text("node"), UID: d.State.Text("uid")})
+	if err == nil && !s.Ownership().Owned() {
+		return true // The destroy reports it.
+	}
+	if err == nil {
+		err = checkMovedHeld(d.State, s.Config().Get)
+	}
+	for _, volid := range attaches {
+		if err == nil {
+			err = checkAttachable(ctx, d, volid, s.Config().SlotOf(volid) != "")
+		}
+	}
+	explain.AddError(d.Diags, "destroy "+kind.Describe(d.State), err)
+	return err == nil
+}
+
+// checkAttachable returns an error if the VM that replaces this one could not attach a volume. A
+// volume that this VM does not have may still be adopted, or released by another VM, in this apply.
+func checkAttachable(ctx context.Context, d *guests.Deletion, volid string, has bool) error {
+	v, err := lifecycle.LookUpVolume(ctx, d.Client, volid)
+	switch {
+	case errors.Is(err, lifecycle.ErrNotHeld):
+		return nil
+	case err == nil && has:
+		err = lifecycle.CheckVolumeFree(ctx, d.Client, v, d.State.Integer("vmid"))
+	case err == nil:
+		err = lifecycle.CheckVolumeExists(ctx, d.Client, v)
+	}
+	if err != nil {
+		return fmt.Errorf("the VM is kept, because its replacement could not attach %s: %w", volid, err)
+	}
+	return nil
+}
