@@ -88,11 +88,15 @@ func TestOldHolderGetsItsGuardsInAPlannedUpdate(t *testing.T) {
 func TestVolumePartedFromItsVMFailsThePlan(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
-	_, vm, volid := inUse(t, lab, "local-lvm", nil)
+	volume, vm, volid := inUse(t, lab, "local-lvm", nil)
 	unguard(t, lab)
 	evacuate(lab)
 	step := protocol.Step{Config: vmWith(volid, nil)}
 	wantVerb(t, vm, step, protocol.Refused, "is on node pve1", "local storage of node pve2", "migrate the holder VM to pve1")
+	wantVerb(t, volume, protocol.Step{Config: volumeOn("local-lvm", nil)}, protocol.Refused, "of node pve2", "migrate it back to pve1")
+	if planned := vm.Run(t, protocol.Step{Config: vmWith(volid, object{"node": "pve2"})}).Planning; planned.Contains("Only node pve1 has") {
+		t.Errorf("the plan puts the volume on the wrong node: %s", planned)
+	}
 	do(t, lab, "POST", "/nodes/pve2/qemu/20000/migrate", "target", "pve1")
 	vm.WantSettled(t, step)
 }

@@ -246,7 +246,9 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual l
 	if ok && !plan.Node.Equal(state.Node) {
 		if !bool(storage.Shared) {
 			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot move %s to another node: its storage is local", state),
-				fmt.Sprintf("Its data is on storage %s of node %s. Set node = %[2]q.", storage.Storage, state.Node.ValueString()))
+				fmt.Sprintf("Its data is on storage %s of node %s. Set node = %[2]q. If its holder, VM %d, was migrated outside Terraform, migrate it "+
+					"back to %s instead; a running VM there may still have the deleted volume open, so first copy the data that it wrote since.",
+					storage.Storage, state.Node.ValueString(), v.Holder.VMID, plan.Node.ValueString()))
 		}
 		tfbase.Use{Capability: "vm.migrate", Action: "migrate the helper VM that owns " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
 	}
