@@ -31,7 +31,7 @@ func (c *Checker) CheckSourceAccess(ctx context.Context, source *guestconfig.Con
 		action = "restore the backup"
 	}
 	var needs []privileges.Need
-	if target := d.Config.Values["storage"]; cloned && storage == "" && (target == nil || !target.IsUnknown()) {
+	if cloned && storage == "" && !d.storageIsUnknown() {
 		for slot, volid := range source.Volumes() {
 			if !isDetached(slot) {
 				needs = append(needs, needSpace(codec.Disk{Volume: volid}.Storage(), "create the clone's volumes"))
@@ -56,6 +56,14 @@ func (c *Checker) CheckSourceAccess(ctx context.Context, source *guestconfig.Con
 		}
 	}
 	c.require(ctx, action, needs, ports)
+}
+
+// storageIsUnknown reports whether the storage of a VM or of a container's root volume is unknown.
+func (d *Draft) storageIsUnknown() bool {
+	root := d.Config.Values["root_volume"]
+	return slices.ContainsFunc([]attr.Value{d.Config.Values["storage"], root, settings.Fields(root)["storage"]}, func(value attr.Value) bool {
+		return value != nil && value.IsUnknown()
+	})
 }
 
 // checkInheritedAccess checks the storages of existing volumes that grow or are recreated, and the
@@ -83,8 +91,11 @@ func (c *Checker) checkInheritedAccess(ctx context.Context) {
 		if steps[0] != path.PathStepAttributeName("network") || len(steps) < 2 {
 			return
 		}
-		slot, _ := steps[1].(path.PathStepElementKeyString)
-		if p, known := d.plannedPort(string(slot)); known && settings.IsNull(settings.Fields(configured[string(slot)])["bridge"]) && p.bridge != d.Defaults.Bridge {
+		key, _ := steps[1].(path.PathStepElementKeyString)
+		slot := string(key)
+		p, known := d.plannedPort(slot)
+		isDefault := p.bridge == d.Defaults.Bridge && d.Device(slot) == "" // It is checked like a configured one.
+		if known && !isDefault && settings.IsNull(settings.Fields(configured[slot])["bridge"]) {
 			ports = append(ports, p)
 		}
 	})

@@ -79,4 +79,8 @@ func TestPlanChecksPrivilegesOnWhatACloneInherits(t *testing.T) {
 	})
 	_, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, cloned(nil))
 	diagnostics.Errors().Single(t, "Datastore.AllocateSpace on /storage/local-lvm", "SDN.Use on /sdn/zones/localnetwork/vmbr1/7")
+	_, diagnostics = lab.Manage(t, "proxmox_container").Plan(t, cloned(object{"root_volume": object{"storage": protocol.Unknown}}))
+	if diagnostics.Contains("/storage/local-lvm") {
+		t.Errorf("the source's storage is required although the clone's is unknown: %s", diagnostics)
+	}
 }
