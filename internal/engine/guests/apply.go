@@ -214,17 +214,17 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		a.Diags.AddWarning("The guest is not fully provisioned: its marker could not be updated",
 			unfinished+"its marker could not be updated. The guest is in the state with provisioned = false; the next apply writes the marker, the provider's ownership line in the guest's notes.\n\n"+unwritten.err.Error())
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail && !a.First:
-		a.Diags.AddWarning("The guest was started, but the wait for it failed",
+		a.Diags.AddWarning("The guest was started, but the provider "+waited.outcome(),
 			fmt.Sprintf("%s %d was started, but the provider %s. ", a.Kind.title(), a.Guest.VMID, waited.outcome())+
 				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
 		return true
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail:
-		a.Diags.AddWarning("The guest is not fully provisioned: the wait for it failed",
+		a.Diags.AddWarning("The guest is not fully provisioned: "+waited.outcome(),
 			unfinished+waited.outcome()+". "+
 				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
 					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", OnTimeoutFail, a.Kind, waited.Err))
 	case begun && waited == nil && errors.Is(err, context.DeadlineExceeded):
-		a.Diags.AddWarning("The guest is not fully provisioned: the apply timed out",
+		a.Diags.AddWarning(fmt.Sprintf("The guest is not fully provisioned: timed out after %s", a.timeout),
 			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+
 				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
