@@ -111,8 +111,7 @@ func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase
 		case volid == "":
 			d.checkFutureVolume(c, data, slot)
 		case volid == codec.VolumeIn(d.Device(slot)):
-			// After an error, the volume may not be on the VM's node.
-			if d.Differs("node", "allowed_nodes", "ha", "replication") && !d.Diags.HasError() {
+			if d.Differs("node", "allowed_nodes", "ha", "replication") && !d.lacksVolume(ctx, volid) {
 				d.checkVolumeReachable(ctx, c, slot, volid, d.State.Text("node"))
 			}
 		default:

@@ -25,11 +25,17 @@ import (
 // passes it to the deletion of the VM that it replaces.
 const privateAttaches = "attaches"
 
-// checkAttachedHeld rejects keeping a volume that the VM's node no longer has. The refresh of the
-// volume has usually read the storage's list already.
+// lacksVolume reports whether the VM's node is proven not to have a volume. The refresh of the
+// volume has usually read the storage's list already, and reports any error.
+func (d *vmDraft) lacksVolume(ctx context.Context, volid string) bool {
+	listed, _ := d.Client.View.Disk(ctx, d.State.Text("node"), volid)
+	return listed.Missing
+}
+
+// checkAttachedHeld rejects keeping a volume that the VM's node no longer has.
 func (d *vmDraft) checkAttachedHeld(ctx context.Context, slot, volid string) {
 	node := d.State.Text("node")
-	if listed, _ := d.Client.View.Disk(ctx, node, volid); !listed.Missing { // The refresh of the volume reports any error.
+	if !d.lacksVolume(ctx, volid) {
 		return
 	}
 	const open = " If the VM is running, it may still have the deleted volume open: copy the data that it wrote since before you stop it."
