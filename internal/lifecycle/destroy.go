@@ -176,6 +176,9 @@ func (d *destruction) request(ctx context.Context, own *proxmox.Owned) error {
 	if err := d.checkDestroyable(own.Config()); err != nil {
 		return err
 	}
+	if err := checkDeletedStorages(ctx, d.c, own.Config()); err != nil {
+		return err
+	}
 	if !d.released && (d.o.HA || len(d.o.Replicas) > 0) {
 		return errHAOrReplication
 	}

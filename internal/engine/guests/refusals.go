@@ -12,11 +12,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // refusal is a reason why a guest cannot be destroyed.
@@ -85,6 +87,9 @@ func (r *Resource) checkLoss(ctx context.Context, l loss, diags *diag.Diagnostic
 		refusals = append(r.Kind.refusals(guest, config), r.foreignUses(ctx, guest.VMID, diags)...)
 		if refused, found := unmanagedServices(ctx, client, guest, listedHA(ctx, client, guest.VMID)); found {
 			refusals = append(refusals, refused)
+		}
+		if err := lifecycle.CheckStorages(ctx, client, config, r.Kind.Content); err != nil {
+			refusals = append(refusals, refusal{"its storage does not exist", explain.Sentence(err.Error())})
 		}
 	}
 	if l.reject(refusals, diags); len(refusals) == 0 {

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -210,8 +211,15 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 }
 
 var storageDeletion = objects.Deletion{
-	Refuse: refuseErasingKey, AllowedBy: "allow_encryption_key_deletion", Warn: warnOfStorageDeletion, UsedBy: storagesOn,
+	Refuse: prepareDeletion, AllowedBy: "allow_encryption_key_deletion", Warn: warnOfStorageDeletion, UsedBy: storagesOn,
 	Remedy: "The base attribute of an LVM storage cannot change, so create_before_destroy cannot help: replace the LVM storage in the same run (add replace_triggered_by to it).",
+}
+
+// prepareDeletion runs right before the request. Guests that are destroyed later in the run then
+// check whether their storage still exists.
+func prepareDeletion(ctx context.Context, c *objects.Change) {
+	lifecycle.NoteStorageDeleted(c.Client, c.State.Text("name"))
+	refuseErasingKey(ctx, c)
 }
 
 // refuseErasingKey rejects deleting a PBS storage with an encryption key, because PVE erases the

@@ -51,7 +51,10 @@ func TestReinstallOfALinkedCloneWithAnEFIDisk(t *testing.T) {
 			vm.Save(t, protocol.Step{Config: final}).Planning.Errors().WantContains(t, "efidisk0", "this run destroys")
 			final = clone(9101, block{"efi_disk": block{"storage": "local-lvm"}})
 		}
-		mustRun(t, vm, final)
+		// The new template's VMID is unknown in the plan that replaces the old one.
+		if failed := vm.Run(t, protocol.Step{Config: final, Unknown: []string{"template"}}).Diagnostics().Errors(); len(failed) > 0 {
+			t.Fatal(failed)
+		}
 		vm.WantSettled(t, protocol.Step{Config: final})
 		if after := lab.Contents(20000); after["efidisk0"] != variables || after["unused0"] != "" {
 			t.Errorf("the volumes contain %v, want the EFI variables %s and no unused disk", after, variables)
@@ -176,7 +179,8 @@ func TestVMWhoseStorageWasDestroyedFirstKeepsTrackOfItsDisk(t *testing.T) {
 		first, second := storage.Save(t, protocol.Step{}), d.Save(t, protocol.Step{})
 		lab.Restart(t)
 		first.Apply(t)
-		second.Apply(t).Errors().WantContains(t, "extra")
+		second.Apply(t).Errors().WantContains(t, "storage extra was deleted")
+		d.Run(t, protocol.Step{}).Planning.Errors().WantContains(t, "its storage does not exist", "extra")
 
 		mustRun(t, storage, extra)
 		mustRun(t, d.Resource, nil)

@@ -1,0 +1,59 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// PVE 9 destroys a VM even if a storage of its volumes was deleted, and nothing then refers
+// to those volumes.
+
+// MissingStorageError reports a guest that was not destroyed because its volumes could not be
+// deleted with it.
+type MissingStorageError struct{ Storage string }
+
+func (e *MissingStorageError) Error() string {
+	return fmt.Sprintf("storage %s was deleted, so the guest's volumes on it would be left behind. "+
+		"Add the storage again, and make the guest refer to its resource or name that in depends_on. "+
+		"If the storage is gone for good, detach the volumes in Proxmox VE", e.Storage)
+}
+
+// deletedStorage is the kind under which the client's view records a storage that this run deletes.
+const deletedStorage = "deleted storage"
+
+// NoteStorageDeleted records that this run deletes a storage, so that [Destroy] checks whether it
+// still exists.
+func NoteStorageDeleted(c *proxmox.Client, storage string) { c.View.Expect(deletedStorage, storage) }
+
+// CheckStorages returns a [*MissingStorageError] if a storage of the guest's volumes is missing. It
+// asks the node only about storages that the cluster does not list as available for content.
+func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, content string) error {
+	for _, storage := range ownStorages(config) {
+		if c.View.Offers(ctx, config.Node, storage, content) || c.View.Expects("storage", storage, config.Node) {
+			continue
+		}
+		if _, err := c.View.Files(ctx, config.Node, storage, content); isDeletedStorage(err) {
+			return &MissingStorageError{Storage: storage}
+		}
+	}
+	return nil
+}
+
+// checkDeletedStorages is like [CheckStorages], for the storages that this run deletes.
+func checkDeletedStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
+	for _, storage := range ownStorages(config) {
+		if !c.View.Expects(deletedStorage, storage, "") {
+			continue
+		}
+		if _, err := c.Storage.Content(ctx, config.Node, storage, ""); isDeletedStorage(err) {
+			return &MissingStorageError{Storage: storage}
+		}
+	}
+	return nil
+}
+
+func isDeletedStorage(err error) bool { return apierrors.IsNoStorage(err) && apierrors.IsNotFound(err) }
