@@ -76,8 +76,6 @@ type StorageConfig struct {
 	Nodes NameList `json:"nodes"`
 	// Path is the directory of a file-based storage.
 	Path string `json:"path"`
-	// Chain is set if the storage keeps each snapshot as a volume of its own.
-	Chain codec.Bool `json:"snapshot-as-volume-chain"`
 }
 
 // Volume is a volume of a storage. Sizes are in bytes.

@@ -86,7 +86,7 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 	for _, disk := range migration.LocalDisks {
 		volume := codec.Disk{Volume: disk.VolID}
 		snapshots, storageType := disk.SnapshotNames(), storageIn(storages, volume.Storage()).Type
-		chained := slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == volume.Storage() && bool(s.Chain) })
+		chained := slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == volume.Storage() && bool(s.VolumeChains) })
 		switch {
 		case codec.IsForeign(disk.VolID, d.State.Integer("vmid")):
 			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own volumes", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
