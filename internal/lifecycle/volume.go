@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -233,7 +232,7 @@ func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through p
 		if err == nil {
 			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
 		}
-		if apierrors.IsSameSize(err) {
+		if hasSizeAlready(err, v.Disk.Size, size) {
 			return nil
 		}
 		return err
