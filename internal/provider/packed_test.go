@@ -41,6 +41,10 @@ func TestPackedMatchesUnpacked(t *testing.T) {
 			{"hostname": "db", "template": containerImage, "node": "pve1", "power": "stopped", "features": object{"nesting": true}, "mount_points": object{"mp0": object{"path": "/data", "size_gib": 1, "backup": true}}},
 			{"hostname": "db", "template": containerImage, "node": "pve1", "power": "stopped", "memory": object{"mib": 64}},
 		},
+		"proxmox_template": {
+			{"name": "golden", "node": "pve1", "disks": object{"scsi0": object{"size_gib": 1}}, "agent": object{"enabled": true}},
+			{"name": "golden", "node": "pve1", "disks": object{"scsi0": object{"size_gib": 1, "ssd": true}}},
+		},
 		"proxmox_firewall": {
 			{"scope": object{"security_group": "web"}, "foreign": true, "rules": []any{https}},
 			{"scope": object{"security_group": "web"}, "foreign": true, "rules": []any{ssh, https}},
@@ -51,6 +55,7 @@ func TestPackedMatchesUnpacked(t *testing.T) {
 		for i, served := range []provider.Provider{New("test")(), unpacked{New("test")()}} {
 			lab := protocol.NewLab(t, served, "full", object{
 				"vmid_range": object{"first": 20000, "last": 20099}, "defaults": object{"storage": "local-lvm", "bridge": "vmbr0"},
+				"template_range": object{"first": 9100, "last": 9199},
 			})
 			guest := lab.Manage(t, kind)
 			for step, config := range course {

@@ -53,6 +53,7 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 		packed.Of(func() packed.Resource { return container.New() }),
 		packed.Of(func() packed.Resource { return firewall.New() }),
 		packed.Of(func() packed.Resource { return vm.New() }),
+		packed.Of(func() packed.Resource { return vm.NewTemplate().(packed.Resource) }),
 	)
 }
 
