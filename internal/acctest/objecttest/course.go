@@ -49,6 +49,9 @@ type Course struct {
 	NotImported []string
 }
 
+// AlwaysExists reports whether the object exists without being created, so that it has no import.
+func (c Course) AlwaysExists() bool { return c.alwaysExists }
+
 // Call is a direct API call, which bypasses the provider.
 type Call struct {
 	Method, Path string

@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,30 +12,23 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// hideSecrets sets write-only attributes to null, as they are in everything that the CLI stores.
-func hideSecrets(t testing.TB, schema []*tfprotov6.SchemaAttribute, object tftypes.Value) tftypes.Value {
+// holdsSecret reports whether a write-only attribute of an object has a value.
+func holdsSecret(t testing.TB, schema []*tfprotov6.SchemaAttribute, object tftypes.Value) bool {
 	t.Helper()
 
-	if object.IsNull() || !object.IsKnown() {
-		return object
-	}
-	values := maps.Clone(members(t, object)) // The map belongs to the object.
-	for _, attribute := range schema {
-		switch {
-		case attribute.WriteOnly:
-			values[attribute.Name] = tftypes.NewValue(attribute.Type, nil)
-		case attribute.NestedType != nil && attribute.NestedType.Nesting == tfprotov6.SchemaObjectNestingModeSingle:
-			values[attribute.Name] = hideSecrets(t, attribute.NestedType.Attributes, values[attribute.Name])
-		}
-	}
-	return tftypes.NewValue(object.Type(), values)
+	values := members(t, object)
+	return values != nil && slices.ContainsFunc(schema, func(attribute *tfprotov6.SchemaAttribute) bool {
+		each, nested := values[attribute.Name], attribute.NestedType
+		isSingle := nested != nil && nested.Nesting == tfprotov6.SchemaObjectNestingModeSingle
+		return attribute.WriteOnly && !each.IsNull() || isSingle && holdsSecret(t, nested.Attributes, each)
+	})
 }
 
 // checkHidden fails the test if the provider returns a write-only attribute, which the CLI rejects.
 func (r *Resource) checkHidden(t testing.TB, response string, object tftypes.Value) {
 	t.Helper()
 
-	if !object.Equal(hideSecrets(t, r.schema.Block.Attributes, object)) {
+	if holdsSecret(t, r.schema.Block.Attributes, object) {
 		t.Errorf("the %s of %s contains a write-only attribute", response, r.name)
 	}
 }
@@ -60,7 +54,7 @@ func invalidAttributes(t testing.TB, at string, schema []*tfprotov6.SchemaAttrib
 		config, planned, state := given[name], wanted[name], held[name]
 		switch {
 		case attribute.WriteOnly, attribute.Computed && (!attribute.Optional || config.IsNull()):
-		case planned.Equal(config), !config.IsNull() && !state.IsNull() && planned.Equal(state):
+		case same(t, planned, config), !config.IsNull() && !state.IsNull() && same(t, planned, state):
 		case attribute.NestedType == nil, config.IsNull(), planned.IsNull(), !planned.IsKnown():
 			broken = append(broken, mismatch(t, at+"."+name, "configured", config, "planned", planned))
 		default:
@@ -98,7 +92,7 @@ func invalidNested(t testing.TB, at string, schema *tfprotov6.SchemaObject, conf
 func incompatible(t testing.TB, at string, planned, final tftypes.Value) []string {
 	t.Helper()
 
-	if !planned.IsKnown() || planned.Equal(final) {
+	if !planned.IsKnown() || same(t, planned, final) {
 		return nil
 	}
 	promised, kept := entries(t, planned), entries(t, final)
@@ -131,6 +125,18 @@ func correlate(t testing.TB, promised, kept map[string]tftypes.Value) bool {
 		}
 	}
 	return len(fulfilled) == len(promised) && len(foreseen) == len(kept)
+}
+
+// same is [tftypes.Value.Equal] for values of one schema. It is much faster, since it compares no
+// types and builds no paths.
+func same(t testing.TB, a, b tftypes.Value) bool {
+	if a.IsNull() || b.IsNull() || !a.IsKnown() || !b.IsKnown() {
+		return a.IsNull() == b.IsNull() && a.IsKnown() == b.IsKnown()
+	}
+	if !isObject(a) || !isObject(b) {
+		return a.Equal(b)
+	}
+	return maps.EqualFunc(members(t, a), members(t, b), func(a, b tftypes.Value) bool { return same(t, a, b) })
 }
 
 func mismatch(t testing.TB, at, first string, a tftypes.Value, second string, b tftypes.Value) string {
@@ -185,7 +191,11 @@ func attributesOf(t testing.TB, object tftypes.Value, as tftypes.Type) map[strin
 }
 
 func isObject(v tftypes.Value) bool {
-	return v.Type().Is(tftypes.Object{}) || v.Type().Is(tftypes.Map{})
+	switch v.Type().(type) {
+	case tftypes.Object, tftypes.Map:
+		return true
+	}
+	return false
 }
 
 // members returns the attributes of an object or the elements of a map, or nil if it is null or

@@ -11,7 +11,7 @@ import (
 func (r *Resource) DestroyUnplanned(t testing.TB) Diagnostics {
 	t.Helper()
 
-	none := tftypes.NewValue(r.schema.ValueType(), nil)
+	none := tftypes.NewValue(r.state.Type(), nil)
 	return (&Plan{resource: r, config: none, planned: none, private: r.private}).Apply(t)
 }
 

@@ -41,6 +41,14 @@ func NewLab(t testing.TB, p provider.Provider, token string, block Object) *Lab 
 func NewLabOf(t testing.TB, options pvelab.Options, p provider.Provider, token string, block Object) *Lab {
 	t.Helper()
 
+	return New(t, p).StartLab(t, options, token, block)
+}
+
+// StartLab starts a lab and configures the provider for it. One provider can serve many labs in
+// turn, which saves building its schemas.
+func (s *Server) StartLab(t testing.TB, options pvelab.Options, token string, block Object) *Lab {
+	t.Helper()
+
 	lab := labtest.Start(t, options)
 	id, secret := lab.Token("full")
 	hand, err := byhand.New(lab.URL(), id, secret, lab.CAPEM())
@@ -49,11 +57,10 @@ func NewLabOf(t testing.TB, options pvelab.Options, p provider.Provider, token s
 	id, secret = lab.Token(token)
 	config := Object{"endpoint": lab.URL(), "ca_pem": string(lab.CAPEM()), "token_id": id, "token_secret": secret}
 	maps.Copy(config, block)
-	server := New(t, p)
-	if diagnostics := server.Configure(t, config); len(diagnostics) != 0 {
+	if diagnostics := s.Configure(t, config); len(diagnostics) != 0 {
 		t.Fatalf("the provider is not configured: %s", diagnostics)
 	}
-	return &Lab{Server: server, Lab: lab, Hand: hand, config: config}
+	return &Lab{Server: s, Lab: lab, Hand: hand, config: config}
 }
 
 // NextRun reconfigures the provider, as the CLI does for each plan and apply, so that it forgets
@@ -65,6 +72,9 @@ func (l *Lab) NextRun(t testing.TB) {
 		t.Fatalf("the provider is not configured: %s", diagnostics)
 	}
 }
+
+// Block returns the provider's configuration.
+func (l *Lab) Block() Object { return maps.Clone(l.config) }
 
 // Through is like [Lab.NextRun], but uses the endpoints of the given nodes, in order.
 func (l *Lab) Through(t testing.TB, node string, fallbacks ...string) {

@@ -20,8 +20,8 @@ type Server struct {
 	Schemas *tfprotov6.GetProviderSchemaResponse
 
 	server tfprotov6.ProviderServer
-	// block is the provider's last configuration.
-	block Object
+	// block is the provider's last valid configuration.
+	block *tfprotov6.DynamicValue
 }
 
 // Diagnostics are the errors and warnings of a response.
@@ -48,14 +48,21 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 	if block == nil {
 		block = Object{}
 	}
-	s.block = block
+
 	config := encode(t, s.Schemas.Provider.ValueType(), block)
 	validated, err := s.server.ValidateProviderConfig(t.Context(), &tfprotov6.ValidateProviderConfigRequest{Config: config})
 	Must(t, err)
 	if len(validated.Diagnostics) != 0 {
 		return validated.Diagnostics
 	}
-	configured, err := s.server.ConfigureProvider(t.Context(), &tfprotov6.ConfigureProviderRequest{TerraformVersion: "1.11.4", Config: config})
+	s.block = config
+	return s.configure(t)
+}
+
+func (s *Server) configure(t testing.TB) Diagnostics {
+	t.Helper()
+
+	configured, err := s.server.ConfigureProvider(t.Context(), &tfprotov6.ConfigureProviderRequest{TerraformVersion: "1.11.4", Config: s.block})
 	Must(t, err)
 	return configured.Diagnostics
 }

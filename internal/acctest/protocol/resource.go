@@ -24,6 +24,9 @@ type Resource struct {
 	schema  *tfprotov6.Schema
 	state   tftypes.Value
 	private []byte
+	// validated is the last configuration that a [Step] validated, and findings the result.
+	validated tftypes.Value
+	findings  Diagnostics
 	// identity is kept with the state.
 	identity *tfprotov6.ResourceIdentityData
 }
@@ -99,7 +102,7 @@ func (r *Resource) LosePrivate() { r.private = nil }
 func (r *Resource) Plan(t testing.TB, config Object) (*Plan, Diagnostics) {
 	t.Helper()
 
-	given := value(t, r.schema.ValueType(), config)
+	given := value(t, r.state.Type(), config)
 	if config != nil {
 		if diagnostics := r.validate(t, given); len(diagnostics.Errors()) != 0 {
 			return nil, diagnostics
@@ -196,7 +199,7 @@ func (p *Plan) Apply(t testing.TB) Diagnostics {
 func (r *Resource) Replace(t testing.TB, config Object, createFirst bool, next *Server) Diagnostics {
 	t.Helper()
 
-	none := tftypes.NewValue(r.schema.ValueType(), nil)
+	none := tftypes.NewValue(r.state.Type(), nil)
 	successor := r.absent(nil, nil)
 	planned, diagnostics := successor.Plan(t, config)
 	if planned == nil {
@@ -245,9 +248,9 @@ func (r *Resource) decode(t testing.TB, from *tfprotov6.DynamicValue) tftypes.Va
 	t.Helper()
 
 	if from == nil {
-		return tftypes.NewValue(r.schema.ValueType(), nil)
+		return tftypes.NewValue(r.state.Type(), nil)
 	}
-	decoded, err := from.Unmarshal(r.schema.ValueType())
+	decoded, err := from.Unmarshal(r.state.Type())
 	Must(t, err)
 	return decoded
 }

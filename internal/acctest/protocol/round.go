@@ -23,7 +23,7 @@ type Round struct {
 func (r *Resource) Round(t testing.TB, config Object) Round {
 	t.Helper()
 
-	given, state := value(t, r.schema.ValueType(), config), dynamic(t, r.state)
+	given, state := value(t, r.state.Type(), config), dynamic(t, r.state)
 	kept, err := json.Marshal(r.State)
 	Must(t, err)
 	return Round{

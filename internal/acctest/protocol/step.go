@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
@@ -62,7 +63,7 @@ func (s *Saved) Diagnostics() Diagnostics {
 func (s *Server) Restart(t testing.TB) {
 	t.Helper()
 
-	if diagnostics := s.Configure(t, s.block); len(diagnostics.Errors()) != 0 {
+	if diagnostics := s.configure(t); len(diagnostics.Errors()) != 0 {
 		t.Fatalf("the provider is not configured: %s", diagnostics)
 	}
 }
@@ -124,7 +125,7 @@ func (r *Resource) early(t testing.TB, step Step) tftypes.Value {
 	for _, path := range step.Unknown {
 		config = config.With(t, path, Unknown)
 	}
-	return value(t, r.schema.ValueType(), config)
+	return value(t, r.state.Type(), config)
 }
 
 // decide plans a configuration, and sets the verb and the plan unless there are errors.
@@ -141,7 +142,10 @@ func (s *Saved) decide(t testing.TB, r *Resource, config tftypes.Value) Diagnost
 		s.plan, diagnostics = r.request(t, config)
 		return diagnostics
 	}
-	diagnostics := r.validate(t, config)
+	if !same(t, config, r.validated) { // Validation is slow, and depends only on the configuration.
+		r.validated, r.findings = config, r.validate(t, config)
+	}
+	diagnostics := slices.Clone(r.findings)
 	if len(diagnostics.Errors()) != 0 {
 		return diagnostics
 	}
@@ -166,7 +170,7 @@ func (s *Saved) decide(t testing.TB, r *Resource, config tftypes.Value) Diagnost
 		if plan, planning = r.absent(plan.private, plan.identity).request(t, config); plan == nil {
 			diagnostics = append(diagnostics, planning...)
 		}
-	case plan.Empty():
+	case same(t, plan.planned, r.state):
 		s.Verb = NoOp
 	default:
 		s.Verb = Update
@@ -180,7 +184,7 @@ func (s *Saved) decide(t testing.TB, r *Resource, config tftypes.Value) Diagnost
 
 // absent returns a resource of the same type that does not exist.
 func (r *Resource) absent(private []byte, identity *tfprotov6.ResourceIdentityData) *Resource {
-	none := tftypes.NewValue(r.schema.ValueType(), nil)
+	none := tftypes.NewValue(r.state.Type(), nil)
 	return &Resource{server: r.server, name: r.name, schema: r.schema, state: none, private: private, identity: identity}
 }
 
@@ -199,7 +203,7 @@ func (s *Saved) Apply(t testing.TB) Diagnostics {
 		s.createThenDelete(t, r)
 	default:
 		// The deletion gets the private state that was planned for the successor.
-		none := tftypes.NewValue(r.schema.ValueType(), nil)
+		none := tftypes.NewValue(r.state.Type(), nil)
 		if s.carryOut(t, &Plan{resource: r, config: none, planned: none, private: s.plan.private}) {
 			s.repeat(t, r, Create)
 		}
@@ -234,7 +238,7 @@ func (s *Saved) createThenDelete(t testing.TB, r *Resource) {
 func (s *Saved) repeat(t testing.TB, r *Resource, verb Verb) (ok bool) {
 	t.Helper()
 
-	config := value(t, r.schema.ValueType(), s.step.Config)
+	config := value(t, r.state.Type(), s.step.Config)
 	final := &Saved{step: Step{Ignore: s.step.Ignore}}
 	s.Applying = append(s.Applying, final.decide(t, r, config)...)
 	if final.plan == nil {

@@ -6,5 +6,12 @@ import "testing"
 func (r *Resource) ValidationWarnings(t testing.TB, config Object) Diagnostics {
 	t.Helper()
 
-	return r.validate(t, value(t, r.schema.ValueType(), config)).Warnings()
+	return r.Validate(t, config).Warnings()
+}
+
+// Validate returns the diagnostics of `terraform validate`.
+func (r *Resource) Validate(t testing.TB, config Object) Diagnostics {
+	t.Helper()
+
+	return r.validate(t, value(t, r.state.Type(), config))
 }

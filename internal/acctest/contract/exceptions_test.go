@@ -1,0 +1,54 @@
+package contract
+
+import "regexp"
+
+// exception excuses one kind of fault in some cases. Their other checks still apply.
+type exception struct {
+	// cases matches the whole name of a case, and fault a part of its fault.
+	cases, fault string
+	reason       string
+}
+
+func exceptionFor(name, fault string) *exception {
+	for i, each := range exceptions {
+		if regexp.MustCompile("^(?:"+each.cases+")$").MatchString(name) && regexp.MustCompile("(?s)"+each.fault).MatchString(fault) {
+			return &exceptions[i]
+		}
+	}
+	return nil
+}
+
+var exceptions = []exception{
+	{
+		`(vm|template)/(efi_disk\.(type|pre_enrolled_keys)|tpm\.version)/.*`, `^the (plan|apply) refuses.*cannot be changed after the device is created`,
+		"PVE cannot change these, and recreating the device would lose its keys.",
+	},
+	{
+		`(vm|container|template|image).*/unknown, then (different|added|null)`, `^the next plan replaces, as the plan warned$`,
+		"The CLI would destroy the guest or image even if the value turned out equal, so the plan keeps it and warns.",
+	},
+	{
+		`vm/cdrom.*`, `^the plan did not show boot_order`,
+		"PVE itself adds a new CD-ROM drive to the boot order, and takes a removed one out. A configured boot_order is kept.",
+	},
+	{
+		`ha_(rule|group)/nodes\[.*(still null|as null|null removed)`, `^the value is the same`,
+		"The entry is a priority. Releases listed a node with a null priority, so dropping it would move guests.",
+	},
+	{
+		`(apt_repository|node_settings)/created/destroy`, `the destroy has left`,
+		"PVE cannot remove a repository or unset a node's DNS servers and time zone.",
+	},
+	{
+		`.*\.ipv[46](\.address)?/.*`, `^the plan did not show \S+\.method: (static -> <nil>|<nil> -> static)$`,
+		"An address implies the method static. PVE stores only the address.",
+	},
+	{
+		`(vm|container)/ha\.state/.*`, `^the plan did not show power:`,
+		"The requested HA state is the guest's power state, which an import shows in both attributes.",
+	},
+	{
+		`container/as_template/.*unknown.*`, `^the plan refuses.*must be known in the plan`,
+		"It decides from which range the VMID comes, and so with which permissions the plan is checked.",
+	},
+}

@@ -1,0 +1,172 @@
+package contract
+
+import (
+	"crypto/sha256"
+	"crypto/sha512"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+)
+
+func managedContainer(vmid int) setup {
+	return managed("container", o{"hostname": "host", "vmid": vmid, "template": osTemplate, "root_volume": o{"storage": "local-zfs", "size_gib": 1}})
+}
+
+const knownUID = "11111111-1111-4111-8111-111111111111"
+
+// knownVM is a managed VM whose uid is not random.
+var knownVM = post("/nodes/pve1/qemu", "vmid=20009", "scsi0=local-lvm:1", "net0=virtio,bridge=vmbr0", "description=terraform-proxmox-uid="+knownUID+"/20009")
+
+// otherSamples are for the resources that are neither guests nor objects.
+func otherSamples(f files) map[string]sample {
+	return map[string]sample{
+		"scope.vm":             of(20000, 20001).after(managedVM(20001)),
+		"scope.container":      of(20000, 20001).after(all(managedContainer(20000), managedContainer(20001))),
+		"scope.cluster":        of(true),
+		"firewall.foreign":     of(true),
+		"scope.node":           of("pve1", "pve2"),
+		"scope.security_group": of("web", "db"),
+		"firewall.scope":       of(o{"vm": 20000}),
+		"firewall.ownership":   of("exclusive"),
+		"firewall.tag":         of("one", "two").and(o{"ownership": "tagged", "rules": []any{o{"direction": "in", "action": "DROP"}}}),
+		"aliases":              of("192.0.2.0/24", "198.51.100.0/24"),
+		"ip_sets":              of([]any{"192.0.2.1"}, []any{"192.0.2.1", "192.0.2.2"}),
+		"comments":             of("First", "Second").and(o{`aliases["one"]`: "192.0.2.1", `aliases["two"]`: "192.0.2.2"}),
+		"spoof_protection":     {keys: []string{"net0", "net1"}, values: []any{[]any{"192.0.2.1"}, []any{"192.0.2.1", "192.0.2.2"}}},
+		"conntrack_helpers":    of("ftp", "sip"),
+		"log_rate_limit":       of("enable=1,rate=2/second,burst=5", "enable=0"),
+		"rules": {content: o{"protocol": "tcp"}, vary: "destination_port", values: []any{
+			[]any{o{"direction": "in", "action": "DROP"}},
+			[]any{o{"direction": "in", "action": "ACCEPT", "protocol": "tcp"}, o{"direction": "in", "action": "DROP"}},
+		}},
+		"rules.action":                             of("DROP", "REJECT"),
+		"rules.source rules.destination":           of("192.0.2.1", "192.0.2.0/24"),
+		"rules.source_port rules.destination_port": of("22", "80:81"),
+		"rules.icmp_type":                          of("echo-request", "echo-reply").and(o{"protocol": "icmp"}),
+		"rules.interface":                          of("net0", "net1"),
+		"rules.macro":                              of("SSH", "HTTPS").and(o{"protocol": nil}),
+		"rules.protocol":                           of("tcp", "udp"),
+
+		"image.url":         of(f.url+"/one.iso", f.url+"/two.iso").needed(),
+		"image.compression": of("gz").and(o{"url": f.url + "/one.iso.gz", "file_name": "one.iso"}),
+		"image.source_file": of(filepath.Join(f.dir, "one.iso"), filepath.Join(f.dir, "two.iso")).needed(),
+		"image.appliance":   of("debian-12-standard_12.12-1_amd64.tar.zst", "ubuntu-24.04-standard_24.04-2_amd64.tar.zst").needed(),
+		"image.checksum":    of(fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(fileContent))), fmt.Sprintf("sha512:%x", sha512.Sum512([]byte(fileContent)))),
+		"image.content":     of("iso"),
+		"image.storage":     of("local", "seeds"),
+		"image.file_name":   of("first.iso", "second.iso"),
+
+		"volume.name snapshot.name": of("one", "two"),
+		"volume.storage":            of("shared-nfs", "local-lvm"),
+		"snapshot.vmid":             of(20000, 20001).after(managedVM(20001)),
+		"snapshot.uid":              of(knownUID).and(o{"vmid": 20009}).after(knownVM),
+
+		"fence_action.action":                   of("vm.link-down"),
+		"fence_action.node":                     of("pve1"),
+		"fence_action.vmid":                     of(110, 111),
+		"fence_action.foreign":                  of(true),
+		"fence_action.nics":                     of("net0", "net1"),
+		"fence_action.uid":                      of(knownUID).and(o{"vmid": 20009, "foreign": nil}).after(knownVM),
+		"fence_action.timeout guest_timeout":    of("2m", "4m"),
+		"fence_action.precondition.replication": {prepare: all(post("/cluster/replication", "id=110-0", "type=local", "target=pve2"))},
+		"replication.job":                       of("110-0"),
+		"replication.max_lag":                   of("1h", "2h"),
+		"triggers":                              of("one", "two"),
+
+		"connection.capabilities":         of("vm.create", "seed_iso"),
+		"connection.cluster":              of("lab"),
+		"connection.templates":            of(9000, 9001),
+		"network_classes storage_classes": {keys: []string{"one", "two"}},
+		"storage_classes.storage":         of("local-lvm", "local-zfs"),
+	}
+}
+
+// objectSamples are for cluster and node objects.
+func objectSamples(t *testing.T, f files) map[string]sample {
+	chain, key := objecttest.SelfSigned(t, "pve2.example.com")
+	dnsPlugin := func(name string) setup {
+		return post("/cluster/sdn/dns", "dns="+name, "type=powerdns", "url=http://dns.example.com/", "key=secret")
+	}
+	dnsPlugins := all(dnsPlugin("one"), dnsPlugin("two"))
+	controllers := post("/cluster/sdn/controllers", "controller=fabric", "type=evpn", "asn=65000", "peers=192.0.2.1")
+	return map[string]sample{
+		"name backup_job.id":          of("one", "two"),
+		"server":                      of("one.example.com", "two.example.com"),
+		"fallback_server":             of("three.example.com", "four.example.com"),
+		"username":                    of("ann", "bob"),
+		"email email_from from":       of("a@example.com", "b@example.com"),
+		"to":                          of("a@example.com", "b@example.com").and(o{"to_users": []any{"root@pam"}}),
+		"contacts":                    of("a@example.com", "b@example.com"),
+		"first_name last_name author": of("Ann", "Bob"),
+		"expires_at":                  of("2037-01-31T00:00:00Z", "2037-02-28T00:00:00Z"),
+		"path":                        of("/srv/one", "/srv/two"),
+
+		"acl.path": of("/pool/web", "/vms"), "acl.role": of("PVEAuditor", "PVEVMUser"), "acl.principal": of("@ops", "@dev").after(post("/access/groups", "groupid=dev")),
+		"role.privileges": of("VM.Audit", "VM.Console"),
+		"user.user_id":    of("ann@pve", "bob@pve"), "user.groups": of("a", "b"),
+		"user_token.user_id": of("ann@pve", "root@pam"), "rotate_when": of("one", "two"),
+		"secret_file": of(filepath.Join(f.dir, "secret-1"), filepath.Join(f.dir, "secret-2")),
+
+		"bind_dn base_dn": of("dc=one", "dc=two"), "filter group_filter": of("(cn=a)", "(cn=b)"), "sync_attributes": of("email=mail", "firstname=cn"),
+		"user_attr": of("uid", "mail"), "client_id groups_claim username_claim": of("one", "two"), "scopes": of("email", "profile"),
+		"issuer_url gotify.server webhook.url terms_of_service directory origin": of("https://one.example.com/", "https://two.example.com/"),
+		"ldap.bind_password_wo ad.bind_password_wo":                              needs(o{"bind_dn": "dc=one"}),
+
+		"network_interface.bridge": {}, "network_interface.name": of("vmbr7", "vmbr6"), "network_interface.node": of("pve1", "pve2"),
+		"slaves ports vlan.interface": of("eth1", "eth2"), "bridge.vlans": of("10", "20-29"), "ovs_bond.bridge ovs_port.bridge": of("vmbr8", "vmbr9"),
+		"bond.primary": of("eth1", "eth2").and(o{"mode": "active-backup", "slaves": []any{"eth1", "eth2"}}), "bond.hash_policy": needs(o{"mode": "802.3ad"}),
+		"ovs_bond.options ovs_bridge.options ovs_port.options": of("a=1", "b=2"),
+
+		"sdn_zone.evpn": {prepare: controllers}, "evpn.controller": of("fabric"), "exit_nodes": of("pve1", "pve2"),
+		"primary_exit_node":        of("pve1", "pve2").and(o{"exit_nodes": []any{"pve1", "pve2"}}),
+		"sdn_zone.dns reverse_dns": of("one", "two").after(dnsPlugins), "dns_zone": of("example.com", "example.org").and(o{"dns": "one"}).after(dnsPlugins),
+		"sdn_zone.ipam": of("none", "pve"),
+		"isis.domain":   of("one", "two"), "isis.interfaces": of("eth0", "eth1"),
+		"network_entity": of("47.0023.0000.0000.0000.0000.0000.0000.1900.0004.00", "47.0023.0000.0000.0000.0000.0000.0000.1900.0005.00"),
+		"sdn_vnet.tag":   {required: true}, "sdn_vnet.alias": of("First", "Second"), "sdn_vnet.zone": of("lab", "other").after(post("/cluster/sdn/zones", "zone=other", "type=vlan", "bridge=vmbr1")),
+		"sdn_subnet.cidr": of("10.7.0.0/24", "10.7.0.0/23"), "sdn_subnet.gateway dhcp_dns_server": of("10.7.0.1", "10.7.0.2"), "dns_zone_prefix": of("one", "two"),
+		"sdn_subnet.vnet":   of("web", "db").after(post("/cluster/sdn/vnets", "vnet=db", "zone=front")),
+		"dhcp_ranges":       of([]any{o{"first": "10.7.0.10", "last": "10.7.0.20"}}, []any{o{"first": "10.7.0.30", "last": "10.7.0.40"}}),
+		"dhcp_ranges.first": of("10.7.0.10", "10.7.0.11"), "dhcp_ranges.last": of("10.7.0.20", "10.7.0.21"),
+
+		"storage.shared": needs(o{"nfs": nil, "dir": o{"path": "/srv/one"}}), "storage.content": of("backup", "iso"), "folder export": of("/one", "/two"), "mountpoint": of("yes", "/srv"), "nfs.options cifs.options": of("vers=3", "vers=4.2"),
+		"file_system share volume_group thin_pool datastore namespace data_pool rbd.pool zfspool.pool": of("one", "two"),
+		"monitors portal": of("192.0.2.1", "192.0.2.2"), "iscsi.target": of("iqn.2003-01.org.example:one", "iqn.2003-01.org.example:two"),
+		"pbs.username": of("ann@pbs", "bob@pbs"), "fingerprint": of(strings.Repeat("aa:", 31)+"aa", strings.Repeat("bb:", 31)+"bb"), "block_size": of("16k", "32k"),
+		"lvm.base": of("lun:0.0.0.one", "lun:0.0.1.two").after(post("/storage", "storage=lun", "type=iscsi", "portal=192.0.2.9", "target=iqn.2003-01.org.example:one")),
+		"keep_all": of(true).and(o{"keep_daily": nil, "keep_weekly": nil}),
+
+		"backup_job.storage": of("local", "nas").after(post("/storage", "storage=nas", "type=dir", "path=/srv/nas", "content=backup")),
+		"backup_job.all":     of(true).and(o{"pool": nil}).needed(), "backup_job.pool": commonSamples["pool"].needed(), "backup_job.exclude": of(9000, 9001).and(o{"pool": nil, "all": true}),
+		"backup_job.guests": of(9000, 9001).and(o{"pool": nil}).needed(), "notes_template": of("{{vmid}}", "{{node}}"),
+		"fleecing": {content: o{"storage": "local-lvm"}}, "fleecing.storage": of("local-lvm", "local-zfs"),
+		"replication_job.id": of("110-0", "110-1"), "replication_job.target": of("pve2", "pve3"),
+		"ha_rule.guests": of(9000, 9001), "ha_rule.affinity": needs(o{"nodes": nil}),
+		"ha_rule.nodes":  {keys: []string{"pve1", "pve2"}, values: []any{2, 3}},
+		"ha_group.nodes": {keys: []string{"pve1", "pve2"}, values: []any{2, 3}, required: true},
+
+		"node_settings.node apt_repository.node": of("pve1", "pve2"), "search_domain": of("example.com", "example.org"),
+		"hosts": of("192.0.2.10 nas", "192.0.2.11 db"), "wake_on_lan_mac": of("bc:24:11:00:00:01", "bc:24:11:00:00:02"),
+		"handle": of("no-subscription", "test"), "dns.api": of("cf", "aws"), "data_wo": of("CF_Token=one", "CF_Token=two"),
+		"eab_kid_wo": needs(o{"eab_hmac_key_wo": "c2VjcmV0"}), "eab_hmac_key_wo": of("c2VjcmV0", "b3RoZXI").and(o{"eab_kid_wo": "one"}),
+		"acme.account": of("default"), "domains.domain domains.alias": of("one.example.com", "two.example.com"), "domains.plugin": of("standalone"),
+		"uploaded.certificate": of(chain).and(o{"private_key_wo": key}).needed(), "private_key_wo": of(key).and(o{"certificate": chain}),
+
+		"usb_mapping.devices": {vary: "node"}, "devices.id": of("10de:2204"), "devices.node": of("pve1"), "devices.path": of("0000:01:00.0"),
+		"usb_mapping.devices.id": of("1a86:7523", "1a86:7524"), "usb_mapping.devices.path": of("1-2", "1-3"), "usb_mapping.devices.node": of("pve1", "pve2"),
+		"devices.iommu_group":  of(14).and(o{"path": "0000:02:00.0", "subsystem_id": "10de:1454"}).needed(),
+		"mediated":             of(false),
+		"devices.subsystem_id": of("10de:1454").and(o{"path": "0000:02:00.0", "iommu_group": 14}).needed(),
+
+		"http_proxy": of("http://one.example.com:3128", "http://two.example.com:3128"), "language": of("de", "fr"), "mac_prefix": of("02:00:00", "02:00:01"),
+		"migration.network replication.network": of("10.99.0.0/24", "10.98.0.0/24"), "registered_tags user_allow_list": of("one", "two"),
+		"color_map": of("one:ff0000", "two:00ff00"), "webauthn.id": of("one.example.com", "two.example.com"), "webauthn.rp": of("One", "Two"),
+		"next_id.lower": of(200, 300), "next_id.upper": of(5000, 6000),
+		"graphite.path api_path_prefix bucket organization": of("one", "two"),
+		"match_calendars": of("mon..fri 8-17", "sat 8-12"), "match_fields": of("exact:type=vzdump", "regex:hostname=^web"), "targets": of("mail-to-root"),
+		"match_severities": of("error", "warning"), "to_users": of("root@pam"), "webhook.body webhook.headers secrets_wo": of("one", "two"),
+	}
+}

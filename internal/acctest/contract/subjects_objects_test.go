@@ -1,0 +1,133 @@
+package contract
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// objectReads has the API paths that show each kind of object.
+var objectReads = map[string][]string{
+	"acl": {"/access/acl"}, "group": {"/access/groups"}, "pool": {"/pools"}, "realm": {"/access/domains/{realm}"}, "role": {"/access/roles"},
+	"user": {"/access/users?full=1"}, "user_token": {"/access/users?full=1"},
+	"network_interface": {"/nodes/{node}/network"},
+	"sdn_zone":          {"/cluster/sdn/zones"}, "sdn_controller": {"/cluster/sdn/controllers"}, "sdn_vnet": {"/cluster/sdn/vnets"},
+	"sdn_subnet": {"/cluster/sdn/vnets/{vnet}/subnets"},
+	"storage":    {"/storage"}, "backup_job": {"/cluster/backup"}, "replication_job": {"/cluster/replication"},
+	"ha_group": {"/cluster/ha/groups"}, "ha_rule": {"/cluster/ha/rules"},
+	"node_settings":  {"/nodes/{node}/config", "/nodes/{node}/dns", "/nodes/{node}/hosts", "/nodes/{node}/time"},
+	"apt_repository": {"/nodes/{node}/apt/repositories"},
+	"acme_account":   {"/cluster/acme/account/{name}"}, "acme_plugin": {"/cluster/acme/plugins"},
+	"certificate": {"/nodes/{node}/certificates/info", "/nodes/{node}/config"},
+	"pci_mapping": {"/cluster/mapping/pci"}, "usb_mapping": {"/cluster/mapping/usb"}, "directory_mapping": {"/cluster/mapping/dir"},
+	"cluster_options": {"/cluster/options"}, "metric_server": {"/cluster/metrics/server/{id}"}, "notification_matcher": {"/cluster/notifications/matchers"},
+	"notification_target": {
+		"/cluster/notifications/endpoints/smtp", "/cluster/notifications/endpoints/sendmail", "/cluster/notifications/endpoints/gotify",
+		"/cluster/notifications/endpoints/webhook",
+	},
+}
+
+// objectTypes has, for each kind with types that exclude each other, the types that its course
+// does not have. Each is a change of the course's configuration.
+func objectTypes(t *testing.T) map[string][]o {
+	chain, key := objecttest.SelfSigned(t, "pve2.example.com")
+	return map[string][]o{
+		"realm": {
+			{"ad": o{"server": "dc.example.com", "domain": "example.com"}},
+			{"ldap": o{"server": "dc.example.com", "base_dn": "dc=example", "user_attr": "uid"}},
+		},
+		"metric_server": {{"graphite": o{}}, {"opentelemetry": o{}}},
+		"notification_target": {
+			{"gotify": o{"server": "https://g.example.com/", "token_wo": "t"}},
+			{"sendmail": o{"to": []any{"a@example.com"}}},
+			{"webhook": o{"url": "https://h.example.com/", "method": "post"}},
+		},
+		"storage": {
+			{"dir": o{}}, {"btrfs": o{}}, {"cifs": o{}}, {"lvm": o{}}, {"lvmthin": o{}}, {"zfspool": o{}}, {"pbs": o{"password_wo": "secret"}},
+			{"cephfs": o{}}, {"rbd": o{}}, {"iscsi": o{}}, {"esxi": o{"password_wo": "secret"}},
+		},
+		"sdn_zone":       {{"simple": o{}}, {"qinq": o{}}, {"vxlan": o{}}, {"evpn": o{}}},
+		"sdn_controller": {{"bgp": o{}}, {"isis": o{}}},
+		"network_interface": {
+			{"bond": o{"slaves": []any{"eth1"}}, "name": "bond0"},
+			{"vlan": o{}, "name": "servers"},
+			{"ovs_bridge": o{}},
+			{"ovs_bond": o{"slaves": []any{"eth1"}}, "name": "bond1"},
+			{"ovs_port": o{}, "name": "inner"},
+		},
+		"acme_plugin": {{"standalone": o{}}},
+		"certificate": {{"uploaded": o{"certificate": chain, "private_key_wo": key}}},
+	}
+}
+
+// notInOtherTypes are the attributes of the courses that only their own type accepts.
+var notInOtherTypes = o{
+	"openid": nil, "influxdb": nil, "smtp": nil, "nfs": nil, "content": nil, "retention": nil, "max_protected_backups": nil,
+	"vlan": nil, "evpn": nil, "bridge": nil, "dns": nil, "acme": nil,
+}
+
+// objectSubjects are the first course of each kind of object, and its other types.
+func objectSubjects(t *testing.T) (subjects []*subject) {
+	types := objectTypes(t)
+	for _, course := range objecttest.Courses {
+		kind := strings.TrimPrefix(course.Kind, "proxmox_")
+		if slices.ContainsFunc(subjects, func(s *subject) bool { return s.kind == kind }) {
+			continue
+		}
+		s := &subject{kind: kind, config: course.Config, reads: objectReads[kind], root: kind == "acme_account" || kind == "user", prepare: prepareCourse(course)}
+		if course.Versions != nil {
+			s.version = course.Versions[0]
+		}
+		if kind == "network_interface" {
+			s.prepare = interfaces
+		}
+		if kind != "pool" {
+			s.leftOut = []string{"timeouts.create", "timeouts.read", "timeouts.update", "timeouts.delete"} // All kinds share their code.
+		}
+		if kind == "apt_repository" {
+			s.prepare, s.config = call(http.MethodPut, "/nodes/pve1/apt/repositories", "handle=no-subscription"), s.config.With(t, "enabled", false)
+		}
+		if course.AlwaysExists() {
+			s.factsPerSetting = 3
+		}
+		subjects = append(subjects, s)
+		for _, each := range types[kind] {
+			changed := o{}
+			for name := range notInOtherTypes {
+				if s.config[name] != nil {
+					changed[name] = nil
+				}
+			}
+			maps.Copy(changed, each)
+			for name, value := range each {
+				if _, isType := value.(o); isType {
+					subjects = append(subjects, s.as(name, changed, name))
+				}
+			}
+		}
+	}
+	return subjects
+}
+
+func prepareCourse(course objecttest.Course) setup {
+	return func(t testing.TB, lab *protocol.Lab) {
+		for _, each := range course.Before {
+			each.Send(t.(*testing.T), lab)
+		}
+		if course.Prepare != nil {
+			course.Prepare(t.(*testing.T), lab)
+		}
+	}
+}
+
+// interfaces adds two network cards and two Open vSwitch bridges to pve1.
+var interfaces = all(
+	post(objecttest.NetworkPath, "iface=eth1", "type=eth"), post(objecttest.NetworkPath, "iface=eth2", "type=eth"),
+	post(objecttest.NetworkPath, "iface=vmbr8", "type=OVSBridge"), post(objecttest.NetworkPath, "iface=vmbr9", "type=OVSBridge"),
+	call(http.MethodPut, objecttest.NetworkPath),
+)
