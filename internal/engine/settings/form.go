@@ -336,18 +336,16 @@ func (s ListSpelling) folded(value attr.Value) []string {
 	return items
 }
 
-// ItemsOf returns the strings of a list or set. Those of a set are sorted.
+// ItemsOf returns the strings of a list or set, without null elements. An unknown one is "". Those
+// of a set are sorted.
 func ItemsOf(value attr.Value) []string {
 	var items []string
-	switch collection := value.(type) {
-	case types.List:
-		for _, item := range collection.Elements() {
+	for _, item := range elementsOf(value) {
+		if !item.IsNull() {
 			items = append(items, TextOf(item))
 		}
-	case types.Set:
-		for _, item := range collection.Elements() {
-			items = append(items, TextOf(item))
-		}
+	}
+	if _, isSet := value.(types.Set); isSet {
 		slices.Sort(items)
 	}
 	return items

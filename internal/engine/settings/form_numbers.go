@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -23,7 +24,7 @@ type Integers struct{ Validators []validator.Set }
 func (f Integers) Attribute(doc string, m mode) schema.Attribute {
 	return schema.SetAttribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc,
-		ElementType: types.Int64Type, Validators: f.Validators,
+		ElementType: types.Int64Type, Validators: append(slices.Clip(f.Validators), setvalidator.NoNullValues()),
 	}
 }
 

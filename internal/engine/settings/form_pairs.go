@@ -65,13 +65,7 @@ func (Pairs) Print(value attr.Value) string {
 }
 
 // Same reports whether two values are equivalent.
-func (f Pairs) Same(a, b attr.Value) bool {
-	return !hasUnknown(a) && !hasUnknown(b) && f.Print(a) == f.Print(b)
-}
-
-func hasUnknown(pairs attr.Value) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(Entries(pairs))), attr.Value.IsUnknown)
-}
+func (f Pairs) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
 
 // SameNames reports whether PVE's text has the keys that a value would write.
 func (f Pairs) SameNames(value attr.Value, text string) bool {

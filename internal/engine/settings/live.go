@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
 // MayWait reports whether PVE may list a change as pending until the next start.
@@ -72,6 +73,9 @@ func (g *Group) mayWait(waits func(Live) bool) bool {
 
 func (g *Group) objectWaits(planned, held attr.Value, waits func(Live) bool) bool {
 	after, before := Fields(planned), Fields(held)
+	if after == nil && before != nil { // Removing the object resets each of its settings.
+		after = Fields(emptyObject(held.(types.Object)))
+	}
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		if s.Waits(after[s.Name], before[s.Name], waits) {

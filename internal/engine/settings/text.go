@@ -135,7 +135,7 @@ func (s *Setting) textProblem(value attr.Value) string {
 	if _, isText := s.Form.(Text); isText && printed == "" && s.Source == Required {
 		return "is required, and must not be empty"
 	}
-	if printed == "" && (stored&NotEmpty != 0 || !IsNull(s.Absent) && s.Form.Print(s.Absent) != "") {
+	if printed == "" && !containsUnknown(value) && (stored&NotEmpty != 0 || !IsNull(s.Absent) && s.Form.Print(s.Absent) != "") {
 		return "is empty, and Proxmox VE would use another value instead. Set a value, or remove the attribute (null)"
 	}
 	if printed == "" {

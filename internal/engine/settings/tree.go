@@ -141,7 +141,8 @@ type Group struct {
 	// Volume reports whether a device's value is a volume that was added explicitly and is
 	// destroyed with the guest; nil means none is.
 	Volume func(value string) bool
-	// NeverRemoved devices are never removed: one that is no longer configured stays as it is.
+	// NeverRemoved devices are never removed: one that is no longer configured only has its settings
+	// reset.
 	NeverRemoved bool
 	// Live is when adding or removing a device takes effect in a running VM.
 	Live Live

@@ -137,9 +137,9 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 		return state
 	case !IsNull(config) && config.IsUnknown():
 		return config
-	case !IsNull(config) && IsKnown(state) && s.Form.Same(state, config):
+	case !IsNull(config) && IsKnown(state) && canStandFor(s.Form, state, config):
 		return state
-	case !IsNull(config) && p.Whole && state != nil && state.IsNull() && s.Form.Print(config) == "":
+	case !IsNull(config) && p.Whole && state != nil && state.IsNull() && !containsUnknown(config) && s.Form.Print(config) == "":
 		return state // PVE does not store an empty value.
 	case !IsNull(config):
 		return config

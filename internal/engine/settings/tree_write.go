@@ -49,7 +49,9 @@ func (w *Writer) device(g *Group, at path.Path, config, planned attr.Value) {
 	switch {
 	case !IsNull(config):
 		w.slot(g, at, g.Device, config, planned)
-	case w.Applied.Has(at) && !g.NeverRemoved:
+	case w.Applied.Has(at) && g.NeverRemoved:
+		w.Object(g, at, g.Device, nil, planned)
+	case w.Applied.Has(at):
 		w.Desired[g.Device] = ""
 	}
 }

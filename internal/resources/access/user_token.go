@@ -75,7 +75,7 @@ func planSecret(config, planned, held map[string]attr.Value) {
 	switch {
 	case held != nil:
 		planned["secret"] = held["secret"]
-	case !settings.IsNull(config["secret_file"]):
+	case settings.IsKnown(config["secret_file"]):
 		planned["secret"] = types.StringNull()
 	}
 }

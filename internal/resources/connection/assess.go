@@ -57,8 +57,8 @@ func newAssessment(ctx context.Context, client *proxmox.Client, bounds proxmox.V
 		vnets: map[string]bool{}, nodes: map[string]nodeModel{}, privileges: map[string]privilegeModel{}, online: []string{},
 	}
 	diags.Append(m.Capabilities.ElementsAs(ctx, &a.capabilities, false)...)
-	diags.Append(m.StorageClasses.ElementsAs(ctx, &a.storages, false)...)
-	diags.Append(m.NetworkClasses.ElementsAs(ctx, &a.networks, false)...)
+	diags.Append(listed(ctx, m.StorageClasses).ElementsAs(ctx, &a.storages, false)...)
+	diags.Append(listed(ctx, m.NetworkClasses).ElementsAs(ctx, &a.networks, false)...)
 	diags.Append(m.Templates.ElementsAs(ctx, &a.templates, false)...)
 	slices.Sort(a.capabilities)
 	slices.Sort(a.templates)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -37,6 +38,13 @@ type model struct {
 
 // requiresReady reports whether an unmet condition fails the apply.
 func (m model) requiresReady() bool { return m.RequireReady.IsNull() || m.RequireReady.ValueBool() }
+
+// listed returns a map without its null entries.
+func listed(ctx context.Context, classes types.Map) types.Map {
+	entries := classes.Elements()
+	maps.DeleteFunc(entries, func(_ string, entry attr.Value) bool { return entry.IsNull() })
+	return types.MapValueMust(classes.ElementType(ctx), entries)
+}
 
 // storageClass is a declared storage.
 type storageClass struct {

@@ -37,6 +37,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	// The CLI proposes an unknown entry as an object, which could then not turn out to be null.
+	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
+	plan.StorageClasses, plan.NetworkClasses = config.StorageClasses, config.NetworkClasses
 	var state model
 	if !req.State.Raw.IsNull() {
 		resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -46,9 +49,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	// A state may store the default as true or as null, and neither is a change. A default in the
 	// schema would plan an update for null.
-	var configured types.Bool
-	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("require_ready"), &configured)...)
-	if configured.IsNull() && !plan.requiresReady() {
+	if config.RequireReady.IsNull() && !plan.requiresReady() {
 		plan.RequireReady = types.BoolValue(true)
 		plan.setUnknown()
 	}

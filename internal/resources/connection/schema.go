@@ -47,7 +47,7 @@ func requirementAttributes() map[string]schema.Attribute {
 		},
 		"capabilities": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			Validators:          []validator.Set{setvalidator.ValueStringsAre(stringvalidator.OneOf(privileges.CapabilityNames()...))},
+			Validators:          []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueStringsAre(stringvalidator.OneOf(privileges.CapabilityNames()...))},
 			MarkdownDescription: "The capabilities (named sets of privileges) that the token must have, such as `vm.create` or `seed_iso`. The guide on tokens and privileges lists them with their privileges.",
 		},
 		"storage_classes": schema.MapNestedAttribute{
@@ -60,7 +60,7 @@ func requirementAttributes() map[string]schema.Attribute {
 				},
 				"content": schema.SetAttribute{
 					Required: true, ElementType: types.StringType,
-					Validators:          []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(stringvalidator.OneOf(contents...))},
+					Validators:          []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.NoNullValues(), setvalidator.ValueStringsAre(stringvalidator.OneOf(contents...))},
 					MarkdownDescription: "The content types that the storage must allow: `images`, `rootdir`, `iso`, `vztmpl`, `import`, `snippets` or `backup`.",
 				},
 			}},
@@ -76,7 +76,7 @@ func requirementAttributes() map[string]schema.Attribute {
 			}},
 		},
 		"templates": schema.SetAttribute{
-			Optional: true, ElementType: types.Int64Type,
+			Optional: true, ElementType: types.Int64Type, Validators: []validator.Set{setvalidator.NoNullValues()},
 			MarkdownDescription: "VMIDs that must be VM templates, outside the provider's `vmid_range`.",
 		},
 		"require_ready": schema.BoolAttribute{

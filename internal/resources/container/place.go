@@ -2,6 +2,7 @@ package container
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -41,6 +42,19 @@ func (volumeStorage) Drop(value string) (string, error) { return value, nil }
 
 // Properties returns the volume property, which starts with the storage.
 func (volumeStorage) Properties() []string { return []string{"volume"} }
+
+// volumeSize is a volume's size. A volume that is pending until the next start has no size property
+// yet, but the request to allocate it, such as local-zfs:8.
+type volumeSize struct{ settings.Prop }
+
+// Get returns the size.
+func (p volumeSize) Get(value string) (string, bool) {
+	_, name, _ := strings.Cut(codec.ParseMount(value).Volume, ":")
+	if _, err := strconv.ParseFloat(name, 64); err == nil {
+		return name + "G", true
+	}
+	return p.Prop.Get(value)
+}
 
 // inBackup is whether backups include a mount point, as PVE decides it.
 type inBackup struct{}

@@ -86,7 +86,7 @@ var volumeSettings = []settings.Setting{
 			"Changing this moves the volume, which requires a stopped container: with `reboot = \"auto\"` a running one is stopped and started again.",
 	},
 	{
-		Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.Immediate,
+		Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}}, Live: settings.Immediate,
 		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
 		Doc: "The size in GiB, which must be a whole number of MiB. A volume can only grow: the plan rejects a smaller size. `0` is a " +
 			"subvolume without a size limit, on a ZFS, Btrfs or directory storage. Only ZFS can give it a size later.",

@@ -110,7 +110,7 @@ func addTarget(all map[string]schema.Attribute) {
 	all["uid"] = schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["uid"], PlanModifiers: replaced}
 	all["nics"] = schema.SetAttribute{
 		Optional: true, ElementType: types.StringType, MarkdownDescription: fenceconfig.Docs["nics"],
-		Validators:    []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(guestconfig.NetworkSlots))},
+		Validators:    []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.NoNullValues(), setvalidator.ValueStringsAre(validators.Slot(guestconfig.NetworkSlots))},
 		PlanModifiers: []planmodifier.Set{setplanmodifier.RequiresReplace()},
 	}
 	all["foreign"] = flag(fenceconfig.Docs["foreign"])

@@ -51,6 +51,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	d.warnOfOpenRules(fields(req.Config.Raw)["rules"])
+	d.warnOfKeptRules()
 	if guestReplaced {
 		d.planReapply(req.Config.Raw)
 	}
@@ -147,7 +148,7 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 		"ip_sets":          maps.EqualFunc(sets, hadSets, maps.Equal[members, members]),
 		"spoof_protection": maps.EqualFunc(filters, hadFilters, maps.Equal[members, members]),
 	} {
-		if same && !d.state[name].IsNull() && d.plan[name].IsFullyKnown() {
+		if same && !d.state[name].IsNull() && d.plan[name].IsFullyKnown() && !hasNullEntry(d.plan[name]) {
 			d.plan[name] = d.state[name]
 		}
 	}
@@ -159,6 +160,20 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 		d.keepEnabled(want.rules, was.rules)
 	}
 	return want
+}
+
+// hasNullEntry reports whether a value is a map with a null entry. The entry may have been unknown
+// in the plan that the apply repeats, and the CLI does not let it vanish.
+func hasNullEntry(value tftypes.Value) bool {
+	return value.Type().Is(tftypes.Map{}) && slices.ContainsFunc(slices.Collect(maps.Values(fields(value))), tftypes.Value.IsNull)
+}
+
+// warnOfKeptRules warns that rules which the plan shows as removed stay in effect.
+func (d *draft) warnOfKeptRules() {
+	if d.plan["rules"].IsNull() && len(d.before.Rules.Elements()) > 0 {
+		d.diags.AddAttributeWarning(path.Root("rules"), "The plan shows firewall rules as removed that stay as they are",
+			"Without the attribute rules, the existing rules are no longer managed, and stay in effect. To delete them, set rules = [].")
+	}
 }
 
 // keepEnabled keeps the enabled = true that an earlier release stored for unchanged rules.

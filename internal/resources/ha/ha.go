@@ -118,7 +118,7 @@ func haName(key, doc string) settings.Setting {
 
 func haNodes(doc string) settings.Setting {
 	return settings.Setting{
-		Name: "nodes", Key: "nodes", Place: settings.Whole{}, Doc: doc,
+		Name: "nodes", Key: "nodes", Place: settings.Whole{}, Doc: doc + " A null priority is 0: the node is still listed.",
 		Form: settings.Priorities{Validators: []validator.Map{mapvalidator.SizeAtLeast(1), mapvalidator.KeysAre(validators.NodeName())}},
 	}
 }

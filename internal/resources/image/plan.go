@@ -266,10 +266,20 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if err != nil && !client.View.Expects("storage", storage, node) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
-	if there && d.replacedVolume != file.VolID() {
+	switch {
+	case !there || d.replacedVolume == file.VolID():
+	case r.Data.IsManaged(managedName(file)): // The CLI plans a tainted resource as a plain create.
+		d.replacedVolume = file.VolID()
+		d.diags.AddAttributeWarning(path.Root("file_name"), "An existing image is planned to be created again",
+			file.VolID()+" is already in the Terraform state, possibly under another address. If this resource is tainted, the file is deleted and "+
+				"stored again; `terraform untaint` prevents that. If you renamed or moved the resource, add a moved block.")
+	default:
 		addExists(d.diags, &proxmox.FileExistsError{File: file, Found: found})
 	}
 }
+
+// managedName identifies a file among the objects that the resources of a run manage.
+func managedName(file proxmox.File) string { return "image " + file.Node + "/" + file.VolID() }
 
 // announce lets guests that are planned after the image refer to its volume. If the node, or
 // whether the storage is shared, is not known yet, the apply checks it.

@@ -127,6 +127,7 @@ var (
 // requiredSet returns a set that must not be empty.
 func requiredSet(format settings.Format) settings.TextSet {
 	set := rows.SetOf(settings.NameList, format)
+	set.Spelling.Stored |= settings.NotEmpty
 	set.Validators = []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(rows.NotBlank)}
 	return set
 }

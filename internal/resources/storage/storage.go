@@ -37,7 +37,7 @@ var storage = objects.Kind{
 				Doc: "The content types that the storage may hold: `images`, `rootdir`, `vztmpl`, `iso`, `backup`, `snippets`, `import` " +
 					"or `none`. The supported types and the default depend on the storage type. Use `none` for an `iscsi` " +
 					"storage that is the `base` of an `lvm` storage, so that guests do not use its LUNs directly.",
-				Form: settings.TextSet{Spelling: settings.NameList, Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none"}, Validators: rows.AtLeastOne},
+				Form: settings.TextSet{Spelling: settings.NameList.As(settings.NotEmpty), Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none"}, Validators: rows.AtLeastOne},
 			},
 			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which the storage is available. Defaults to all nodes."},
 			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the storage is enabled."},

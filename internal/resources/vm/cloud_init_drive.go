@@ -64,6 +64,12 @@ func movesCloudInitDrive(config, state settings.Document) bool {
 	return held.slot != "" && driveLocationIn(config).differsFrom(held)
 }
 
+// hasUnknownDriveLocation reports whether the drive's slot or storage is known only at apply.
+func hasUnknownDriveLocation(config settings.Document) bool {
+	cloudInit := settings.Fields(config.Values[vmsettings.CloudInitGroup.Name])
+	return cloudInit != nil && (cloudInit[vmsettings.DriveSlotName].IsUnknown() || cloudInit[vmsettings.DriveStorageName].IsUnknown())
+}
+
 // checkCloudInitDrive rejects an occupied slot, and a move while the VM is running: PVE allows only
 // one cloud-init drive, and cannot hot-unplug it.
 func (d *vmDraft) checkCloudInitDrive() {

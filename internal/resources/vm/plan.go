@@ -91,7 +91,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	if d.Rebuilds && d.reinstalls.unfinished {
 		d.PlanUnfinished()
 	}
-	if movesCloudInitDrive(d.Config, d.State) {
+	if movesCloudInitDrive(d.Config, d.State) || hasUnknownDriveLocation(d.Config) {
 		d.Plan.SetUnknown("devices")
 	}
 	d.planBootOrder()

@@ -82,7 +82,9 @@ func (c validation) attribute(ctx context.Context, at path.Path, attribute schem
 	switch value := value.(type) {
 	case types.Map:
 		for key, element := range value.Elements() {
-			validateObject(ctx, c, at.AtMapKey(key), attributes, element)
+			if !element.IsNull() { // A null entry is not listed.
+				validateObject(ctx, c, at.AtMapKey(key), attributes, element)
+			}
 		}
 	case types.List:
 		for i, element := range value.Elements() {

@@ -130,7 +130,7 @@ var numaGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "cpus", Source: settings.Required, Place: settings.Prop{Name: "cpus"},
-			Form: settings.TextSet{Spelling: coreList.Spelling, Validators: append([]validator.Set{setvalidator.SizeAtLeast(1)}, coreList.Validators...)},
+			Form: settings.TextSet{Spelling: coreList.Spelling.As(settings.NotEmpty, coreList.Spelling.Formats...), Validators: append([]validator.Set{setvalidator.SizeAtLeast(1)}, coreList.Validators...)},
 			Doc:  "The vCPUs of this NUMA node, such as `[\"0-3\"]`.",
 		},
 		{

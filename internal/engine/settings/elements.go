@@ -1,0 +1,34 @@
+package settings
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// elementsOf returns the elements of a list, set or map, or the attributes of an object.
+func elementsOf(value attr.Value) []attr.Value {
+	switch value := value.(type) {
+	case types.List:
+		return value.Elements()
+	case types.Set:
+		return value.Elements()
+	}
+	return slices.Collect(maps.Values(members(value)))
+}
+
+// containsUnknown reports whether a value is unknown or has an unknown part. A [Form] cannot
+// compare or print such a value.
+func containsUnknown(value attr.Value) bool {
+	return value.IsUnknown() || slices.ContainsFunc(elementsOf(value), containsUnknown)
+}
+
+// canStandFor reports whether a plan may keep the state's value instead of the configured one.
+// A null element of a list or map may have been unknown in the plan that the apply repeats, and
+// the CLI does not let it vanish.
+func canStandFor(f Form, state, config attr.Value) bool {
+	_, isSet := config.(types.Set)
+	return !containsUnknown(config) && (isSet || !slices.ContainsFunc(elementsOf(config), attr.Value.IsNull)) && f.Same(state, config)
+}
