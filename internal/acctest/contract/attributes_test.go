@@ -89,8 +89,10 @@ func (g *generator) object(schema []*tfprotov6.SchemaAttribute, at place) (direc
 		if secret, isVersion := strings.CutSuffix(here.path, "_wo_version"); isVersion && here.config.Get(g.t, secret+"_wo") == nil {
 			here.config = g.withSecret(schema, here.config, secret+"_wo", strings.TrimSuffix(key, "_version"))
 		}
+		if each.WriteOnly && slices.ContainsFunc(schema, func(other *tfprotov6.SchemaAttribute) bool { return other.Name == each.Name+"_version" }) {
+			here.config = here.config.With(g.t, here.path+"_version", 1)
+		}
 		switch {
-
 		case isDecoy(each):
 			g.add(here, named, []any{anyValue(each)}).decoy = true
 		case each.NestedType != nil:
@@ -107,8 +109,11 @@ func (g *generator) object(schema []*tfprotov6.SchemaAttribute, at place) (direc
 // withSecret adds the write-only attribute that a version number stands for.
 func (g *generator) withSecret(schema []*tfprotov6.SchemaAttribute, config o, path, key string) o {
 	for _, each := range schema {
-		if values := g.values; strings.HasSuffix(key, "."+each.Name) && len(values(each, key)) != 0 {
-			return config.With(g.t, path, values(each, key)[0])
+		if !strings.HasSuffix(key, "."+each.Name) {
+			continue
+		}
+		if values := g.values(each, key); len(values) != 0 {
+			return config.With(g.t, path, values[0])
 		}
 	}
 	return config
