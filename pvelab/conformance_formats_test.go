@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"os"
 	"path"
 	"slices"
@@ -79,10 +80,17 @@ func serveImages(r *replay) {
 		"d.qcow2":       {data: recordedImage("a qcow2", 196616), kind: octets},
 		"d.qcow2.gz":    {data: make([]byte, 399), kind: gz},
 		"tiny.ova":      {data: recordedImage("OVA", 71680), kind: octets},
+		"zeros.raw":     {size: mib, kind: octets},
+		"zeros.raw?x=1": {size: mib, kind: octets},
+		"moved":         {size: mib, kind: octets},
+		"named":         {name: "other.qcow2"},
 	}
 	r.lab.locked(func() {
 		r.lab.remote = func(_ context.Context, url string) (*remoteFile, error) {
 			file := files[path.Base(url)]
+			if path.Base(url) == "none.iso" {
+				return &file, errors.New("404 File not found")
+			}
 			file.size = max(file.size, int64(len(file.data)))
 			return &file, nil
 		}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"mime"
 	"net"
 	"net/http"
 	"net/url"
@@ -22,6 +23,8 @@ type remoteFile struct {
 	unpackedSize int64
 	// kind is the media type, if the server reports one.
 	kind string
+	// name is the file name in Content-Disposition, if the server sends one.
+	name string
 	// algorithm and checksum are those that the file was downloaded with.
 	algorithm, checksum string
 }
@@ -78,7 +81,8 @@ func fetch(ctx context.Context, from string) (*remoteFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &remoteFile{data: data, size: int64(len(data)), kind: response.Header.Get("Content-Type")}, nil
+	_, disposition, _ := mime.ParseMediaType(response.Header.Get("Content-Disposition"))
+	return &remoteFile{data: data, size: int64(len(data)), kind: response.Header.Get("Content-Type"), name: disposition["filename"]}, nil
 }
 
 // hostOf returns the host and port that wget connects to.

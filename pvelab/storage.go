@@ -261,6 +261,7 @@ func (l *Lab) routeStorage() {
 	l.handle("GET", "/nodes/{node}/storage/{storage}/status", storageStatus)
 	l.handle("POST", "/nodes/{node}/storage/{storage}/upload", uploadFile)
 	l.handle("POST", "/nodes/{node}/storage/{storage}/download-url", downloadURL)
+	l.handle("GET", "/nodes/{node}/query-url-metadata", urlMetadata)
 	l.handle("GET", "/nodes/{node}/aplinfo", applianceList)
 	l.handle("POST", "/nodes/{node}/aplinfo", applianceDownload)
 	l.handle("GET", "/nodes/{node}/storage/{storage}/content", contentList)

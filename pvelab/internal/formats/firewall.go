@@ -68,7 +68,7 @@ func registerFirewallFormats() {
 	registerFormat("pve-fw-sport-spec", func(v string) error { return CheckPorts(v, false) })
 	registerFormat("pve-fw-protocol-spec", func(v string) error {
 		n, err := strconv.Atoi(v)
-		if slices.Contains(ipProtocols, v) || err == nil && n >= 0 && n <= 255 {
+		if v == "" || slices.Contains(ipProtocols, v) || err == nil && n >= 0 && n <= 255 {
 			return nil
 		}
 		return fmt.Errorf("unknown protocol '%s'", v)
@@ -115,6 +115,9 @@ var portRangeRE = regexp.MustCompile(`^(\d+)(?::(\d+))?$`)
 // allowed too.
 func CheckPorts(v string, icmp bool) error {
 	items := strings.Split(v, ",")
+	if v == "" {
+		return nil
+	}
 	if slices.Contains(items, "") {
 		return errors.New("extraneous commas in list")
 	}
@@ -176,7 +179,7 @@ func CheckAddresses(v string) (string, error) {
 			return "", errors.New("ipset name too long")
 		}
 		return "", nil
-	case AliasNameRE.MatchString(v):
+	case v == "" || AliasNameRE.MatchString(v):
 		if len(v) > maxAliasName {
 			return "", errors.New("alias name too long")
 		}
