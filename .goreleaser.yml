@@ -1,5 +1,5 @@
 # A release: what the registries read (zips, checksums, their signature, the
-# manifest), the lab as a second artifact, and a bill of materials of each.
+# manifest), the lab and the converter as further artifacts, and a bill of materials of each.
 # "make release-snapshot" builds all of it without publishing.
 version: 2
 
@@ -34,6 +34,10 @@ builds:
     id: pvelab
     main: ./cmd/pvelab
     binary: pvelab
+  - <<: *build
+    id: pveconvert
+    main: ./cmd/pveconvert
+    binary: pveconvert
 
 archives:
   # The registries expect these names.
@@ -50,6 +54,11 @@ archives:
       - LICENSE
       - src: pvelab/README.md
         strip_parent: true
+  - id: pveconvert
+    ids: [pveconvert]
+    formats: [tar.gz]
+    name_template: "pveconvert_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
+    files: [LICENSE]
 
 # One document for each program: its modules are the same on every platform.
 sboms:
@@ -63,6 +72,10 @@ sboms:
     id: pvelab
     documents: ["pvelab_{{ .Version }}_sbom.cdx.json"]
     args: ["./cmd/pvelab", "$document"]
+  - <<: *sbom
+    id: pveconvert
+    documents: ["pveconvert_{{ .Version }}_sbom.cdx.json"]
+    args: ["./cmd/pveconvert", "$document"]
 
 checksum:
   name_template: "{{ .ProjectName }}_{{ .Version }}_SHA256SUMS"

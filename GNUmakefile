@@ -22,12 +22,12 @@ help: ## List the targets
 		while IFS='	' read -r target text; do printf '  %-16s %s\n' "$$target" "$$text"; done
 
 .PHONY: build
-build: ## Build the provider and the lab into bin/
-	go build -ldflags '$(LDFLAGS)' -o bin/ . ./cmd/pvelab
+build: ## Build the provider, the lab and the converter into bin/
+	go build -ldflags '$(LDFLAGS)' -o bin/ . ./cmd/pvelab ./cmd/pveconvert
 
 .PHONY: install
-install: build ## Install both into Go's bin directory and print how to use them
-	go install -ldflags '$(LDFLAGS)' . ./cmd/pvelab
+install: build ## Install them into Go's bin directory and print how to use them
+	go install -ldflags '$(LDFLAGS)' . ./cmd/pvelab ./cmd/pveconvert
 	@scripts/dev-overrides.sh
 
 .PHONY: demo

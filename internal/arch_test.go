@@ -29,12 +29,14 @@ const (
 )
 
 // arrows lists, for each layer, the layers that its code may import. A layer is a directory of
-// internal/. "main" is the plugin's own package and "cmd" the other programs. A layer that may
+// internal/. "main" is the plugin's own package, "pveconvert" the converter's and "cmd" the lab's. A layer that may
 // import the client may also import besideClient, but not wire, whose calls do not check ownership.
 // Every layer but the lab may import textfile.
 var arrows = map[string][]string{
 	"main":         {"provider", "statefile"},
 	"cmd":          {"pvelab"},
+	"pveconvert":   {"convert", "provider"},
+	"convert":      {"server"},
 	"chaos":        {"acctest", "pvelab"},
 	"provider":     {"resources", "datasources", "actions", "server", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
@@ -169,9 +171,8 @@ func TestSourceAddress(t *testing.T) {
 				continue
 			}
 			seen++
-			// A migration guide also names the provider being migrated from.
-			owner, _, _ := strings.Cut(match[1], "/")
-			if match[1] != want && path.Base(file) != "coming-from-"+strings.ToLower(owner)+".md" {
+			// The converter and its guide also name the providers being switched from.
+			if match[1] != want && path.Base(file) != "switching.md" && !strings.Contains(path.Dir(file), "convert") {
 				t.Errorf("%s: source %q, but the provider is %q", file, match[1], want)
 			}
 		}
@@ -237,6 +238,8 @@ func layerOf(dir string) string {
 	switch {
 	case dir == ".":
 		return "main"
+	case dir == "cmd/pveconvert":
+		return "pveconvert"
 	case parts[0] == "internal" && len(parts) > 2 && parts[1] == "proxmox":
 		return parts[2]
 	case parts[0] == "internal" && len(parts) > 1:

@@ -9,21 +9,10 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// TestAccMigrationGuide follows the guides for migrating from another provider. A running VM
+// TestAccMigrationGuide follows the import in the guide for switching providers. A running VM
 // without a marker is adopted unchanged, and then released again.
 func TestAccMigrationGuide(t *testing.T) {
 	t.Parallel()
-
-	for _, guide := range []string{"coming-from-bpg", "coming-from-telmate"} {
-		t.Run(guide, func(t *testing.T) {
-			t.Parallel()
-			followMigration(t, "templates/guides/"+guide+".md")
-		})
-	}
-}
-
-func followMigration(t *testing.T, guide string) {
-	t.Helper()
 
 	target := acctest.New(t)
 	vmid := target.UnmanagedVMID(0)
@@ -35,7 +24,7 @@ func followMigration(t *testing.T, guide string) {
 	acctest.Must(t, target.Hand.Power(t.Context(), vmid, "start"))
 	before := target.Proxy.Count()
 
-	shown := shownIn(t, guide, false)
+	shown := shownIn(t, "templates/guides/switching.md", false)
 	_, recipe, found := strings.Cut(shown, "import {")
 	if !found {
 		t.Fatal("the guide imports nothing")

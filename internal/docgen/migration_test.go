@@ -6,82 +6,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	tfjson "github.com/hashicorp/terraform-json"
 )
 
 var (
-	codeSpan  = regexp.MustCompile("`([^`]+)`")
-	inQuotes  = regexp.MustCompile(`"[^"]*"`)
-	attrWord  = regexp.MustCompile(`\b[a-z][a-z0-9_]+\b`)
-	slotWord  = regexp.MustCompile(`^[a-z]+[0-9]+$`)
-	ourHeader = regexp.MustCompile("^\\| there \\| here, in `(proxmox_[a-z_]+)` \\|$")
+	codeSpan = regexp.MustCompile("`([^`]+)`")
+	attrWord = regexp.MustCompile(`\b[a-z][a-z0-9_]+\b`)
 )
-
-// TestMigrationTablesNameAttributes checks that every name in the right-hand columns of the
-// migration guides' tables is an attribute.
-func TestMigrationTablesNameAttributes(t *testing.T) {
-	t.Parallel()
-
-	found := read(t)
-	for guide, least := range map[string]int{"coming-from-bpg": 60, "coming-from-telmate": 60} {
-		content, err := os.ReadFile(filepath.Join(root, "templates/guides", guide+".md"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		var known map[string]bool
-		seen := 0
-		for line := range strings.SplitSeq(string(content), "\n") {
-			switch header := ourHeader.FindStringSubmatch(line); {
-			case header != nil:
-				known = words(found.ResourceSchemas[header[1]].Block.Attributes)
-			case line == "## The provider block":
-				known = words(found.ConfigSchema.Block.Attributes)
-			case strings.HasPrefix(line, "## "):
-				known = nil
-			case known != nil && strings.HasPrefix(line, "| "):
-				_, right, _ := strings.Cut(strings.TrimPrefix(line, "| "), " | ")
-				for _, word := range attributesIn(right) {
-					seen++
-					if !known[word] {
-						t.Errorf("%s: there is no attribute %q: %s", guide, word, line)
-					}
-				}
-			}
-		}
-		if seen < least {
-			t.Errorf("%s names %d attributes: this test looks in the wrong place", guide, seen)
-		}
-	}
-}
-
-// attributesIn returns the attribute names in a cell's code spans, without values and slots.
-func attributesIn(cell string) []string {
-	var found []string
-	for _, span := range codeSpan.FindAllStringSubmatch(cell, -1) {
-		for _, word := range attrWord.FindAllString(inQuotes.ReplaceAllString(span[1], ""), -1) {
-			if !slotWord.MatchString(word) && word != "true" && word != "false" && !strings.HasPrefix(word, "proxmox_") {
-				found = append(found, word)
-			}
-		}
-	}
-	return found
-}
-
-// words returns the names of all attributes, including nested ones.
-func words(attributes map[string]*tfjson.SchemaAttribute) map[string]bool {
-	all := map[string]bool{}
-	for name, each := range attributes {
-		all[name] = true
-		if each.AttributeNestedType == nil {
-			continue
-		}
-		for inner := range words(each.AttributeNestedType.Attributes) {
-			all[inner] = true
-		}
-	}
-	return all
-}
 
 // otherProviderAttributes lists the attributes of the other providers' VMs, containers and provider blocks (bpg
 // 0.111.1, Telmate 3.0.2-rc09), by guide and heading.
@@ -107,7 +37,7 @@ var otherProviderAttributes = map[string]map[string]string{
 			"ciuser cipassword cicustom ciupgrade searchdomain nameserver sshkeys ipconfig0 automatic_reboot automatic_reboot_severity skip_ipv4 " +
 			"skip_ipv6 agent_timeout current_node cpu network disk disks vga serial pci pcis usb usbs smbios ssh_host default_ipv4_address " +
 			"default_ipv6_address",
-		"`proxmox_lxc`, `proxmox_lxc_guest`": "ostemplate arch bwlimit clone cmode console cores cpulimit cpuunits description features force full " +
+		"`proxmox_lxc`": "ostemplate arch bwlimit clone cmode console cores cpulimit cpuunits description features force full " +
 			"hastate hagroup hookscript hostname ignore_unpack_errors lock memory mountpoint nameserver network onboot ostype password pool protection " +
 			"restore rootfs searchdomain ssh_public_keys start startup swap tags target_node tty unique unprivileged vmid",
 	},

@@ -1,0 +1,330 @@
+package convert
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/zclconf/go-cty/cty"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// translation applies the rows of the mapping table to one block. It implements [mapping.Source].
+type translation struct {
+	scope
+	*shared
+	body *body
+	// at and path locate the block for the report.
+	at   hcl.Range
+	path string
+	// stored are the block's values in the state, for a block that is not one of several.
+	stored []stateObject
+	// atPosition are those of a block that is one of several, if its position is constant.
+	atPosition []stateObject
+	// name and number are what the last pattern with "#" matched.
+	name, number   string
+	position, slot expr.Expr
+	// cloned is the condition under which a guest is a clone.
+	cloned expr.Expr
+	// own is the argument that the current row converts, or nil.
+	own *item
+}
+
+// shared is what all blocks of a resource have in common.
+type shared struct {
+	facts expr.Facts
+	// siblings are blocks that the resource needs beside it.
+	siblings []string
+}
+
+// Get implements [mapping.Source].
+func (t translation) Get(name string) expr.Expr {
+	argument := t.body.arguments[name]
+	switch name {
+	case "":
+		argument = t.own
+	case "position":
+		return t.position
+	}
+	if argument == nil {
+		return ""
+	}
+	argument.used = true
+	return t.text(argument.value)
+}
+
+// Stored implements [mapping.Source].
+func (t translation) Stored(name string) expr.Expr {
+	var agreed expr.Expr
+	for i, stored := range t.atPosition {
+		value := scalar(stored[name])
+		if i > 0 && value != agreed {
+			return ""
+		}
+		agreed = value
+	}
+	return agreed
+}
+
+// Fill implements [mapping.Source].
+func (t translation) Fill(form expr.Form, values ...expr.Expr) expr.Expr {
+	return form.Fill(t.facts, func(name string) expr.Expr {
+		if n, err := strconv.Atoi(name); err == nil {
+			return values[n-1]
+		}
+		return t.Get(name)
+	})
+}
+
+// IsDiskImage implements [mapping.Source].
+func (t translation) IsDiskImage() bool { return t.owner != nil && t.owner.diskImage }
+
+// Note implements [mapping.Source].
+func (t translation) Note(message string) {
+	at, name := t.subject()
+	t.report.note(at, name+": "+message)
+}
+
+// Manual implements [mapping.Source].
+func (t translation) Manual(message string) {
+	at, name := t.subject()
+	source := ""
+	if t.own != nil {
+		source = t.file.source(at)
+	}
+	t.report.manual(at, name+": "+message, source)
+}
+
+func (t translation) subject() (hcl.Range, string) {
+	if t.own == nil {
+		return t.at, cmp.Or(strings.TrimSuffix(t.path, "."), "the block")
+	}
+	return t.own.at, t.path + t.own.name
+}
+
+// Template implements [mapping.Source]. The data source is repeated like the guest, and not read if
+// the name is not set.
+func (t translation) Template(name expr.Expr) expr.Expr {
+	res := t.owner
+	needed := t.Fill(`$1 != null && $1 != ""`, name)
+	if needed == expr.False {
+		return ""
+	}
+	if t.facts.Chance(name.Parse(), cty.NullVal(cty.String)) != expr.Seen && t.facts.Chance(name.Parse(), cty.StringVal("")) != expr.Seen {
+		needed = expr.True
+	}
+	if res.templateName == "" {
+		res.templateName = t.module.freeName("data.proxmox_template", res.name)
+	}
+	address := expr.Expr("data.proxmox_template." + res.templateName)
+	kind, repeat := repetitionOf(res.block.Body)
+	head, vmid := "", address+".vmid"
+	switch perInstance := usesInstance(t.own.value); {
+	case kind == "for_each" && perInstance || kind == "for_each" && needed == expr.True:
+		head, vmid = "for_each = "+string(t.rewrite(repeat.Expr, true))+"\n", address+"[each.key].vmid"
+	case kind == "count" && perInstance || kind == "count" && needed == expr.True:
+		head, vmid = "count = "+string(t.text(repeat.Expr))+"\n", address+"[count.index].vmid"
+	case needed != expr.True:
+		head, vmid, needed = "count = "+string(expr.If(needed, "1", "0"))+"\n", "one("+address+"[*].vmid)", expr.True
+	}
+	if needed != expr.True {
+		t.Note("the data source proxmox_template fails for an instance without a template")
+	}
+	t.siblings = append(t.siblings, `data "proxmox_template" "`+res.templateName+"\" {\n"+res.providerLine()+head+"name = "+string(name)+"\n}")
+	return vmid
+}
+
+// apply converts the block into out.
+func (t translation) apply(rows []mapping.Row, out *node) {
+	for _, row := range rows {
+		if row.Shape != mapping.Argument {
+			t.blocks(row, out)
+			continue
+		}
+		matched := false
+		for _, each := range t.body.items {
+			number, ok := row.Match(each.name)
+			if !ok || each.blocks != nil || each.value == nil && row.Dropped == "" && row.Manual == "" {
+				continue
+			}
+			matched = true
+			inner := t.matching(each.name, number)
+			inner.own = each
+			inner.argument(row, out)
+		}
+		switch {
+		case matched:
+		case slices.ContainsFunc(row.Others(), func(name string) bool { return t.body.arguments[name] != nil }):
+			t.argument(row, out)
+		default:
+			t.fallback(row, out)
+		}
+	}
+}
+
+// matching records what a row's pattern matched.
+func (t translation) matching(name, number string) translation {
+	if number != "" {
+		t.name, t.number = name, number
+	}
+	return t
+}
+
+func (t translation) argument(row mapping.Row, out *node) {
+	position := t.at.Start.Byte
+	if t.own != nil {
+		t.own.used, t.own.content, position = true, nil, t.own.at.Start.Byte
+	}
+	if row.Dropped != "" {
+		t.Note("dropped: " + row.Dropped)
+		return
+	}
+	if row.Manual != "" {
+		if t.own.value == nil || !isUnsetConstant(row, t.Get("")) {
+			t.Manual(row.Manual)
+		}
+		return
+	}
+	value := t.value(row)
+	if onBus := t.onBus(row); onBus != expr.True && !value.IsNull() {
+		if onBus == expr.False && value != expr.False {
+			t.Note("dropped: it has no effect on this bus")
+		}
+		value = expr.If(onBus, value, expr.Null)
+	}
+	if value.IsNull() {
+		t.fallback(row, out)
+		return
+	}
+	target := out.at(position, t.pathOf(row.To)...)
+	target.set(value, false)
+	if t.own != nil {
+		target.comments, t.own.comments = append(target.comments, t.own.comments...), nil
+	}
+}
+
+// onBus returns the condition under which a disk's option has an effect.
+func (t translation) onBus(row mapping.Row) expr.Expr {
+	if row.Buses == "" {
+		return expr.True
+	}
+	return t.Fill(`can(regex($1, $2))`, expr.String("^("+row.Buses+")"), cmp.Or(t.slot, expr.String(t.name)))
+}
+
+func isUnsetConstant(row mapping.Row, value expr.Expr) bool {
+	text, constant := value.Text()
+	return value.IsNull() || constant && (text == "" || slices.ContainsFunc(row.Unset, func(unset expr.Expr) bool {
+		want, _ := unset.Text()
+		return text == want
+	}))
+}
+
+// value computes a row's value, with guards for whatever may mean "not set".
+func (t translation) value(row mapping.Row) expr.Expr {
+	if row.Func != nil {
+		return row.Func(t)
+	}
+	if len(row.Others()) > 0 {
+		return t.Fill(row.Form)
+	}
+	value := t.Get("")
+	if isUnsetConstant(row, value) {
+		return ""
+	}
+	otherwise := expr.Null
+	if t.hasDefault(row) {
+		otherwise = expr.If(t.applies(row.Scope), row.Default, expr.Null)
+	}
+	var guards []string
+	if row.Form != "" || otherwise != expr.Null {
+		guards = append(guards, "$ == null")
+	}
+	for _, unset := range row.Unset {
+		guards = append(guards, "$ == "+string(unset))
+	}
+	if !slices.Contains(row.Unset, `""`) && t.facts.Chance(value.Parse(), cty.StringVal("")) == expr.Seen {
+		guards = append(guards, `$ == ""`)
+	}
+	if len(guards) == 0 {
+		return value
+	}
+	return t.Fill(expr.Form(strings.Join(guards, " || ")+" ? $1 : (")+cmp.Or(row.Form, "$")+")", otherwise)
+}
+
+// fallback writes the old provider's default for an argument that is not set.
+func (t translation) fallback(row mapping.Row, out *node) {
+	if !t.hasDefault(row) || t.onBus(row) != expr.True {
+		return
+	}
+	path := t.pathOf(row.To)
+	if parent := out.find(path[:len(path)-1]...); row.Scope == mapping.Beside && (parent == nil || len(parent.keys) == 0) {
+		return
+	}
+	value := expr.Expr(strings.ReplaceAll(string(row.Default), "@", t.name))
+	out.at(last, path...).set(expr.If(t.applies(row.Scope), value, expr.Null), true)
+}
+
+// applies returns the condition under which a guest is in a scope.
+func (t translation) applies(scope mapping.Scope) expr.Expr {
+	switch scope {
+	case mapping.Cloned:
+		return t.cloned
+	case mapping.Fresh:
+		return t.Fill(`!$1`, t.cloned)
+	default:
+		return expr.True
+	}
+}
+
+// beforeRecentDefaults matches the versions of Telmate/proxmox that do not write the recent defaults.
+var beforeRecentDefaults = regexp.MustCompile(`"[^"0-9]*(2\.|3\.0\.1-rc[1-3]")`)
+
+// hasDefault reports whether a row's default applies. One that the state contradicts does not,
+// because writing it out would change a guest that exists.
+func (t translation) hasDefault(row mapping.Row) bool {
+	switch {
+	case row.Default == "":
+		return false
+	case row.Recent && len(t.stored) > 0 && t.stored[0].get(strings.Split(row.From, "|")[0]) == "":
+		return false
+	case row.Recent && len(t.stored) == 0 && beforeRecentDefaults.MatchString(t.module.providers.textOf(t.owner.provider)):
+		return false
+	case t.applies(row.Scope) == expr.False:
+		return false
+	case row.Func != nil || len(row.Others()) > 0 || t.own != nil:
+		return true
+	}
+	for _, stored := range t.stored {
+		for name := range strings.SplitSeq(row.From, "|") {
+			value := stored.get(name)
+			if value != "" && row.Form != "" {
+				value = row.Form.Fill(t.facts, func(string) expr.Expr { return value })
+			}
+			if !value.IsNull() && value != row.Default {
+				t.report.note(t.at, t.path+name+": the old default is not written out, because the state has another value")
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// pathOf resolves a row's To.
+func (t translation) pathOf(to string) []string {
+	if to == "" {
+		return nil
+	}
+	path := strings.Split(strings.NewReplacer("#", t.number, "@", t.name).Replace(to), ".")
+	for i, key := range path {
+		if inner, computed := strings.CutPrefix(key, "{"); computed {
+			prefix := strings.TrimSuffix(inner, "name}")
+			path[i] = string(expr.Key(t.Fill(`"${$1}${lower($name)}"`, expr.String(prefix))))
+		}
+	}
+	return path
+}

@@ -1,0 +1,291 @@
+package convert
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// repetition is how often a block occurs: once if condition holds or, if over is set, for each
+// element for which it holds.
+type repetition struct {
+	condition expr.Expr
+	over      expr.Expr
+	variables string
+}
+
+// head returns the start of a for expression, and filter its end.
+func (r repetition) head() expr.Expr {
+	return "for " + expr.Expr(r.variables) + " in " + r.over.Branch() + " : "
+}
+
+func (r repetition) filter() expr.Expr {
+	if r.condition == expr.True {
+		return ""
+	}
+	return " if " + r.condition.Branch()
+}
+
+// counter counts the blocks before the current one.
+type counter struct {
+	static  int
+	dynamic []expr.Expr
+}
+
+func (c counter) plus(index expr.Expr) expr.Expr {
+	var terms []expr.Expr
+	if c.static > 0 || len(c.dynamic) == 0 && index == "" {
+		terms = append(terms, expr.Expr(strconv.Itoa(c.static)))
+	}
+	if terms = append(terms, c.dynamic...); index != "" {
+		terms = append(terms, index)
+	}
+	return expr.Join(terms, " + ")
+}
+
+// converted is the result of one block: its attributes, and its key or, in a list, its element.
+type converted struct {
+	repetition
+	tree *node
+	key  expr.Expr
+}
+
+// blocks converts the blocks that a row matches.
+func (t translation) blocks(row mapping.Row, out *node) {
+	var count counter
+	var elements elements
+	found := false
+	for _, each := range t.body.items {
+		number, ok := row.Match(each.name)
+		if !ok {
+			continue
+		}
+		blocks, ok := each.asBlocks()
+		if !ok {
+			continue
+		}
+		found = true
+		each.used = each.used || each.value != nil
+		for _, block := range blocks {
+			inner := t.matching(each.name, number)
+			if result := inner.block(row, block, &count); result.condition != expr.False {
+				inner.place(row, block, result, out, &elements)
+			}
+		}
+	}
+	implied := row.Implied && t.applies(row.Scope) != expr.False
+	switch {
+	case row.Shape == mapping.List && (len(elements.parts) > 0 || len(elements.literal) > 0 || implied):
+		out.at(t.at.End.Byte, t.pathOf(row.To)...).set(elements.render(), false)
+	case !found && implied:
+		block := &item{name: row.From, at: t.at, content: newBody(nil)}
+		inner := t
+		inner.cloned = expr.False
+		result := inner.block(row, block, &count)
+		result.condition, block.at.Start.Byte = t.applies(row.Scope), last
+		t.place(row, block, result, out, nil)
+	}
+}
+
+// block converts one block, static or dynamic, and counts it.
+func (t translation) block(row mapping.Row, block *item, count *counter) converted {
+	before := *count
+	if block.over == nil {
+		count.static++
+		return t.content(row, block, before.plus(""))
+	}
+	if condition, element := t.zeroOrOne(block.over); element != nil {
+		count.dynamic = append(count.dynamic, "("+expr.If(condition, "1", "0")+")")
+		t.scope = t.with(block.iterator, binding{pair: true, key: "0", value: t.text(element)})
+		result := t.content(row, block, before.plus(""))
+		result.condition = expr.If(condition, result.condition, expr.False) // Before Terraform 1.12, && evaluates both sides.
+		return result
+	}
+	name := expr.Expr(block.iterator)
+	over, key, index, referent := t.rewrite(block.over, true), name+"_key", name+"_index", t.elementOf(block.over)
+	count.dynamic = append(count.dynamic, expr.Call("length", over))
+	with := func(key, value expr.Expr) (converted, string) {
+		inner := t
+		inner.scope = t.with(block.iterator, binding{pair: true, key: key, value: value, referent: referent})
+		result := inner.content(row, block, before.plus(index))
+		return result, string(result.key + result.condition + result.tree.render())
+	}
+	result, text := with(key, name)
+	variables := name
+	switch usesKey, usesIndex := strings.Contains(text, string(key)), strings.Contains(text, string(index)); {
+	case usesKey && usesIndex:
+		result, _ = with(name+".key", name+".value")
+		variables, over = index+", "+name, "[for key, value in "+over.Branch()+" : { key = key, value = value }]"
+	case usesIndex:
+		variables, over = index+", "+name, "[for value in "+over.Branch()+" : value]"
+	case usesKey:
+		variables = key + ", " + name
+	}
+	result.variables, result.over = string(variables), over
+	return result
+}
+
+// zeroOrOne recognizes `condition ? [element] : []`.
+func (t translation) zeroOrOne(over hclsyntax.Expression) (condition expr.Expr, element hclsyntax.Expression) {
+	choice, ok := expr.Unwrap(over).(*hclsyntax.ConditionalExpr)
+	if !ok {
+		return "", nil
+	}
+	then, isTuple := expr.Unwrap(choice.TrueResult).(*hclsyntax.TupleConsExpr)
+	otherwise, isTupleToo := expr.Unwrap(choice.FalseResult).(*hclsyntax.TupleConsExpr)
+	switch {
+	case !isTuple || !isTupleToo || len(then.Exprs)+len(otherwise.Exprs) != 1:
+		return "", nil
+	case len(then.Exprs) == 1:
+		return t.text(choice.Condition), then.Exprs[0]
+	}
+	return t.Fill(`!$1`, t.text(choice.Condition)), otherwise.Exprs[0]
+}
+
+// content converts what is inside a block.
+func (t translation) content(row mapping.Row, block *item, position expr.Expr) converted {
+	result := converted{repetition: repetition{condition: expr.True}, tree: &node{}}
+	if block.content == nil {
+		result.condition = expr.False
+		return result
+	}
+	stored := t.stored
+	t.body, t.at, t.path, t.position, t.own = block.content, block.at, t.path+block.name+".", position, nil
+	t.stored, t.atPosition = nil, nil
+	if index, err := strconv.Atoi(string(position)); err == nil && row.Shape == mapping.Slots && row.Func != nil {
+		t.atPosition = blocksAt(stored, block.name, index)
+	}
+	if row.Shape == mapping.Single && row.When == nil {
+		for _, each := range stored {
+			t.stored = append(t.stored, each.blocks(block.name)...)
+		}
+	}
+	if row.When != nil {
+		if result.condition = row.When(t); result.condition == expr.False {
+			return result
+		}
+	}
+	block.used = true
+	if row.If != "" {
+		if result.condition = t.Fill(row.If); result.condition == expr.False {
+			t.Note("dropped: it is not enabled")
+			block.content = nil
+			return result
+		}
+	}
+	switch {
+	case row.Func != nil:
+		result.key = row.Func(t)
+	case row.Form != "":
+		result.key = t.Fill(row.Form)
+	}
+	if row.Shape == mapping.Slots {
+		t.slot = result.key
+	}
+	t.apply(row.Rows, result.tree)
+	return result
+}
+
+// place adds a converted block to its parent.
+func (t translation) place(row mapping.Row, block *item, result converted, out *node, list *elements) {
+	position, once := block.at.Start.Byte, result.over == "" && result.condition == expr.True
+	if row.Shape == mapping.List {
+		list.add(block, result)
+		return
+	}
+	path := t.pathOf(row.To)
+	if row.Joins {
+		path[len(path)-1] += joinSuffix
+	}
+	if row.Shape == mapping.Slots {
+		target, key := out.at(position, path...), expr.Key(result.key)
+		switch {
+		case once:
+			target = target.at(position, string(key))
+			target.add(result.tree)
+		case result.over == "":
+			target.merged = append(target.merged, expr.If(result.condition, "{ "+key+" = "+result.tree.render()+" }", "{}"))
+		default:
+			target.merged = append(target.merged, "{\n"+result.head()+result.key.Branch()+" => "+result.tree.render()+result.filter()+"\n}")
+		}
+		target.comments, block.comments = append(target.comments, block.comments...), nil
+		return
+	}
+	if result.tree.isEmpty() {
+		return
+	}
+	whole := &node{}
+	whole.at(position, path...).add(result.tree)
+	first := whole.children[whole.keys[0]]
+	first.comments, block.comments = append(block.comments, first.comments...), nil
+	if once {
+		out.add(whole)
+		return
+	}
+	for _, key := range whole.keys {
+		child := whole.children[key]
+		value := expr.If(result.condition, child.render(), expr.Null)
+		if result.over != "" {
+			value = "one([" + result.head() + child.render().Branch() + result.filter() + "])"
+		}
+		target := out.at(position, key)
+		target.comments = append(target.comments, child.comments...)
+		if child.isObject() {
+			target.merged, target.optional = append(target.merged, value), true
+		} else {
+			target.set(value, false)
+		}
+	}
+}
+
+// elements are those of a list: computed lists, and the literal elements after the last of them.
+type elements struct {
+	parts, literal []expr.Expr
+}
+
+func (e *elements) add(block *item, result converted) {
+	element := result.key
+	if element == "" {
+		element = result.tree.render()
+	}
+	switch {
+	case result.over != "":
+		e.flush()
+		e.parts = append(e.parts, "[\n"+result.head()+element.Branch()+result.filter()+"\n]")
+	case result.condition != expr.True:
+		e.flush()
+		e.parts = append(e.parts, expr.If(result.condition, "["+element+"]", "[]"))
+	default:
+		e.literal = append(e.literal, expr.Expr(strings.Join(append(block.comments, string(element)), "\n")))
+	}
+}
+
+func (e *elements) flush() {
+	if len(e.literal) > 0 {
+		e.parts, e.literal = append(e.parts, "[\n"+expr.Join(e.literal, ",\n")+",\n]"), nil
+	}
+}
+
+func (e *elements) render() expr.Expr {
+	switch e.flush(); len(e.parts) {
+	case 0:
+		return "[]"
+	case 1:
+		return e.parts[0]
+	}
+	return "concat(\n" + expr.Join(e.parts, ",\n") + ",\n)"
+}
+
+// usesInstance reports whether an expression refers to each or count.
+func usesInstance(node hclsyntax.Expression) bool {
+	for _, variable := range node.Variables() {
+		if variable.RootName() == "each" || variable.RootName() == "count" {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,242 @@
+package convert
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// ourName is this provider's local name in a converted module.
+const ourName = "proxmox"
+
+// resource is a resource or data source of an old provider.
+type resource struct {
+	module *module
+	file   *file
+	block  *hclsyntax.Block
+	data   bool
+	// provider is its provider, which the module calls localName, with an alias such as ".west" or "".
+	provider         *mapping.Provider
+	localName, alias string
+	// typ is nil for an unknown type.
+	typ *mapping.Type
+	// name is the new name.
+	name string
+	// stays says why it stays with its provider. If settled is set, an earlier run or the user decided so.
+	stays   string
+	settled bool
+
+	// leader is the resource whose block absorbs this one: itself, the first part of the same
+	// firewall, or a guest. A leader's parts are the others that it absorbs.
+	leader *resource
+	parts  []*resource
+	// only is the condition for the guest's instances to which a part applies.
+	only expr.Expr
+	// after are the firewalls whose aliases or sets a firewall names.
+	after []*resource
+
+	// diskImage is set for a disk image that is stored with the content type iso.
+	diskImage     bool
+	addressesRead bool
+	// templateName and aclNames are the names of the blocks that were added beside it.
+	templateName string
+	aclNames     []string
+}
+
+func (r *resource) converts() bool { return r.stays == "" && !r.settled }
+
+func (r *resource) role() mapping.Role { return r.typ.Role }
+
+func (r *resource) repeats() bool {
+	_, repeat := repetitionOf(r.block.Body)
+	return repeat != nil
+}
+
+func (r *resource) prefix() string {
+	if r.data {
+		return "data."
+	}
+	return ""
+}
+
+func (r *resource) address() string { return r.prefix() + r.block.Labels[0] + "." + r.block.Labels[1] }
+
+func (r *resource) newAddress() string { return r.prefix() + r.leader.typ.To + "." + r.leader.name }
+
+// stored returns the attributes of the resource's instances in the state.
+func (r *resource) stored() []stateObject {
+	var all []stateObject
+	for _, each := range r.module.instancesOf(r.address()) {
+		all = append(all, each.Attributes)
+	}
+	return all
+}
+
+// providerLine returns the provider argument of the converted block, or "".
+func (r *resource) providerLine() string {
+	if r.alias == "" {
+		return ""
+	}
+	return "provider = " + ourName + r.alias + "\n"
+}
+
+// keep leaves a resource with its provider, and with it the other parts of its firewall.
+func (r *run) keep(res *resource, why string) {
+	if res.converts() {
+		res.keep(why)
+		r.again = true
+	}
+}
+
+func (r *resource) keep(why string) {
+	r.stays = why
+	if r.typ == nil || r.role() == mapping.GuestPart {
+		return
+	}
+	for _, part := range append([]*resource{r.leader}, r.leader.parts...) {
+		part.stays = cmp.Or(part.stays, "it belongs with "+r.address()+", which stays")
+	}
+}
+
+// providerOf returns the local name and alias of a block's provider. The alias includes an index.
+func providerOf(f *file, block *hclsyntax.Block) (name, alias string) {
+	if attribute := block.Body.Attributes["provider"]; attribute != nil {
+		name, alias, _ = strings.Cut(strings.Trim(f.source(attribute.Expr.Range()), `"`), ".")
+		return name, strings.TrimSuffix("."+alias, ".")
+	}
+	name, _, _ = strings.Cut(block.Labels[0], "_")
+	return name, ""
+}
+
+func isResource(block *hclsyntax.Block) bool {
+	return (block.Type == "resource" || block.Type == "data") && len(block.Labels) == 2
+}
+
+// providerByType returns the only provider that has a type, or nil.
+func providerByType(name string) *mapping.Provider {
+	switch {
+	case strings.HasPrefix(name, "proxmox_virtual_environment_"):
+		return mapping.BPG
+	case name != "proxmox_pool" && mapping.Telmate.Find(name, false) != nil:
+		return mapping.Telmate
+	}
+	return nil
+}
+
+// classify finds the resources of the old providers, and gives them their new names.
+func (m *module) classify() error {
+	if err := m.readRequirements(); err != nil {
+		return err
+	}
+	for f, block := range m.blocks {
+		if !isResource(block) {
+			continue
+		}
+		res := &resource{module: m, file: f, block: block, data: block.Type == "data", name: block.Labels[1]}
+		m.taken[res.address()] = true
+		res.localName, res.alias = providerOf(f, block)
+		old := m.providers.old[res.localName]
+		switch {
+		case old != nil:
+			res.provider, res.settled = old.provider, m.providers.hasOurs
+		case res.localName == ourName:
+			res.provider = providerByType(block.Labels[0])
+		}
+		if res.provider != nil {
+			res.leader, res.typ = res, res.provider.Find(block.Labels[0], res.data)
+			m.resources, m.byAddress[res.address()] = append(m.resources, res), res
+		}
+	}
+	for _, res := range m.resources {
+		switch {
+		case res.typ == nil:
+			res.stays = "the converter does not know this type"
+		case !hclsyntax.ValidIdentifier(res.name):
+			res.stays = "its name is invalid"
+		case res.typ.Stays != "":
+			res.stays = res.typ.Stays
+		case res.role() == mapping.Guest && res.isTemplate():
+			res.stays = "a template cannot be adopted; clones keep using it, and proxmox_template builds its successor"
+		}
+	}
+	m.findDiskImages()
+	return nil
+}
+
+// rename gives a resource its name under the new type. A moved block needs two different addresses.
+func (r *resource) rename() {
+	switch sameType := r.block.Labels[0] == r.typ.To; {
+	case sameType && (r.typ.SameState || r.data):
+	case sameType:
+		r.name = r.module.freeName(r.typ.To, r.name+"_pve")
+	default:
+		r.name = r.module.freeName(r.prefix()+r.typ.To, r.name)
+	}
+}
+
+// isTemplate reports whether the configuration or the state shows a guest to be a template.
+func (r *resource) isTemplate() bool {
+	if attribute := r.block.Body.Attributes["template"]; attribute != nil && len(r.module.instancesOf(r.address())) == 0 {
+		return r.module.facts(r.block.Body).Chance(attribute.Expr, cty.True) == expr.Seen
+	}
+	return slices.ContainsFunc(r.module.instancesOf(r.address()), func(i instance) bool { return i.Attributes.get("template") == expr.True })
+}
+
+var diskImageName = regexp.MustCompile(`\.(img|qcow2|raw)\b`)
+
+// findDiskImages marks the ISO images whose names are those of disk images, and those that a disk
+// is created from.
+func (m *module) findDiskImages() {
+	mark := func(res *resource) {
+		if res != nil && res.converts() && res.typ.To == "proxmox_image" && constantText(res.block.Body, "content_type") == "iso" {
+			res.diskImage = true
+		}
+	}
+	for _, res := range m.resources {
+		visitAttributes(res.block.Body, "", func(block string, attribute *hclsyntax.Attribute) {
+			switch name := attribute.Name; {
+			case name == "url" || name == "file_name" || name == "path":
+				if text := res.file.source(attribute.Expr.Range()); diskImageName.MatchString(text) && !strings.Contains(text, ".iso") {
+					mark(res)
+				}
+			case block == "disk" && name == "file_id" && res.converts():
+				for _, variable := range attribute.Expr.Variables() {
+					mark(m.resourceOf(variable))
+				}
+			}
+		})
+	}
+}
+
+// visitAttributes calls visit for all attributes of a body, with the name of the block around each.
+func visitAttributes(body *hclsyntax.Body, name string, visit func(block string, attribute *hclsyntax.Attribute)) {
+	for _, attribute := range attributesOf(body) {
+		visit(name, attribute)
+	}
+	for _, block := range body.Blocks {
+		switch {
+		case block.Type == "dynamic" && len(block.Labels) == 1:
+			visitAttributes(block.Body, block.Labels[0], visit)
+		case block.Type == "content":
+			visitAttributes(block.Body, name, visit)
+		default:
+			visitAttributes(block.Body, block.Type, visit)
+		}
+	}
+}
+
+// resourceOf returns the old resource that a reference starts with, or nil.
+func (m *module) resourceOf(reference hcl.Traversal) *resource {
+	if steps := stepsOf(reference[1:]); len(steps) > 0 {
+		return m.byAddress[reference.RootName()+"."+steps[0].name]
+	}
+	return nil
+}

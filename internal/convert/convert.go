@@ -1,0 +1,175 @@
+// Package convert rewrites configurations of bpg/proxmox and Telmate/proxmox for this provider, and
+// checks configurations for keys that the CLI would drop. It calls no API.
+//
+// Files are edited by byte range, so whatever is not converted stays as it is. What cannot be
+// converted stays as a comment behind [Marker], or as a resource of the old provider.
+package convert
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+)
+
+// Marker starts a comment about something that is left to do by hand.
+const Marker = "# pveconvert: "
+
+// Options configures a conversion.
+type Options struct {
+	// Source is this provider's address, as configurations write it.
+	Source string
+	// Schema is this provider's schema, against which the result is checked.
+	Schema Schema
+	// State is the output of `terraform state pull`, or nil.
+	State []byte
+	// OpenTofu selects the blocks that OpenTofu needs. A state or lock file of OpenTofu implies it.
+	OpenTofu bool
+}
+
+// Finding is one line of the report.
+type Finding struct {
+	// File is relative to the root module, and Line counts the lines before the conversion.
+	File string
+	Line int
+	// Manual is set if something is left to do by hand. Otherwise the finding is a note to review.
+	Manual  bool
+	Message string
+}
+
+// String returns the finding as compilers print theirs.
+func (f Finding) String() string {
+	level := "note"
+	if f.Manual {
+		level = "to do"
+	}
+	return fmt.Sprintf("%s:%d: %s: %s", f.File, f.Line, level, f.Message)
+}
+
+// Result is a conversion that has not been written yet.
+type Result struct {
+	// Findings are sorted by file and line.
+	Findings []Finding
+	// Converted counts the resources and data sources that were rewritten.
+	Converted int
+
+	changed []*file
+	secrets map[string]bool
+}
+
+// run is one pass over a configuration. A pass may decide that a resource stays with its provider,
+// or that a guest's addresses are read; both affect other blocks, so the pass is then repeated.
+type run struct {
+	*config
+	findings []Finding
+	again    bool
+	used     map[useKey]use
+}
+
+// Convert converts the root module in dir and its local modules. It changes no file.
+func Convert(dir string, options Options) (*Result, error) {
+	c, err := load(dir, options)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range c.modules {
+		if err := m.classify(); err != nil {
+			return nil, err
+		}
+	}
+	c.groupParts()
+	r := &run{config: c, again: true, used: map[useKey]use{}}
+	for r.again {
+		r.again, r.findings = false, slices.Clone(c.skipped)
+		for _, m := range c.modules {
+			m.reset()
+		}
+		for _, m := range c.modules {
+			r.convertModule(m)
+		}
+	}
+	for _, m := range c.modules {
+		r.convertProviders(m)
+	}
+	r.reportUnseen()
+	return r.result()
+}
+
+func (r *run) result() (*Result, error) {
+	result := &Result{Findings: sorted(r.findings), secrets: r.secrets()}
+	for _, m := range r.modules {
+		m.finishHandover()
+		for _, res := range m.resources {
+			if res.converts() {
+				result.Converted++
+			}
+		}
+		for _, f := range m.files {
+			if len(f.edits) == 0 {
+				continue
+			}
+			if _, err := parse(f.name, f.edited()); err != nil {
+				return nil, fmt.Errorf("the converted text would not parse, so nothing was changed; please report this: %w", err)
+			}
+			result.changed = append(result.changed, f)
+		}
+	}
+	return result, nil
+}
+
+func sorted(findings []Finding) []Finding {
+	slices.SortFunc(findings, func(a, b Finding) int {
+		return cmp.Or(strings.Compare(a.File, b.File), a.Line-b.Line, strings.Compare(a.Message, b.Message))
+	})
+	return slices.Compact(findings)
+}
+
+// report collects the findings about one top-level block.
+type report struct {
+	findings []Finding
+	// marks are the comments for what is left to do.
+	marks []string
+	seen  map[Finding]bool
+}
+
+func (p *report) add(at hcl.Range, manual bool, message string) bool {
+	finding := Finding{File: at.Filename, Line: at.Start.Line, Manual: manual, Message: strings.NewReplacer("`", "", "\n", " ", "\r", "").Replace(message)}
+	if p.seen[finding] {
+		return false
+	}
+	if p.seen == nil {
+		p.seen = map[Finding]bool{}
+	}
+	p.seen[finding] = true
+	p.findings = append(p.findings, finding)
+	return true
+}
+
+func (p *report) note(at hcl.Range, message string) { p.add(at, false, message) }
+
+// manual reports something to do by hand. The source, if any, is kept in the marked comment.
+func (p *report) manual(at hcl.Range, message, source string) {
+	if !p.add(at, true, message) {
+		return
+	}
+	var mark strings.Builder
+	mark.WriteString(Marker + p.findings[len(p.findings)-1].Message + "\n")
+	indent := strings.Repeat(" ", max(at.Start.Column-1, 0))
+	for line := range strings.Lines(source) {
+		mark.WriteString(strings.TrimRight("#   "+strings.TrimPrefix(line, indent), " \r\n") + "\n")
+	}
+	p.marks = append(p.marks, mark.String())
+}
+
+// problems returns the messages of what is left to do.
+func (p *report) problems() []string {
+	var all []string
+	for _, finding := range p.findings {
+		if finding.Manual {
+			all = append(all, finding.Message)
+		}
+	}
+	return all
+}

@@ -1,0 +1,88 @@
+package convert
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// isClone returns the condition under which a guest is a clone.
+func (t translation) isClone() expr.Expr {
+	cloned := expr.False
+	for _, each := range t.body.items {
+		condition := expr.True
+		switch {
+		case each.name != "clone" && each.name != "clone_id":
+			continue
+		case each.over != nil:
+			if condition, _ = t.zeroOrOne(each.over); condition == "" {
+				condition = expr.Call("length", t.rewrite(each.over, true)) + " > 0"
+			}
+		case each.value != nil && t.facts.Chance(each.value, cty.NullVal(cty.String)) == expr.Seen:
+			condition = t.Fill(`$1 != null`, t.text(each.value))
+		}
+		cloned = t.Fill(`$1 || $2`, cloned, condition)
+	}
+	return cloned
+}
+
+// finishGuest adds what follows from several arguments, or from the rest of the module.
+func (t translation) finishGuest(res *resource, tree *node) {
+	if res.addressesRead && tree.find("wait_for") == nil {
+		wait := expr.Expr(`"addresses"`)
+		switch enabled := tree.find("agent", "enabled"); {
+		case res.typ.To == "proxmox_container":
+		case enabled != nil:
+			wait = t.Fill(`$1 == true ? "addresses" : null`, enabled.value)
+		case tree.find("agent") != nil:
+			wait = t.Fill(`try($1.enabled, null) == true ? "addresses" : null`, tree.find("agent").render())
+		default:
+			wait = expr.Null
+		}
+		if !wait.IsNull() {
+			tree.at(last, "wait_for").set(wait, false)
+		}
+	}
+	if t.cloned != expr.True && res.block.Labels[0] == "proxmox_virtual_environment_vm" && tree.find("boot_order") == nil {
+		t.writeBootOrder(tree)
+	}
+	if res.provider == mapping.Telmate && tree.find("cloud_init") != nil && len(tree.find("cloud_init").keys) > 0 && tree.find("cloud_init", "drive_storage") == nil {
+		t.report.note(t.at, "cloud_init adds a cloud-init drive to a VM that has none")
+	}
+	if t.cloned != expr.False && res.typ.To == "proxmox_vm" && (tree.find("network") != nil || res.provider == mapping.Telmate) {
+		t.report.note(t.at, "a new clone keeps its template's VLAN tags and the devices that are not listed, which the old provider removed")
+	}
+}
+
+// writeBootOrder writes out bpg's default: the CD-ROM, the first disk of each bus, and net0.
+func (t translation) writeBootOrder(tree *node) {
+	var order []string
+	for _, candidates := range [][]string{{"cdrom"}, {"disks", "ide0", "sata0", "scsi0", "virtio0"}, {"network", "net0"}} {
+		devices := tree.find(candidates[0])
+		switch {
+		case devices == nil:
+		case !devices.isLiteral() || slices.ContainsFunc(devices.keys, isComputedKey):
+			t.report.note(t.at, "boot_order: bpg's default is not written out, because the devices are computed")
+			return
+		case len(candidates) == 1:
+			order = append(order, devices.keys...)
+		default:
+			order = append(order, slices.DeleteFunc(candidates[1:], func(slot string) bool { return devices.find(slot) == nil })...)
+		}
+	}
+	for _, stored := range t.stored {
+		var actual []string
+		if json.Unmarshal(stored["boot_order"], &actual) == nil && len(actual) > 0 && !slices.Equal(actual, order) {
+			t.report.note(t.at, "boot_order: the old default is not written out, because the state has another value")
+			return
+		}
+	}
+	if len(order) > 0 {
+		tree.at(last, "boot_order").set(expr.If(t.cloned, expr.Null, expr.Expr(`["`+strings.Join(order, `", "`)+`"]`)), true)
+	}
+}

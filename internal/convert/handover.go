@@ -1,0 +1,238 @@
+package convert
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// HandoverFile is the file in each module with the blocks that are needed until the first apply.
+const HandoverFile = "pveconvert.tf"
+
+const needsState = "run pveconvert with -state, or write its import block"
+
+// isForgotten reports whether a converted resource is removed from the state instead of moved.
+func (r *resource) isForgotten() bool {
+	switch r.role() {
+	case mapping.Data:
+		return false
+	case mapping.Moved, mapping.Guest:
+		// OpenTofu does not pass a move between equal type names to the provider.
+		return r.diskImage || r.module.OpenTofu && r.block.Labels[0] == r.typ.To && !r.typ.SameState
+	default:
+		return true
+	}
+}
+
+// handOver writes the blocks that take a resource from the old provider's state.
+func (s scope) handOver(res *resource) {
+	m, at := s.module, res.block.DefRange()
+	instances := m.instancesOf(res.address())
+	for _, each := range instances {
+		switch {
+		case each.Deposed != "":
+			s.report.manual(at, each.address(res.address())+" has a deposed object: apply with the old provider first", "")
+		case each.Status == "tainted" && !res.isForgotten():
+			s.report.manual(at, each.address(res.address())+" is tainted: run terraform untaint before the switch, and replace it afterwards", "")
+		}
+	}
+	switch {
+	case res.data || res.address() == res.newAddress():
+		return
+	case !res.isForgotten():
+		m.handover = append(m.handover, renderBlock("moved", "from = "+res.address()+"\nto = "+res.newAddress()))
+		return
+	case res.diskImage:
+		s.report.note(at, "the image is downloaded again with the content type import, which its storage must allow; the old file stays")
+	}
+	m.handover = append(m.handover, renderBlock("removed", "from = "+res.address(), "lifecycle {\ndestroy = false\n}"))
+	if res.diskImage || res.leader != res {
+		return
+	}
+	importer := res
+	for _, part := range res.parts {
+		if importer.typ.ImportID == "" && part.role() == mapping.FirewallPart {
+			importer, instances = part, m.instancesOf(part.address())
+		}
+	}
+	s.writeImports(res, importer, instances)
+}
+
+// writeImports imports the instances of importer, which is res or one of its parts, as those of res.
+func (s scope) writeImports(res, importer *resource, instances []instance) {
+	arguments, at := importer.block.Body.Attributes, res.block.DefRange()
+	// The firewall of a guest is taken over without an import.
+	if importer.typ.ImportID == "" || res.role() == mapping.FirewallPart && (arguments["vm_id"] != nil || arguments["container_id"] != nil) {
+		return
+	}
+	if s.module.state == nil {
+		s.report.manual(at, res.newAddress()+" must be imported: "+needsState, "")
+	}
+	for _, each := range instances {
+		if id := importer.typ.ImportID.Fill(s.module.facts(nil), each.Attributes.get); !id.IsNull() {
+			s.writeImport(each.address(res.newAddress()), id)
+		}
+	}
+	if res.typ.To == "proxmox_user_token" {
+		s.report.manual(at, "OpenTofu imports this token without its secret, so secret is null: the token keeps working, but save its value first", "")
+	}
+}
+
+func (s scope) writeImport(to string, id expr.Expr) {
+	root := s.module.modules[0]
+	root.handover = append(root.handover, renderBlock("import", "to = "+to+"\nid = "+string(id)))
+}
+
+// retireImport comments out an import block whose target has been converted.
+func (s scope) retireImport(block *hclsyntax.Block) {
+	target := block.Body.Attributes["to"]
+	if target == nil {
+		return
+	}
+	base, steps := flatten(target.Expr)
+	names := []string{rootOf(base)}
+	for _, each := range steps {
+		if !each.index {
+			names = append(names, each.name)
+		}
+	}
+	m := s.module
+	for ; len(names) > 2 && names[0] == "module" && m != nil && m.calls[names[1]] != nil; names = names[2:] {
+		m = m.calls[names[1]].child
+	}
+	if m == nil {
+		return
+	}
+	res := m.byAddress[strings.Join(names, ".")]
+	if res == nil || !res.converts() {
+		s.file.edits = s.bodyEdits(s.file.edits, block.Body)
+		if attribute := block.Body.Attributes["provider"]; attribute != nil && res != nil && !res.settled {
+			s.file.edits = append(s.file.edits, replace(attribute.Expr.Range(), m.providers.keptName(res.localName, res.provider)+res.alias))
+		}
+		return
+	}
+	end := s.file.afterBlankLines(block.Range().End.Byte)
+	s.file.edits = append(s.file.edits, edit{block.Range().Start.Byte, end, ""})
+	if len(m.instancesOf(res.address())) > 0 {
+		s.report.note(block.DefRange(), "the import block is dropped: "+res.address()+" is in the state")
+		return
+	}
+	s.report.manual(block.Range(), "unless this import was applied, write it for "+res.newAddress()+"; a guest's id is adopt:VMID", s.file.source(block.Range()))
+}
+
+// extractACLs turns the acl blocks of a user or group into resources.
+func (t translation) extractACLs(res *resource) {
+	base := expr.Expr(res.newAddress())
+	switch kind, _ := repetitionOf(res.block.Body); kind {
+	case "count":
+		base += "[count.index]"
+	case "for_each":
+		base += "[each.key]"
+	}
+	principal := res.typ.Principal.Fill(t.facts, func(string) expr.Expr { return base })
+	n := 0
+	for _, block := range t.body.items {
+		if block.name != "acl" || block.content == nil || block.over != nil {
+			continue
+		}
+		tree := t.content(mapping.Row{Shape: mapping.Single, Rows: mapping.ACL, When: func(mapping.Source) expr.Expr { return expr.True }}, block, "").tree
+		tree.at(0, "principal").set(principal, false)
+		if n == len(res.aclNames) {
+			res.aclNames = append(res.aclNames, t.module.freeName("proxmox_acl", res.name))
+		}
+		name := res.aclNames[n]
+		n++
+		t.siblings = append(t.siblings, renderBlock(fmt.Sprintf(`resource "proxmox_acl" %q`, name), t.repetition(res)+res.providerLine(), strings.Join(tree.lines(), "\n")))
+		role, path := tree.at(last, "role").value, tree.at(last, "path").value
+		if !t.importACL(res, "proxmox_acl."+name, principal, role, path) {
+			t.report.manual(block.at, "proxmox_acl."+name+" must be imported: "+needsState, "")
+		}
+	}
+}
+
+// importACL writes the imports of one acl block, and reports whether it could.
+func (t translation) importACL(res *resource, address string, principal, role, path expr.Expr) bool {
+	instances := t.module.instancesOf(res.address())
+	if t.module.state != nil && len(instances) == 0 {
+		return true
+	}
+	var imports [][2]string
+	for _, each := range instances {
+		entries := slices.DeleteFunc(each.Attributes.blocks("acl"), func(entry stateObject) bool {
+			return differs(role, entry.get("role_id")) || differs(path, entry.get("path"))
+		})
+		if len(entries) == 1 {
+			stored := expr.Form(`$group_id != null ? "@${$group_id}" : $user_id`).Fill(t.facts, each.Attributes.get)
+			imports = append(imports, [2]string{each.address(address), string(expr.Concat(stored, `":"`, entries[0].get("role_id"), `":"`, entries[0].get("path")))})
+		}
+	}
+	if len(imports) > 0 && len(imports) == len(instances) {
+		for _, each := range imports {
+			t.writeImport(each[0], expr.Expr(each[1]))
+		}
+		return true
+	}
+	if !t.module.isRoot() || res.repeats() || role == "" || path == "" {
+		return false
+	}
+	t.writeImport(address, expr.Concat(principal, `":"`, role, `":"`, path))
+	return true
+}
+
+// differs reports whether a configured value is known not to be the stored one.
+func differs(configured, stored expr.Expr) bool {
+	text, constant := configured.Text()
+	actual, _ := stored.Text()
+	return constant && text != actual
+}
+
+// finishHandover writes the module's handover blocks to their file.
+func (m *module) finishHandover() {
+	if len(m.handover) > 0 {
+		m.appendTo(HandoverFile, "# These blocks hand the state over. Delete this file once every workspace has been applied.\n\n"+strings.Join(m.handover, "\n\n"))
+	}
+}
+
+// appendTo adds blocks to a file of the module, which it creates if necessary.
+func (m *module) appendTo(base, blocks string) {
+	i := slices.IndexFunc(m.files, func(f *file) bool { return filepath.Base(f.path) == base })
+	if i < 0 {
+		first := m.files[0]
+		i, m.files = len(m.files), append(m.files, &file{
+			path: filepath.Join(filepath.Dir(first.path), base), name: filepath.ToSlash(filepath.Join(m.dir, base)), crlf: first.crlf, body: &hclsyntax.Body{},
+		})
+	}
+	f := m.files[i]
+	if f.text != "" || len(f.edits) > 0 {
+		blocks = "\n" + blocks
+	}
+	f.edits = append(f.edits, edit{len(f.text), len(f.text), format(blocks + "\n")})
+}
+
+// reportUnseen reports the resources of the state that no converted block accounts for.
+func (r *run) reportUnseen() {
+	if r.state == nil || len(r.modules[0].files) == 0 {
+		return
+	}
+	for m, resources := range r.state.in {
+		for _, address := range slices.Sorted(maps.Keys(resources)) {
+			stored := resources[address][0]
+			if !r.isUnseen(m, stored) || r.modules[0].providers.hasOurs {
+				continue
+			}
+			r.findings = append(r.findings, Finding{File: r.modules[0].files[0].name, Line: 1, Manual: true, Message: "the state has " +
+				strings.TrimPrefix(stored.Module+"."+address, ".") + ", which is in none of the files that were read: it stays with its provider, which may destroy it"})
+		}
+	}
+}
+
+func (r *run) isUnseen(m *module, stored *stateResource) bool {
+	return len(stored.Instances) > 0 && !strings.Contains(stored.Provider, r.Source) && (m == nil || m.byAddress[stored.Type+"."+stored.Name] == nil)
+}

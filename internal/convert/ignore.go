@@ -1,0 +1,202 @@
+package convert
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// ignoring maps one path of ignore_changes.
+type ignoring struct {
+	translation
+	targets []string
+	// known is set once a row matches, and widened if a target covers more than the path did.
+	known, widened bool
+}
+
+// ignoreChanges maps the paths of ignore_changes with the rows of the arguments.
+func (s scope) ignoreChanges(res *resource, attribute *hclsyntax.Attribute) []edit {
+	list, ok := attribute.Expr.(*hclsyntax.TupleConsExpr)
+	if !ok {
+		return nil // It is the keyword all.
+	}
+	var targets []string
+	content, stored := s.file.readBody(res.block), res.stored()
+	for _, each := range list.Exprs {
+		source := s.file.source(each.Range())
+		path := each
+		if quoted, isText := expr.Expr(source).Text(); isText {
+			path = expr.Expr(quoted).Parse()
+		}
+		base, steps := flatten(path)
+		steps = append([]step{{name: rootOf(base)}}, steps...)
+		quiet := s
+		quiet.report = &report{}
+		g := &ignoring{translation: translation{scope: quiet, shared: &shared{facts: s.module.facts(res.block.Body)}}}
+		g.stored = stored
+		g.walk(res.typ.Rows, content, steps, "")
+		_, computed := longestRead(res.typ.Reads, steps)
+		s.reportIgnored(each.Range(), source, g, computed > 0 || slices.Contains(computedOnly, steps[0].name))
+		targets = append(targets, g.targets...)
+	}
+	seen := map[string]bool{}
+	targets = slices.DeleteFunc(targets, func(target string) bool {
+		defer func() { seen[target] = true }()
+		return seen[target]
+	})
+	text := strings.Join(targets, ", ")
+	if len(text) > maxInline {
+		text = "\n" + strings.Join(targets, ",\n") + ",\n"
+	}
+	return []edit{replace(list.Range(), "["+text+"]")}
+}
+
+// computedOnly are attributes of the old providers that configure nothing, or have become resources.
+var computedOnly = []string{"reboot_required", "unused_disk", "linked_vmid", "members", "acl"}
+
+func (s scope) reportIgnored(at hcl.Range, source string, g *ignoring, computed bool) {
+	switch {
+	case len(g.targets) > 0 && g.widened:
+		s.report.note(at, "ignore_changes: "+source+" has become "+strings.Join(g.targets, ", ")+", which ignores more")
+	case len(g.targets) > 0:
+	case g.known || computed:
+		s.report.note(at, "ignore_changes: "+source+" is dropped: nothing here can differ because of it")
+	default:
+		s.report.manual(at, "ignore_changes: "+source+" has no counterpart: check that the plan neither changes nor replaces the resource", "")
+	}
+}
+
+// walk collects the targets of a path within a block, whose own target is prefix.
+func (g *ignoring) walk(rows []mapping.Row, content *body, path []step, prefix string) {
+	name := path[0].name
+	for _, row := range rows {
+		number, matches := row.Match(name)
+		if !matches && (row.Shape != mapping.Argument || !slices.Contains(row.Others(), name)) {
+			continue
+		}
+		g.known = true
+		g.translation = g.matching(name, number)
+		to := g.target(prefix, row.To)
+		rest := path[1:]
+		index := 0
+		if len(rest) > 0 && rest[0].index {
+			index, _ = indexOf(rest[0])
+			rest = rest[1:]
+		}
+		block := nthBlock(content, name, index)
+		switch {
+		case row.Shape == mapping.Argument:
+			g.widened = g.widened || len(path) > 1
+			g.add(row, to)
+		case row.Shape == mapping.Single && len(rest) > 0:
+			g.walk(row.Rows, block.content, rest, to)
+		case row.Shape == mapping.Single && row.When != nil && len(path) > 1: // One of several blocks, which is not this kind.
+		case row.Shape == mapping.Single:
+			g.whole(row, prefix)
+		case len(path) == 1:
+			g.widened = g.widened || row.Joins
+			g.add(row, to)
+		default:
+			g.device(row, block, index, rest, to)
+		}
+	}
+}
+
+// device collects the targets of a path within one of several blocks.
+func (g *ignoring) device(row mapping.Row, block *item, index int, rest []step, to string) {
+	t := g.translation
+	t.body, t.position = block.content, expr.Expr(strconv.Itoa(index))
+	t.atPosition = blocksAt(t.stored, row.From, index)
+	positional := row.Func == nil && slices.Equal(row.Form.Names(), []string{"position"})
+	var key expr.Expr
+	switch {
+	case row.When != nil && block.name != "" && row.When(t) == expr.False:
+		return
+	case row.Shape == mapping.List || block.name == "" && !positional:
+	case row.Func != nil:
+		key = row.Func(t)
+	default:
+		key = t.Fill(row.Form)
+	}
+	slot, literal := key.Text()
+	if !literal && row.Shape == mapping.Slots && row.Func == nil && len(row.Form.Names()) > 0 && t.Stored(row.Form.Names()[0]) != "" {
+		slot, literal = row.Form.Fill(t.facts, t.Stored).Text()
+	}
+	switch {
+	case !literal:
+		g.widened = true
+		g.add(row, to)
+	case len(rest) == 0:
+		g.add(row, to+"["+string(expr.String(slot))+"]")
+	default:
+		g.known = false
+		g.walk(row.Rows, block.content, rest, to+"["+string(expr.String(slot))+"]")
+	}
+}
+
+// whole collects the targets of a block that is ignored as a whole.
+func (g *ignoring) whole(row mapping.Row, prefix string) {
+	if row.To != "" {
+		g.widened = g.widened || row.Joins
+		to, _, _ := strings.Cut(row.To, ".@")
+		to, _, _ = strings.Cut(to, ".hostpci#")
+		if g.name != "" {
+			to = row.To
+		}
+		if prefix == "" && row.Shape == mapping.Argument && strings.HasPrefix(to, "cpu.") || strings.HasPrefix(to, "memory.") {
+			to, _, _ = strings.Cut(to, ".")
+		}
+		g.add(row, g.target(prefix, to))
+		return
+	}
+	for _, inner := range row.Rows {
+		g.whole(inner, prefix)
+	}
+}
+
+// target joins a prefix and a row's To. Slots become indexes.
+func (g *ignoring) target(prefix, to string) string {
+	for key := range strings.SplitSeq(to, ".") {
+		switch {
+		case key == "":
+		case strings.HasPrefix(key, "{"):
+			g.widened = true
+		case strings.ContainsAny(key, "#@"):
+			prefix += `["` + strings.NewReplacer("#", g.number, "@", g.name).Replace(key) + `"]`
+		default:
+			prefix = strings.TrimPrefix(prefix+"."+key, ".")
+		}
+	}
+	return prefix
+}
+
+// add records a target. A write-only attribute never differs.
+func (g *ignoring) add(row mapping.Row, to string) {
+	if row.To != "" && !strings.HasSuffix(to, "_wo") && !strings.HasSuffix(to, "_wo_version") {
+		g.targets = append(g.targets, to)
+	}
+}
+
+// nthBlock returns a static block by its index, or an empty item if the configuration does not show it.
+func nthBlock(content *body, name string, index int) *item {
+	for _, each := range content.items {
+		blocks, _ := each.asBlocks()
+		if each.name != name {
+			continue
+		}
+		if each.over != nil {
+			break
+		}
+		if index < len(blocks) {
+			return blocks[index]
+		}
+		index -= len(blocks)
+	}
+	return &item{content: newBody(nil)}
+}

@@ -1,0 +1,206 @@
+package convert
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+)
+
+// config is a root module with its local modules.
+type config struct {
+	Options
+	// modules starts with the root.
+	modules []*module
+	byDir   map[string]*module
+	state   *state
+	// skipped reports what was not read, and the marked comments of an earlier run.
+	skipped []Finding
+}
+
+type module struct {
+	*config
+	dir       string
+	files     []*file
+	variables map[string]placed[*hclsyntax.Block]
+	locals    map[string]placed[hclsyntax.Expression]
+	calls     map[string]*call
+	callers   []*call
+	providers requirements
+	// resources are those of the old providers, in source order; byAddress finds them.
+	resources []*resource
+	byAddress map[string]*resource
+	// taken has every address in use, so that a new name collides with none.
+	taken map[string]bool
+	// handover has the blocks that are needed until the first apply.
+	handover []string
+	knowledge
+}
+
+// placed is a piece of syntax with its file.
+type placed[T any] struct {
+	file *file
+	node T
+}
+
+// call is a module block. Its child is nil unless the source is a local path.
+type call struct {
+	parent, child *module
+	file          *file
+	block         *hclsyntax.Block
+}
+
+func load(dir string, options Options) (*config, error) {
+	c := &config{Options: options, byDir: map[string]*module{}}
+	root, err := c.loadModule(dir, ".")
+	if err != nil {
+		return nil, err
+	}
+	if len(root.files) == 0 && len(c.skipped) == 0 {
+		return nil, fmt.Errorf("%s has no .tf files: name the directory of a root module", dir)
+	}
+	lock, _ := os.ReadFile(filepath.Join(dir, ".terraform.lock.hcl")) //nolint:gosec // The user names the directory.
+	c.OpenTofu = c.OpenTofu || bytes.Contains(lock, []byte(openTofuRegistry))
+	if options.State != nil {
+		err = c.readState(options.State)
+	}
+	return c, err
+}
+
+func (c *config) loadModule(dir, name string) (*module, error) {
+	real, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return nil, err
+	}
+	if m := c.byDir[real]; m != nil {
+		return m, nil
+	}
+	m := &module{
+		config: c, dir: name, variables: map[string]placed[*hclsyntax.Block]{}, locals: map[string]placed[hclsyntax.Expression]{},
+		calls: map[string]*call{}, byAddress: map[string]*resource{}, taken: map[string]bool{},
+	}
+	c.byDir[real], c.modules = m, append(c.modules, m)
+	if err := m.readFiles(dir); err != nil {
+		return nil, err
+	}
+	for f, block := range m.blocks {
+		switch {
+		case block.Type == "locals":
+			for name, attribute := range block.Body.Attributes {
+				m.locals[name] = placed[hclsyntax.Expression]{f, attribute.Expr}
+			}
+		case block.Type == "variable" && len(block.Labels) == 1:
+			m.variables[block.Labels[0]] = placed[*hclsyntax.Block]{f, block}
+		case block.Type == "module" && len(block.Labels) == 1:
+			called := &call{parent: m, file: f, block: block}
+			m.calls[block.Labels[0]] = called
+			source := strings.ReplaceAll(constantText(block.Body, "source"), `\`, "/")
+			if !strings.HasPrefix(source, "./") && !strings.HasPrefix(source, "../") {
+				continue
+			}
+			if called.child, err = c.loadModule(filepath.Join(real, source), filepath.Join(name, source)); err != nil {
+				return nil, fmt.Errorf("module %q: %w", block.Labels[0], err)
+			}
+			called.child.callers = append(called.child.callers, called)
+		}
+	}
+	return m, nil
+}
+
+func (m *module) readFiles(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		base := entry.Name()
+		path, name := filepath.Join(dir, base), filepath.ToSlash(filepath.Join(m.dir, base))
+		extension := filepath.Ext(base)
+		stem := strings.TrimSuffix(base, extension)
+		_, noTwin := os.Stat(filepath.Join(dir, stem+".tofu"))
+		switch {
+		case entry.IsDir() || strings.HasPrefix(base, "."):
+		case strings.HasSuffix(base, ".tf.json") || strings.HasSuffix(base, ".tofu.json"):
+			err = m.skip(path, name, "JSON files are not read")
+		case strings.HasSuffix(base, ".tftest.hcl"):
+			err = m.skip(path, name, "test files are not read")
+		case extension != ".tf" && extension != ".tofu":
+		case stem == "override" || strings.HasSuffix(stem, "_override"):
+			err = m.skip(path, name, "override files are not read")
+		case extension == ".tf" && noTwin == nil:
+			err = m.skip(path, name, "a .tofu file of the same name was read instead")
+		default:
+			err = m.addFile(path, name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *module) addFile(path, name string) error {
+	f, err := readFile(path, name)
+	if err != nil {
+		return err
+	}
+	m.files = append(m.files, f)
+	for _, comment := range f.comments {
+		if message, marked := strings.CutPrefix(string(comment.Bytes), Marker); marked {
+			m.skipped = append(m.skipped, Finding{File: name, Line: comment.Range.Start.Line, Manual: true, Message: strings.TrimSpace(message)})
+		}
+	}
+	return nil
+}
+
+// unread ends the message about a file that was skipped.
+const unread = ": go through this one by hand"
+
+// skip reports a file that is not read. It is left to do if it mentions the provider or a module.
+func (m *module) skip(path, name, why string) error {
+	content, err := os.ReadFile(path) //nolint:gosec // The user names the directory.
+	relevant := bytes.Contains(content, []byte("proxmox")) || bytes.Contains(content, []byte(`"module"`))
+	m.skipped = append(m.skipped, Finding{File: name, Line: 1, Manual: relevant, Message: why + unread})
+	return err
+}
+
+// blocks yields the module's top-level blocks.
+func (m *module) blocks(yield func(*file, *hclsyntax.Block) bool) {
+	for _, f := range m.files {
+		for _, block := range f.body.Blocks {
+			if !yield(f, block) {
+				return
+			}
+		}
+	}
+}
+
+func (m *module) isRoot() bool { return m == m.modules[0] }
+
+// reset forgets the output of a pass.
+func (m *module) reset() {
+	m.handover = nil
+	for _, f := range m.files {
+		f.edits = nil
+	}
+}
+
+// freeName returns a name that no block of a type has, and reserves it.
+func (m *module) freeName(typ, name string) string {
+	free := name
+	for n := 2; m.taken[typ+"."+free]; n++ {
+		free = fmt.Sprintf("%s_%d", name, n)
+	}
+	m.taken[typ+"."+free] = true
+	return free
+}
+
+// attributesOf returns a body's attributes in source order.
+func attributesOf(body *hclsyntax.Body) []*hclsyntax.Attribute {
+	return slices.SortedFunc(maps.Values(body.Attributes), func(a, b *hclsyntax.Attribute) int { return a.SrcRange.Start.Byte - b.SrcRange.Start.Byte })
+}

@@ -1,0 +1,125 @@
+package mapping
+
+import (
+	"strconv"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
+
+var disable = to("disable", "enabled").as(negated)
+
+func storage(kind, object string, own ...[]Row) Type {
+	return Type{From: "storage_" + kind, To: "proxmox_storage", Rows: rows(same("id:name content nodes shared preallocation"), below(object, own...), each(
+		disable, block("backups", "", same("max_protected_backups"),
+			below("retention", same("keep_all keep_daily keep_hourly keep_last keep_monthly keep_weekly keep_yearly"))),
+	))}
+}
+
+var bpgStorages = []Type{
+	storage("directory", "dir", same("path create_base_path:create_path")),
+	storage("nfs", "nfs", same("server export options")),
+	storage("cifs", "cifs", same("server share username domain options subdirectory:folder"), password("password", "password_wo")),
+	storage("lvm", "lvm", same("volume_group wipe_removed_volumes:wipe_removed")),
+	storage("lvmthin", "lvmthin", same("volume_group thin_pool")),
+	storage("zfspool", "zfspool", same("zfs_pool:pool blocksize:block_size thin_provision:thin")),
+	storage("pbs", "pbs", same("server datastore username fingerprint namespace"), password("password", "password_wo")),
+}
+
+func linuxInterface(kind string, own ...[]Row) Type {
+	return Type{From: "network_linux_" + kind, To: "proxmox_network_interface", Rows: rows(same("name node_name:node comment mtu"), each(
+		to("autostart", "autostart").or("true"),
+		to("address", "ipv4").as(`$ == null ? null : { address = $, gateway = $gateway }`),
+		to("address6", "ipv6").as(`$ == null ? null : { address = $, gateway = $gateway6 }`),
+		dropped("timeout_reload", oneTimeout), fixed(kind, "{}"),
+	), below(kind, own...)), Reads: []Read{read("id", `"${$.node}:${$.name}"`)}}
+}
+
+func zone(kind string, own string) Type {
+	return Type{From: "sdn_zone_" + kind, To: "proxmox_sdn_zone", Rows: rows(
+		same("id:name dns dns_zone ipam mtu nodes reverse_dns"), each(fixed(kind, "{}")), below(kind, same(own)))}
+}
+
+var bpgNetworks = []Type{
+	linuxInterface("bridge", same("ports vlan_aware"), each(to("vids", "vlans").as(words))),
+	linuxInterface("bond", same("slaves bond_mode:mode bond_primary:primary bond_xmit_hash_policy:hash_policy")),
+	linuxInterface("vlan", each(
+		to("interface", "interface").as(`$ == null ? split(".", $name)[0] : $`), to("vlan", "id").as(`$ == null ? tonumber(split(".", $name)[1]) : $`),
+	)),
+	zone("simple", "dhcp"), zone("vlan", "bridge"), zone("vxlan", "peers"), zone("qinq", "bridge service_vlan:tag service_vlan_protocol:protocol"),
+	zone("evpn", "controller vrf_vxlan exit_nodes primary_exit_node"),
+	{From: "sdn_vnet", To: "proxmox_sdn_vnet", ImportID: `$id`, Rows: same("id:name zone alias isolate_ports tag vlan_aware")},
+	{From: "sdn_subnet", To: "proxmox_sdn_subnet", SameState: true, Rows: rows(same("cidr vnet dhcp_dns_server dns_zone_prefix gateway snat"),
+		each(to("dhcp_range", "dhcp_ranges").as(`[{ first = $.start_address, last = $.end_address }]`)))},
+	{From: "sdn_controller_evpn", To: "proxmox_sdn_controller", Rows: same("id:name asn:evpn.asn peers:evpn.peers")},
+	{From: "sdn_applier", To: "proxmox_sdn_apply", Role: Recreated},
+}
+
+func hardware(kind, typ string, own ...[]Row) Type {
+	return Type{From: "hardware_mapping_" + kind, To: typ, Rows: rows(same("name comment"), rows(own...)), Reads: reads("id:name")}
+}
+
+const guestOfHA expr.Form = `[for id in $ : tonumber(regex("[0-9]+", id))]`
+
+var bpgCluster = []Type{
+	{From: "haresource", Role: GuestPart, Owner: "resource_id", Rows: rows(below("ha", same("comment failback group max_relocate max_restart"),
+		each(to("state", "state").or(`"started"`))), each(dropped("type", "the guest's resource has the type")))},
+	{From: "pool_membership", Role: GuestPart, Owner: "vm_id", Rows: same("pool_id:pool")},
+	{From: "hagroup", To: "proxmox_ha_group", Reads: reads("id:name"), Rows: rows(same("group:name comment restricted"),
+		each(to("no_failback", "failback").as(negated), priorities))},
+	{From: "harule", To: "proxmox_ha_rule", Reads: reads("id:name"), Rows: rows(same("rule:name comment affinity strict"),
+		each(to("resources", "guests").as(guestOfHA), priorities, disable, dropped("type", "`nodes` or `affinity` decides the type")))},
+	{From: "backup_job", To: "proxmox_backup_job", SameState: true, Rows: rows(
+		same("id schedule storage all compress enabled fleecing mode node notes_template pool protected repeat_missed vmid:guests"),
+		each(to("prune_backups", "retention").as(`{ for name, n in $ : replace(name, "-", "_") => name == "keep-all" ? tostring(n == "1") : n }`)))},
+	hardware("dir", "proxmox_directory_mapping", same("map:directories")),
+	hardware("pci", "proxmox_pci_mapping", same("map:devices mediated_devices:mediated")),
+	hardware("usb", "proxmox_usb_mapping", same("map:devices")),
+	{From: "acme_account", To: "proxmox_acme_account", SameState: true, Rows: rows(
+		same("directory tos:terms_of_service eab_kid:eab_kid_wo eab_hmac_key:eab_hmac_key_wo"),
+		each(to("name", "name").or(`"default"`), to("contact", "contacts").as(words)))},
+	{From: "acme_dns_plugin", To: "proxmox_acme_plugin", Rows: rows(same("plugin:name api:dns.api validation_delay:dns.validation_delay_seconds"), each(
+		disable, to("data|data_wo", "dns.data_wo").as(`join("\n", [for name, value in $ : "${name}=${value}"])`),
+		to("data_wo_version", "dns.data_wo_version").or("1"),
+	))},
+	{From: "oci_image", Stays: "this provider does not pull OCI images"},
+	{From: "dns|hosts|time|node_config", Stays: "one proxmox_node_settings for each node replaces it, and needs no import"},
+	{From: "apt_repository|apt_standard_repository", Stays: "proxmox_apt_repository replaces it, and needs no import"},
+	{From: "cluster_options", Stays: "proxmox_cluster_options replaces it, under another resource name, and needs no import"},
+	{From: "certificate|acme_certificate", Stays: "proxmox_certificate replaces it; import it by the node's name"},
+	{From: "replication", Stays: "`replication` of the guest replaces it"},
+	{From: "metrics_server", Stays: "proxmox_metric_server replaces it, with a moved block"},
+}
+
+var priorities = to("nodes", "nodes").as(`{ for node, priority in $ : node => priority == null ? 0 : priority }`)
+
+func guestList(from, kind string) Type {
+	return Type{From: from, To: "proxmox_guests", Role: Data,
+		Rows: rows(same("node_name:node tags"), each(fixed("kind", expr.String(kind)),
+			Row{From: "filter", Shape: Single, Doc: "only a filter on `template`, which is required: this provider lists either guests or templates",
+				When: func(s Source) expr.Expr { return expr.Expr(strconv.FormatBool(s.Get("name") == `"template"`)) }, With: []string{"name"},
+				Rows: each(to("values", "templates").as(`tostring($[0]) == "true"`))},
+		)),
+		Needs: "templates",
+		Reads: []Read{read(from, `[for guest in $.guests : { name = guest.name, node_name = guest.node, status = guest.status, tags = guest.tags, vm_id = guest.vmid }]`)},
+	}
+}
+
+var anyNode = each(to("vm_id", "vmid"), dropped("node_name", "the guest is found on any node"))
+
+var bpgData = []Type{
+	{From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Data, Rows: anyNode, Reads: reads("node_name:node name status tags", read("id", `tostring($.vmid)`))},
+	{From: "container", To: "proxmox_container", Role: Data, Rows: anyNode, Reads: reads("node_name:node name:hostname status tags", read("id", `tostring($.vmid)`))},
+	guestList("vms", "vm"), guestList("containers", "container"),
+	{From: "node", To: "proxmox_node", Role: Data, Rows: same("node_name:name"), Reads: reads("cpu_count:cpus memory_total:memory_bytes memory_used:memory_used_bytes")},
+	{From: "nodes", To: "proxmox_nodes", Role: Data, Reads: []Read{
+		read("names", `keys($.nodes)`), read("online", `[for node in $.nodes : node.status == "online"]`),
+		read("cpu_count", `[for node in $.nodes : node.cpus]`), read("memory_used", `[for node in $.nodes : node.memory_used_bytes]`),
+		read("ssl_fingerprints", `[for node in $.nodes : node.tls_fingerprint]`),
+	}},
+	{From: "version", To: "proxmox_nodes", Role: Data, Reads: []Read{read("version", `$.nodes[$.online[0]].version`)}},
+	{From: "pools", To: "proxmox_pools", Role: Data, Reads: []Read{read("pool_ids", `keys($.pools)`)}},
+	{From: "users", To: "proxmox_users", Role: Data, Reads: []Read{read("user_ids", `keys($.users)`)}},
+	{From: "groups", To: "proxmox_groups", Role: Data, Reads: []Read{read("group_ids", `keys($.groups)`)}},
+	{From: "roles", To: "proxmox_roles", Role: Data, Reads: []Read{read("role_ids", `keys($.roles)`)}},
+	{From: "file|files|datastores", Role: Data, Stays: "the data sources proxmox_storage and proxmox_node list files and storages"},
+}

@@ -1,0 +1,223 @@
+package mapping
+
+import (
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
+
+const (
+	foundItself = "the provider finds the template's node, and retries when that is safe"
+	oneTimeout  = "`timeouts` limits a whole create, update or delete"
+	onlyDevices = "it lists the loopback interface and the network devices; other interfaces inside the guest are not reported"
+)
+
+var bpgStartup = block("startup", "startup", optional(minusOne, "order up_delay:up_seconds down_delay:down_seconds"))
+
+var bpgDestroy = each(
+	to("purge_on_destroy", "on_destroy.purge"), to("delete_unreferenced_disks_on_destroy", "on_destroy.unreferenced_disks"),
+)
+
+var bpgVM = Type{
+	From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Guest,
+	Rows: rows(
+		same("name node_name:node description tags acpi bios protection tablet_device:tablet"),
+		optional(empty, "pool_id:pool machine:machine.type kvm_arguments:args hook_script_file_id:hook_script"),
+		each(
+			to("vm_id", "vmid").unset(zero, minusOne),
+			to("on_boot", "on_boot").or("true"),
+			to("started", "power").as(power),
+			to("scsi_hardware", "scsi_controller").or(`"virtio-scsi-pci"`).only(Fresh),
+			to("keyboard_layout", "keyboard").or(`"en-us"`).only(Fresh),
+			to("boot_order", "boot_order").as(`length($) == 0 ? null : $`).
+				doc("without `clone`, bpg's default is written out: the CD-ROM, the first disk of each bus, `net0`"),
+			to("hotplug", "hotplug").unset(empty).as(hotplug),
+			block("clone", "", each(
+				to("vm_id", "template"), to("full", "linked_clone").as(`$ ? null : true`),
+				to("datastore_id", "storage").as(`$full == false || $ == "" ? null : $`), dropped("node_name|retries", foundItself),
+			)),
+			block("cpu", "", same("cores:cpu.cores sockets:cpu.sockets numa:cpu.numa flags:cpu.flags"),
+				optional(zero, "hotplugged:cpu.vcpus units:cpu.units limit:cpu.limit"), optional(empty, "affinity:cpu.affinity architecture"),
+				each(to("type", "cpu.type").or(`"qemu64"`))).implied().only(Fresh),
+			block("memory", "", each(
+				to("dedicated", "memory.mib").or("512").only(Cloned), to("floating", "memory.balloon_mib").or("0"),
+				to("hugepages", "memory.hugepages").unset(empty, `"disable"`), to("keep_hugepages", "memory.keep_hugepages"),
+				to("shared", "shared_memory").unset(zero).as(`{ size_mib = $ }`),
+			)).implied().only(Fresh),
+			block("agent", "agent", same("enabled trim:fstrim_cloned_disks type"),
+				each(dropped("timeout|wait_for_ip", "`wait_for = \"addresses\"` is set where addresses are read, and `timeouts` limits it"))),
+			block("operating_system", "", same("type:os_type")),
+			bpgDisk, bpgNetwork, bpgInitialization, bpgStartup,
+			slots("cdrom", "cdrom", `$interface == null ? "ide3" : $interface`, each(
+				to("file_id", "volume_id").or(`"cdrom"`), dropped("enabled", "bpg ignores it"),
+			)),
+		),
+		bpgDevices, bpgDestroy,
+		each(
+			to("reboot_after_update", "reboot").as(`$ ? "auto" : "never"`).doc("bpg's default, `true`, is not written out: without `reboot`, changes stay pending"),
+			to("stop_on_destroy", "stop.shutdown_timeout").as(`$ == true ? "0s" : $timeout_shutdown_vm == null ? null : "${$timeout_shutdown_vm}s"`),
+			to("timeout_create", "timeouts.create").as(seconds),
+			dropped("timeout_clone|timeout_migrate|timeout_move_disk|timeout_reboot|timeout_start_vm|timeout_stop_vm", oneTimeout),
+			dropped("reboot", "a new VM is started once"),
+			dropped("migrate", "changing `node` migrates the VM"),
+			notTemplate,
+		),
+	),
+	Reads: reads("vm_id:vmid node_name:node name ipv4_addresses.1.0:ipv4_address ipv4_addresses.1:addresses.net0.ipv4 ipv6_addresses.1:addresses.net0.ipv6",
+		read("id", `tostring($.vmid)`),
+		read("network_device.0.mac_address", `$.addresses.net0.mac`), read("network_device.1.mac_address", `$.addresses.net1.mac`),
+		read("initialization.0.ip_config.0.ipv4.0.address", `coalesce($.cloud_init.interfaces.net0.ipv4.address, "dhcp")`),
+		read("initialization.0.ip_config.0.ipv4.0.gateway", `$.cloud_init.interfaces.net0.ipv4.gateway`),
+		Read{From: "network_interface_names", Note: "the guest's interface names are not reported; `addresses` has the network devices by slot"},
+		Read{From: "ipv4_addresses.0.0", To: `$.ipv4_address`, Note: "it is now the first address of a network device, never the loopback address"},
+		Read{From: "ipv4_addresses", To: `concat([["127.0.0.1"]], [for nic in $.addresses : nic.ipv4])`, Note: onlyDevices},
+		Read{From: "ipv6_addresses", To: `concat([["::1"]], [for nic in $.addresses : nic.ipv6])`, Note: onlyDevices},
+		Read{
+			From: "mac_addresses", Note: "as with bpg, the loopback interface comes first if the agent is enabled; `addresses.net0.mac` is simpler",
+			To: `concat(try($.agent.enabled, null) == true ? ["00:00:00:00:00:00"] : [], [for nic in $.addresses : nic.mac])`,
+		},
+	),
+}
+
+// notTemplate is only reached for a guest that is not known to be a template.
+var notTemplate = Row{From: "template", Doc: "a template stays with the old provider; `proxmox_template` builds new ones", Func: func(s Source) expr.Expr {
+	if s.Fill(`$ == true`) != expr.False {
+		s.Manual("an instance that is a template cannot be moved: write a proxmox_template for those")
+	}
+	return ""
+}}
+
+var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`,
+	same("aio backup cache replicate"), optional(empty, "file_format:format serial"),
+	each(
+		to("datastore_id", "storage").or(`"local-lvm"`), to("size", "size_gib").or("8"),
+		to("discard", "discard").as(`$ == "on"`).or("false").only(Cloned),
+		to("iothread", "iothread").on("scsi|virtio").or("false").only(Cloned),
+		to("ssd", "ssd").on("ide|sata|scsi").or("false").only(Cloned),
+		to("queues", "queues").unset(zero).on("scsi"),
+		to("import_from", "import_from").unset(empty),
+		to("file_id", "import_from").by(importSource).doc("the image must have the content type `import`"),
+		manual("path_in_datastore", "use `volume` for a proxmox_volume, `host_device` for a disk of the node, or nothing for the VM's own disk"),
+		block("speed", "limits", optional(zero, "read:mbps_read read_burstable:mbps_read_max write:mbps_write write_burstable:mbps_write_max "+
+			"iops_read iops_read_burstable:iops_read_max iops_write iops_write_burstable:iops_write_max")),
+	))
+
+func importSource(s Source) expr.Expr {
+	file := s.Get("")
+	if strings.Contains(string(file), ":iso/") {
+		s.Manual("a disk is imported only from the content type import: store the image there as .qcow2 or .raw, and set import_from")
+		return ""
+	}
+	if !strings.HasPrefix(string(file), "proxmox_image.") {
+		s.Note("the image must have the content type import")
+	}
+	return s.Fill(`$ == "" ? null : $`)
+}
+
+var bpgNetwork = slots("network_device", "network", `"net${$position}"`,
+	same("model firewall disconnected:link_down"), optional(zero, "mtu queues rate_limit:rate_mbps vlan_id:vlan"),
+	each(to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words)),
+).when(`$enabled != false`)
+
+var bpgDNS = block("dns", "dns", each(
+	to("domain", "domain").unset(empty), to("servers", "servers").as(`length($) == 0 ? null : $`), to("server", "servers").unset(empty).as(words),
+))
+
+var bpgInitialization = block("initialization", "cloud_init", same("type upgrade"),
+	optional(empty, "interface:drive_slot user_data_file_id:custom.user vendor_data_file_id:custom.vendor "+
+		"network_data_file_id:custom.network meta_data_file_id:custom.meta"),
+	each(
+		to("datastore_id", "drive_storage").or(`"local-lvm"`), dropped("file_format", "the storage decides the format of the cloud-init drive"), bpgDNS,
+		block("user_account", "", each(to("username", "user").unset(empty), to("keys", "ssh_keys")), password("password", "password_wo")),
+		slots("ip_config", "interfaces", `"net${$position}"`, each(
+			block("ipv4", "", each(addressRow("address", "gateway", "ipv4", "dhcp"))),
+			block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto"))),
+		)),
+	))
+
+var bpgDevices = each(
+	block("efi_disk", "efi_disk", same("file_format:format type pre_enrolled_keys"), each(to("datastore_id", "storage").or(`"local-lvm"`))),
+	block("tpm_state", "tpm", each(to("datastore_id", "storage").or(`"local-lvm"`), to("version", "version").or(`"v2.0"`))),
+	block("vga", "vga", each(to("type", "type").or(`"std"`), to("memory", "memory_mib").unset(zero).or("16"), to("clipboard", "clipboard").unset(empty),
+		dropped("enabled", "bpg ignores it"))),
+	block("audio_device", "audio", each(to("device", "device").or(`"intel-hda"`), to("driver", "driver"))).when(`$enabled != false`),
+	block("watchdog", "watchdog", each(to("model", "model").or(`"i6300esb"`), to("action", "action").or(`"none"`))).when(`$enabled == true`),
+	block("rng", "rng", same("source max_bytes period:period_ms")),
+	block("amd_sev", "amd_sev", same("allow_smt kernel_hashes no_debug no_key_sharing"), each(to("type", "type").or(`"std"`))),
+	block("smbios", "smbios", optional(empty, "family manufacturer product serial sku version"), each(manual("uuid", keptUUID))),
+	slots("serial_device", "serial", `"serial${$position}"`, each(to("device", "device").or(`"socket"`))),
+	slots("usb", "usb", `"usb${$position}"`, optional(empty, "host mapping"), same("usb3")),
+	slots("hostpci", "pci", `$device`, optional(empty, "id:host mapping mdev rom_file"), same("pcie rombar xvga:primary_gpu")),
+	slots("numa", "numa_nodes", `$device`, each(
+		to("cpus", "cpus").as(words), to("hostnodes", "host_nodes").unset(empty).as(words), to("memory", "memory_mib"), to("policy", "policy").or(`"preferred"`),
+	)),
+	slots("virtiofs", "virtiofs", `"virtiofs${$position}"`, same("mapping cache direct_io expose_acl expose_xattr")),
+)
+
+const keptUUID = "Proxmox VE assigns the UUID of a new VM, and an existing VM keeps its own"
+
+// bpgNewVM maps bpg's newer VM types, which have attributes in place of blocks.
+var bpgNewVM = Type{
+	From: "proxmox_vm|vm2|cloned_vm", To: "proxmox_vm", Role: Guest, ImportID: `"adopt:${$id}"`,
+	Rows: rows(same("name id:vmid node_name:node description tags timeouts"), bpgDestroy, each(
+		to("started", "power").as(power), to("stop_on_destroy", "stop.shutdown_timeout").as(`$ ? "0s" : null`), notTemplate,
+		block("clone", "", same("source_vm_id:template id:template target_datastore:storage pool_id:pool"),
+			each(to("full", "linked_clone").as(`$ ? null : true`), dropped("source_node_name|retries", foundItself))),
+		block("cpu", "", same("affinity:cpu.affinity architecture cores:cpu.cores flags:cpu.flags limit:cpu.limit numa:cpu.numa "+
+			"sockets:cpu.sockets type:cpu.type units:cpu.units vcpus:cpu.vcpus")),
+		block("memory", "memory", same("size:mib balloon:balloon_mib shares hugepages keep_hugepages")),
+		block("rng", "rng", same("source max_bytes period:period_ms")),
+		block("vga", "vga", same("type memory:memory_mib clipboard")),
+		block("cdrom", "", each(block("ide#|sata#|scsi#", "cdrom.@", each(to("file_id", "volume_id").or(`"cdrom"`))))),
+		block("network", "", each(block("net#", "network.@", same("bridge firewall link_down mac_address model mtu queues rate_limit:rate_mbps tag:vlan trunks")))),
+		block("disk", "", each(block("ide#|sata#|scsi#|virtio#", "disks.@",
+			same("aio backup cache datastore_id:storage format import_from iothread replicate serial size_gb:size_gib ssd"),
+			each(to("discard", "discard").as(`$ == "on"`))))),
+	)),
+	Reads: reads("id:vmid node_name:node name"),
+}
+
+var bpgContainer = Type{
+	From: "container", To: "proxmox_container", Role: Guest,
+	Rows: rows(same("node_name:node description tags protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), each(
+		to("vm_id", "vmid").unset(zero, minusOne), to("unprivileged", "unprivileged").or("false").only(Fresh),
+		to("start_on_boot", "on_boot").or("true"), to("started", "power").as(power), notTemplate, bpgStartup,
+		to("environment_variables", "environment").as(`[for name, value in $ : "${name}=${value}"]`),
+		block("operating_system", "", each(to("template_file_id", "template"), to("type", "os_type").or(`"unmanaged"`))),
+		block("clone", "", each(
+			to("vm_id", "clone_from"), to("full", "linked_clone").as(`$ ? null : true`),
+			to("datastore_id", "root_volume.storage").unset(empty), dropped("node_name", foundItself),
+		)),
+		block("cpu", "", each(to("cores", "cpu.cores").or("1"), to("architecture", "architecture")), optional(zero, "limit:cpu.limit units:cpu.units")).implied().only(Fresh),
+		block("memory", "memory", each(to("dedicated", "mib"), to("swap", "swap_mib").or("0"))).implied().only(Fresh),
+		block("disk", "root_volume", same("acl quota replicate mount_options"),
+			each(to("datastore_id", "storage").or(`"local"`).only(Fresh), to("size", "size_gib").or("4").only(Fresh))).implied().only(Fresh),
+		block("console", "console", same("enabled type:mode tty_count")),
+		block("features", "features", same("nesting keyctl fuse mknod mount")),
+		slots("mount_point", "mount_points", `"mp${$position}"`, same("path acl backup mount_options quota read_only replicate shared"), each(
+			to("volume", "storage").as(`can(regex("[/:]", $)) ? null : $`), to("volume", "volume").as(`can(regex("[/:]", $)) ? $ : null`),
+			to("size", "size_gib").by(gib),
+		)),
+		slots("device_passthrough", "passthrough", `"dev${$position}"`, same("path uid gid deny_write"), each(to("mode", "mode").or(`"0660"`))),
+		slots("network_interface", "network", `"net${$position}"`, same("name firewall host_managed"), optional(zero, "mtu rate_limit:rate_mbps vlan_id:vlan"),
+			each(to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty))).when(`$enabled != false`),
+		block("initialization", "", same("hostname entrypoint"), each(
+			bpgDNS, block("user_account", "", each(to("keys", "ssh_keys"), to("password", "password_wo").unset(empty))),
+			Row{From: "ip_config", To: "network", Shape: Slots, Form: `"net${$position}"`, Joins: true, Rows: each(
+				block("ipv4", "", each(addressRow("address", "gateway", "ipv4", "dhcp", "manual"))),
+				block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto", "manual"))),
+			)},
+		)),
+		block("wait_for_ip", "", each(to("ipv4", "wait_for").as(`$ == true || $ipv6 == true ? "addresses" : null`))),
+		manual("idmap", "the API cannot write lxc.idmap: existing lines stay, and a volume has `id_map`"),
+		to("timeout_create", "timeouts.create").as(seconds), to("timeout_update", "timeouts.update").as(seconds),
+		to("timeout_delete", "timeouts.delete").as(seconds), dropped("timeout_clone|timeout_start", oneTimeout),
+	)),
+	Reads: reads("vm_id:vmid node_name:node initialization.0.hostname:hostname ipv4.eth0:ipv4_address ipv6.eth0:ipv6_address "+
+		"network_interface.0.mac_address:addresses.net0.mac initialization.0.ip_config.0.ipv4.0.gateway:network.net0.ipv4.gateway",
+		read("id", `tostring($.vmid)`),
+		read("initialization.0.ip_config.0.ipv4.0.address", `coalesce($.network.net0.ipv4.address, "dhcp")`),
+		read("ipv4", `{ for slot, nic in $.addresses : try(coalesce($.network[slot].name), replace(slot, "net", "eth")) => nic.ipv4[0] if length(nic.ipv4) > 0 }`),
+		read("ipv6", `{ for slot, nic in $.addresses : try(coalesce($.network[slot].name), replace(slot, "net", "eth")) => nic.ipv6[0] if length(nic.ipv6) > 0 }`),
+	),
+}

@@ -1,0 +1,146 @@
+package mapping
+
+import (
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
+
+// Forms that several rows share.
+const (
+	negated expr.Form = `!$`
+	isOne   expr.Form = `contains(["1", "true"], tostring($))`
+	power   expr.Form = `$ ? "running" : "stopped"`
+	seconds expr.Form = `"${$}s"`
+	words   expr.Form = `regexall("[^;,\\s]+", $)`
+	hotplug expr.Form = `$ == "0" ? [] : split(",", $ == "1" ? "network,disk,usb" : $)`
+	listed  expr.Form = `[$]`
+)
+
+// What other providers write for "not set".
+const (
+	empty    expr.Expr = `""`
+	zero     expr.Expr = "0"
+	minusOne expr.Expr = "-1"
+)
+
+func to(from, path string) Row { return Row{From: from, To: path} }
+
+func (r Row) as(form expr.Form) Row { r.Form = form; return r }
+
+func (r Row) by(f func(Source) expr.Expr, with ...string) Row { r.Func, r.With = f, with; return r }
+
+func (r Row) unset(values ...expr.Expr) Row { r.Unset = values; return r }
+
+func (r Row) or(value expr.Expr) Row { r.Default = value; return r }
+
+func (r Row) only(scope Scope) Row { r.Scope = scope; return r }
+
+func (r Row) on(buses string) Row { r.Buses = buses; return r }
+
+func (r Row) when(condition expr.Form) Row { r.If = condition; return r }
+
+func (r Row) recent() Row { r.Recent = true; return r }
+
+func (r Row) implied() Row { r.Implied = true; return r }
+
+func (r Row) doc(text string) Row { r.Doc = text; return r }
+
+func dropped(from, why string) Row { return Row{From: from, Dropped: why} }
+
+func manual(from, advice string) Row { return Row{From: from, Manual: advice} }
+
+// fixed is a row that writes a value which the old type implies.
+func fixed(path string, value expr.Expr) Row { return Row{To: path, Default: value} }
+
+// same returns rows for arguments that keep their names. A word "old:new" renames one.
+func same(names string) []Row {
+	var all []Row
+	for word := range strings.FieldsSeq(names) {
+		from, path, renamed := strings.Cut(word, ":")
+		if !renamed {
+			path = from
+		}
+		all = append(all, to(from, path))
+	}
+	return all
+}
+
+// optional is same for arguments that are unset by one value.
+func optional(unset expr.Expr, names string) []Row {
+	all := same(names)
+	for i := range all {
+		all[i] = all[i].unset(unset)
+	}
+	return all
+}
+
+// rows lets single rows and groups be listed together.
+func rows(groups ...[]Row) []Row { return slices.Concat(groups...) }
+
+func each(all ...Row) []Row { return all }
+
+func block(from, path string, inner ...[]Row) Row {
+	return Row{From: from, To: path, Shape: Single, Rows: rows(inner...)}
+}
+
+func slots(from, path string, key expr.Form, inner ...[]Row) Row {
+	return Row{From: from, To: path, Shape: Slots, Form: key, Rows: rows(inner...)}
+}
+
+func list(from, path string, inner ...[]Row) Row {
+	return Row{From: from, To: path, Shape: List, Rows: rows(inner...)}
+}
+
+// password returns the rows for a secret that becomes a write-only attribute with a version.
+func password(from, path string) []Row {
+	return each(to(from, path).unset(empty), to(from, path+"_version").unset(empty).by(func(s Source) expr.Expr {
+		return s.Fill(`$ == null || $ == "" ? null : 1`)
+	}))
+}
+
+// gib converts a size such as "20G", "512M" or 20 to GiB.
+func gib(s Source) expr.Expr {
+	size := s.Get("")
+	if number, found := size.CutSuffix("G"); found {
+		if _, constant := number.Const(); !constant {
+			return number
+		}
+	}
+	return s.Fill(`$ == null || $ == "" ? null : tonumber(regex("^[0-9.]+", $)) * lookup({ K = 1 / 1048576, M = 1 / 1024, T = 1024 }, upper(substr($, -1, 1)), 1)`)
+}
+
+// address returns the ipv4 or ipv6 object for an address that may be the name of a method.
+func address(s Source, value, gateway expr.Expr, methods ...string) expr.Expr {
+	isMethod := make([]string, len(methods))
+	for i, method := range methods {
+		isMethod[i] = `$1 == "` + method + `"`
+	}
+	if text, _ := value.Text(); !gateway.IsNull() && gateway != empty && (value.IsNull() || slices.Contains(methods, text)) {
+		s.Note("the gateway is dropped: it needs a static address")
+	}
+	return s.Fill(expr.Form(`$1 == null || $1 == "" ? null : `+strings.Join(isMethod, " || ")+
+		` ? { method = $1 } : { address = $1, gateway = $2 == "" ? null : $2 }`), value, gateway)
+}
+
+// addressRow maps an address and the argument with its gateway.
+func addressRow(from, gateway, path string, methods ...string) Row {
+	return to(from, path).by(func(s Source) expr.Expr { return address(s, s.Get(""), s.Get(gateway), methods...) }, gateway).
+		doc("`{ address, gateway }`, or `{ method }` for `" + strings.Join(methods, "`, `") + "`")
+}
+
+// property maps one key of a property string.
+func property(from, key, path string) Row {
+	return to(from, path).by(func(s Source) expr.Expr { return s.Get("").Property(key) }).doc("its `" + key + "=`")
+}
+
+func read(from string, form expr.Form) Read { return Read{From: from, To: form} }
+
+// reads returns references to attributes. A word "old:new" renames one.
+func reads(names string, more ...Read) []Read {
+	for _, row := range same(names) {
+		more = append(more, read(row.From, expr.Form("$."+row.To)))
+	}
+	return more
+}

@@ -1,0 +1,242 @@
+// Package mapping is the one table of how the types and arguments of bpg/proxmox and
+// Telmate/proxmox translate to this provider's. The converter, its check and the mapping pages all
+// read it.
+package mapping
+
+import (
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
+
+// Provider is another provider.
+type Provider struct {
+	// Source is its address, and Name the local name under which a converted configuration keeps it.
+	Source, Name string
+	// Variables says which environment variables replace its own.
+	Variables string
+	// Config maps the provider block.
+	Config []Row
+	Types  []Type
+}
+
+// The providers that can be converted.
+var (
+	BPG       = &bpg
+	Telmate   = &telmate
+	Providers = []*Provider{BPG, Telmate}
+)
+
+// Role is how a resource takes part in the switch.
+type Role int
+
+// The roles.
+const (
+	// Moved is a resource that a moved block hands over.
+	Moved Role = iota
+	// Guest is a VM or container, which is moved too.
+	Guest
+	// Recreated is a resource that the old provider forgets, and whose successor takes over what exists.
+	Recreated
+	// GuestPart becomes an attribute of the guest that it refers to.
+	GuestPart
+	// FirewallPart is merged with the other parts of the same firewall.
+	FirewallPart
+	// Data is a data source.
+	Data
+)
+
+// Type maps a resource or data source.
+type Type struct {
+	// From has its names without "proxmox_" or "proxmox_virtual_environment_", separated by "|". A
+	// name with "proxmox_" matches only itself.
+	From string
+	To   string
+	Role Role
+	Rows []Row
+	// Reads map references that do not follow from the rows.
+	Reads []Read
+	// Stays, if set, says why the type is not converted, and what replaces it.
+	Stays string
+	// Needs names an optional attribute without which the result would mean something else.
+	Needs string
+	// SameState is set if this provider reads the old state under the same type name, without a move.
+	SameState bool
+	// ImportID computes the import id from the state's attributes.
+	ImportID expr.Form
+	// Owner names the argument of a GuestPart that refers to its guest.
+	Owner string
+	// Principal computes the principal of the inline acl blocks from the converted resource.
+	Principal expr.Form
+}
+
+// Read maps a reference to an attribute.
+type Read struct {
+	// From is the path after the resource, such as "ipv4_addresses.1.0".
+	From string
+	// To is the new reference, in which `$` is the resource. It is empty if there is none.
+	To expr.Form
+	// Note is reported with each use.
+	Note string
+}
+
+// Shape is what a block becomes.
+type Shape int
+
+// The shapes.
+const (
+	// Argument is not a block.
+	Argument Shape = iota
+	// Single is a block that occurs once. Its rows write below To.
+	Single
+	// Slots are blocks that become the entries of a map. Form or Func computes the key.
+	Slots
+	// List are blocks that become the elements of a list. Form, if set, computes each element.
+	List
+)
+
+// Scope limits a default to some guests.
+type Scope int
+
+// The scopes.
+const (
+	Always Scope = iota
+	// Fresh guests are not clones.
+	Fresh
+	// Cloned guests are clones.
+	Cloned
+	// Beside applies a default only if the object that it belongs to is configured.
+	Beside
+)
+
+// Row maps one argument or block.
+type Row struct {
+	// From has the names, separated by "|". A "#" at the end of one matches a number.
+	From string
+	// To is the new path, with dots. In it, "#" is the number that From matched and "@" the whole
+	// name, and "{name}" is the value of the argument name, after any other text in the braces.
+	To string
+	// Form computes the value; without it the value is copied. `$name` is another argument of the
+	// block, and `$position` the block's index. A form with only `$` is guarded
+	// against null.
+	Form expr.Form
+	// Func computes what no form can. With names the other arguments that it reads.
+	Func func(Source) expr.Expr
+	With []string
+	// Unset are the values by which the old provider means "not set".
+	Unset []expr.Expr
+	// Default is the old provider's default, in this provider's terms.
+	Default expr.Expr
+	// Scope limits Default, or Implied.
+	Scope Scope
+	// Recent is set if only Telmate/proxmox 3 writes the default.
+	Recent bool
+	// Buses is a pattern of the slots on which a disk's option has an effect.
+	Buses string
+	// Dropped says why the argument is not needed. Manual says what to do instead of converting it.
+	Dropped, Manual string
+	// Doc is a remark for the mapping page.
+	Doc string
+
+	Shape Shape
+	Rows  []Row
+	// If is the condition under which a block counts.
+	If expr.Form
+	// When computes a condition that no form can.
+	When func(Source) expr.Expr
+	// Implied is set if the old provider writes a block's defaults even when it is omitted.
+	Implied bool
+	// Joins is set if the entries add attributes to those that another row writes to To.
+	Joins bool
+}
+
+// Source is the block that a Func converts.
+type Source interface {
+	// Get returns an argument, or "" if it is omitted. The name "" is the row's own.
+	Get(name string) expr.Expr
+	// Stored returns an argument as the state has it for this block in all instances, or "".
+	Stored(name string) expr.Expr
+	// Fill fills a form with the block's arguments, and `$1`, `$2` … with values.
+	Fill(form expr.Form, values ...expr.Expr) expr.Expr
+	// Template returns the VMID of the template with a name.
+	Template(name expr.Expr) expr.Expr
+	// IsDiskImage reports whether the resource is a disk image that is stored as an ISO image.
+	IsDiskImage() bool
+	// Note reports something to review.
+	Note(message string)
+	// Manual reports that the row's argument cannot be converted.
+	Manual(message string)
+}
+
+// Find returns the mapping of a type name, or nil.
+func (p *Provider) Find(name string, data bool) *Type {
+	short, ok := strings.CutPrefix(name, "proxmox_")
+	if !ok {
+		return nil
+	}
+	if p == &bpg {
+		short = strings.TrimPrefix(short, "virtual_environment_")
+	}
+	for _, wanted := range []string{name, short} {
+		for i := range p.Types {
+			if t := &p.Types[i]; (t.Role == Data) == data && slices.Contains(strings.Split(t.From, "|"), wanted) {
+				return t
+			}
+		}
+	}
+	return nil
+}
+
+// Match reports whether a name is one of the row's, and returns the number that "#" matched.
+func (r Row) Match(name string) (number string, ok bool) {
+	for pattern := range strings.SplitSeq(r.From, "|") {
+		stem, numbered := strings.CutSuffix(pattern, "#")
+		if !numbered && name == pattern {
+			return "", true
+		}
+		if rest, found := strings.CutPrefix(name, stem); numbered && found && rest != "" && strings.Trim(rest, "0123456789") == "" {
+			return rest, true
+		}
+	}
+	return "", false
+}
+
+// Others returns the other arguments that the row reads.
+func (r Row) Others() []string {
+	var names []string
+	for _, name := range slices.Concat(r.With, r.Form.Names(), r.If.Names()) {
+		if name != "position" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Copies reports whether the row leaves the value as it is.
+func (r Row) Copies() bool {
+	return r.Shape == Argument && r.To != "" && r.Form == "" && r.Func == nil
+}
+
+// NewNames returns the names that an argument of the other providers has in one of this provider's
+// types.
+func NewNames(typ, old string) []string {
+	var names []string
+	var search func(rows []Row)
+	search = func(rows []Row) {
+		for _, row := range rows {
+			if _, ok := row.Match(old); ok || slices.Contains(row.Others(), old) {
+				names = append(names, strings.Split(row.To, ".")...)
+			}
+			search(row.Rows)
+		}
+	}
+	for _, provider := range Providers {
+		for _, t := range provider.Types {
+			if t.To == typ {
+				search(t.Rows)
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,218 @@
+package mapping
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
+
+var telmate = Provider{
+	Source: "Telmate/proxmox", Name: "telmate",
+	Variables: "no PM_* variable is read: set PROXMOX_ENDPOINT, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET, PROXMOX_USERNAME, " +
+		"PROXMOX_PASSWORD and PROXMOX_INSECURE instead",
+	Config: rows(same("pm_api_url:endpoint pm_tls_insecure:insecure"),
+		optional(empty, "pm_api_token_id:token_id pm_api_token_secret:token_secret pm_user:username pm_password:password"), each(
+			dropped("pm_parallel", "the provider adapts the number of parallel tasks; `limits` sets it"),
+			dropped("pm_timeout", oneTimeout),
+			dropped("pm_minimum_permission_check|pm_minimum_permission_list", "the plan checks what each resource needs"),
+			dropped("pm_log_enable|pm_log_file|pm_log_levels|pm_debug", "`TF_LOG_PROVIDER` turns the log on"),
+			dropped("pm_dangerously_ignore_unknown_attributes", "unknown settings of a guest are always kept"),
+			manual("pm_proxy_server", "set the environment variable `HTTPS_PROXY`"), manual("pm_http_headers", "write `headers` as a map"),
+			manual("pm_otp", "use a token").unset(empty),
+		)),
+	Types: []Type{
+		telmateVM, telmateLXC, telmateLXCGuest,
+		{From: "pool", To: "proxmox_pool", ImportID: `$poolid`, Rows: rows(same("poolid:name comment"), each(timeouts)), Reads: []Read{read("id", `"pools/${$.name}"`)}},
+		{From: "storage_iso", To: "proxmox_image", Reads: reads("id:volume_id"), Rows: rows(same("url filename:file_name storage pve_node:node"),
+			each(fixed("content", `"iso"`), checksum, timeouts))},
+		{From: "cloud_init_disk", Stays: "a VM's `seed` or a proxmox_seed_iso replaces it; an existing VM then runs its user data again"},
+		{From: "lxc_disk", Stays: "write the volume into `mount_points` of its container, and a removed block for this resource"},
+	},
+}
+
+var telmateGuest = rows(same("target_node:node"), optional(empty, "pool"), each(
+	to("target_nodes", "allowed_nodes"), to("target_nodes", "placement").by(func(s Source) expr.Expr { return s.Fill(`$ == null ? null : "spread"`) }),
+	to("hastate", "ha").as(`$ == null || $ == "" ? null : { state = $ == "enabled" ? "started" : $, group = $hagroup == "" ? null : $hagroup }`),
+	property("startup", "order", "startup.order"), property("startup", "up", "startup.up_seconds"), property("startup", "down", "startup.down_seconds"),
+	block("startup_shutdown", "startup", optional(minusOne, "order startup_delay:up_seconds shutdown_timeout:down_seconds")),
+	to("automatic_reboot", "reboot").as(`$ ? "auto" : "never"`).doc("Telmate's default, `true`, is not written out: without `reboot`, changes stay pending"),
+	dropped("automatic_reboot_severity", "the plan warns of pending changes, and `reboot_required` lists them"),
+	timeouts,
+))
+
+var timeouts = block("timeouts", "timeouts", same("create read update delete"))
+
+var telmateVM = Type{
+	From: "vm_qemu", To: "proxmox_vm", Role: Guest,
+	Rows: rows(same("name bios tablet protection kvm"), optional(empty, "args machine:machine.type"), telmateGuest, each(
+		to("description|desc", "description").or(`"Managed by Terraform."`).recent(),
+		to("vmid", "vmid").unset(zero), to("tags", "tags").as(words),
+		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID"),
+		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(`$ ? null : true`),
+		to("start_at_node_boot|onboot", "on_boot").or("false").only(Cloned),
+		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`), to("oncreate", "power").as(`$ ? null : "stopped"`),
+		to("qemu_os", "os_type").or(`"l26"`), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
+		to("boot", "boot_order").by(bootOrder, "bootdisk"),
+		to("agent", "agent.enabled").as(isOne).or("false").only(Cloned),
+		to("memory", "memory.mib").or("512").only(Cloned), to("balloon", "memory.balloon_mib").or("0"),
+		block("cpu", "cpu", same("cores sockets type numa"), optional(zero, "limit units vcores:vcpus"), optional(empty, "affinity"), each(cpuFlags)),
+		to("cpu_type|cpu", "cpu.type").or(`"host"`), to("cores", "cpu.cores").or("1").only(Cloned), to("sockets", "cpu.sockets"),
+		to("vcpus", "cpu.vcpus").unset(zero), to("numa", "cpu.numa"),
+		to("iso", "cdrom").unset(empty).as(`{ ide2 = { volume_id = $ } }`),
+		slots("network", "network", "", same("model bridge firewall link_down"), optional(zero, "mtu queues rate:rate_mbps"),
+			each(to("tag", "vlan").unset(zero, minusOne), to("macaddr", "mac_address").unset(empty))).by(numbered("net", "id"), "id"),
+	), telmateDisks, telmateDevices, telmateCloudInit, each(
+		dropped("os_type|define_connection_info|preprovision|ssh_user|ssh_private_key|ssh_forward_ip", "this provider does not log in to guests"),
+		dropped("agent_timeout|guest_agent_ready_timeout|skip_ipv4|skip_ipv6|ci_wait|clone_wait|additional_wait",
+			"`wait_for = \"addresses\"` is set where addresses are read, and `timeouts` limits it"),
+		dropped("force_create", "a guest with the same name is never taken over"), dropped("pxe", "a VM without a template boots as `boot_order` says"),
+		manual("os_network_config", "use `cloud_init` or `seed`"),
+		manual("force_recreate_on_change_of", "put the value into a terraform_data, and name that in replace_triggered_by"),
+	)),
+	Reads: reads("name vmid target_node:node current_node:node default_ipv4_address:ipv4_address default_ipv6_address:ipv6_address ssh_host:ipv4_address "+
+		"network.0.macaddr:addresses.net0.mac network.1.macaddr:addresses.net1.mac",
+		read("id", `"${$.node}/qemu/${$.vmid}"`), read("ssh_port", `"22"`), read("tags", `join(";", $.tags)`),
+		read("ipconfig0", `join(",gw=", compact(["ip=${coalesce($.cloud_init.interfaces.net0.ipv4.address, "dhcp")}", $.cloud_init.interfaces.net0.ipv4.gateway]))`)),
+}
+
+// numbered returns the slot of a block from its number, or from its position if it has none.
+func numbered(prefix, argument string) func(Source) expr.Expr {
+	return func(s Source) expr.Expr {
+		if number := s.Get(argument); number != "" {
+			return expr.Concat(expr.String(prefix), number)
+		}
+		return expr.Concat(expr.String(prefix), s.Get("position"))
+	}
+}
+
+// bootOrder converts "order=scsi0;net0", and the older letters with bootdisk.
+func bootOrder(s Source) expr.Expr {
+	letters, constant := s.Get("").Text()
+	if disk := s.Get("bootdisk"); constant && letters == "c" && !disk.IsNull() {
+		return "[" + disk + "]"
+	}
+	if s.Get("").IsNull() || constant && !strings.Contains(letters, "order=") {
+		s.Note("the legacy boot order is dropped: existing VMs keep theirs, and `boot_order` takes a list of slots")
+		return ""
+	}
+	return s.Fill(`$1 == null ? null : split(";", $1)`, s.Get("").Property("order"))
+}
+
+var flagNames = strings.Fields("aes amd_no_ssb amd_ssbd hv_evmcs hv_tlbflush ibpb md_clear pbpe1gb pcid spec_ctrl ssbd virt_ssbd")
+
+var cpuFlags = block("flags", "", each(to(flagNames[0], "flags").doc("`[\"+aes\", \"-pcid\"]`").by(func(s Source) expr.Expr {
+	var flags []expr.Expr
+	for _, name := range flagNames {
+		flag := strings.NewReplacer("_", "-", "pbpe", "pdpe").Replace(name)
+		if value := s.Fill(expr.Form(`$1 == "on" ? "+`+flag+`" : $1 == "off" ? "-`+flag+`" : ""`), s.Get(name)); value != empty {
+			flags = append(flags, value)
+		}
+	}
+	return s.Fill(`compact($1)`, "["+expr.Join(flags, ", ")+"]")
+}, flagNames[1:]...)))
+
+var telmateCloudInit = below("cloud_init", password("cipassword", "password_wo"), each(
+	to("ciuser", "user").unset(empty), to("sshkeys", "ssh_keys").unset(empty).as(listed),
+	to("nameserver", "dns.servers").unset(empty).as(words), to("searchdomain", "dns.domain").unset(empty),
+	to("cloudinit_cdrom_storage", "drive_storage").unset(empty),
+	to("ipconfig#", "interfaces.net#").by(ipconfig).doc("`{ ipv4, ipv6 }`, each `{ address, gateway }` or `{ method }`"),
+	property("cicustom", "user", "custom.user"), property("cicustom", "vendor", "custom.vendor"),
+	property("cicustom", "network", "custom.network"), property("cicustom", "meta", "custom.meta"),
+	to("ciupgrade", "upgrade").or("false").only(Beside).recent(),
+))
+
+// ipconfig converts "ip=…,gw=…,ip6=…,gw6=…".
+func ipconfig(s Source) expr.Expr {
+	text := s.Get("")
+	family := func(key, gateway string, methods ...string) expr.Expr {
+		if text.HasLiteralKeys() {
+			return address(s, text.Property(key), text.Property(gateway), methods...)
+		}
+		return "try(\n{ method = " + text.Match(key, strings.Join(methods, "|")) + " },\n" +
+			"{ address = " + text.Match(key, `[^,\\s]+`) + ", gateway = " + text.Property(gateway) + " },\nnull,\n)"
+	}
+	return s.Fill(`$ == null || $ == "" ? null : { ipv4 = $1, ipv6 = $2 }`, family("ip", "gw", "dhcp"), family("ip6", "gw6", "dhcp", "auto"))
+}
+
+var telmateDiskOptions = rows(same("backup"), optional(empty, "cache asyncio:aio serial"), each(
+	to("discard", "discard"), to("iothread", "iothread").on("scsi|virtio"), to("emulatessd", "ssd").on("ide|sata|scsi"),
+	to("readonly", "read_only").on("scsi|virtio"), to("wwn", "wwn").unset(empty).on("ide|sata|scsi"), to("replicate", "replicate").or("false"),
+), below("limits", optional(zero, "mbps_r_concurrent:mbps_read mbps_r_burst:mbps_read_max mbps_wr_concurrent:mbps_write mbps_wr_burst:mbps_write_max "+
+	"iops_r_concurrent:iops_read iops_r_burst:iops_read_max iops_r_burst_length:iops_read_max_seconds "+
+	"iops_wr_concurrent:iops_write iops_wr_burst:iops_write_max iops_wr_burst_length:iops_write_max_seconds")))
+
+var (
+	telmateVolume = rows(same("storage"), optional(empty, "format"), each(to("size", "size_gib").by(gib)))
+	telmateISO    = each(to("iso", "volume_id").as(`$passthrough == true ? "cdrom" : $ == null || $ == "" ? "none" : $`).or(`"none"`))
+)
+
+var telmateDisks = each(
+	block("disks", "", each(block("ide|sata|scsi|virtio", "", each(block("ide#|sata#|scsi#|virtio#", "", each(
+		block("disk", "disks.@", telmateVolume, telmateDiskOptions),
+		block("passthrough", "disks.@", same("file:host_device"), telmateDiskOptions),
+		block("cdrom", "cdrom.@", telmateISO),
+		block("cloudinit", "", same("storage:cloud_init.drive_storage"), each(fixed("cloud_init.drive_slot", `"@"`))),
+		dropped("ignore", "slots that are not listed are left unchanged"),
+	)))))),
+	diskOfKind("disk", slots("disk", "disks", `$slot`, telmateVolume, telmateDiskOptions,
+		each(to("disk_file", "host_device").unset(empty), dropped("passthrough", "`host_device` implies it")))),
+	diskOfKind("cdrom", slots("disk", "cdrom", `$slot`, telmateISO)),
+	diskOfKind("cloudinit", block("disk", "", same("slot:cloud_init.drive_slot storage:cloud_init.drive_storage"),
+		each(dropped("size|backup|replicate|format", "a cloud-init drive has no options")))),
+	diskOfKind("ignore", block("disk", "", each(dropped("slot", "slots that are not listed are left unchanged")))),
+	diskOfKind("", slots("disk", "disks", "", telmateVolume, optional(empty, "cache aio"), each(
+		to("iothread", "iothread").as(isOne).on("scsi|virtio"), to("ssd", "ssd").as(isOne).on("ide|sata|scsi"),
+		to("replicate", "replicate").as(isOne), to("discard", "discard").unset(empty).as(`$ == "on"`), to("backup", "backup").as(isOne),
+	), below("limits", optional(zero, "mbps mbps_rd:mbps_read mbps_rd_max:mbps_read_max mbps_wr:mbps_write mbps_wr_max:mbps_write_max "+
+		"iops iops_max iops_max_length:iops_max_seconds iops_rd:iops_read iops_rd_max:iops_read_max iops_rd_max_length:iops_read_max_seconds "+
+		"iops_wr:iops_write iops_wr_max:iops_write_max iops_wr_max_length:iops_write_max_seconds"))).by(func(s Source) expr.Expr {
+		return expr.Concat(s.Get("type"), cmp.Or(s.Get("slot"), s.Stored("slot"), s.Get("position")))
+	}, "slot")),
+)
+
+// diskOfKind limits a row to the disk blocks of one type. The kind "" is the disk block of 2.9,
+// whose type is the bus and whose slot is its position.
+func diskOfKind(kind string, row Row) Row {
+	row.Doc = "with `type = \"" + kind + "\"`"
+	if kind == "" {
+		row.Doc = "as in 2.9: the slot is the type and the block's position, unless the state has another"
+	}
+	row.With = append(row.With, "type")
+	row.When = func(s Source) expr.Expr {
+		slot, typ := s.Get("slot"), s.Get("type")
+		bus, _ := typ.Text()
+		number, _ := slot.Text()
+		old := slot == "" || strings.Contains(" ide sata scsi virtio ", " "+bus+" ") || number != "" && strings.Trim(number, "0123456789") == ""
+		switch {
+		case old || kind == "":
+			return expr.Expr(strconv.FormatBool(old && kind == ""))
+		case kind == "disk":
+			return s.Fill(`$type == null || $type == "disk"`)
+		}
+		return s.Fill(`$type == $1`, expr.String(kind))
+	}
+	return row
+}
+
+var (
+	pciOptions = rows(same("pcie primary_gpu rombar"), optional(empty, "mapping_id:mapping raw_id:host mdev device_id vendor_id sub_device_id sub_vendor_id"))
+	usbOptions = rows(same("usb3"), optional(empty, "mapping_id:mapping host device_id:host port_id:host"))
+)
+
+var telmateDevices = each(
+	block("efidisk", "efi_disk", same("storage format pre_enrolled_keys"), each(to("efitype", "type").or(`"4m"`))),
+	block("tpm_state", "tpm", same("storage"), each(to("version", "version").or(`"v2.0"`))),
+	block("vga", "vga", same("type"), optional(zero, "memory:memory_mib")),
+	block("rng", "rng", each(to("source", "source").or(`"/dev/urandom"`), to("limit", "max_bytes"), to("period", "period_ms").unset(zero))),
+	block("smbios", "smbios", optional(empty, "family manufacturer product serial sku version"), each(manual("uuid", keptUUID))),
+	slots("serial", "serial", `"serial${$id}"`, each(to("type", "device").or(`"socket"`))),
+	slots("pci", "pci", `"hostpci${$id}"`, pciOptions),
+	slots("hostpci", "pci", `"hostpci${$position}"`, each(to("host", "host"), to("pcie", "pcie").as(isOne), to("rombar", "rombar").as(isOne))),
+	block("pcis", "", each(block("pci#", "", each(block("mapping|raw", "pci.hostpci#", pciOptions))))),
+	slots("usb", "usb", "", usbOptions).by(numbered("usb", "id"), "id"),
+	block("usbs", "", each(block("usb#", "", each(
+		block("device|mapping|port", "usb.@", usbOptions), block("spice", "usb.@", same("usb3"), each(fixed("host", `"spice"`))),
+	)))),
+)

@@ -1,0 +1,83 @@
+package mapping
+
+import "terraform-provider-proxmox/internal/convert/expr"
+
+var containerID = read("id", `"${$.node}/lxc/${$.vmid}"`)
+
+var telmateLXC = Type{
+	From: "lxc", To: "proxmox_container", Role: Guest,
+	Rows: rows(same("hostname description protection onboot:on_boot console:console.enabled cmode:console.mode tty:console.tty_count memory:memory.mib"),
+		optional(empty, "ostemplate:template ostype:os_type arch:architecture hookscript:hook_script password:password_wo searchdomain:dns.domain "+
+			"clone:clone_from clone_storage:root_volume.storage"),
+		optional(zero, "vmid cores:cpu.cores cpulimit:cpu.limit"), telmateGuest, each(
+			to("tags", "tags").as(words), to("unprivileged", "unprivileged").or("false").only(Fresh),
+			to("cpuunits", "cpu.units").or("1024"), to("swap", "memory.swap_mib").or("0"),
+			to("start", "power").as(power).doc("Telmate's default, `false`, is not written out, so that no running container is stopped: a new container is started"),
+			to("full", "linked_clone").as(`$clone == null || $ != false ? null : true`), notTemplate,
+			to("nameserver", "dns.servers").unset(empty).as(words), to("ssh_public_keys", "ssh_keys").unset(empty).as(listed),
+			block("features", "features", same("nesting fuse keyctl mknod"), each(to("mount", "mount").unset(empty).as(words))),
+			block("rootfs", "root_volume", same("storage acl quota replicate shared"), each(to("size", "size_gib").by(gib))),
+			slots("mountpoint", "mount_points", `"mp${$slot}"`, same("mp:path acl backup quota shared replicate"), each(
+				to("storage", "storage").as(`substr($, 0, 1) == "/" ? null : $`),
+				to("volume", "volume").as(`$ != null && $ != "" ? $ : try(regex("^/.*", $storage), null)`),
+				to("size", "size_gib").by(func(s Source) expr.Expr {
+					return s.Fill(`can(regex("^/", $storage)) || can(regex("^/", $volume)) ? null : $1`, gib(s))
+				}),
+				dropped("key", "the slot identifies the mount point"),
+			)),
+			slots("network", "network", "", same("name bridge firewall"), optional(zero, "mtu rate:rate_mbps"), each(
+				to("tag", "vlan").unset(zero, minusOne), to("hwaddr", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words),
+				addressRow("ip", "gw", "ipv4", "dhcp", "manual"), addressRow("ip6", "gw6", "ipv6", "dhcp", "auto", "manual"),
+				dropped("type", "it is always veth"),
+			)).by(numbered("net", "id"), "id"),
+			dropped("force|unique|ignore_unpack_errors|bwlimit", "it only affected how the container was created"),
+			dropped("lock", "Proxmox VE sets and removes locks itself"),
+			manual("restore", "set `restore_from` to the backup").unset(expr.False),
+		)),
+	Reads: reads("hostname vmid target_node:node current_node:node network.0.hwaddr:addresses.net0.mac", containerID,
+		read("network.0.ip", `coalesce($.network.net0.ipv4.address, $.network.net0.ipv4.method)`)),
+}
+
+var guestInterface = rows(same("name bridge"), optional(zero, "mtu vlan_native:vlan"), each(
+	to("firewall", "firewall").or("true"), to("host_managed", "host_managed").doc("Telmate's default, `true`, is not written out, because it needs Proxmox VE 9.1"), to("connected", "link_down").as(negated),
+	to("mac", "mac_address").unset(empty), to("rate_limit", "rate_mbps").unset(zero).as(`$ / 1000`),
+))
+
+var guestMount = rows(same("guest_path:path host_path:volume storage quota read_only"), each(
+	to("size", "size_gib").by(gib), to("replicate", "replicate").or("false"), guestACL,
+))
+
+var guestACL = to("acl", "acl").unset(`"default"`).as(`tostring($) == "true"`)
+
+var guestFeatures = same("create_device_nodes:mknod fuse nesting keyctl")
+
+var telmateLXCGuest = Type{
+	From: "lxc_guest", To: "proxmox_container", Role: Guest,
+	Rows: rows(same("name:hostname guest_id:vmid tags unprivileged start_at_node_boot:on_boot power_state:power memory:memory.mib swap:memory.swap_mib"),
+		telmateGuest, each(
+			to("description", "description").or(`"Managed by Terraform."`), to("privileged", "unprivileged").as(negated),
+			to("password", "password_wo").unset(empty), to("ssh_public_key|ssh_public_keys", "ssh_keys").unset(empty).as(listed),
+			block("template", "", each(to("file", "template").as(`"${$storage}:vztmpl/${$}"`))),
+			block("clone", "", same("id:clone_from linked:linked_clone storage:root_volume.storage"), each(manual("name", "set `clone_from` to the VMID"))),
+			block("cpu", "cpu", optional(zero, "cores limit units")), block("dns", "dns", same("searchdomain:domain nameserver:servers")),
+			block("features", "features", each(block("unprivileged", "", guestFeatures), block("privileged", "", guestFeatures,
+				each(to("nfs", "mount").as(`compact([$ == true ? "nfs" : "", $smb == true ? "cifs" : ""])`))))),
+			block("root_mount", "root_volume", same("storage quota"), each(to("size", "size_gib").by(gib), to("replicate", "replicate").or("false"), guestACL)),
+			slots("mount", "mount_points", `$slot`, guestMount, each(
+				to("backup", "backup").as(`$type == "bind" ? null : $ != false`).or("true"),
+			)),
+			block("mounts", "", each(block("mp#", "", each(
+				block("data", "mount_points.@", guestMount, each(to("backup", "backup").or("true"))), block("bind", "mount_points.@", guestMount),
+			)))),
+			slots("network", "network", `"net${trimprefix($id, "net")}"`, guestInterface, each(
+				to("ipv4_address", "ipv4").as(`$ipv4_dhcp == true ? { method = "dhcp" } : $ == null ? null : { address = $, gateway = $ipv4_gateway }`),
+				to("ipv6_address", "ipv6").as(`$ipv6_dhcp == true ? { method = "dhcp" } : $slaac == true ? { method = "auto" } : `+
+					`$ == null ? null : { address = $, gateway = $ipv6_gateway }`),
+			)),
+			block("networks", "", each(block("net#", "network.@", guestInterface, each(
+				block("ipv4", "ipv4", same("address gateway"), each(to("dhcp", "method").as(`$ ? "dhcp" : null`))),
+				block("ipv6", "ipv6", same("address gateway"), each(to("dhcp", "method").as(`$ == true ? "dhcp" : $slaac == true ? "auto" : null`))),
+			)))),
+		)),
+	Reads: reads("name:hostname guest_id:vmid target_node:node current_node:node", containerID),
+}

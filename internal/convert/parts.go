@@ -1,0 +1,219 @@
+package convert
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// groupParts decides which resources are absorbed by another's block, and names the rest.
+func (c *config) groupParts() {
+	// The parts of the cluster's or a node's firewall may be spread over modules.
+	firewalls := map[firewallKey]*resource{}
+	for _, m := range c.modules {
+		for _, res := range m.resources {
+			switch {
+			case !res.converts():
+			case res.role() == mapping.GuestPart:
+				res.stays = res.attachToGuest()
+			case res.role() == mapping.FirewallPart:
+				res.attachToFirewall(firewalls)
+			}
+		}
+	}
+	for _, m := range c.modules {
+		for _, res := range m.resources {
+			if res.converts() && res.leader == res {
+				res.rename()
+			}
+		}
+	}
+}
+
+// hasBehavior reports whether a resource has blocks that would act on whatever absorbs it.
+func (r *resource) hasBehavior() bool {
+	return slices.ContainsFunc(r.block.Body.Blocks, func(b *hclsyntax.Block) bool { return slices.Contains(behaviors, b.Type) })
+}
+
+// repetitionText returns a resource's count or for_each without spaces, or "".
+func (r *resource) repetitionText() string {
+	if _, repeat := repetitionOf(r.block.Body); repeat != nil {
+		return strings.Join(strings.Fields(r.file.source(repeat.SrcRange)), "")
+	}
+	return ""
+}
+
+// attachToGuest makes a part an attribute of the guest that it names, or returns why it cannot.
+func (r *resource) attachToGuest() string {
+	const byHand = ": set the guest's attribute, and write a removed block"
+	owner := r.block.Body.Attributes[r.typ.Owner]
+	if owner == nil {
+		return "it names no guest"
+	}
+	guest, index := r.guestIn(owner.Expr)
+	if guest == nil || r.hasBehavior() || guest.alias != r.alias {
+		return "it is not plainly part of one converted guest of this module" + byHand
+	}
+	for _, attribute := range r.block.Body.Attributes {
+		for _, variable := range attribute.Expr.Variables() {
+			fromGuest := r.module.resourceOf(variable) == guest || variable.RootName() == "each" && r.repetitionText() != guest.repetitionText()
+			if fromGuest && !slices.Contains([]string{r.typ.Owner, "for_each", "count", "depends_on"}, attribute.Name) {
+				return "its " + attribute.Name + " depends on the guest" + byHand
+			}
+		}
+	}
+	if r.only = r.instancesOf(guest, index); r.only == "" {
+		return "it is not repeated like its guest" + byHand
+	}
+	r.leader, guest.parts = guest, append(guest.parts, r)
+	return ""
+}
+
+// guestIn returns the one guest that an expression refers to, and the source of its index.
+func (r *resource) guestIn(node hclsyntax.Expression) (guest *resource, index string) {
+	if template, ok := node.(*hclsyntax.TemplateExpr); ok && len(template.Parts) == 2 {
+		node = template.Parts[1]
+	}
+	s := scope{module: r.module}
+	if name, repeat := repetitionOf(r.block.Body); name == "for_each" {
+		s = s.with("each", binding{pair: true, referent: s.elementOf(repeat.Expr)})
+	}
+	base, steps := flatten(expr.Unwrap(node))
+	found, used, _ := s.head(base, steps)
+	if found == nil || found.resource.role() != mapping.Guest {
+		return nil, ""
+	}
+	switch rest := steps[used:]; {
+	case rootOf(base) == "each":
+		index = "each.key"
+	case found.many && len(rest) > 0 && rest[0].key != nil:
+		index = r.file.source(rest[0].key.Range())
+	case found.many && len(rest) > 0:
+		index = strings.Trim(rest[0].text, "[]")
+	}
+	return found.resource, index
+}
+
+// instancesOf returns the condition for the guest's instances that a part applies to, or "".
+func (r *resource) instancesOf(guest *resource, index string) expr.Expr {
+	kind, repeat := repetitionOf(r.block.Body)
+	guestKind, _ := repetitionOf(guest.block.Body)
+	key := map[string]string{"count": "count.index", "for_each": "each.key"}[guestKind]
+	_, constant := expr.Expr(index).Text()
+	source := expr.Expr("")
+	if repeat != nil {
+		source = expr.Cut(r.file.text, repeat.Expr)
+		if index == key && (r.repetitionText() == guest.repetitionText() || string(source) == guest.address() || string(source) == "length("+guest.address()+")") {
+			return expr.True
+		}
+		if strings.Contains(string(source), "proxmox_") {
+			return ""
+		}
+	}
+	switch {
+	case repeat == nil && guestKind == "":
+		return expr.True
+	case repeat == nil && constant:
+		return expr.Expr(key + " == " + index)
+	case kind == "count" && guestKind == "":
+		return source.Operand() + " > 0"
+	case kind == "count" && index == key:
+		return "count.index < " + source.Operand()
+	case kind == "for_each" && index == key:
+		return "contains([for key, _ in " + source.Branch() + " : key], each.key)"
+	}
+	return ""
+}
+
+// firewallKey identifies a firewall as far as the configuration shows it.
+type firewallKey struct {
+	// module is nil if the scope means the same in all modules.
+	module       *module
+	alias, scope string
+}
+
+func (r *resource) firewallKey() (key firewallKey, perInstance bool) {
+	names := []string{"vm_id", "container_id", "node_name"}
+	if strings.HasSuffix(r.typ.From, "security_group") {
+		names = []string{"name"}
+	}
+	key.alias = r.alias
+	for _, name := range names {
+		attribute := r.block.Body.Attributes[name]
+		if attribute == nil {
+			continue
+		}
+		text := r.file.source(expr.Unwrap(attribute.Expr).Range())
+		key.scope = name + "=" + strings.TrimSuffix(strings.TrimSuffix(text, ".id"), ".vm_id")
+		if perInstance = usesInstance(attribute.Expr); perInstance {
+			key.scope += " " + r.repetitionText()
+		}
+		if len(attribute.Expr.Variables()) > 0 {
+			key.module = r.module
+		}
+		break
+	}
+	return key, perInstance
+}
+
+// attachToFirewall joins a part to the others of its scope. If they do not add up to one resource,
+// all stay, because a proxmox_firewall would remove what the others manage.
+func (r *resource) attachToFirewall(firewalls map[firewallKey]*resource) {
+	const byHand = ": merge the parts into one proxmox_firewall, and write removed blocks"
+	key, perInstance := r.firewallKey()
+	leader := firewalls[key]
+	if leader == nil {
+		leader, firewalls[key] = r, r
+	} else {
+		r.leader, leader.parts = leader, append(leader.parts, r)
+	}
+	kind, repeat := repetitionOf(r.block.Body)
+	others := append([]*resource{leader}, leader.parts...)
+	others = others[:len(others)-1]
+	switch {
+	case !leader.converts():
+		r.stays = leader.stays
+	case leader.module != r.module || key.module == nil && r.module.isRepeated():
+		r.keep("its firewall has parts in several modules" + byHand)
+	case leader.repetitionText() != r.repetitionText() || repeat != nil && !perInstance && (kind != "count" || !r.isOptional(repeat.Expr)):
+		r.keep("the parts of its firewall are not repeated together with their scope" + byHand)
+	case r.typ.From == "firewall_rules" && slices.ContainsFunc(others, func(o *resource) bool { return o.typ == r.typ }):
+		r.keep("its firewall has several lists of rules" + byHand)
+	case len(others) > 0 && (r.hasBehavior() || leader.hasBehavior()):
+		r.keep("a part of its firewall has a lifecycle block or a provisioner" + byHand)
+	case r.typ.From == "firewall_ipset" && strings.Contains(r.file.source(r.block.Range()), "ipfilter-"):
+		r.keep("an IP filter is spoof_protection here" + byHand)
+	}
+}
+
+// isOptional reports whether a count is `condition ? 1 : 0`.
+func (r *resource) isOptional(count hclsyntax.Expression) bool {
+	choice, ok := expr.Unwrap(count).(*hclsyntax.ConditionalExpr)
+	if !ok {
+		return false
+	}
+	branches := r.file.source(choice.TrueResult.Range()) + r.file.source(choice.FalseResult.Range())
+	return branches == "10" || branches == "01"
+}
+
+// isRepeated reports whether a module may have several instances.
+func (m *module) isRepeated() bool {
+	for seen := 0; len(m.callers) == 1 && seen < len(m.modules); seen++ {
+		if name, _ := repetitionOf(m.callers[0].block.Body); name == "for_each" {
+			return true
+		}
+		m = m.callers[0].parent
+	}
+	return len(m.callers) > 0
+}
+
+// follows records that a firewall names an alias or set of another.
+func (r *resource) follows(other *resource) {
+	if other != r && !slices.Contains(r.after, other) {
+		r.after = append(r.after, other)
+	}
+}

@@ -1,0 +1,321 @@
+package convert
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// use is how much a module needs an old provider, in rising order.
+type use int
+
+const (
+	unused use = iota
+	// involves means that resources are moved from it, so init must find it.
+	involves
+	// forgets means that it must be configured for the first apply.
+	forgets
+	// keeps means that resources stay with it.
+	keeps
+)
+
+type useKey struct {
+	module   *module
+	provider *mapping.Provider
+}
+
+// uses reports whether a module, with those that it calls, needs an old provider at least so much.
+func (r *run) uses(m *module, provider *mapping.Provider, least use) bool {
+	key := useKey{m, provider}
+	most, known := r.used[key]
+	if known {
+		return most >= least
+	}
+	r.used[key] = unused // For a cycle.
+	for _, res := range m.resources {
+		switch {
+		case res.provider != provider:
+		case !res.converts():
+			most = keeps
+		case res.isForgotten():
+			most = max(most, forgets)
+		default:
+			most = max(most, involves)
+		}
+	}
+	for _, block := range m.blocks {
+		if block.Type == "removed" && m.providers.nameOf(provider) != "" {
+			most = max(most, forgets)
+		}
+	}
+	for _, called := range m.calls {
+		if called.child != nil {
+			r.uses(called.child, provider, least)
+			most = max(most, r.used[useKey{called.child, provider}])
+		} else if m.providers.nameOf(provider) != "" && r.mayUseOld(called) {
+			most = keeps
+		}
+	}
+	r.used[key] = most
+	return most >= least
+}
+
+// mayUseOld reports whether a module that was not read may have resources of an old provider.
+func (r *run) mayUseOld(called *call) bool {
+	return r.state == nil || len(r.state.in[nil]) > 0 || strings.Contains(called.file.source(called.block.Range()), "proxmox")
+}
+
+// convertProviders converts a module's requirements, provider blocks, and the providers of its calls.
+func (r *run) convertProviders(m *module) {
+	written := map[string]bool{}
+	for f, block := range m.blocks {
+		p := &report{}
+		s := r.scopeOf(m, f, block, p)
+		switch {
+		case m.providers.converts(block):
+			f.edits = append(f.edits, replace(block.Range(), s.convertProvider(block, written)))
+		case block.Type == "module" && len(block.Labels) == 1 && !m.providers.hasOurs && m.calls[block.Labels[0]].block == block:
+			s.convertCall(m.calls[block.Labels[0]])
+		}
+		r.finishBlock(f, block, p)
+	}
+	r.writeRequirements(m)
+	if !m.isRoot() || m.providers.hasOurs || r.hasProviderBlock() {
+		return
+	}
+	for _, provider := range mapping.Providers {
+		if !r.uses(m, provider, involves) {
+			continue
+		}
+		p, tree := &report{}, &node{}
+		at := hcl.Range{Filename: m.files[0].name, Start: hcl.InitialPos}
+		p.note(at, provider.Variables)
+		if !written[""] {
+			written[""] = true
+			// Without a range the block is not worth it: in a module for others to call it would forbid for_each.
+			if r.writeRange(tree, p, at); !tree.isEmpty() {
+				m.appendTo("providers.tf", renderBlock(`provider "`+ourName+`"`, tree.lines()...))
+			}
+		}
+		r.findings = append(r.findings, p.findings...)
+	}
+}
+
+func (r *run) hasProviderBlock() bool {
+	for _, m := range r.modules {
+		for _, block := range m.blocks {
+			if m.providers.converts(block) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// convertProvider returns the text that replaces a provider block. written has the aliases that
+// have a block of this provider.
+func (s scope) convertProvider(block *hclsyntax.Block, written map[string]bool) string {
+	m, at := s.module, block.DefRange()
+	provider := m.providers.old[block.Labels[0]].provider
+	old := fmt.Sprintf("provider %q ", m.providers.keptName(block.Labels[0], provider)) +
+		s.file.apply(block.OpenBraceRange.Start.Byte, block.CloseBraceRange.End.Byte, s.bodyEdits(nil, block.Body))
+	var blocks []string
+	if alias := constantText(block.Body, "alias"); written[alias] {
+		s.report.note(at, "the converted resources of this provider block use the other one's connection")
+	} else {
+		written[alias] = true
+		t := translation{scope: s, shared: &shared{facts: m.facts(block.Body)}, body: s.file.readBody(block), at: at}
+		tree := &node{}
+		t.apply(slices.Concat(providerMeta, provider.Config), tree)
+		t.reportLeftovers()
+		if tree.find("endpoint") == nil || tree.find("token") == nil && tree.find("token_secret") == nil && tree.find("password") == nil {
+			s.report.note(at, provider.Variables)
+		}
+		s.run.writeRange(tree, s.report, at)
+		comments := s.file.commentsBetween(block.Range().Start.Byte, block.Range().End.Byte)
+		blocks = append(blocks, s.finishText(`provider "`+ourName+`"`, []string{strings.Join(tree.lines(), "\n")}, comments))
+	}
+	switch {
+	case s.run.uses(m, provider, keeps) || s.run.hasUnseen(m):
+		blocks = append(blocks, old)
+	case s.run.uses(m, provider, forgets):
+		m.handover = append(m.handover, old)
+	}
+	return format(strings.Join(blocks, "\n\n"))
+}
+
+var providerMeta = []mapping.Row{{From: "alias", To: "alias"}, {From: "for_each", To: "for_each"}, {From: "version", Dropped: "it was the old provider's"}}
+
+// hasUnseen reports whether a root module's state has resources that no block accounts for.
+func (r *run) hasUnseen(root *module) bool {
+	if r.state == nil || !root.isRoot() {
+		return false
+	}
+	for m, resources := range r.state.in {
+		for _, stored := range resources {
+			if r.isUnseen(m, stored[0]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// convertCall passes this provider to a local module, and an old one wherever it is still needed.
+func (s scope) convertCall(called *call) {
+	q, source := s.module.providers, constantText(called.block.Body, "source")
+	if called.child == nil && len(q.old) > 0 && s.run.mayUseOld(called) {
+		message := "the module is not local, so it is not converted: its resources stay with their provider"
+		if strings.Contains(strings.ToLower(source), "proxmox") || strings.Contains(source, "pve") {
+			s.report.manual(called.block.DefRange(), message, "")
+		} else {
+			s.report.note(called.block.DefRange(), message)
+		}
+	}
+	if called.child != nil && strings.HasPrefix(called.child.dir, "..") && !called.child.providers.hasOurs && len(called.child.resources) > 0 {
+		s.report.note(called.block.DefRange(), "the module is outside this directory: convert every other configuration that calls it too")
+	}
+	attribute := called.block.Body.Attributes["providers"]
+	if attribute == nil {
+		return
+	}
+	object, ok := attribute.Expr.(*hclsyntax.ObjectConsExpr)
+	if !ok {
+		return
+	}
+	passed := map[string]bool{}
+	for _, each := range object.Items {
+		childName, childAlias := splitProvider(s.file.source(each.KeyExpr.Range()))
+		name, alias := splitProvider(s.file.source(each.ValueExpr.Range()))
+		if q.old[name] == nil {
+			continue
+		}
+		provider := q.old[name].provider
+		var entries []string
+		if called.child != nil && !passed[childAlias] {
+			entries, passed[childAlias] = append(entries, ourName+childAlias+" = "+ourName+alias), true
+		}
+		if called.child != nil {
+			childName = called.child.providers.keptName(childName, provider)
+		}
+		if called.child == nil || s.run.uses(called.child, provider, keeps) {
+			entries = append(entries, childName+childAlias+" = "+q.keptName(name, provider)+alias)
+		}
+		at := hcl.RangeBetween(each.KeyExpr.Range(), each.ValueExpr.Range())
+		if len(entries) == 0 { // The separator goes with the entry.
+			at.End.Byte = len(s.file.text) - len(strings.TrimLeft(s.file.text[at.End.Byte:], " ,"))
+		}
+		s.file.edits = append(s.file.edits, replace(at, strings.Join(entries, ", ")))
+	}
+}
+
+func splitProvider(reference string) (name, alias string) {
+	name, alias, _ = strings.Cut(strings.Trim(reference, `"`), ".")
+	return name, strings.TrimSuffix("."+alias, ".")
+}
+
+// vmids are those that vmid_range must contain and those that it must not.
+type vmids struct {
+	guests, others []int
+	// incomplete is set if a guest's VMID is not known.
+	incomplete bool
+}
+
+// writeRange sets vmid_range, from the first guest's VMID to the end of the last one's hundred.
+func (r *run) writeRange(tree *node, p *report, at hcl.Range) {
+	ids := r.vmids()
+	if ids.incomplete && (r.state == nil || len(ids.guests) == 0) {
+		p.manual(at, "set the provider's vmid_range to the VMIDs that the provider may manage, with the templates among them in except; -state finds them", "")
+		return
+	}
+	if len(ids.guests) == 0 {
+		return
+	}
+	slices.Sort(ids.guests)
+	slices.Sort(ids.others)
+	const room = 20
+	first, end := ids.guests[0], (ids.guests[len(ids.guests)-1]+room)/100*100+99
+	var except []string
+	for _, vmid := range slices.Compact(ids.others) {
+		if _, isGuest := slices.BinarySearch(ids.guests, vmid); vmid > first && vmid <= end && !isGuest {
+			except = append(except, strconv.Itoa(vmid))
+		}
+	}
+	value := fmt.Sprintf("first = %d, last = %d", first, end)
+	if len(except) > 0 {
+		value += ", except = [" + strings.Join(except, ", ") + "]"
+	}
+	tree.at(last, "vmid_range").set(expr.Expr("{ "+value+" }"), false)
+	p.note(at, "vmid_range is { "+value+" }: add other templates and other people's guests within it to except")
+}
+
+func (r *run) vmids() vmids {
+	var ids vmids
+	for _, m := range r.modules {
+		for _, res := range m.resources {
+			if res.typ != nil && res.role() == mapping.Guest {
+				ids.add(res)
+			}
+		}
+		if r.state == nil || !m.providers.hasOurs {
+			continue
+		}
+		for address, stored := range r.state.in[m] { // A module that was converted for another root.
+			for _, provider := range mapping.Providers {
+				if typ := provider.Find(stored[0].Type, false); typ != nil && typ.Role == mapping.Guest && m.byAddress[address] == nil {
+					ids.addInstances(m.instancesOf(address), &ids.guests)
+				}
+			}
+		}
+	}
+	return ids
+}
+
+func (ids *vmids) add(res *resource) {
+	into := &ids.guests
+	if !res.converts() {
+		into = &ids.others
+	}
+	ids.addInstances(res.module.instancesOf(res.address()), into)
+	known := false
+	visitAttributes(res.block.Body, "", func(block string, attribute *hclsyntax.Attribute) {
+		own := block == "" && slices.Contains([]string{"vm_id", "vmid", "guest_id", "id"}, attribute.Name)
+		if !own && attribute.Name != "clone_id" && (block != "clone" || attribute.Name != "vm_id") {
+			return
+		}
+		values, _ := res.module.valuesOf(attribute.Expr, res.block.Body)
+		for _, value := range values {
+			text, _ := expr.TextOf(value)
+			switch vmid, _ := strconv.Atoi(text); {
+			case vmid < firstVMID:
+			case own:
+				*into, known = append(*into, vmid), true
+			default:
+				ids.others = append(ids.others, vmid)
+			}
+		}
+	})
+	ids.incomplete = ids.incomplete || !known && res.converts()
+}
+
+// firstVMID is the lowest VMID that Proxmox VE accepts.
+const firstVMID = 100
+
+func (ids *vmids) addInstances(instances []instance, into *[]int) {
+	for _, each := range instances {
+		if vmid := each.Attributes.number("id"); vmid >= firstVMID {
+			*into = append(*into, vmid)
+		}
+		ids.others = append(ids.others, each.Attributes.number("clone_id"), each.Attributes.number("linked_vmid"))
+		for _, clone := range each.Attributes.blocks("clone") {
+			ids.others = append(ids.others, clone.number("vm_id"), clone.number("source_vm_id"), clone.number("id"))
+		}
+	}
+}

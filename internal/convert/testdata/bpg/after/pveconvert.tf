@@ -1,0 +1,144 @@
+# These blocks hand the state over. Delete this file once every workspace has been applied.
+
+moved {
+  from = proxmox_virtual_environment_pool.shop
+  to   = proxmox_pool.shop
+}
+
+moved {
+  from = proxmox_virtual_environment_download_file.debian
+  to   = proxmox_image.debian
+}
+
+moved {
+  from = proxmox_download_file.alpine
+  to   = proxmox_image.alpine
+}
+
+moved {
+  from = proxmox_virtual_environment_vm.db
+  to   = proxmox_vm.db
+}
+
+removed {
+  from = proxmox_virtual_environment_haresource.db
+
+  lifecycle {
+    destroy = false
+  }
+}
+
+removed {
+  from = proxmox_virtual_environment_firewall_options.db
+
+  lifecycle {
+    destroy = false
+  }
+}
+
+removed {
+  from = proxmox_virtual_environment_firewall_rules.db
+
+  lifecycle {
+    destroy = false
+  }
+}
+
+removed {
+  from = proxmox_virtual_environment_firewall_alias.office
+
+  lifecycle {
+    destroy = false
+  }
+}
+
+import {
+  to = proxmox_firewall.office
+  id = "cluster"
+}
+
+removed {
+  from = proxmox_virtual_environment_firewall_ipset.web
+
+  lifecycle {
+    destroy = false
+  }
+}
+
+removed {
+  from = proxmox_virtual_environment_cluster_firewall_security_group.admin
+
+  lifecycle {
+    destroy = false
+  }
+}
+
+import {
+  to = proxmox_firewall.admin
+  id = "security_group/admin"
+}
+
+moved {
+  from = proxmox_virtual_environment_container.dns
+  to   = proxmox_container.dns
+}
+
+moved {
+  from = proxmox_virtual_environment_role.operator
+  to   = proxmox_role.operator
+}
+
+import {
+  to = proxmox_acl.staff
+  id = "@staff:Operator:/pool/shop"
+}
+
+moved {
+  from = proxmox_virtual_environment_group.staff
+  to   = proxmox_group.staff
+}
+
+moved {
+  from = proxmox_virtual_environment_user.ann
+  to   = proxmox_user.ann
+}
+
+moved {
+  from = proxmox_virtual_environment_user_token.deploy
+  to   = proxmox_user_token.deploy
+}
+
+moved {
+  from = proxmox_acl.deploy
+  to   = proxmox_acl.deploy_pve
+}
+
+moved {
+  from = proxmox_storage_directory.archive
+  to   = proxmox_storage.archive
+}
+
+moved {
+  from = proxmox_sdn_zone_simple.inside
+  to   = proxmox_sdn_zone.inside
+}
+
+moved {
+  from = proxmox_sdn_vnet.backend
+  to   = proxmox_sdn_vnet.backend_pve
+}
+
+moved {
+  from = proxmox_virtual_environment_network_linux_bridge.storage
+  to   = proxmox_network_interface.storage
+}
+
+provider "bpg" {
+  endpoint  = var.endpoint
+  api_token = var.token
+  insecure  = true # The certificate is self-signed.
+
+  ssh {
+    agent = false
+  }
+}

@@ -1,0 +1,158 @@
+package convert
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
+
+// node is an attribute of the converted block.
+type node struct {
+	// value is the attribute's expression. If fallback is set, it is a default that any other
+	// value replaces.
+	value    expr.Expr
+	fallback bool
+	// children are the literal entries of an object or map, and merged are computed objects that
+	// add more.
+	children map[string]*node
+	keys     []string
+	merged   []expr.Expr
+	// optional is set if each of merged is null where its block is omitted.
+	optional bool
+	// position orders the attributes as their sources were.
+	position int
+	comments []string
+}
+
+const (
+	// last is the position of what has no source.
+	last = math.MaxInt
+	// maxInline is the length up to which an object stays on one line.
+	maxInline = 90
+)
+
+// at returns the node at a path, which it creates.
+func (n *node) at(position int, path ...string) *node {
+	for _, key := range path {
+		child := n.children[key]
+		if child == nil {
+			if n.children == nil {
+				n.children = map[string]*node{}
+			}
+			child = &node{position: last}
+			n.children[key], n.keys = child, append(n.keys, key)
+		}
+		child.position = min(child.position, position)
+		n = child
+	}
+	return n
+}
+
+// find returns the node at a path, or nil.
+func (n *node) find(path ...string) *node {
+	for _, key := range path {
+		if n = n.children[key]; n == nil {
+			return nil
+		}
+	}
+	return n
+}
+
+func (n *node) remove(key string) {
+	delete(n.children, key)
+	n.keys = slices.DeleteFunc(n.keys, func(each string) bool { return each == key })
+}
+
+// set gives a node a value. Of two values from different arguments, the first that is not null counts.
+func (n *node) set(value expr.Expr, fallback bool) {
+	switch {
+	case value == "" || fallback && n.value != "":
+	case n.value == "" || n.fallback:
+		n.value, n.fallback = value, fallback
+	case n.value != value:
+		n.value = expr.Call("try", expr.Call("coalesce", n.value, value), expr.Null)
+	}
+}
+
+// add merges another tree into a node.
+func (n *node) add(other *node) {
+	n.set(other.value, other.fallback)
+	n.optional = n.optional || other.optional
+	n.merged, n.comments = append(n.merged, other.merged...), append(n.comments, other.comments...)
+	for _, key := range other.keys {
+		n.at(other.children[key].position, key).add(other.children[key])
+	}
+}
+
+func (n *node) isObject() bool { return len(n.keys) > 0 || len(n.merged) > 0 }
+
+func (n *node) isEmpty() bool { return n.value == "" && !n.isObject() }
+
+// isLiteral reports whether all of an object's keys can be told from the tree.
+func (n *node) isLiteral() bool { return n.value == "" && len(n.merged) == 0 }
+
+func (n *node) render() expr.Expr {
+	var parts []expr.Expr
+	if n.value != "" && (!n.fallback || !n.isObject()) {
+		parts = append(parts, n.value)
+	}
+	if len(n.keys) > 0 {
+		lines := n.lines()
+		if inline := strings.Join(lines, ", "); len(inline) <= maxInline && !strings.Contains(inline, "\n") {
+			parts = append(parts, expr.Expr("{ "+inline+" }"))
+		} else {
+			parts = append(parts, expr.Expr("{\n"+strings.Join(lines, "\n")+"\n}"))
+		}
+	}
+	switch parts = append(parts, n.merged...); len(parts) {
+	case 0:
+		return "{}"
+	case 1:
+		return parts[0]
+	}
+	if n.optional && len(parts) == len(n.merged) { // An empty object may add a device.
+		return "one([\nfor parts in [[for part in [\n" + expr.Join(parts, ",\n") + ",\n] : part if part != null]] : merge(parts...) if length(parts) > 0\n])"
+	}
+	return "merge(\n" + expr.Join(parts, ",\n") + ",\n)"
+}
+
+// lines returns the literal entries, each with its comments.
+func (n *node) lines() []string {
+	keys := slices.Clone(n.keys)
+	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(n.children[a].position, n.children[b].position) })
+	lines := make([]string, len(keys))
+	for i, key := range keys {
+		child := n.children[key]
+		lines[i] = strings.Join(append(slices.Clone(child.comments), key+" = "+strings.TrimSuffix(string(child.render()), "\n")), "\n")
+	}
+	return lines
+}
+
+// joinSuffix ends the key of entries that add attributes to those of another key.
+const joinSuffix = "+"
+
+// join adds the attributes of the entries under "key+" to the entries of the same slots under key.
+func (n *node) join() {
+	for _, key := range slices.Clone(n.keys) {
+		name, joins := strings.CutSuffix(key, joinSuffix)
+		if !joins {
+			continue
+		}
+		extra := n.children[key]
+		n.remove(key)
+		main := n.at(extra.position, name)
+		if main.isEmpty() || main.isLiteral() && extra.isLiteral() && !slices.ContainsFunc(main.keys, isComputedKey) {
+			main.add(extra)
+			continue
+		}
+		joined := "{\nfor slot, device in " + main.render().Branch() + " :\nslot => merge(device, try((" + extra.render() + ")[slot], {}))\n}"
+		*main = node{value: joined, position: main.position, comments: append(main.comments, extra.comments...)}
+	}
+}
+
+func isComputedKey(key string) bool {
+	return strings.HasPrefix(key, "(") || strings.Contains(key, "${")
+}
