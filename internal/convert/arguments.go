@@ -132,6 +132,7 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 	case needed != expr.True:
 		head, vmid, needed = "count = "+string(expr.If(needed, "1", "0"))+"\n", "one("+address+"[*].vmid)", expr.True
 	}
+	t.Note("a template that is rebuilt under another VMID now replaces the VM, unless template is in ignore_changes")
 	if needed != expr.True {
 		t.Note("the data source proxmox_template fails for an instance without a template")
 	}

@@ -235,7 +235,10 @@ func visitAttributes(body *hclsyntax.Body, name string, visit func(block string,
 
 // resourceOf returns the old resource that a reference starts with, or nil.
 func (m *module) resourceOf(reference hcl.Traversal) *resource {
-	if steps := stepsOf(reference[1:]); len(steps) > 0 {
+	switch steps := stepsOf(reference[1:]); {
+	case len(steps) > 1 && reference.RootName() == "resource":
+		return m.byAddress[steps[0].name+"."+steps[1].name]
+	case len(steps) > 0:
 		return m.byAddress[reference.RootName()+"."+steps[0].name]
 	}
 	return nil

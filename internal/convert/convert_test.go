@@ -7,7 +7,7 @@ import (
 
 func TestReferences(t *testing.T) {
 	t.Parallel()
-	resources := block("@vm", "a", `count = 2; name = "a"; started = var.on; agent { enabled = true }; cpu { cores = 2 }; provisioner "local-exec" { command = self.vm_id }`) +
+	resources := block("@vm", "a", `count = 2; name = "a"; started = var.on; agent { enabled = true }; cpu { cores = 2 }; network_device { mtu = 9000 }; provisioner "local-exec" { command = self.vm_id }`) +
 		block("@container", "c", `vm_id = 100`) + "locals { vms = proxmox_virtual_environment_vm.a }\n"
 	for old, want := range map[string]string{
 		`@vm.a[0].vm_id`:                            `proxmox_vm.a[0].vmid`,
@@ -19,6 +19,8 @@ func TestReferences(t *testing.T) {
 		`[for vm in @vm.a : [for vm in x : vm.id]]`: `[for vm in proxmox_vm.a : [for vm in x : vm.id]]`,
 		`one(@vm.a).ipv4_addresses[1][0]`:           `one(proxmox_vm.a).ipv4_address`,
 		`"%{for vm in @vm.a}${vm.vm_id}%{endfor}"`:  `"%{for vm in proxmox_vm.a}${vm.vmid}%{endfor}"`,
+		`resource.@vm.a[0].vm_id`:                   `proxmox_vm.a[0].vmid`,
+		`@vm.a[0].network_device[0].mtu`:            `9000`,
 		`length(@vm.a)`:                             `length(proxmox_vm.a)`,
 		`@vm.a[0].started`:                          `var.on`,
 	} {
@@ -78,6 +80,7 @@ func TestResources(t *testing.T) {
 		"unknown type":        {block("@novel", "a", "x = @vm.a.vm_id") + block("@vm", "a", ""), []string{stays, "x = proxmox_vm.a.vmid"}},
 		"HA of each guest":    {vm + block("@haresource", "a", `for_each = @vm.a; resource_id = "vm:${each.value.vm_id}"`), []string{`ha = { state = "started" }`, "removed"}},
 		"HA of some guests":   {vm + block("@haresource", "a", `for_each = var.some; resource_id = "vm:${@vm.a[each.key].id}"`), []string{"ha = contains([for key, _ in var.some : key], each.key) ?"}},
+		"HA by the same VMID": {block("@vm", "a", "count = 2; vm_id = 100 + count.index") + block("@haresource", "a", `count = 2; resource_id = "vm:${100 + count.index}"`), []string{"ha = {"}},
 		"HA of another guest": {block("@haresource", "a", `resource_id = "vm:100"`), []string{stays, "!removed {"}},
 		"disk image": {
 			block("@download_file", "a", `content_type = "iso"; url = "https://example.com/noble.img"`),

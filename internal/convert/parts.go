@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,11 +16,12 @@ func (c *config) groupParts() {
 	// The parts of the cluster's or a node's firewall may be spread over modules.
 	firewalls := map[firewallKey]*resource{}
 	for _, m := range c.modules {
+		guests := m.guestsByVMID()
 		for _, res := range m.resources {
 			switch {
 			case !res.converts():
 			case res.role() == mapping.GuestPart:
-				res.stays = res.attachToGuest()
+				res.stays = res.attachToGuest(guests)
 			case res.role() == mapping.FirewallPart:
 				res.attachToFirewall(firewalls)
 			}
@@ -47,14 +49,43 @@ func (r *resource) repetitionText() string {
 	return ""
 }
 
+var (
+	instanceKeys = map[string]string{"count": "count.index", "for_each": "each.key"}
+	vmidInID     = regexp.MustCompile(`^"(?:vm:|ct:)?(?:([0-9]+)|\$\{(.*)\})"$`)
+)
+
+// vmidKey is equal for resources that are repeated alike and compute a VMID alike, also in "vm:…".
+func (r *resource) vmidKey(vmid hclsyntax.Expression) string {
+	return r.repetitionText() + " " + vmidInID.ReplaceAllString(r.file.source(vmid.Range()), "$1$2")
+}
+
+// guestsByVMID returns the converted guests by their vmidKey, which is nil if several share it.
+func (m *module) guestsByVMID() map[string]*resource {
+	guests := map[string]*resource{}
+	for _, res := range m.resources {
+		if vmid := res.block.Body.Attributes["vm_id"]; vmid != nil && res.converts() && res.role() == mapping.Guest {
+			key := res.vmidKey(vmid.Expr)
+			if _, shared := guests[key]; shared {
+				res = nil
+			}
+			guests[key] = res
+		}
+	}
+	return guests
+}
+
 // attachToGuest makes a part an attribute of the guest that it names, or returns why it cannot.
-func (r *resource) attachToGuest() string {
+func (r *resource) attachToGuest(guests map[string]*resource) string {
 	const byHand = ": set the guest's attribute, and write a removed block"
 	owner := r.block.Body.Attributes[r.typ.Owner]
 	if owner == nil {
 		return "it names no guest"
 	}
 	guest, index := r.guestIn(owner.Expr)
+	if guest == nil {
+		kind, _ := repetitionOf(r.block.Body)
+		guest, index = guests[r.vmidKey(owner.Expr)], instanceKeys[kind]
+	}
 	if guest == nil || r.hasBehavior() || guest.alias != r.alias {
 		return "it is not plainly part of one converted guest of this module" + byHand
 	}
@@ -102,7 +133,7 @@ func (r *resource) guestIn(node hclsyntax.Expression) (guest *resource, index st
 func (r *resource) instancesOf(guest *resource, index string) expr.Expr {
 	kind, repeat := repetitionOf(r.block.Body)
 	guestKind, _ := repetitionOf(guest.block.Body)
-	key := map[string]string{"count": "count.index", "for_each": "each.key"}[guestKind]
+	key := instanceKeys[guestKind]
 	_, constant := expr.Expr(index).Text()
 	source := expr.Expr("")
 	if repeat != nil {

@@ -18,8 +18,10 @@ var (
 
 // attribute rewrites the path after one instance of a resource, whose new text is base.
 func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
-	if read, used := longestRead(res.typ.Reads, path); used > 0 {
-		form := read.To
+	argument, to, used := configured(res.typ.Rows, res.block.Body, path)
+	// A list of devices has only some of their attributes, so the argument itself is better.
+	if read, length := longestRead(res.typ.Reads, path); length > 0 && (length >= used || argument == nil || !s.canInline(res, base, argument)) {
+		form, used := read.To, length
 		if form == "" {
 			s.unreadable(node, res, path[0].name+": "+read.Note)
 			return base + s.stepsText(path)
@@ -35,7 +37,6 @@ func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Exp
 		}
 		return form.Fill(s.module.facts(nil), func(string) expr.Expr { return base }).Operand() + s.stepsText(path[used:])
 	}
-	argument, to, used := configured(res.typ.Rows, res.block.Body, path)
 	switch {
 	case to != "" && res.role() != mapping.FirewallPart && res.role() != mapping.GuestPart:
 		return base + expr.Expr("."+to) + s.stepsText(path[used:])

@@ -198,6 +198,8 @@ func (s scope) head(base hclsyntax.Expression, steps []step) (found *referent, u
 		return found, 1, expr.Expr("local." + first)
 	case root == "data" && len(steps) > 1:
 		used, root = 2, "data."+first+"."+steps[1].name
+	case root == "resource" && len(steps) > 1: // The prefix is optional.
+		used, root = 2, first+"."+steps[1].name
 	default:
 		used, root = 1, root+"."+first
 	}

@@ -291,7 +291,7 @@ func (s scope) verify(res *resource, tree *node, text string) {
 		return
 	}
 	if name := res.typ.Needs; name != "" && tree.find(name) == nil {
-		s.report.manual(at, res.typ.To+" needs "+name+" to mean the same", "")
+		s.report.manual(at, res.typ.To+" would list something else, unless "+name+" is set", "")
 	}
 	object := s.run.Schema[res.block.Type+"."+res.typ.To]
 	for _, name := range object.required() {

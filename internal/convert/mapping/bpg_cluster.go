@@ -77,7 +77,7 @@ var bpgCluster = []Type{
 	{From: "acme_account", To: "proxmox_acme_account", SameState: true, Rows: rows(
 		same("directory tos:terms_of_service eab_kid:eab_kid_wo eab_hmac_key:eab_hmac_key_wo"),
 		each(to("name", "name").or(`"default"`), to("contact", "contacts").as(words)))},
-	{From: "acme_dns_plugin", To: "proxmox_acme_plugin", Rows: rows(same("plugin:name api:dns.api validation_delay:dns.validation_delay_seconds"), each(
+	{From: "acme_dns_plugin", To: "proxmox_acme_plugin", Reads: reads("id:name"), Rows: rows(same("plugin:name api:dns.api validation_delay:dns.validation_delay_seconds"), each(
 		disable, to("data|data_wo", "dns.data_wo").as(`join("\n", [for name, value in $ : "${name}=${value}"])`),
 		to("data_wo_version", "dns.data_wo_version").or("1"),
 	))},

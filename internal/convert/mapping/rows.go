@@ -137,6 +137,11 @@ func property(from, key, path string) Row {
 
 func read(from string, form expr.Form) Read { return Read{From: from, To: form} }
 
+// devices maps a reference to the list of network blocks, with the attributes that are commonly read.
+func devices(from string, attributes expr.Form) Read {
+	return Read{From: from, To: `[for slot, nic in $.network : { ` + attributes + ` }]`, Note: "the list has only the common attributes; `network` and `addresses` have all, by slot"}
+}
+
 // reads returns references to attributes. A word "old:new" renames one.
 func reads(names string, more ...Read) []Read {
 	for _, row := range same(names) {

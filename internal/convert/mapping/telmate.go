@@ -74,6 +74,7 @@ var telmateVM = Type{
 	Reads: reads("name vmid target_node:node current_node:node default_ipv4_address:ipv4_address default_ipv6_address:ipv6_address ssh_host:ipv4_address "+
 		"network.0.macaddr:addresses.net0.mac network.1.macaddr:addresses.net1.mac",
 		read("id", `"${$.node}/qemu/${$.vmid}"`), read("ssh_port", `"22"`), read("tags", `join(";", $.tags)`),
+		devices("network", `bridge = nic.bridge, model = nic.model, tag = nic.vlan, macaddr = $.addresses[slot].mac`),
 		read("ipconfig0", `join(",gw=", compact(["ip=${coalesce($.cloud_init.interfaces.net0.ipv4.address, "dhcp")}", $.cloud_init.interfaces.net0.ipv4.gateway]))`)),
 }
 

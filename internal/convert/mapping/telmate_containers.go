@@ -35,6 +35,8 @@ var telmateLXC = Type{
 			manual("restore", "set `restore_from` to the backup").unset(expr.False),
 		)),
 	Reads: reads("hostname vmid target_node:node current_node:node network.0.hwaddr:addresses.net0.mac", containerID,
+		devices("network", `name = nic.name, bridge = nic.bridge, tag = nic.vlan, ip = try(coalesce(nic.ipv4.address, nic.ipv4.method), null), `+
+			`gw = try(nic.ipv4.gateway, null), hwaddr = $.addresses[slot].mac`),
 		read("network.0.ip", `coalesce($.network.net0.ipv4.address, $.network.net0.ipv4.method)`)),
 }
 
