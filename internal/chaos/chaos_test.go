@@ -82,6 +82,12 @@ type trial struct {
 	// left.
 	mayLeakVolumes bool
 	leakedVolumes  map[string]bool
+	// owed are the volumes that a failed apply named as left behind, for the next one to delete.
+	owed map[string]bool
+	// detached has the VMs from which an operator detached a disk.
+	detached map[int]bool
+	// rollBack lists the guests that an operator rolls back after this round.
+	rollBack []int
 	// begun is when the last round started.
 	begun time.Time
 }
@@ -106,7 +112,7 @@ func newTrial(t *testing.T, version string, seed uint64) *trial {
 	c := &trial{
 		t: t, seed: seed, version: version, random: random, target: target, workspace: target.Workspace(t), wanted: firstWanted(random),
 		tally: map[string]int{}, unmanaged: map[int]unmanagedGuest{}, leakedVolumes: map[string]bool{}, hand: otherHand(t, target),
-		fencedAt: map[string]string{}, loans: map[int]loan{},
+		fencedAt: map[string]string{}, loans: map[int]loan{}, owed: map[string]bool{}, detached: map[int]bool{},
 	}
 	c.workspace.Setenv("TF_LOG_PROVIDER", "TRACE")
 	c.workspace.Setenv("TF_LOG_PATH", filepath.Join(c.workspace.Dir(), logFile))
@@ -144,9 +150,11 @@ func (c *trial) run(length time.Duration) {
 		acctest.Must(c.t, c.workspace.Write(c.wanted.configuration(c.target)))
 		c.followErrorAdvice()
 		outcome := c.applyUnderFaults(r)
+		c.mayLeakVolumes = c.mayLeakVolumes || r.hidesLeftovers(outcome)
 		c.tally[outcome]++
 		c.settle()
 		c.check(outcome)
+		c.finishRollbacks()
 	}
 	if c.t.Failed() {
 		return
@@ -159,6 +167,7 @@ func (c *trial) run(length time.Duration) {
 // heal applies without faults, following the instructions in the last run's errors as a user would.
 func (c *trial) heal() {
 	c.begin("heal")
+	c.mayLeakVolumes = false
 	output, err := "", error(nil)
 	for range 4 {
 		c.followErrorAdvice()

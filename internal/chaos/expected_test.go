@@ -25,7 +25,7 @@ var templates = []string{
 	"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst",
 }
 
-// wanted is a configuration. It has VMs with seeds, the first with a firewall and a second disk,
+// wanted is a configuration. It has VMs with seeds, the first with a firewall and a second disk that moves,
 // the last replaced by a trigger; a container that is reinstalled when its template changes; a
 // security group and some cluster rules; a standalone seed; and fences for an unmanaged VM and a
 // node.
@@ -33,7 +33,7 @@ type wanted struct {
 	// seeds is the storage for images, and pool the pool for guests and VMID reservations.
 	seeds, pool string
 
-	vms, cores, disk, extra, seed, generation, rules int
+	vms, cores, disk, extra, moves, seed, generation, rules int
 
 	template, memory, group, cluster, image, fence int
 
@@ -59,6 +59,7 @@ func (w *wanted) change(random *rand.Rand) {
 		func() { w.cores = 1 + random.IntN(4) },
 		func() { w.disk++ },
 		func() { w.extra++ },
+		func() { w.moves, w.extra = w.moves+1, max(w.extra, 1) },
 		func() { w.seed++ },
 		func() { w.generation++ },
 		func() { w.rules = random.IntN(5) },
@@ -94,9 +95,10 @@ func (w *wanted) provider(target *acctest.Target) string {
 }
 
 func (w *wanted) configuration(target *acctest.Target) string {
-	disks := fmt.Sprintf("scsi0 = { size_gib = %d }", w.disk)
+	disks := fmt.Sprintf(`scsi0 = { size_gib = %d, format = "qcow2" }`, w.disk)
 	if w.extra > 0 {
-		disks += fmt.Sprintf(", scsi1 = { storage = \"shared-nfs\", size_gib = %d }", w.extra)
+		place := []string{`storage = "shared-nfs", format = "qcow2"`, `storage = "local-lvm", format = "raw"`}[w.moves%2]
+		disks += fmt.Sprintf(", scsi1 = { %s, size_gib = %d }", place, w.extra)
 	}
 	tags := "null"
 	if w.tags {

@@ -53,11 +53,15 @@ var kills = []struct {
 	{"interrupted", (*cli.Process).Interrupt},
 }
 
+// endedByItself is the outcome of a run that ended before it was to be stopped.
+const endedByItself = "ended by itself"
+
 // round is one run and everything that happens to it. It is drawn in advance, so that a seed
 // reproduces the same rounds.
 type round struct {
 	faults        []proxy.Fault
 	tasks         []pvelab.TaskFault
+	locks         []pvelab.StorageLockFault
 	interferences []interference
 	kill          int
 	after         time.Duration
@@ -74,6 +78,9 @@ func draw(random *rand.Rand) round {
 		fault := taskFaults[random.IntN(len(taskFaults))]
 		fault.Skip = random.IntN(6)
 		r.tasks = append(r.tasks, fault)
+	}
+	if random.IntN(2) == 0 {
+		r.locks = append(r.locks, drawLock(random))
 	}
 	for range random.IntN(5) {
 		r.add(deeds[random.IntN(len(deeds))], random)
@@ -98,6 +105,9 @@ func (r round) String() string {
 	}
 	for _, fault := range r.tasks {
 		text += "\n    task " + words(fault)
+	}
+	for _, fault := range r.locks {
+		text += "\n    storage lock " + words(fault)
 	}
 	return text
 }
@@ -132,6 +142,12 @@ func (c *trial) applyUnderFaults(r round) string {
 		acctest.Must(c.t, err)
 	}
 	undo := c.doEarly(r.interferences)
+	var locks []int
+	for _, fault := range r.locks {
+		id, err := lab.AddStorageLock(fault)
+		acctest.Must(c.t, err)
+		locks = append(locks, id)
+	}
 
 	process, err := c.workspace.Start(context.Background(), "apply", "-auto-approve")
 	acctest.Must(c.t, err)
@@ -143,7 +159,7 @@ func (c *trial) applyUnderFaults(r round) string {
 	}()
 	others := make(chan func())
 	go func() { others <- c.doLate(r.interferences, ended) }()
-	outcome := "ended by itself"
+	outcome := endedByItself
 	select {
 	case <-ended:
 	case <-time.After(r.after):
@@ -153,6 +169,10 @@ func (c *trial) applyUnderFaults(r round) string {
 	}
 	undoLate := <-others
 	c.endBackups()
+	for _, id := range locks {
+		c.tally["lock timeout"] += lab.Hits(id)
+		lab.Remove(id)
+	}
 	undoLate()
 	undo()
 	return outcome

@@ -45,7 +45,7 @@ func lendVolume(c *trial, random *rand.Rand) (func() error, error) {
 	c.mu.Lock()
 	_, lent := c.loans[g.VMID]
 	if !lent {
-		c.loans[g.VMID] = loan{slot, g.config[slot]}
+		c.loans[g.VMID], c.detached[g.VMID] = loan{slot, g.config[slot]}, true
 	}
 	c.mu.Unlock()
 	if lent {

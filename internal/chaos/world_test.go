@@ -42,7 +42,7 @@ func (c *trial) ours() []guest {
 	for _, each := range guests {
 		config := c.config(each)
 		line := markerLine.FindStringSubmatch(config["description"])
-		if line == nil || line[2] != fmt.Sprint(each.VMID) || c.isStranger(each.VMID) {
+		if line == nil || line[2] != fmt.Sprint(each.VMID) || c.isStranger(each.VMID) || holdsLeftovers(config) {
 			continue
 		}
 		each.Name = config["name"] + config["hostname"]
@@ -100,6 +100,7 @@ func (c *trial) check(when string) {
 	c.checkDuplicates(when)
 	c.checkData(when)
 	c.checkVolumes(when)
+	c.checkNothingIsLeft(when)
 	c.checkSecrets(when)
 	c.noteWorld(when)
 }
@@ -151,14 +152,15 @@ func (c *trial) checkData(when string) {
 }
 
 // checkVolumes checks that each volume belongs to an existing guest, that a managed guest refers to
-// each of its volumes, and that each volume it refers to exists.
+// each of its volumes, and that each volume it refers to exists. Only an apply that failed may
+// leave a volume, which it must name.
 func (c *trial) checkVolumes(when string) {
 	c.t.Helper()
 	guests, err := c.hand.Guests(context.Background())
 	acctest.Must(c.t, err)
-	there, named := map[int]bool{}, map[string]bool{}
+	nodeOf, named, unused := map[int]string{}, map[string]bool{}, map[string]bool{}
 	for _, each := range guests {
-		there[each.VMID] = true
+		nodeOf[each.VMID] = each.Node
 	}
 	volumes, mine := c.volumes(), map[int]bool{}
 	for _, each := range c.ours() {
@@ -169,7 +171,7 @@ func (c *trial) checkVolumes(when string) {
 		}
 		for key, value := range each.config {
 			volid, _, _ := strings.Cut(value, ",")
-			named[volid] = true
+			named[volid], unused[volid] = true, strings.HasPrefix(key, "unused")
 			lost := !slices.ContainsFunc(volumes, func(v volume) bool { return v.VolID == volid })
 			if volumeSlot.MatchString(key) && strings.Contains(volid, ":") && !strings.Contains(volid, ":iso/") && lost {
 				c.t.Errorf("%s: %s of %s %d refers to a missing volume: %s", when, key, each.Type, each.VMID, value)
@@ -177,9 +179,16 @@ func (c *trial) checkVolumes(when string) {
 		}
 	}
 	for _, each := range volumes {
-		belongs := each.VMID == 0 || there[each.VMID] && (named[each.VolID] || !mine[each.VMID])
+		belongs := each.VMID == 0 || nodeOf[each.VMID] != "" && (named[each.VolID] || !mine[each.VMID])
+		// HA recovers a guest from a node that is offline without its local volumes.
+		stranded := each.storage != "shared-nfs" && each.node != nodeOf[each.VMID]
+		if c.mayLeakVolumes && mine[each.VMID] && (unused[each.VolID] || stranded) {
+			c.leakedVolumes[each.VolID] = true
+		}
 		switch {
 		case belongs || c.leakedVolumes[each.VolID]:
+		case !c.succeeded && (c.owed[each.VolID] || strings.Contains(c.output, each.VolID)):
+			c.owed[each.VolID] = true
 		case c.mayLeakVolumes:
 			c.leakedVolumes[each.VolID] = true
 		default:
