@@ -81,6 +81,20 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// finishFailedAttempt deletes the leftovers of an earlier attempt to recreate a guest under its
+// VMID, if cause is that their holder has this VMID. It reports whether that was so.
+func finishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) (found bool, _ error) {
+	var refused *proxmox.OwnershipError
+	if !errors.As(cause, &refused) || refused.Ownership != proxmox.Unmanaged || refused.VMID != guest.VMID {
+		return false, nil
+	}
+	holder, err := findHolder(ctx, c, guest, refused.Found)
+	if holder == nil {
+		return false, err
+	}
+	return true, finishHolder(ctx, c, holder)
+}
+
 // noteHolder reports whether a VM holds leftovers, and notes it if they concern the new guest.
 func (s *unfinishedCheck) noteHolder(config *guestconfig.Config) bool {
 	if !HoldsLeftovers(config) {

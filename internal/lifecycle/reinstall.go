@@ -101,6 +101,11 @@ func (r *reinstallation) run(ctx context.Context) error {
 	}
 	r.excludeForeignVolumes()
 	err := r.resume(ctx)
+	if found, failed := finishFailedAttempt(ctx, r.c, r.guest, err); failed != nil {
+		return failed
+	} else if found {
+		err = r.resume(ctx)
+	}
 	// After a killed run, PVE may still be destroying the container, so it can disappear between
 	// two reads.
 	if r.holder.VMID != 0 && r.isGone(err) {

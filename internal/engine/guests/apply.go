@@ -199,7 +199,7 @@ const OnTimeoutFail = "fail"
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	err := a.withPlacement(bounded, work)
+	err := a.withPlacement(bounded, a.withLeftovers(work))
 	var waited *WaitError
 	var unwritten *lastWriteError
 	begun := a.First && a.Guest.VMID != 0

@@ -137,6 +137,8 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
 		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.knownDisks())
+	} else {
+		a.saveLeftovers(state)
 	}
 }
 

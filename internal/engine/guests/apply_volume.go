@@ -86,5 +86,8 @@ func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
 		return fmt.Errorf("move %s: storage %s does not support the format %s, and Proxmox VE created %s instead: remove the format attribute, or choose another storage",
 			slot, moved.Storage(), format, moved.VolumeFormat())
 	}
+	if err := lifecycle.CheckVolumesExist(ctx, a.Client, config, slot); err != nil {
+		return fmt.Errorf("move %s: the task succeeded, but %w", slot, err)
+	}
 	return nil
 }

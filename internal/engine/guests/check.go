@@ -175,6 +175,9 @@ func (c *Checker) rejectTakenVMID(ctx context.Context, vmid int) {
 	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
 	if err == nil && listed {
+		if holdsLeftovers(ctx, c.Client, guest) {
+			return // The apply deletes that VM first.
+		}
 		var marked bool
 		guest.Name, marked = identify(ctx, c.Client, guest)
 		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, guest.Name, guest.Node)

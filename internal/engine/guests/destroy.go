@@ -153,14 +153,15 @@ func (k *Kind) checkKnown(vmid int, values map[string]string, known []string) er
 }
 
 // unknownDisks returns the volumes that come from neither the template nor the configuration, in
-// PVE's syntax. Detached volumes always count as unknown. Other guests' volumes and host devices
+// PVE's syntax. Detached volumes count as unknown, except leftovers. Other guests' volumes and host devices
 // are omitted, because they survive the guest.
 func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
 	var unknown []string
 	for _, slot := range k.volumeSlots(values) {
 		volid := codec.VolumeIn(values[slot])
 		survives := volid == "" || codec.IsForeign(volid, vmid)
-		if !survives && !lifecycle.IsStaged(values[slot]) && (isDetached(slot) || !slices.Contains(known, slot)) {
+		unwanted := lifecycle.IsStaged(values[slot]) || isDetached(slot) && slices.Contains(known, volid)
+		if !survives && !unwanted && (isDetached(slot) || !slices.Contains(known, slot)) {
 			unknown = append(unknown, slot+"="+values[slot])
 		}
 	}

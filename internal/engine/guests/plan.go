@@ -214,7 +214,7 @@ func (d *Draft) planMarker() {
 // cannot report: the template and the provider-side settings. Those cause no diff; the next real
 // change records them.
 func (d *Draft) OnlyImported() bool {
-	return d.Imported && d.State.Exists() && d.State.Provisioned() && !d.Changes()
+	return d.Imported && d.State.Exists() && d.State.Provisioned() && !d.Changes() && !slices.ContainsFunc(d.Known, isLeftover)
 }
 
 func (d *Draft) planTable(keepLocal bool) {

@@ -18,6 +18,7 @@ import (
 // changes may affect as unknown.
 func (d *Draft) PlanReported(ctx context.Context) {
 	d.LoadActual(ctx)
+	d.planLeftovers()
 	if d.Unfinished() {
 		d.PlanUnfinished()
 		return

@@ -75,7 +75,7 @@ func inspectGuest(ctx context.Context, client *proxmox.Client, k *Kind, state se
 		Client: client, Diags: diags, State: state, Guest: guest, Inspection: look, Private: resp.Private,
 		Importing: settings.IsNull(state.Values["provisioned"]), kind: k, resp: resp,
 	}
-	tfbase.SetPrivate(ctx, f.Private, privateOwnership, look.Ownership.String(), diags)
+	SaveOwnership(ctx, f.Private, look.Ownership, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
 	who, problem := k.Describe(state), look.Err(guest)
 	switch look.Ownership {
@@ -131,6 +131,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		state.Values["provisioned"] = types.BoolValue(f.Inspection.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
+	forgetAttachedLeftovers(state, config)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(path.Empty(), applied, f.State.Object())))

@@ -25,8 +25,8 @@ const (
 	PowerPaused  = string(lifecycle.PowerPaused)
 )
 
-// StatusGone is the status of a guest that was destroyed outside Terraform but left something
-// behind that its resource must clean up.
+// StatusGone is the status of a guest that no longer exists but left something behind that
+// its resource must clean up.
 const StatusGone = "gone"
 
 // Values of the settings that all guests have.

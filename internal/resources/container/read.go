@@ -59,6 +59,7 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 	switch {
 	case err != nil:
 		explain.AddError(f.Diags, "check whether an unfinished reinstall left volumes of "+kind.Describe(f.State)+" in a temporary container", err)
+	case len(holders) == 0 && f.KeepForLeftovers(ctx):
 	case len(holders) == 0:
 		f.Diags.AddWarning("A container is gone",
 			kind.Describe(f.State)+" is gone. "+

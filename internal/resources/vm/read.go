@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// Read refreshes the state. A deleted VM is removed from the state once its seed is gone too. A VM
-// that cannot be read at the moment keeps its previous state.
+// Read refreshes the state. A deleted VM is removed from the state once its volumes and seed are gone
+// too. A VM that cannot be read at the moment keeps its previous state.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	ctx, f, cancel := r.BeginRead(ctx, req, resp)
 	defer cancel()
@@ -21,6 +21,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if f.Gone() {
+		if f.KeepForLeftovers(ctx) {
+			return
+		}
 		f.Diags.AddWarning("A VM no longer exists",
 			kind.Describe(f.State)+" no longer exists. "+
 				f.GoneReason())

@@ -78,7 +78,7 @@ func placeAttributes() map[string]schema.Attribute {
 func reportedAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"status": computed.String("The state that the node reports: `running`, `stopped` or `paused` (detected only if `power` is `paused`). " +
-			"It is `installing` while `wait_for` waits for cloud-init, and `gone` if the VM was destroyed outside Terraform and its `seed` is not deleted yet."),
+			"It is `installing` while `wait_for` waits for cloud-init, and `gone` if the VM was destroyed and its `seed` or a volume is not deleted yet."),
 		"addresses_stale": computed.Bool("Whether `addresses` contains the last known values because the guest agent does not respond. " +
 			"The agent's addresses are matched to network devices by MAC address, so interfaces inside the guest, such as container bridges, are omitted, " +
 			"as are loopback, link-local and multicast addresses. Without an agent, the addresses are those configured for cloud-init."),

@@ -2,10 +2,12 @@ package vm
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -86,7 +88,12 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 
+	guests.SaveOwnership(ctx, resp.Private, look.Ownership, diags)
 	switch problem := look.Err(guest); {
+	case look.Ownership.Lost() && templateKind.HasLeftovers(ctx, client, state, guest, look, diags):
+		state.Values["provisioned"] = types.BoolValue(false)
+		state.Save(ctx, &resp.State.Raw, diags)
+		return
 	case look.Ownership.Lost():
 		diags.AddWarning("A template no longer exists",
 			templateKind.Describe(state)+" no longer exists. "+
@@ -110,9 +117,23 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	state.Put(reader.Object(templateTable, "", state.Object()))
 	state.Values["node"], state.Values["uid"] = types.StringValue(look.Node), types.StringValue(guest.UID)
-	state.Values["provisioned"] = types.BoolValue(look.Ownership != proxmox.Unfinished)
+	state.Values["provisioned"] = types.BoolValue(look.Ownership != proxmox.Unfinished && isConverted(ctx, client, look.Config, diags))
 	state.Save(ctx, &resp.State.Raw, diags)
 	guests.SaveFallbackIdentity(ctx, resp.Private, look.Config, diags)
+}
+
+// isConverted reports whether a template's disks are base images, and warns if not. An earlier
+// release marked a template as finished although PVE had not converted them all.
+func isConverted(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, diags *diag.Diagnostics) bool {
+	if !config.Template() {
+		return true
+	}
+	slots, _ := lifecycle.UnconvertedSlots(ctx, client, config) // A later refresh checks again.
+	if len(slots) > 0 {
+		diags.AddWarning("A template has disks that are not converted",
+			fmt.Sprintf("Template %d cannot have linked clones until %s is a base image. The next apply converts it.", config.VMID, strings.Join(slots, ", ")))
+	}
+	return len(slots) == 0
 }
 
 // Update changes settings other than the volumes, on which a template's clones depend. It also

@@ -69,6 +69,9 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	if d.Unfinished() {
 		d.Plan.SetUnknown("provisioned")
 	}
+	if d.IsLost() { // The destroy deletes what it left behind.
+		d.Replaces.Append(settings.At("provisioned"))
+	}
 	if d.Changes() {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}

@@ -1,0 +1,132 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Volumes that an apply could not delete are deleted by the next one. If their guest is gone, PVE
+// has the record, and the refresh keeps the guest in the state. Otherwise their IDs are among the
+// state's known volumes, which the plan and a destroy get even without a refresh or private state.
+
+// isLeftover reports whether an entry of the known volumes is a leftover's ID, and not a slot.
+func isLeftover(known string) bool { return strings.Contains(known, ":") }
+
+func leftoversIn(known []string) []string {
+	return slices.DeleteFunc(slices.Clone(known), func(each string) bool { return !isLeftover(each) })
+}
+
+// HasLeftovers reports, with a warning, whether a guest that no longer exists must stay in the
+// state because its destroy is not finished.
+func (k *Kind) HasLeftovers(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, look proxmox.Inspection, diags *diag.Diagnostics) bool {
+	left, err := lifecycle.Leftovers(ctx, client, guest, look.Ownership, look.Config)
+	explain.AddError(diags, "check for volumes left by "+k.Describe(state), err)
+	if len(left) > 0 {
+		diags.AddWarning("A destroyed guest has left volumes behind", fmt.Sprintf("%s no longer exists, but its destroy left %s. "+
+			"It stays in the state until an apply replaces or destroys it, which deletes them.", k.Describe(state), strings.Join(left, ", ")))
+	}
+	return err != nil || len(left) > 0
+}
+
+// KeepForLeftovers saves a guest that no longer exists with the status "gone" if its destroy is not
+// finished, and reports whether it did.
+func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
+	if !f.kind.HasLeftovers(ctx, f.Client, f.State, f.Guest, f.Inspection, f.Diags) {
+		return false
+	}
+	f.State.Values["status"] = types.StringValue(StatusGone)
+	f.State.Save(ctx, &f.resp.State.Raw, f.Diags)
+	return true
+}
+
+// SaveOwnership records a guest's ownership state for the plan. See [Draft.IsLost].
+func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxmox.Ownership, diags *diag.Diagnostics) {
+	tfbase.SetPrivate(ctx, to, privateOwnership, ownership.String(), diags)
+}
+
+// IsLost reports whether the last refresh found that the guest in the state no longer exists.
+func (d *Draft) IsLost() bool {
+	return d.State.Exists() && (d.ownership == proxmox.Gone.String() || d.ownership == proxmox.Unmanaged.String())
+}
+
+// holdsLeftovers reports whether a listed guest is the temporary owner of another's leftovers.
+func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
+	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
+	return err == nil && lifecycle.HoldsLeftovers(config)
+}
+
+// forgetAttachedLeftovers drops the leftovers that someone has attached from a refreshed state.
+func forgetAttachedLeftovers(state settings.Document, config *guestconfig.Config) {
+	if !isLeftover(state.Text(settings.AppliedName)) {
+		return
+	}
+	applied, known := settings.AppliedIn(state)
+	for slot, volid := range config.Volumes() {
+		if !isDetached(slot) {
+			known = slices.DeleteFunc(known, func(each string) bool { return each == volid })
+		}
+	}
+	state.Values[settings.AppliedName] = applied.Value(known)
+}
+
+// planLeftovers plans an update that deletes the leftovers of an earlier apply.
+func (d *Draft) planLeftovers() {
+	if left := leftoversIn(d.Known); len(left) > 0 {
+		d.Plan.SetUnknown("devices", settings.AppliedName)
+		d.Diags.AddWarning("Volumes that an earlier apply left behind will be deleted",
+			fmt.Sprintf("%s: %s.", d.Kind.Describe(d.State), strings.Join(left, ", ")))
+	}
+}
+
+// withLeftovers returns work, preceded by the deletion of an earlier apply's leftovers, whose names
+// it may need. It records those that work leaves.
+func (a *Apply) withLeftovers(work func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		failed := a.freeLeftovers(ctx)
+		if failed != nil && ctx.Err() != nil {
+			return failed
+		}
+		err := work(ctx)
+		if err == nil && failed != nil { // The update may have turned off protection.
+			err = errors.Join(a.freeLeftovers(ctx), a.read(ctx))
+		}
+		var left *lifecycle.LeftoverError
+		if errors.As(err, &left) && !left.Orphaned && left.VMID == a.Guest.VMID {
+			a.Known = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, left.Volumes))))
+		}
+		return err
+	}
+}
+
+func (a *Apply) freeLeftovers(ctx context.Context) error {
+	left := leftoversIn(a.Known)
+	if len(left) == 0 {
+		return nil
+	}
+	err := lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left)
+	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
+		a.Known = slices.DeleteFunc(a.Known, isLeftover)
+		return nil
+	}
+	return err
+}
+
+// saveLeftovers updates the leftovers in the state of an apply that did not write the configuration.
+func (a *Apply) saveLeftovers(state settings.Document) {
+	if _, before := settings.AppliedIn(a.State); !slices.Equal(leftoversIn(before), leftoversIn(a.Known)) {
+		state.Values[settings.AppliedName] = a.Applied.Value(a.Known)
+	}
+}
