@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 const (
@@ -262,5 +263,30 @@ func TestTaskLogAndList(t *testing.T) {
 	}
 	if got := pve.last(t, list).params.Encode(); got != "limit=5&since=1795997906&source=all&typefilter=qmstart&vmid=110" {
 		t.Errorf("got unexpected parameters %s", got)
+	}
+}
+
+// TestLockTimeoutInSuccessfulTaskLowersTheLimit runs two tasks at once, of which one logs a timeout.
+func TestLockTimeoutInSuccessfulTaskLowersTheLimit(t *testing.T) {
+	t.Parallel()
+	for line, wantLimited := range map[string]bool{"can't lock file '/var/lock/pve-manager/pve-storage-thin' - got timeout": true, "all is well": false} {
+		c := newRecordedPVE(t).on(startStatus, taskResponse("OK")).on(startLog, logAnswer(2, line, "TASK OK")).client(t)
+		at := limiter.Site{Storages: []string{"thin"}}
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		err := c.RunHeavy(t.Context(), at, func(context.Context) error {
+			err := c.RunHeavy(t.Context(), at, func(ctx context.Context) error {
+				_, err := c.Tasks.Wait(ctx, upid(t, startUPID), WaitOptions{ReadLog: true})
+				return err
+			})
+			// Only a task that has to wait notices that its context has ended.
+			if limited := c.RunHeavy(canceled, at, func(context.Context) error { return nil }) != nil; limited != wantLimited {
+				t.Errorf("after %q a second task waits: %t", line, limited)
+			}
+			return err
+		})
+		if err != nil {
+			t.Error(err)
+		}
 	}
 }
