@@ -134,6 +134,7 @@ func realNode(t *testing.T) *Target {
 		Must(t, err)
 	}
 	connectTarget(t, target, ca)
+	target.Proxy.ExcludeRetries()
 	target.translator = namesOf(t, target)
 	target.takeIDs(t, required(t, "PROXMOX_VMID_RANGE"))
 	t.Cleanup(func() { target.sweep(t) })

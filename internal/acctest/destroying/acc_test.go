@@ -11,7 +11,7 @@ import (
 // TestAccConfiguredVMIDAndRefusals applies a saved plan in which a holder is created before the VM
 // whose vmid is the next free one. It then tries to replace that VM with a disk added manually.
 func TestAccConfiguredVMIDAndRefusals(t *testing.T) {
-	target := acctest.OnlyLab(t, "it needs an unused range")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
 resource "proxmox_volume" "data" {
@@ -23,14 +23,14 @@ resource "proxmox_volume" "data" {
 resource "proxmox_vm" "db" {
   name     = "acc-db"
   vmid     = %d
-  template = 9000
+  template = %d
   power    = "stopped"
   disks    = { scsi1 = { volume = proxmox_volume.data.volume_id } }
-}`, target.First)))
+}`, target.First, target.Template)))
 	acctest.MustRun(t, workspace, "plan", "-out=saved")
 	acctest.MustRun(t, workspace, "apply", "saved")
 
-	target.ConfigureByHand(t, "acc-db", byhand.Params{"scsi5": "local-lvm:1"})
+	target.ConfigureByHand(t, "acc-db", byhand.Params{"scsi5": target.Translate("local-lvm:1")})
 	wantRefused := func(args ...string) {
 		t.Helper()
 		output, err := workspace.Run(t.Context(), append([]string{"plan"}, args...)...)

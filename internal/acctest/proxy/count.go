@@ -71,7 +71,13 @@ func (p *Proxy) During(do func()) Count {
 	do()
 	count := p.Count().Since(before)
 	calls := slices.DeleteFunc(p.Calls(), func(c Call) bool { return c.Time.Before(begun) })
-	for _, call := range renewals(calls) {
+	var retries []Call
+	p.mu.Lock()
+	if p.excludesRetries {
+		calls, retries = withoutRetries(calls)
+	}
+	p.mu.Unlock()
+	for _, call := range append(retries, renewals(calls)...) {
 		count.Requests[call.Method+" "+pvelab.Template(call.Method, call.Path)]--
 		count.Total--
 	}
@@ -131,6 +137,8 @@ type Call struct {
 	Response string
 
 	query string
+	// busy is set if PVE reported that it was too busy.
+	busy bool
 }
 
 // String formats the call as one line.

@@ -23,3 +23,16 @@ func TestRenewals(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestWithoutRetries(t *testing.T) {
+	t.Parallel()
+	read, clone, destroy := Call{Method: "GET", Path: "/pending"}, Call{Method: "POST", Path: "/clone"}, Call{Method: "DELETE", Path: "/vm"}
+	poll, timedOut, cleanUp := Call{Method: "GET", Path: "/status"}, Call{Method: "GET", Path: "/status", busy: true}, Call{Method: "POST", Path: "/qemu"}
+	needed, retries := withoutRetries([]Call{read, clone, timedOut, read, cleanUp, clone, poll, read, destroy, timedOut, cleanUp})
+	if want := []Call{read, clone, poll, read, destroy, timedOut}; !slices.Equal(needed, want) {
+		t.Errorf("got %v, want %v", needed, want)
+	}
+	if want := []Call{clone, timedOut, read, cleanUp, cleanUp}; !slices.Equal(retries, want) {
+		t.Errorf("got the retries %v, want %v", retries, want)
+	}
+}

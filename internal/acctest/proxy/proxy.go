@@ -46,6 +46,8 @@ type Proxy struct {
 	faults []*InjectedFault
 	count  Count
 	calls  []Call
+	// excludesRetries is set by [Proxy.ExcludeRetries].
+	excludesRetries bool
 }
 
 // Start listens and forwards everything to an endpoint such as https://pve1:8006. An empty caPEM
@@ -241,7 +243,7 @@ func (p *Proxy) exchange(client, pve *side) error {
 	p.counted(request.Method, path)
 	begun := time.Now()
 	response, err := p.matchFault(request.Method, path).through(pass)
-	p.remember(Call{Time: begun, Method: request.Method, Path: path, Response: firstLine(response), query: request.URL.RawQuery})
+	p.remember(Call{Time: begun, Method: request.Method, Path: path, Response: firstLine(response), query: request.URL.RawQuery, busy: textBusy.Match(response)})
 	if _, err := client.Write(response); err != nil {
 		return err
 	}

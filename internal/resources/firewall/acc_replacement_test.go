@@ -1,11 +1,14 @@
 package firewall_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -27,46 +30,69 @@ const (
 // replacement is a guest with every kind of dependent, and the way it is replaced.
 type replacement struct {
 	way, kind string
-	// vmid is 0 for an automatic VMID.
-	vmid int
+	// number is the guest's place in the test's VMID range, from 1, or 0 for an automatic VMID.
+	number int
 }
 
-func (r replacement) name() string    { return fmt.Sprintf("%s-%s-%d", r.kind, r.way, r.vmid) }
-func (r replacement) address() string { return "proxmox_" + r.kind + "." + r.name() }
+// member is a guest of a fleet.
+type member struct {
+	replacement
 
-// config renders one generation of the guest and its dependents.
-func (r replacement) config(generation int) string {
-	source := 0
+	fleet *fleet
+}
+
+// name is unique among the tests that share a real node.
+func (r member) name() string {
+	return fmt.Sprintf("acc-%d-%s-%s-%d", r.fleet.target.First, r.kind, r.way, r.number)
+}
+
+func (r member) address() string { return "proxmox_" + r.kind + "." + r.name() }
+
+// config renders the current generation of the guest, and its dependents.
+func (r member) config() string {
+	f, source := r.fleet, 0
 	if r.way == byAttribute || r.way == createFirst {
-		source = generation % 2
+		source = f.generation % 2
 	}
 	body := fmt.Sprintf(`name = "NAME"
   template = %d
   storage  = "local-zfs"
-  disks    = { scsi1 = { size_gib = 1 } }`, 9000+source)
+  disks    = { scsi1 = { size_gib = 1 } }`, f.templates[source])
 	if r.kind == "container" {
 		body = fmt.Sprintf(`hostname = "NAME"
   template     = "local:vztmpl/debian-13-standard_13.1-%d_amd64.tar.zst"
   root_volume  = { storage = "local-zfs", size_gib = 1 }
   mount_points = { mp0 = { storage = "local-zfs", size_gib = 1, path = "/data" } }`, 1+source)
 	}
-	if r.vmid != 0 {
-		body += fmt.Sprintf("\n  vmid = %d", r.vmid)
+	if r.number != 0 {
+		body += fmt.Sprintf("\n  vmid = %d", f.target.First+r.number-1)
+	}
+	if f.replicas {
+		body += "\n  replication = { pve2 = {} }"
 	}
 	body += map[string]string{
 		byTrigger:   "\n  lifecycle { replace_triggered_by = [terraform_data.generation] }",
 		createFirst: "\n  lifecycle { create_before_destroy = true }",
 	}[r.way]
-	return strings.NewReplacer("NAME", r.name(), "KIND", r.kind, "GUEST", r.address()).Replace(`
+	config := `
 resource "proxmox_KIND" "NAME" {
   ` + body + `
-  node        = "pve1"
-  power       = "stopped"
-  network     = { net0 = { bridge = "vmbr0", firewall = true } }
-  ha          = {}
-  replication = { pve2 = {} }
-  on_destroy  = { purge = true }
+  node       = "pve1"
+  power      = "stopped"
+  network    = { net0 = { bridge = "vmbr0", firewall = true } }
+  ha         = {}
+  on_destroy = { purge = true }
+}` + dependents
+	if f.haRules {
+		config += haRule
+	}
+	if f.snapshots {
+		config += snapshots
+	}
+	return strings.NewReplacer("NAME", r.name(), "KIND", r.kind, "GUEST", r.address(), "GROUP", f.group).Replace(config)
 }
+
+const dependents = `
 resource "proxmox_firewall" "NAME" {
   scope   = { KIND = GUEST.vmid }
   options = { enabled = true, policy_in = "DROP" }
@@ -74,14 +100,9 @@ resource "proxmox_firewall" "NAME" {
   rules   = [{ direction = "in", action = "ACCEPT", macro = "SSH", source = "+admins" }]
 }
 resource "proxmox_acl" "NAME" {
-  principal = "@ops"
+  principal = "@GROUP"
   role      = "PVEVMUser"
   path      = "/vms/${GUEST.vmid}"
-}
-resource "proxmox_ha_rule" "NAME" {
-  name   = "NAME"
-  guests = [GUEST.vmid]
-  nodes  = { pve1 = 1, pve2 = 1 }
 }
 resource "proxmox_backup_job" "NAME" {
   id       = "NAME"
@@ -89,6 +110,17 @@ resource "proxmox_backup_job" "NAME" {
   storage  = "local"
   guests   = [GUEST.vmid]
 }
+`
+
+const haRule = `
+resource "proxmox_ha_rule" "NAME" {
+  name   = "NAME"
+  guests = [GUEST.vmid]
+  nodes  = { pve1 = 1 }
+}
+`
+
+const snapshots = `
 resource "proxmox_snapshot" "NAME" {
   vmid = GUEST.vmid
   name = "fresh"
@@ -98,24 +130,53 @@ resource "proxmox_snapshot" "NAME-by-uid" {
   uid  = GUEST.uid
   name = "pinned"
 }
-`)
-}
+`
 
 // fleet is a configuration of guests that are all replaced in one apply.
 type fleet struct {
 	target     *acctest.Target
 	workspace  *cli.Workspace
-	guests     []replacement
+	guests     []member
 	generation int
+	// templates are the two VM templates, and group is the group that has ACL entries.
+	templates [2]int
+	group     string
+	// A real node may lack what these dependents need.
+	replicas, snapshots, haRules bool
 }
 
 func newFleet(t *testing.T, guests ...replacement) *fleet {
 	t.Helper()
-	target := acctest.OnlyLab(t, "it needs ZFS", pvelab.Options{Speed: 1000})
-	byHand(t, target.Hand, http.MethodPost, "/access/groups", byhand.Params{"groupid": "ops"})
+	target, second := acctest.New(t, pvelab.Options{Speed: 1000}).Narrowed()
+	var version struct{ Release string }
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/version", nil, &version))
+	storage := target.StorageType(t, "local-zfs")
+	f := &fleet{
+		target: target, workspace: target.Workspace(t), templates: [2]int{target.Template, second}, group: fmt.Sprint("acc-ops-", target.First),
+		replicas:  storage == "zfspool" && len(target.Nodes(t)) > 1,
+		snapshots: slices.Contains([]string{"zfspool", "lvmthin", "rbd", "btrfs"}, storage),
+		haRules:   !strings.HasPrefix(version.Release, "8."),
+	}
+	for _, guest := range guests {
+		if guest.kind == "vm" || target.Lab != nil || os.Getenv("PROXMOX_CONTAINER_TEMPLATE") != "" {
+			f.guests = append(f.guests, member{guest, f})
+		}
+	}
+	byHand(t, target.Hand, http.MethodPost, "/access/groups", byhand.Params{"groupid": f.group})
+	t.Cleanup(func() { byHand(t, target.Hand, http.MethodDelete, "/access/groups/"+f.group, nil) })
+	if target.Lab == nil {
+		t.Cleanup(func() { // The jobs and rules would outlive the guests.
+			if output, err := f.workspace.Destroy(context.Background()); err != nil {
+				t.Errorf("%v\n%s", err, output)
+			}
+		})
+	}
+	acctest.Must(t, target.Hand.Clone(t.Context(), target.Template, second, "acc-second", byhand.Params{"full": 1}))
+	node, err := target.Hand.Node(t.Context(), second)
+	acctest.Must(t, err)
+	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/template", node, second), nil))
 	// Automatic VMIDs are allocated above the highest one in use, and so above the fixed ones.
-	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 20020, byhand.Params{"name": "unmanaged"}))
-	f := &fleet{target: target, workspace: target.Workspace(t), guests: guests}
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, target.UnmanagedVMID(0), byhand.Params{"name": "unmanaged"}))
 	f.write(t)
 	acctest.MustRun(t, f.workspace, "apply", "-auto-approve")
 	return f
@@ -125,7 +186,7 @@ func (f *fleet) write(t *testing.T) {
 	t.Helper()
 	config := f.target.Provider() + fmt.Sprintf("resource \"terraform_data\" \"generation\" { input = %d }\n", f.generation)
 	for _, guest := range f.guests {
-		config += guest.config(f.generation)
+		config += guest.config()
 	}
 	acctest.Must(t, f.workspace.Write(config))
 }
@@ -175,12 +236,15 @@ func (f *fleet) replace(t *testing.T, savedPlan bool) {
 			t.Errorf("%s was not replaced", name)
 		}
 		who := fmt.Sprintf("%s %s %q:", map[string]string{"vm": "VM", "container": "container"}[guest.kind], vmids[name], name)
-		for _, warning := range []string{
-			"data disks, which are destroyed with it: " + who, "snapshots, which are deleted with it: " + who,
-			"firewall " + guest.kind + "/" + vmids[name] + " (rules: 1,",
-			"ACL entry @ops:PVEVMUser:/vms/" + vmids[name], "HA rule " + name + " (deleted", "backup job " + name + " (deleted",
+		for warning, wanted := range map[string]bool{
+			"data disks, which are destroyed with it: " + who:            true,
+			"snapshots, which are deleted with it: " + who:               f.snapshots,
+			"firewall " + guest.kind + "/" + vmids[name] + " (rules: 1,": true,
+			"ACL entry @" + f.group + ":PVEVMUser:/vms/" + vmids[name]:   true,
+			"HA rule " + name + " (deleted":                              f.haRules,
+			"backup job " + name + " (deleted":                           true,
 		} {
-			if !strings.Contains(plan, warning) {
+			if wanted && !strings.Contains(plan, warning) {
 				t.Errorf("the plan does not contain %q", warning)
 			}
 		}
@@ -207,28 +271,29 @@ func diagnosticsIn(output string) string {
 }
 
 // wantDependants checks that all of a guest's dependents exist in PVE.
-func (f *fleet) wantDependants(t *testing.T, guest replacement, vmid string) {
+func (f *fleet) wantDependants(t *testing.T, guest member, vmid string) {
 	t.Helper()
-	hand, path, sid := f.target.Hand, "/nodes/pve1/qemu/"+vmid, "vm:"+vmid
+	hand, path, sid := f.target.Hand, "/nodes/"+f.target.Node+"/qemu/"+vmid, "vm:"+vmid
 	if guest.kind == "container" {
-		path, sid = "/nodes/pve1/lxc/"+vmid, "ct:"+vmid
+		path, sid = "/nodes/"+f.target.Node+"/lxc/"+vmid, "ct:"+vmid
 	}
 	wantRules(t, hand, path+"/firewall", "in ACCEPT SSH +admins")
 	wantOptions(t, hand, path+"/firewall", map[string]string{"enable": "1", "policy_in": "DROP"})
 	for _, want := range []struct {
-		list  string
-		entry map[string]string
+		configured bool
+		list       string
+		entry      map[string]string
 	}{
-		{path + "/firewall/ipset/admins", map[string]string{"cidr": "10.0.9.0/24"}},
-		{path + "/snapshot", map[string]string{"name": "fresh"}},
-		{path + "/snapshot", map[string]string{"name": "pinned"}},
-		{"/access/acl", map[string]string{"path": "/vms/" + vmid, "ugid": "ops", "roleid": "PVEVMUser"}},
-		{"/cluster/ha/resources", map[string]string{"sid": sid}},
-		{"/cluster/ha/rules", map[string]string{"rule": guest.name(), "resources": sid}},
-		{"/cluster/backup", map[string]string{"id": guest.name(), "vmid": vmid}},
-		{"/cluster/replication", map[string]string{"guest": vmid, "target": "pve2"}},
+		{true, path + "/firewall/ipset/admins", map[string]string{"cidr": "10.0.9.0/24"}},
+		{f.snapshots, path + "/snapshot", map[string]string{"name": "fresh"}},
+		{f.snapshots, path + "/snapshot", map[string]string{"name": "pinned"}},
+		{true, "/access/acl", map[string]string{"path": "/vms/" + vmid, "ugid": f.group, "roleid": "PVEVMUser"}},
+		{true, "/cluster/ha/resources", map[string]string{"sid": sid}},
+		{f.haRules, "/cluster/ha/rules", map[string]string{"rule": guest.name(), "resources": sid}},
+		{true, "/cluster/backup", map[string]string{"id": guest.name(), "vmid": vmid}},
+		{f.replicas, "/cluster/replication", map[string]string{"guest": vmid, "target": f.target.Translate("pve2")}},
 	} {
-		if !lists(t, hand, want.list, want.entry) {
+		if want.configured && !lists(t, hand, want.list, want.entry) {
 			t.Errorf("%s: %s has no %v", guest.name(), want.list, want.entry)
 		}
 	}
@@ -249,16 +314,16 @@ func lists(t *testing.T, hand *byhand.Hand, path string, want map[string]string)
 }
 
 // TestAccReplacement_dependants replaces VMs and containers, with fixed and automatic VMIDs, in
-// every way. With -short, each way runs once.
+// every way. With -short, and on a real node, each way runs once.
 func TestAccReplacement_dependants(t *testing.T) {
 	t.Parallel()
-	guests := []replacement{{byAttribute, "vm", 20000}, {byFlag, "container", 20001}, {byTaint, "vm", 0}, {byTrigger, "vm", 20002}}
-	if !testing.Short() {
+	guests := []replacement{{byAttribute, "vm", 1}, {byFlag, "container", 2}, {byTaint, "vm", 0}, {byTrigger, "vm", 3}}
+	if !testing.Short() && os.Getenv("PROXMOX_ENDPOINT") == "" {
 		guests = nil
 		for _, kind := range []string{"vm", "container"} {
 			guests = append(guests, replacement{createFirst, kind, 0})
 			for _, way := range []string{byAttribute, byFlag, byTaint, byTrigger} {
-				guests = append(guests, replacement{way, kind, 20000 + len(guests)}, replacement{way, kind, 0})
+				guests = append(guests, replacement{way, kind, 1 + len(guests)}, replacement{way, kind, 0})
 			}
 		}
 	}
@@ -282,10 +347,10 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 
 	// A destroy plan warns only about objects that the configuration does not destroy itself.
 	vmid := before[f.guests[0].name()]
-	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": "ops", "roles": "PVEAuditor"})
+	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": f.group, "roles": "PVEAuditor"})
 	plan := acctest.Unwrap(acctest.MustRun(t, f.workspace, "plan", "-destroy"))
-	acctest.OutputContains(t, plan, "has data disks", "scsi1: local-zfs:vm-"+vmid, "ACL entry @ops:PVEAuditor:/vms/"+vmid)
-	for _, managed := range []string{"- firewall vm/", "ACL entry @ops:PVEVMUser", "- HA rule", "- backup job", "scsi0: local-zfs"} {
+	acctest.OutputContains(t, plan, "has data disks", f.target.Translate("scsi1: local-zfs:"), "vm-"+vmid+"-disk-", "ACL entry @"+f.group+":PVEAuditor:/vms/"+vmid)
+	for _, managed := range []string{"- firewall vm/", "ACL entry @" + f.group + ":PVEVMUser", "- HA rule", "- backup job", f.target.Translate("scsi0: local-zfs")} {
 		if strings.Contains(plan, managed) {
 			t.Errorf("the plan warns about %q, want no such warning", managed)
 		}
@@ -296,13 +361,12 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 // without destroying anything.
 func TestAccReplacement_fixedIDCreateBeforeDestroy(t *testing.T) {
 	t.Parallel()
-	guest := replacement{createFirst, "vm", 20000}
-	f := newFleet(t, guest)
+	f := newFleet(t, replacement{createFirst, "vm", 1})
 	f.next(t)
 	output, err := f.workspace.Apply(t.Context())
 	if err == nil {
 		t.Fatalf("the apply succeeded:\n%s", output)
 	}
 	acctest.OutputContains(t, output, "the VMID is already in use", "remove create_before_destroy")
-	f.wantDependants(t, guest, "20000")
+	f.wantDependants(t, f.guests[0], strconv.Itoa(f.target.First))
 }

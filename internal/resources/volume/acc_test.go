@@ -2,13 +2,15 @@ package volume_test
 
 import (
 	"fmt"
-	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -23,16 +25,16 @@ resource "proxmox_volume" "data" {
 `, size)
 }
 
-func vmBlock(rest string) string {
+func vmBlock(target *acctest.Target, rest string) string {
 	return fmt.Sprintf(`
 resource "proxmox_vm" "db" {
   name     = "acc-db"
-  template = 9000
+  template = %d
   node     = "pve1"
   stop     = { shutdown_timeout = "0s" }
 %s
 }
-`, rest)
+`, target.Template, rest)
 }
 
 const attached = `  disks = { scsi1 = { volume = proxmox_volume.data.volume_id } }`
@@ -47,16 +49,25 @@ func inventory(t *testing.T, target *acctest.Target) (guests int, volids []strin
 			guests++
 		}
 	}
-	var listed []struct {
-		VolID string `json:"volid"`
+	// The VM's own disks may be on the same storage.
+	return guests, slices.DeleteFunc(target.Volumes(t, "local-lvm"), func(volid string) bool {
+		return slices.ContainsFunc(all, func(guest byhand.Guest) bool { return guest.Name == "acc-db" && guest.VMID == codec.VolumeOwner(volid) })
+	})
+}
+
+// dataIn identifies what a VM has in a slot, or returns "" if it has no volume there. The lab
+// identifies the data. On a real node the volume's ID stands for it.
+func dataIn(t *testing.T, target *acctest.Target, vmid int, slot string) string {
+	t.Helper()
+	if vmid == 0 {
+		return ""
 	}
-	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/storage/local-lvm/content", nil, &listed))
-	for _, volume := range listed {
-		if strings.Contains(volume.VolID, ":vm-200") {
-			volids = append(volids, volume.VolID)
-		}
+	if target.Lab != nil {
+		return target.Lab.Contents(vmid)[slot]
 	}
-	return guests, volids
+	config, err := target.Hand.Config(t.Context(), vmid)
+	acctest.Must(t, err)
+	return codec.VolumeIn(config[slot])
 }
 
 func wantFailure(t *testing.T, workspace *cli.Workspace, words string, args ...string) {
@@ -71,34 +82,35 @@ func wantFailure(t *testing.T, workspace *cli.Workspace, words string, args ...s
 // CLI's real order of plans and applies.
 func TestAccVolume_replacedVM(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it compares the data in volumes", pvelab.Options{Speed: fast})
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
 	write := func(blocks string) { acctest.Must(t, workspace.Write(target.Provider()+blocks)) }
-	write(volumeBlock(1) + vmBlock(attached))
+	write(volumeBlock(1) + vmBlock(target, attached))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	data := target.Lab.Contents(target.First)["scsi0"]
+	data := dataIn(t, target, holderOf(t, target), "scsi0")
 	wantData := func(step string) {
 		t.Helper()
 		vmid, _ := acctest.Resource(t, workspace, "proxmox_vm.db").Values["vmid"].(float64)
-		if guests, _ := inventory(t, target); guests != 2 || target.Lab.Contents(int(vmid))["scsi1"] != data || data == "" {
-			t.Errorf("%s: got %d guests and VM disks %v, want 2 guests and the volume's data in scsi1", step, guests, target.Lab.Contents(int(vmid)))
+		got := dataIn(t, target, int(vmid), "scsi1")
+		if guests, _ := inventory(t, target); guests != 2 || got != data || data == "" {
+			t.Errorf("%s: got %d guests and %q in scsi1, want 2 guests and the volume's data, %q", step, guests, got, data)
 		}
 	}
 
-	write(volumeBlock(2) + vmBlock(attached))
+	write(volumeBlock(2) + vmBlock(target, attached))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace", "proxmox_vm.db")
 	wantData("replaced")
 	acctest.EmptyPlan(t, workspace)
 	wantFailure(t, workspace, "it is in use", "plan", "-replace", "proxmox_volume.data")
 
-	write(volumeBlock(2) + vmBlock(attached+"\n  lifecycle {\n    create_before_destroy = true\n  }"))
+	write(volumeBlock(2) + vmBlock(target, attached+"\n  lifecycle {\n    create_before_destroy = true\n  }"))
 	wantFailure(t, workspace, "cannot have create_before_destroy", "apply", "-auto-approve", "-replace", "proxmox_vm.db")
 	wantData("create_before_destroy")
 
-	write(vmBlock(""))
+	write(vmBlock(target, ""))
 	wantFailure(t, workspace, "it is in use", "plan")
 
-	write(volumeBlock(2) + vmBlock(attached))
+	write(volumeBlock(2) + vmBlock(target, attached))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if guests, volids := inventory(t, target); guests != 0 || len(volids) != 0 {
 		t.Errorf("%d guests and the volumes %v remain, want none", guests, volids)
@@ -109,7 +121,7 @@ func TestAccVolume_replacedVM(t *testing.T) {
 // next apply finishes the step, and there is never a second volume.
 func TestAccVolume_killed(t *testing.T) {
 	acctest.Long(t, "applies twice for every mutating call in a volume's lifecycle")
-	target := acctest.OnlyLab(t, "it compares the data in volumes", pvelab.Options{Speed: fast})
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
 	run := func(blocks string) {
 		acctest.Must(t, workspace.Write(target.Provider()+blocks))
@@ -121,7 +133,7 @@ func TestAccVolume_killed(t *testing.T) {
 			if blocks := before(calls); blocks != "" {
 				run(blocks)
 			}
-			data := target.Lab.Contents(holderOf(t, target))["scsi0"]
+			data := dataIn(t, target, holderOf(t, target), "scsi0")
 			acctest.Must(t, workspace.Write(target.Provider()+after(calls)))
 			acctest.MustRun(t, workspace, "plan", "-out", "step.plan")
 			_, killed := target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: calls}, (*cli.Process).KillProvider, "apply", "step.plan")
@@ -135,7 +147,7 @@ func TestAccVolume_killed(t *testing.T) {
 			run(after(calls))
 			acctest.EmptyPlan(t, workspace)
 			gotGuests, volids := inventory(t, target)
-			if now := target.Lab.Contents(holderOf(t, target))["scsi0"]; gotGuests != guests || len(volids) != volumes || volumes > 0 && data != "" && now != data {
+			if now := dataIn(t, target, holderOf(t, target), "scsi0"); gotGuests != guests || len(volids) != volumes || volumes > 0 && data != "" && now != data {
 				t.Errorf("%s, killed after call %d: got %d guests and volumes %v with data %q, want %d guests and %d volumes with data %q", step, calls, gotGuests, volids, now, guests, volumes, data)
 			}
 		}
@@ -143,8 +155,8 @@ func TestAccVolume_killed(t *testing.T) {
 	fixed := func(blocks string) func(int) string { return func(int) string { return blocks } }
 	const nothing = "\n"
 	sweep("create", 2, 1, 1, fixed(nothing), fixed(volumeBlock(1)))
-	sweep("attach", 2, 2, 1, fixed(volumeBlock(1)+vmBlock("")), fixed(volumeBlock(1)+vmBlock(attached)))
-	sweep("grow", 2, 2, 1, fixed(""), func(i int) string { return volumeBlock(2+i) + vmBlock(attached) })
+	sweep("attach", 2, 2, 1, fixed(volumeBlock(1)+vmBlock(target, "")), fixed(volumeBlock(1)+vmBlock(target, attached)))
+	sweep("grow", 2, 2, 1, fixed(""), func(i int) string { return volumeBlock(2+i) + vmBlock(target, attached) })
 	run(nothing)
 	sweep("delete", 2, 0, 0, fixed(volumeBlock(1)), fixed(nothing))
 }
@@ -155,7 +167,7 @@ func holderOf(t *testing.T, target *acctest.Target) int {
 	all, err := target.Hand.LiveVMs(t.Context())
 	acctest.Must(t, err)
 	for _, guest := range all {
-		if guest.Name == "volume-acc-data" {
+		if guest.Name == "volume-acc-data" && target.InRange(guest.VMID) {
 			return guest.VMID
 		}
 	}
