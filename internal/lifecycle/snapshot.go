@@ -1,11 +1,14 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
@@ -32,7 +35,7 @@ func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r pro
 		return runOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"snapshot", progress, func(own *proxmox.Owned) (codec.UPID, error) { return service.Snapshot(ctx, own, r) })
 	})
 	if err != nil {
-		return proxmox.Snapshot{}, err
+		return proxmox.Snapshot{}, freeSavedMemory(ctx, c, guest, r, err)
 	}
 	own, err := c.Gate.Own(ctx, guest)
 	if err != nil {
@@ -90,6 +93,7 @@ func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmo
 func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
 	service := c.Guests(guest.GuestKind())
+	var stale error
 	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
 		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
 		if same = !exists || isMeant(found); err != nil || !exists || !same {
@@ -98,9 +102,44 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		if _, err := CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotDeletion); err != nil {
 			return err
 		}
-		return runOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
+		err = runOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
+		if stale = lockLeftBy(ctx, c, guest, err); stale != nil {
+			return nil // No retry can succeed.
+		}
+		return err
 	})
-	return same, err
+	return same, cmp.Or(stale, err)
+}
+
+// lockLeftBy returns a [*StaleLockError] if a snapshot's deletion timed out on a storage's lock,
+// and left the guest locked.
+func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) error {
+	var failed *apierrors.TaskError
+	if !errors.As(cause, &failed) || !apierrors.IsLockTimeout(failed) {
+		return nil
+	}
+	if own, err := c.Gate.Own(ctx, guest); err == nil && own.Config().Lock() == "snapshot-delete" {
+		return &StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: own.Node(), Err: cause}
+	}
+	return nil
+}
+
+// freeSavedMemory deletes the volume for the memory that a failed snapshot left, which would fail
+// every later snapshot of that name. It is ours if the task timed out deleting a volume: the task
+// creates no other.
+func freeSavedMemory(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, cause error) error {
+	var failed *apierrors.TaskError
+	if !r.Memory || !errors.As(cause, &failed) {
+		return cause
+	}
+	t := newTraces(c, guest)
+	t.guest.Node = failed.UPID.Node
+	for _, storage := range proxmox.TaskLog(failed.Log).Volumes().TimedOut {
+		for _, extension := range []string{"", ".raw"} {
+			t.unwanted[volumeName{storage, fmt.Sprintf("vm-%d-state-%s%s", guest.VMID, r.Name, extension)}] = ""
+		}
+	}
+	return t.cleanUp(ctx, cause)
 }
 
 // Rollback rolls a guest back to a snapshot. PVE stops the guest for that, so it is restarted if it

@@ -260,11 +260,12 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	}
 	if onlyHolds(before, v) == nil {
 		_, err = Destroy(ctx, c, v.Holder, DestroyOptions{Check: func(config *guestconfig.Config) error { return onlyHolds(config, v) }})
-		if err != nil {
+		var left *LeftoverError
+		if err != nil && !errors.As(err, &left) {
 			_, again := setProtection(ctx, c, v.Holder, true)
 			return errors.Join(err, again)
 		}
-		return nil
+		return err
 	}
 	err = DeleteVolumes(ctx, c, v.Holder, nil, func(config *guestconfig.Config) []string { return guestconfig.SlotsOf(config.Current, v.ID()) })
 	if err == nil && len(v.OldCopies()) > 0 {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -203,4 +204,29 @@ func TestUnconvertedTemplateIsRepaired(t *testing.T) {
 	protocol.Must(t, c.Hand.Configure(t.Context(), firstTemplate, byhand.Params{"scsi1": "ceph:vm-9100-disk-7"}))
 	c.apply(t, r, protocol.Step{Config: config})
 	c.wantConverted(t, r)
+}
+
+// TestSavedMemoryOfSnapshots covers the volume in which a snapshot keeps a VM's memory.
+func TestSavedMemoryOfSnapshots(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, setup{"9.2", rbd, "full"}, nil)
+	c.create(t, "proxmox_vm", c.newVM("vm").With(t, "power", "running"))
+	r, step := c.Manage(t, "proxmox_snapshot"), protocol.Step{Config: object{"vmid": vmid, "name": "saved", "include_ram": true}}
+
+	// A task fails after it has created the volume, and times out deleting it.
+	c.allocate(t, vmid, "vm-20000-state-saved")
+	c.foreign = nil
+	labtest.InjectTask(t, c.Lab.Lab, pvelab.TaskFault{
+		Type: "qmsnapshot", Log: []string{"snapshot create failed: starting cleanup", "cfs-lock 'storage-ceph' error: got lock request timeout"}, Exit: "rbd snapshot error",
+	})
+	r.Run(t, step).Applying.Errors().Single(t, "rbd snapshot error")
+	c.wantExactVolumes(t)
+
+	if errs := r.Run(t, step).Applying.Errors(); len(errs) > 0 {
+		t.Fatal(errs)
+	}
+	c.lock(t, lock{Op: pvelab.StorageFree})
+	r.Run(t, protocol.Step{}).Applying.Errors().Single(t, "got lock request timeout", "qm unlock 20000")
+	c.Faults().Unlock(vmid)
+	c.apply(t, r, protocol.Step{})
 }

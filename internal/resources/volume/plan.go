@@ -210,6 +210,13 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 		return plan
 	}
 	v, err := locate(ctx, r.Data.Client, state, ref)
+	if errors.Is(err, errGone) {
+		if left, _ := leftovers(ctx, r.Data.Client, ref.holder); len(left) > 0 { // Otherwise err is reported.
+			plan.VolumeID = types.StringUnknown()
+			resp.RequiresReplace.Append(path.Root("volume_id"))
+			return plan
+		}
+	}
 	if err == nil {
 		err = r.Data.Client.Gate.CheckRange(ref.holder)
 	}

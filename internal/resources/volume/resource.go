@@ -107,8 +107,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
-	v, err := locate(ctx, client, &state, state.reference(ctx, resp.Private, diags))
+	ref := state.reference(ctx, resp.Private, diags)
+	v, err := locate(ctx, client, &state, ref)
 	switch {
+	case errors.Is(err, errGone) && hasLeftovers(ctx, client, &state, ref.holder, diags):
+		state.Protected = types.BoolValue(false) // So the plan reads the holder.
+		diags.Append(resp.State.Set(ctx, &state)...)
 	case errors.Is(err, errGone):
 		diags.AddWarning("The "+state.String()+" was deleted outside Terraform", err.Error())
 		resp.State.RemoveResource(ctx)
@@ -233,6 +237,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	v, err := locate(ctx, client, &state, ref)
 	switch {
 	case errors.Is(err, errGone):
+		addDeleteError(diags, &state, finishDeletion(ctx, client, ref.holder))
 		return
 	case err == nil && v.Holder.UID == "":
 		err = errUnmarked

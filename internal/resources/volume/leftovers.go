@@ -1,0 +1,43 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// leftovers returns what the destroy of a holder has left, if the holder no longer exists.
+func leftovers(ctx context.Context, client *proxmox.Client, holder proxmox.Guest) ([]string, error) {
+	s, err := client.Gate.Observe(ctx, holder)
+	if err != nil || !s.Ownership().Lost() || holder.UID == "" {
+		return nil, err
+	}
+	return lifecycle.Leftovers(ctx, client, holder, s.Ownership(), s.Config())
+}
+
+// hasLeftovers reports, with a warning, whether a volume without a holder must stay in the state
+// because its deletion is not finished.
+func hasLeftovers(ctx context.Context, client *proxmox.Client, state *model, holder proxmox.Guest, diags *diag.Diagnostics) bool {
+	left, err := leftovers(ctx, client, holder)
+	explain.AddError(diags, "check whether "+state.String()+" is deleted", err)
+	if len(left) > 0 {
+		diags.AddWarning("The deletion of a volume is not finished", fmt.Sprintf("Deleting %s left %s. "+
+			"It stays in the state until an apply replaces or destroys it, which finishes that.", state, strings.Join(left, ", ")))
+	}
+	return err != nil || len(left) > 0
+}
+
+// finishDeletion deletes what the destroy of a holder has left.
+func finishDeletion(ctx context.Context, client *proxmox.Client, holder proxmox.Guest) error {
+	left, err := leftovers(ctx, client, holder)
+	if len(left) > 0 {
+		_, err = lifecycle.Destroy(ctx, client, holder, lifecycle.DestroyOptions{})
+	}
+	return err
+}
