@@ -38,8 +38,8 @@ type creator struct {
 	// conflict is why the last VMID was unavailable. That VMID was not listed, so the token cannot
 	// see all guests.
 	conflict error
-	// traces has the volumes that failed attempts may have left under this VMID. sent is when the
-	// last request was.
+	// traces has the volumes that failed attempts may have left under this VMID. sent is the time of
+	// the first request whose response was lost, or else of the last one.
 	traces *traces
 	sent   time.Time
 }
@@ -109,7 +109,9 @@ func (k *creator) sendAndWait(ctx context.Context, description string) error {
 	}
 	graced, cancel := withGrace(ctx)
 	defer cancel()
-	k.sent = k.c.Clock.Now()
+	if !k.responseLost {
+		k.sent = k.c.Clock.Now()
+	}
 	upid, err := k.call(graced, k.candidate, description)
 	if err != nil {
 		k.responseLost = k.responseLost || apierrors.IsLostResponse(err) || apierrors.IsNoWorker(err)
@@ -188,7 +190,7 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 		k.warnings = append(k.warnings, k.stubWarning(s))
 	}
 	if s.Ownership() == proxmox.Gone {
-		if err := k.freeFailedAttempt(ctx, cause); err != nil {
+		if err := k.freeFailedAttempt(ctx); err != nil {
 			return 0, errors.Join(cause, err)
 		}
 	}

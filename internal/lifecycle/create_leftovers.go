@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -30,10 +29,10 @@ func (e *VolumeInTheWayError) Unwrap() error { return e.Err }
 
 // freeFailedAttempt deletes the volumes that a failed creation left, while no guest has the VMID.
 // They would otherwise stay for good, and a cloud-init drive would fail the next attempt.
-func (k *creator) freeFailedAttempt(ctx context.Context, cause error) error {
+func (k *creator) freeFailedAttempt(ctx context.Context) error {
 	t := k.traces
-	if apierrors.IsLostResponse(cause) {
-		upid, err := k.c.IDs.FailedCreation(ctx, k.taskNode, k.kind, k.candidate, k.sent.Add(-clockSkew))
+	if k.responseLost {
+		upid, err := k.c.IDs.LostCreation(ctx, k.taskNode, k.kind, k.candidate, k.sent.Add(-clockSkew))
 		if err == nil && !upid.IsZero() {
 			k.c.IDs.TrackClone(upid)
 			_, _ = t.wait(ctx, upid, proxmox.WaitOptions{}) // Only its log matters.

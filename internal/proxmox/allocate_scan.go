@@ -151,13 +151,13 @@ func cloneTarget(lines []string) int {
 	return 0
 }
 
-// FailedCreation returns the last task on a node that tried to create a guest and failed, if the
+// LostCreation returns the last task on a node that creates a guest and has not succeeded, if the
 // token started it after since and its response was lost. Otherwise the UPID is zero.
-func (a *Allocator) FailedCreation(ctx context.Context, node string, kind guestconfig.Kind, vmid int, since time.Time) (codec.UPID, error) {
+func (a *Allocator) LostCreation(ctx context.Context, node string, kind guestconfig.Kind, vmid int, since time.Time) (codec.UPID, error) {
 	tasks, err := a.c.Tasks.List(ctx, node, TaskFilter{Since: since})
 	for _, task := range tasks {
 		upid := task.UPID
-		if task.Running || task.Status == "OK" || !slices.Contains(createTaskTypes[kind], upid.Type) || !a.c.Started(upid) || a.isOurTask(upid) {
+		if task.Status == "OK" || !slices.Contains(createTaskTypes[kind], upid.Type) || !a.c.Started(upid) || a.isOurTask(upid) {
 			continue
 		}
 		if target, err := a.target(ctx, upid); err == nil && target == vmid {
