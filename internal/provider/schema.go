@@ -203,7 +203,7 @@ func limitsAttribute() schema.Attribute {
 			"requests": limit("Maximum number of concurrent API requests. Defaults to `16`. Environment: `PROXMOX_LIMIT_REQUESTS`."),
 			"tasks_per_node": limit("Maximum number of concurrent Proxmox VE tasks that load a node, such as cloning or destroying a guest, per node. Defaults to an adaptive limit: unlimited at first, halved when Proxmox VE times out " +
 				"on a lock or fails to start a worker, and raised again as tasks succeed. Environment: `PROXMOX_LIMIT_TASKS_PER_NODE`."),
-			"tasks_per_storage": limit("Maximum number of concurrent Proxmox VE tasks that load a storage, such as clones and uploads, per storage. Defaults to an adaptive limit: unlimited at first, halved when Proxmox VE times out on a lock or fails to start a worker, and raised again as tasks succeed. Environment: `PROXMOX_LIMIT_TASKS_PER_STORAGE`."),
+			"tasks_per_storage": limit("Maximum number of concurrent Proxmox VE tasks that load a storage, such as clones, moves, destroys and uploads, per storage. Defaults to an adaptive limit: unlimited at first, halved when Proxmox VE times out on a lock or fails to start a worker, and raised again as tasks succeed. Environment: `PROXMOX_LIMIT_TASKS_PER_STORAGE`."),
 		},
 	}
 }
