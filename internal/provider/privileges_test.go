@@ -153,7 +153,7 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 	}
 	labs["makes"].Restrict(t, map[string]string{
 		"/": "Sys.Audit", "/vms/9000": "VM.Clone VM.Audit", "/vms/9001": "VM.Clone VM.Audit", "/storage/shared-nfs": "Datastore.AllocateSpace",
-		"/pool/terraform": "VM.Allocate VM.Audit VM.Config.Options VM.PowerMgmt Pool.Allocate Pool.Audit",
+		"/pool/terraform": "VM.Allocate VM.Audit VM.Config.Options VM.PowerMgmt Pool.Allocate Pool.Audit", "/sdn/zones/localnetwork/vmbr0": "SDN.Use",
 	})
 	without := byhand.Params{"delete": "ide2"}
 	if err := labs["makes"].Hand.Call(t.Context(), http.MethodPut, "/nodes/pve1/qemu/9001/config", without, nil); err != nil {

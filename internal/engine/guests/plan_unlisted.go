@@ -31,7 +31,7 @@ func (d *Draft) keepNullEntries() {
 const (
 	// noteRecordsImport is left by a plan that changes an imported guest.
 	noteRecordsImport = "import"
-	// noteForgetsSlots is left by a plan that drops imported slots from the state.
+	// noteForgetsSlots is left by a plan that drops imported or inherited slots from the state.
 	noteForgetsSlots = "slots"
 )
 
@@ -49,12 +49,13 @@ func (d *Draft) forgetImported(ctx context.Context) {
 			d.forgets = true
 		}
 	}
-	if !d.Imported {
+	if !d.Imported && !d.Defaults.ReportInherited {
 		return
 	}
 	first := handover.PlanOf(ctx)
 	d.forgets = first.Noted(noteRecordsImport) || d.forgets
 	if first.Noted(noteForgetsSlots) {
+		d.forgets = true
 		listed := d.Kind.configuredPaths(d.Config)
 		maps.Copy(listed, d.Applied)
 		d.State.Put(d.Kind.Table.WithoutUnlisted(path.Empty(), listed, d.State.Object()))
@@ -87,7 +88,7 @@ func (d *Draft) reportForgotten(ctx context.Context) {
 	}
 	if len(names) > 0 {
 		d.Diags.AddWarning("The plan shows settings as removed that stay as they are",
-			fmt.Sprintf("%s has these from its import, and the configuration does not set them: %s. They leave the state, and the apply does not change them in Proxmox VE. "+
+			fmt.Sprintf("%s has these from its import or its template, and the configuration does not set them: %s. They leave the state, and the apply does not change them in Proxmox VE. "+
 				"To manage or remove one, add it to the configuration and apply first.", d.Kind.Describe(d.State), strings.Join(names, ", ")))
 	}
 }

@@ -68,7 +68,7 @@ func TestForeignVolumeIsRejectedBeforeTheCall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := newDevice(t, "9.2")
-			d.apply(t, config(block{"disks": block{"scsi1": block{"size_gib": 1}}}))
+			d.apply(t, config(block{"disks": block{"scsi1": block{"size_gib": 1, "storage": "local-lvm"}}}))
 			plan, diagnostics := d.Plan(t, config(block{"disks": block{"scsi1": disk}}))
 			if plan == nil {
 				t.Fatal(diagnostics)

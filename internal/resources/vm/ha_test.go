@@ -77,6 +77,7 @@ func TestHAGroup(t *testing.T) {
 	if resource.Group != "second" {
 		t.Errorf("the HA group is %q, want second", resource.Group)
 	}
+	awaitListed(t, d.lab, "device", "pve2", 2048<<20)
 	d.apply(t, grouped)
 	if said := destroy(t, d.Resource).Errors(); len(said) != 0 {
 		t.Error(said)

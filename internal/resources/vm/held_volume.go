@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -43,16 +42,10 @@ func heldAt(slot string) path.Path {
 
 // importHeld clears volume in all imported disks except those that another guest owns.
 func importHeld(state settings.Document, vmid int) {
-	disks := settings.Entries(state.Values[vmsettings.DisksGroup.Name])
-	for slot, disk := range disks {
-		fields := settings.Fields(disk)
-		if !codec.IsForeign(settings.TextOf(fields[vmsettings.HeldName]), vmid) {
-			fields[vmsettings.HeldName] = types.StringNull()
+	for slot, volid := range heldVolumes(state) {
+		if !codec.IsForeign(volid, vmid) {
+			clearHeld(state, slot)
 		}
-		disks[slot] = vmsettings.DisksGroup.Object(fields)
-	}
-	if disks != nil {
-		state.Values[vmsettings.DisksGroup.Name] = vmsettings.DisksGroup.Mapping(disks)
 	}
 }
 
@@ -61,7 +54,7 @@ func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanReque
 	if r.Ready() && req.Plan.Raw.IsNull() {
 		state := settings.Load(ctx, req.State, diags)
 		r.Data.Volumes.Destroy(state.Integer("vmid"))
-		rejectMovedHeld(state, diags)
+		rejectMovedHeld(state, r.Data.Defaults, diags)
 	}
 }
 
@@ -70,7 +63,7 @@ func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanReque
 func (d *vmDraft) planHeld(ctx context.Context, data *tfbase.ProviderData, resp *resource.ModifyPlanResponse) {
 	d.recordAttaches(ctx, resp)
 	if len(d.Replaces) > 0 {
-		rejectMovedHeld(d.State, d.Diags)
+		rejectMovedHeld(d.State, d.Defaults, d.Diags)
 		return
 	}
 	d.planMovedHeld()
@@ -139,7 +132,7 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 		d.Diags.AddAttributeWarning(heldAt(slot), "A proxmox_volume is not restored from the backup",
 			slot+" gets the volume with its current data. The copy from the backup stays as an unused disk of the VM; to use that copy "+
 				"instead, remove the disk's volume attribute.")
-	case own && isHeld(imported) && had != "":
+	case own && had != "" && slices.Contains(heldSlots(d.State, !d.Defaults.ReportInherited), slot):
 		explain.AddAttributeError(d.Diags, heldAt(slot), "keep the proxmox_volume in "+slot, movedError(slot, had))
 		return false
 	case inherited, own:

@@ -60,12 +60,46 @@ func (d *vmDraft) warnMovedWhileAttached(slot string, v lifecycle.HeldVolume) {
 	}
 }
 
-// checkMovedHeld returns an error if a slot that the state has a proxmox_volume in now contains a
-// disk of the VM itself. PVE's Move Storage does that, and may delete the volume. device returns
-// the value of a slot.
-func checkMovedHeld(state settings.Document, device func(slot string) string) error {
+// heldSlots returns the sorted slots that a state has a proxmox_volume in, or had before it was moved.
+// With report_inherited_values every disk reports its volume, so unless the volume is another
+// guest's, it must have been configured or, if imported is set, come from an import.
+func heldSlots(state settings.Document, imported bool) []string {
+	applied, _ := settings.AppliedIn(state)
+	volumes := heldVolumes(state)
+	if !imported || applied.Has(settings.At("name")) {
+		maps.DeleteFunc(volumes, func(slot, volid string) bool {
+			return !applied.Has(heldAt(slot)) && !codec.IsForeign(volid, state.Integer("vmid"))
+		})
+	}
+	return slices.Sorted(maps.Keys(volumes))
+}
+
+// dropReportedVolumes removes the VM's own volumes from the configuration. ignore_changes copies
+// them there from a state with report_inherited_values.
+func (d *vmDraft) dropReportedVolumes() {
+	reported, held := heldVolumes(d.State), heldSlots(d.State, !d.Defaults.ReportInherited)
+	for slot, volid := range heldVolumes(d.Config) {
+		if volid != "" && volid == reported[slot] && !slices.Contains(held, slot) {
+			clearHeld(d.Config, slot)
+		}
+	}
+}
+
+// clearHeld sets the volume attribute of a document's disk to null.
+func clearHeld(d settings.Document, slot string) {
+	disks := settings.Entries(d.Values[vmsettings.DisksGroup.Name])
+	fields := settings.Fields(disks[slot])
+	fields[vmsettings.HeldName] = types.StringNull()
+	disks[slot] = vmsettings.DisksGroup.Object(fields)
+	d.Values[vmsettings.DisksGroup.Name] = vmsettings.DisksGroup.Mapping(disks)
+}
+
+// checkMovedHeld returns an error if one of the slots that [heldSlots] returned now contains a disk
+// of the VM itself. PVE's Move Storage does that, and may delete the volume. device returns the
+// value of a slot.
+func checkMovedHeld(state settings.Document, held []string, device func(slot string) string) error {
 	var moved []error
-	for _, slot := range slices.Sorted(maps.Keys(heldVolumes(state))) {
+	for _, slot := range held {
 		if volid := codec.VolumeIn(device(slot)); state.Provisioned() && volid != "" && !codec.IsForeign(volid, state.Integer("vmid")) {
 			moved = append(moved, movedError(slot, volid))
 		}
@@ -82,21 +116,18 @@ func movedError(slot, volid string) error {
 // planMovedHeld makes a moved proxmox_volume an ordinary disk once its volume attribute is removed.
 func (d *vmDraft) planMovedHeld() {
 	disks, configured := settings.Entries(d.Plan.Values[vmsettings.DisksGroup.Name]), heldVolumes(d.Config)
-	for slot := range heldVolumes(d.State) {
+	for _, slot := range heldSlots(d.State, !d.Defaults.ReportInherited) {
 		if _, held := configured[slot]; held || !settings.IsKnown(disks[slot]) || codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.Integer("vmid")) {
 			continue
 		}
-		fields := settings.Fields(disks[slot])
-		fields[vmsettings.HeldName] = types.StringNull()
-		disks[slot] = vmsettings.DisksGroup.Object(fields)
-		d.Plan.Values[vmsettings.DisksGroup.Name] = vmsettings.DisksGroup.Mapping(disks)
+		clearHeld(d.Plan, slot)
 	}
 }
 
 // rejectMovedHeld rejects the plan to destroy a VM whose proxmox_volume has become its own disk.
-func rejectMovedHeld(state settings.Document, diags *diag.Diagnostics) {
-	devices := settings.Entries(state.Values["devices"])
-	explain.AddError(diags, "destroy "+kind.Describe(state), checkMovedHeld(state, func(slot string) string { return settings.TextOf(devices[slot]) }))
+func rejectMovedHeld(state settings.Document, defaults tfbase.Defaults, diags *diag.Diagnostics) {
+	devices, held := settings.Entries(state.Values["devices"]), heldSlots(state, !defaults.ReportInherited)
+	explain.AddError(diags, "destroy "+kind.Describe(state), checkMovedHeld(state, held, func(slot string) string { return settings.TextOf(devices[slot]) }))
 }
 
 // recordAttaches records the volumes of a planned new VM, see [privateAttaches].
@@ -112,7 +143,8 @@ func (d *vmDraft) recordAttaches(ctx context.Context, resp *resource.ModifyPlanR
 func checkHeldSurvive(ctx context.Context, d *guests.Deletion, private guests.PrivateState) bool {
 	attaches, _ := tfbase.GetPrivate[[]string](ctx, private, privateAttaches, d.Diags)
 	tfbase.DropPrivate(ctx, private, privateAttaches, d.Diags) // After an error, the CLI saves the private state.
-	if len(heldVolumes(d.State))+len(attaches) == 0 {
+	held := heldSlots(d.State, false) // The plan has checked what the state shows as moved.
+	if len(held)+len(attaches) == 0 {
 		return true
 	}
 	s, err := d.Client.Gate.Observe(ctx, proxmox.Guest{Kind: kind.Kind, VMID: d.State.Integer("vmid"), Node: d.State.Text("node"), UID: d.State.Text("uid")})
@@ -120,7 +152,7 @@ func checkHeldSurvive(ctx context.Context, d *guests.Deletion, private guests.Pr
 		return true // The destroy reports it.
 	}
 	if err == nil {
-		err = checkMovedHeld(d.State, s.Config().Get)
+		err = checkMovedHeld(d.State, held, s.Config().Get)
 	}
 	for _, volid := range attaches {
 		if err == nil {

@@ -3,6 +3,7 @@ package vm_test
 import (
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -45,8 +46,9 @@ func TestStateWithoutDeprecatedAttributesPlansEmpty(t *testing.T) {
 	d.State.At(t, "network", "net0").Want(t, block{"ipv4_addresses": []any{"192.0.2.10"}})
 }
 
-func TestReportInheritedValues(t *testing.T) {
-	t.Parallel()
+// reportingInherited returns a VM of a provider with report_inherited_values.
+func reportingInherited(t *testing.T) *device {
+	t.Helper()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", merged(idRange, block{
 		"report_inherited_values": true, "defaults": block{"pool": "terraform"},
 	}))
@@ -54,19 +56,46 @@ func TestReportInheritedValues(t *testing.T) {
 	if diagnostics := d.Apply(t, config(nil)); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
+	return d
+}
+
+func TestReportInheritedValues(t *testing.T) {
+	t.Parallel()
+	d := reportingInherited(t)
 	d.State.Want(t, block{"pool": "terraform", "storage": "shared-nfs", "on_boot": false, "reboot": "never", "cloud_init": nil, "reinstall": nil})
 	d.State.At(t, "memory").Want(t, block{"mib": 2048.0})
 	d.State.At(t, "network", "net0").Want(t, block{"bridge": "vmbr0", "ipv4_addresses": []any{}})
 	d.WantEmpty(t, config(nil))
 
-	for _, change := range []block{
-		{"memory": block{"mib": 1024}, "disks": block{"scsi1": block{"size_gib": 1}}, "network": block{"net1": block{"bridge": "vmbr0"}}, "tpm": block{"version": "v2.0"}},
-		{"power": "running"},
-	} {
-		d.apply(t, config(change))
-	}
+	more := config(block{"memory": block{"mib": 1024}, "disks": block{"scsi1": block{"size_gib": 1}}, "network": block{"net1": block{"bridge": "vmbr0"}}, "tpm": block{"version": "v2.0"}})
+	d.run(t, protocol.Step{Config: more}).Planning.Single(t, "removed that stay as they are", `disks["scsi0"]`, `network["net0"]`)
+	d.apply(t, config(block{"power": "running"}))
 	d.State.At(t, "memory").Want(t, block{"mib": 512.0})
 	d.State.At(t, "disks", "scsi0").Want(t, block{"storage": "shared-nfs"})
+}
+
+// TestReportedVolumeIsNoProxmoxVolume covers the attribute volume, which then names the VM's own disk.
+func TestReportedVolumeIsNoProxmoxVolume(t *testing.T) {
+	t.Parallel()
+	d := reportingInherited(t)
+	before := d.real(t)
+	d.run(t, protocol.Step{Config: config(block{"description": "new"}), Ignore: []string{"disks"}})
+	d.wantChanged(t, before, "description")
+	if d.run(t, protocol.Step{}); d.State != nil {
+		t.Error("the VM was not destroyed")
+	}
+}
+
+func TestUnknownValueBesideAnInheritedSlot(t *testing.T) {
+	t.Parallel()
+	d := reportingInherited(t)
+	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 20000))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9000, byhand.Params{"net1": "virtio,bridge=vmbr0"}))
+	d.run(t, protocol.Step{Config: config(nil)})
+	before := d.real(t)
+	saved := d.run(t, protocol.Step{Config: config(block{"network": block{"net0": block{"bridge": "vmbr0"}}}), Unknown: []string{`network["net0"].bridge`}})
+	saved.Planning.Single(t, "removed that stay as they are", `network["net1"]`)
+	d.wantChanged(t, before)
 }
 
 func TestImportedCloudInitThatIsNotConfigured(t *testing.T) {
@@ -79,7 +108,7 @@ func TestImportedCloudInitThatIsNotConfigured(t *testing.T) {
 	}
 	cloudInit := imported.State["cloud_init"]
 	vm := &device{imported, d.lab}
-	vm.apply(t, config(nil))
+	vm.run(t, protocol.Step{Config: config(nil)}).Planning.Single(t, "removed that stay as they are", "cloud_init.user")
 	vm.has(t, map[string]string{"ciuser": "ops"})
 
 	vm.State["cloud_init"] = cloudInit // As release 0bfcfaf stored it.

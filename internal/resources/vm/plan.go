@@ -69,6 +69,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 
 // fill computes the planned values.
 func (d *vmDraft) fill(ctx context.Context) {
+	d.dropReportedVolumes()
 	d.PlanPlace(ctx)
 	d.leavesSeed = d.State.Exists() && d.Plan.Values["node"].IsUnknown()
 	d.planStorage()

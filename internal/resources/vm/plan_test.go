@@ -128,7 +128,8 @@ func TestDraftChanges(t *testing.T) {
 		"linked_clone = false for a full clone": {config: o{"name": "web", "linked_clone": false}, want: o{"linked_clone": false}},
 		"linked_clone omitted":                  {config: o{"name": "web"}, state: finished(o{"linked_clone": true}), want: o{}},
 		"another vmid":                          {config: o{"name": "web", "vmid": 20002}, want: o{"vmid": num("20002")}, replace: "vmid"},
-		"an unknown template":                   {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}, "node": unknown{}}, want: o{}},
+		"an unknown template":                   {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}}, want: o{}},
+		"an unknown node":                       {config: o{"name": "web", "node": unknown{}}, want: o{"node": "?", "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"}},
 		"power omitted":                         {config: o{"name": "web"}, want: o{}},
 		"a moved guest is migrated back":        {config: o{"name": "web", "node": "pve2"}, want: o{"node": "pve2", "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"}},
 		"a moved guest stays on allowed nodes": {
