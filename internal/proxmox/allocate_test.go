@@ -24,6 +24,21 @@ func TestAllocatorDetectsExhaustedRange(t *testing.T) {
 	}
 }
 
+// TestReservationThatAnotherProcessPruned checks that an entry that is deleted before it is listed
+// does not count as hidden from the token.
+func TestReservationThatAnotherProcessPruned(t *testing.T) {
+	t.Parallel()
+
+	listing := func(pool string) []any { return []any{map[string]any{"poolid": pool}} }
+	pve := pvetest.Play(t,
+		pvetest.On("POST /pools").Data(nil), pvetest.On("GET /pools").Data(listing("terraform/id-10005")),
+		pvetest.On("POST /pools").Data(nil), pvetest.On("GET /pools").Data(listing("terraform/id-10006")))
+	c := fakeClient(t, pve, func(o *Options) { o.ReservationPool = "terraform" })
+	if got, err := c.IDs.Take(t.Context(), 0, &Inventory{}, false); err != nil || got != 10006 {
+		t.Errorf("got VMID %d (%v), want 10006", got, err)
+	}
+}
+
 // TestAllocatorNeverReusesVMIDs checks that a VMID is not allocated twice, whether its guest was
 // created, destroyed or rejected.
 func TestAllocatorNeverReusesVMIDs(t *testing.T) {

@@ -133,7 +133,11 @@ func (l *reservations) reserve(ctx context.Context, vmid int, known []int) (book
 	if err != nil {
 		return false, nil, fmt.Errorf("cannot verify the reservation of VMID %d: %w", vmid, err)
 	}
-	if !slices.Contains(now, vmid) {
+	switch {
+	case slices.Contains(now, vmid):
+	case highest(now) > vmid:
+		return false, now, nil // Another process has gone further, and has already deleted the entry.
+	default:
 		return false, nil, &ReservationPoolError{Pool: l.pool, Hidden: true}
 	}
 	base := highest(known)
