@@ -14,14 +14,14 @@ import (
 
 // fixedWords matches the expressions that may be part of a warning's summary: they have only a few
 // values, such as the kind of a guest.
-var fixedWords = regexp.MustCompile(`^(k|kind|verb|summary|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
+var fixedWords = regexp.MustCompile(`^(k|kind|verb|summary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
 
 // TestWarningsOfGuestsNameNoObject checks that the CLI can fold a warning that a thousand guests have,
 // which it does only if their summaries are the same.
 func TestWarningsOfGuestsNameNoObject(t *testing.T) {
 	t.Parallel()
 	checked, positions := 0, token.NewFileSet()
-	for _, directory := range []string{"engine/guests", "resources/vm", "resources/container", "seedconfig"} {
+	for _, directory := range []string{"engine/guests", "resources/vm", "resources/container", "resources/volume", "seedconfig"} {
 		names, _ := filepath.Glob(filepath.Join(directory, "*.go")) // The pattern is valid.
 		for _, name := range names {
 			if strings.HasSuffix(name, "_test.go") {

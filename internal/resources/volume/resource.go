@@ -41,7 +41,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		Format: plan.Format.ValueString(), Pool: r.Data.Defaults.Pool, Size: plan.size(),
 	})
 	if len(warnings) > 0 {
-		diags.AddWarning("Creating "+plan.String()+" produced warnings", strings.Join(warnings, "\n"))
+		diags.AddWarning("Proxmox VE reported warnings while creating a volume", "While creating "+plan.String()+":\n"+strings.Join(warnings, "\n"))
 	}
 	if err != nil {
 		explain.AddError(diags, "create "+plan.String(), err,
@@ -114,10 +114,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.Protected = types.BoolValue(false) // So the plan reads the holder.
 		diags.Append(resp.State.Set(ctx, &state)...)
 	case errors.Is(err, errGone):
-		diags.AddWarning("The "+state.String()+" was deleted outside Terraform", err.Error())
+		diags.AddWarning("A volume was deleted outside Terraform", "The "+state.String()+" was deleted outside Terraform: "+err.Error())
 		resp.State.RemoveResource(ctx)
 	case proxmox.HasOwnership(err, proxmox.Unreachable), proxmox.HasOwnership(err, proxmox.Stub):
-		explain.AddWarning(diags, "read "+state.String()+"; its last known state is kept", err)
+		explain.AddWarningAs(diags, explain.NotRefreshed, "read "+state.String()+"; its last known state is kept", err)
 	case err != nil:
 		explain.AddError(diags, "read "+state.String(), err)
 	default:
