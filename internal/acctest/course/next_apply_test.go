@@ -230,3 +230,38 @@ func TestSavedMemoryOfSnapshots(t *testing.T) {
 	c.Faults().Unlock(vmid)
 	c.apply(t, r, protocol.Step{})
 }
+
+// TestDestroyWhileStorageIsOffline covers a storage that can be neither changed nor listed.
+func TestDestroyWhileStorageIsOffline(t *testing.T) {
+	t.Parallel()
+	for _, s := range []setup{{"9.2", rbd, "least"}, {"8.4", rbd, "full"}} {
+		t.Run(s.token, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, s, nil)
+			r := c.create(t, "proxmox_vm", c.newVM("vm"))
+			left := c.volumes(t)
+			c.Faults().StorageAway(c.storage, true)
+			wantFailure(t, r, protocol.Step{}, left...)
+			c.Faults().StorageAway(c.storage, false)
+			c.apply(t, r, protocol.Step{})
+		})
+	}
+}
+
+// TestTokenThatSeesNoVolume leaves the provider only the logs of its tasks.
+func TestTokenThatSeesNoVolume(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, setup{"9.2", rbd, "full"}, nil)
+	c.Restrict(t, map[string]string{
+		"/": "Sys.Audit", "/storage": "Datastore.AllocateSpace",
+		"/pool/terraform": "Pool.Allocate Pool.Audit VM.Allocate VM.Audit VM.PowerMgmt VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit " +
+			"VM.Config.Disk VM.Config.HWType VM.Config.Memory VM.Config.Network VM.Config.Options",
+	})
+	config := c.newVM("vm")
+	c.lock(t, secondVolumeAndCleanUp)
+	r := c.create(t, "proxmox_vm", config)
+	c.lock(t, lock{Op: pvelab.StorageFree})
+	c.apply(t, r, protocol.Step{Config: config.With(t, `disks["scsi1"].storage`, otherStorage)})
+	c.lock(t, lock{Op: pvelab.StorageFree})
+	c.apply(t, r, protocol.Step{})
+}
