@@ -263,7 +263,7 @@ func (c *comparison) logLines(at string, want, got []any) (w, g []any) {
 
 // identifyingFields lists the fields that identify a list element, in order of preference.
 var identifyingFields = []string{
-	"upid", "id", "key", "sid", "volid", "vmid", "storage", "poolid", "userid", "tokenid",
+	"upid", "id", "key", "sid", "volid", "vmid", "storage", "poolid", "pool_name", "userid", "tokenid",
 	"groupid", "roleid", "realm", "iface", "subdir", "rule", "macro", "cidr", "name", "vnet", "zone", "controller", "plugin", "node",
 }
 

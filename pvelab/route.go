@@ -88,6 +88,7 @@ func (l *Lab) routes() {
 	l.routeCluster()
 	l.routeFirewall()
 	l.routeStorage()
+	l.routeCeph()
 	l.routeQemu()
 	l.routeLXC()
 	l.routeHA()

@@ -46,4 +46,7 @@ func (l *Lab) addDiskStorage(storageType string) {
 	config := maps.Clone(wanted.config)
 	config["content"] = "images,rootdir"
 	l.addStorage(wanted.id, storageType, 400*gib, config)
+	if storageType == typeRBD {
+		l.ceph.add(config["pool"], 32).application = "rbd"
+	}
 }

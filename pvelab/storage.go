@@ -22,6 +22,7 @@ type storageState struct {
 	firstKeys []string
 	// storageLocks are shared with the view of a node that is cut off.
 	storageLocks *storageLocks
+	ceph         *cephCluster
 }
 
 // storage is an entry of storage.cfg with its contents.
@@ -53,7 +54,7 @@ const baseUsed = 19314819072
 
 func (l *Lab) initStorage() {
 	l.storages, l.lastStorages, l.remote = map[string]*storage{}, map[string]*storage{}, fetch
-	l.storageLocks = newStorageLocks()
+	l.storageLocks, l.ceph = newStorageLocks(), newCephCluster()
 }
 
 // addStorage adds a storage to the configuration without validation.

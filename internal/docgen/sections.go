@@ -14,7 +14,7 @@ import (
 // "proxmox_", and the first match wins.
 var subcategories = []struct{ name, pattern string }{
 	{"Virtual machines and containers", `vm|container|template|guests|guest_probe|migrate|(vm|container)_power`},
-	{"Storage and images", `storage|volume|image|seed_iso`},
+	{"Storage and images", `storage|ceph_pool|volume|image|seed_iso`},
 	{"Backups and snapshots", `backups?|backup_job|snapshot|rollback`},
 	{"High availability and fencing", `ha|ha_.*|replication.*|fence.*`},
 	{"Network and firewall", `network_.*|sdn_.*|firewall.*`},

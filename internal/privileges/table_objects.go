@@ -35,6 +35,13 @@ var objects = []Capability{
 		},
 	},
 	{
+		Name: "ceph_pool", Doc: "Create, change and destroy Ceph pools: `proxmox_ceph_pool`",
+		Needs: []Need{
+			{Path: rootPath, Privilege: "Sys.Modify", Why: "create, change and destroy Ceph pools"},
+			{Path: rootPath, Privilege: "Sys.Audit", Alternative: "Datastore.Audit", Why: "see Ceph pools and their usage"},
+		},
+	},
+	{
 		Name: "certificate", Doc: "Upload, order and delete certificates of nodes: `proxmox_certificate`",
 		Needs: []Need{
 			{Path: nodePath, Privilege: "Sys.Modify", OnlyFor: "uploaded", Why: "change the node's certificate"},

@@ -82,7 +82,7 @@ var Courses = []Course{
 	aclCourse, groupCourse, poolCourse, realmCourse, directoryCourse, roleCourse, tokenCourse, userCourse,
 	NetworkCourse,
 	ZoneCourse, VnetCourse, ControllerCourse, SubnetCourse,
-	storageCourse, BackupCourse, ReplicationCourse,
+	storageCourse, cephPoolCourse, BackupCourse, ReplicationCourse,
 	GroupHACourse, RuleCourse, AffinityRuleCourse,
 	nodeCourse, RepositoryCourse, AccountCourse, pluginCourse, CertificateCourse,
 	PCICourse, USBCourse, DirectoryMappingCourse,

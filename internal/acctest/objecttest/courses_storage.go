@@ -48,3 +48,14 @@ var storageCourse = Course{
 	drift: Call{http.MethodPut, "/storage/nas", byhand.Params{"disable": 1}}, driftAttribute: "enabled",
 	NotImported: []string{"shared"}, // An import reads the value that PVE reports.
 }
+
+var cephPoolCourse = Course{
+	Kind: "proxmox_ceph_pool", ID: "fast",
+	Config: protocol.Object{"name": "fast", "pg_num": 32, "pg_num_min": 16, "crush_rule": "replicated_rule", "target_size_gib": 1.5},
+	changes: []protocol.Object{
+		{"size": 2, "target_size_gib": nil, "target_size_ratio": 0.25},
+		{"pg_num": 8, "pg_num_min": 4, "pg_autoscale_mode": "off"},
+		{"size": 5, "min_size": 4, "pg_num_min": nil},
+	},
+	drift: Call{http.MethodPut, "/nodes/pve2/ceph/pool/fast", byhand.Params{"min_size": 1}}, driftAttribute: "min_size",
+}

@@ -1,4 +1,4 @@
-// Package storage has the resources for storages, backup jobs and replication jobs. Each is an
+// Package storage has the resources for storages, Ceph pools, backup jobs and replication jobs. Each is an
 // [objects.Kind].
 package storage
 
@@ -8,6 +8,7 @@ import "terraform-provider-proxmox/internal/engine/objects"
 func Kinds() []*objects.Kind {
 	return []*objects.Kind{
 		&backupJob,
+		&cephPool,
 		&replicationJob,
 		&storage,
 	}

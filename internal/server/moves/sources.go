@@ -81,6 +81,7 @@ var sources = map[string]source{
 	"acme_account":         named("proxmox_acme_account", "name"),
 	"acme_dns_plugin":      named("proxmox_acme_plugin", "plugin"),
 	"backup_job":           named("proxmox_backup_job", "id"),
+	"ceph_pool":            named("proxmox_ceph_pool", "name"),
 	"hagroup":              named("proxmox_ha_group", "group"),
 	"harule":               named("proxmox_ha_rule", "rule"),
 	"hardware_mapping_dir": named("proxmox_directory_mapping", "name"),

@@ -1,0 +1,229 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+const (
+	cephPoolsPath  = "/nodes/{node}/ceph/pool"
+	cephPoolPath   = "/nodes/{node}/ceph/pool/{name}"
+	cephStatusPath = "/nodes/{node}/ceph/pool/{name}/status"
+	cephRulesPath  = "/nodes/{node}/ceph/rules"
+
+	// dataSuffix and metadataSuffix end the names of the two pools that erasure coding creates.
+	dataSuffix, metadataSuffix = "-data", "-metadata"
+	// applicationsKey has all applications of a pool, and chunksKey the size of an erasure-coded pair's
+	// data pool.
+	applicationsKey, chunksKey = "applications", "chunks"
+)
+
+// metadataKeys are the settings of an erasure-coded pair that belong to its metadata pool.
+var metadataKeys = []string{"size", "min_size", "crush_rule"}
+
+// cephPools are Ceph's pools as a node lists them.
+type cephPools struct {
+	node   string
+	byName map[string]proxmox.Object
+}
+
+// listCeph lists the pools through the first node that can: Ceph may be installed on only some.
+func listCeph(ctx context.Context, client *proxmox.Client, cached bool) (*cephPools, error) {
+	node, err := proxmox.Remember(ctx, client.View, "ceph node", func(ctx context.Context) (string, error) { return findCephNode(ctx, client) })
+	if err != nil {
+		return nil, err
+	}
+	pools := &cephPools{node: node, byName: map[string]proxmox.Object{}}
+	list := client.Objects.Read
+	if cached {
+		list = client.View.List
+	}
+	all, err := list(ctx, cephPoolsPath, pools.at(""), nil)
+	for _, each := range all {
+		pools.byName[each["pool_name"]] = each
+	}
+	return pools, err
+}
+
+func findCephNode(ctx context.Context, client *proxmox.Client) (string, error) {
+	nodes, err := client.View.Nodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	var first, unavailable error
+	for _, node := range slices.SortedFunc(slices.Values(nodes), func(a, b proxmox.Node) int { return strings.Compare(a.Node, b.Node) }) {
+		if !node.Online() {
+			continue
+		}
+		_, err := client.View.List(ctx, cephPoolsPath, map[string]string{"node": node.Node}, nil)
+		if err == nil || apierrors.IsPermission(err) {
+			return node.Node, err
+		}
+		if first = cmp.Or(first, err); apierrors.IsUnavailable(err) {
+			unavailable = err
+		}
+	}
+	return "", fmt.Errorf("no online node can reach Ceph; install and initialize it first (`pveceph install`, `pveceph init`), or check its monitors: %w",
+		cmp.Or(unavailable, first, errors.New("no node is online")))
+}
+
+// at returns the placeholders of a pool's paths.
+func (p *cephPools) at(name string) map[string]string {
+	return map[string]string{"node": p.node, "name": name}
+}
+
+// isPair reports whether a name stands for the two pools that erasure coding creates.
+func (p *cephPools) isPair(name string) bool {
+	return p.byName[name] == nil && p.byName[name+dataSuffix]["type"] == "erasure"
+}
+
+// partsOf returns the existing pools that a name stands for. The data pool of a pair is last, because
+// the pair exists as long as it does.
+func (p *cephPools) partsOf(name string) []string {
+	parts := []string{name}
+	if p.isPair(name) {
+		parts = []string{name + metadataSuffix, name + dataSuffix}
+	}
+	return slices.DeleteFunc(parts, func(part string) bool { return p.byName[part] == nil })
+}
+
+// checkFree fails if creating a pool would change an existing one, which PVE does without an error.
+func (p *cephPools) checkFree(name string, coded bool) error {
+	for _, each := range []string{name, name + dataSuffix, name + metadataSuffix} {
+		if p.byName[each] != nil && (coded || each == name) {
+			return fmt.Errorf("the name %s is in use by another Ceph pool, which is never taken over: choose another name", each)
+		}
+	}
+	return nil
+}
+
+// find returns a pool or a pair with the keys of the settings, or nil.
+func (p *cephPools) find(name string) proxmox.Object {
+	if !p.isPair(name) {
+		return decodeCephPool(p.byName[name])
+	}
+	pair, metadata := decodeCephPool(p.byName[name+dataSuffix]), decodeCephPool(p.byName[name+metadataSuffix])
+	pair["name"], pair["type"], pair[chunksKey] = name, "pair", pair["size"]
+	for _, key := range metadataKeys {
+		pair[key] = metadata[key]
+	}
+	return pair
+}
+
+func decodeCephPool(entry proxmox.Object) proxmox.Object {
+	if entry == nil {
+		return nil
+	}
+	pool := maps.Clone(entry)
+	pool["name"], pool["crush_rule"] = entry["pool_name"], entry["crush_rule_name"]
+	// Ceph splits and merges placement groups gradually.
+	pool["pg_num"] = cmp.Or(nested(entry["autoscale_status"])["pg_num_target"], entry["pg_num"])
+	applications := slices.Sorted(maps.Keys(nested(entry["application_metadata"])))
+	if pool[applicationsKey] = strings.Join(applications, " "); len(applications) > 0 && !slices.Contains(applications, "rbd") {
+		pool["application"] = applications[0]
+	}
+	return pool
+}
+
+// nested decodes a value that is a JSON object. It returns nil for any other.
+func nested(value string) proxmox.Object {
+	if all := proxmox.NestedObjects(strings.ReplaceAll(value, "\n", " ")); len(all) == 1 {
+		return all[0]
+	}
+	return nil
+}
+
+func readCephPools(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
+	pools, err := listCeph(ctx, client, refresh)
+	if err != nil {
+		return nil, err
+	}
+	wanted := []string{names["name"]}
+	if names == nil {
+		wanted = pools.names()
+	}
+	var all []proxmox.Object
+	for _, name := range wanted {
+		pool := pools.find(name)
+		if pool == nil {
+			continue
+		}
+		if _, listed := pool["target_size"]; !listed { // The list has these settings only while the autoscaler reports.
+			parts := pools.partsOf(name)
+			status, err := client.Objects.Read(ctx, cephStatusPath, pools.at(parts[len(parts)-1]), nil)
+			if err != nil || len(status) != 1 {
+				return nil, cmp.Or(err, fmt.Errorf("the status of Ceph pool %s is empty", name))
+			}
+			for _, key := range []string{"pg_num_min", "target_size", "target_size_ratio"} {
+				pool[key] = status[0][key]
+			}
+		}
+		all = append(all, pool)
+	}
+	return all, nil
+}
+
+// names returns the sorted names of all pools, with one for each pair.
+func (p *cephPools) names() []string {
+	names := map[string]bool{}
+	for name := range p.byName {
+		for _, suffix := range []string{dataSuffix, metadataSuffix} {
+			if stem, cut := strings.CutSuffix(name, suffix); cut && p.isPair(stem) {
+				name = stem
+				break
+			}
+		}
+		names[name] = true
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// poolDataError reports that a pool contains data.
+type poolDataError struct{ pool, objects, bytes string }
+
+func (e *poolDataError) contents() string {
+	return fmt.Sprintf("Ceph pool %s contains %s objects with %s bytes", e.pool, e.objects, e.bytes)
+}
+
+func (e *poolDataError) Error() string {
+	return e.contents() + ", and a pool with data is never destroyed. Delete the data first (`rados -p " + e.pool + " ls --all` lists it), or destroy the pool " +
+		"with `pveceph pool destroy`. To stop managing it instead, use a removed block with destroy = false"
+}
+
+// errUsageUnknown is the cause for a pool of which Ceph reports no usage.
+var errUsageUnknown = errors.New("a pool that may contain data is never destroyed. Check that a Ceph manager is running, and try again")
+
+// checkEmpty fails unless Ceph reports that the pools are empty. PVE itself checks only the volumes of
+// the storages that are still configured.
+func (p *cephPools) checkEmpty(ctx context.Context, client *proxmox.Client, names []string) error {
+	for _, name := range names {
+		status, err := client.Objects.Read(ctx, cephStatusPath, p.at(name), url.Values{"verbose": {"1"}})
+		if err != nil {
+			return fmt.Errorf("cannot read whether Ceph pool %s is empty: %w", name, err)
+		}
+		var usage proxmox.Object
+		if len(status) == 1 {
+			usage = nested(status[0]["statistics"])
+		}
+		switch count, bytes := usage["objects"], usage["stored"]; {
+		case count == "" || bytes == "":
+			return fmt.Errorf("the usage of Ceph pool %s is not reported, and %w", name, errUsageUnknown)
+		case count == "0" && bytes == "0":
+		case status[0]["application_list"] == "rbd" && bytes == "19" && slices.Contains([]string{"1", "2", "3"}, count):
+			// After its last image, RBD leaves rbd_info with 19 bytes, and an empty directory and trash. An image
+			// adds at least two objects and its ID.
+		default:
+			return &poolDataError{pool: name, objects: count, bytes: bytes}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,216 @@
+package pvelab
+
+import (
+	"slices"
+	"strings"
+)
+
+// cephCluster is the Ceph cluster that the nodes run. It is shared with the view of a node that is
+// cut off.
+type cephCluster struct {
+	pools  map[string]*cephPool
+	lastID int
+	// rules are the CRUSH rules; a rule's index is its ID, and a deleted one is "".
+	rules    []string
+	profiles map[string]bool
+	// defaults has the settings of a pool that Ceph has just created.
+	defaults cephPool
+	// lacking has the nodes on which Ceph is not installed.
+	lacking map[string]bool
+	// noManager is set while Ceph reports neither usage nor the autoscaler's status.
+	noManager bool
+}
+
+// cephPool is a pool of the Ceph cluster. A target or minimum of 0 is not set.
+type cephPool struct {
+	id, size, minSize, groups, minGroups int
+	name, rule, autoscale, application   string
+	// profile is the erasure code profile, or "" for a replicated pool.
+	profile     string
+	targetBytes int64
+	targetRatio float64
+	// foreignBytes were written by other clients than Proxmox VE.
+	foreignBytes int64
+}
+
+const (
+	cephDefaultRule = "replicated_rule"
+	cephOSDs        = 3
+	cephCapacity    = 1200 * gib
+	cephObjectSize  = 4 * mib
+)
+
+func newCephCluster() *cephCluster {
+	return &cephCluster{
+		pools: map[string]*cephPool{}, rules: []string{cephDefaultRule}, profiles: map[string]bool{"default": true}, lacking: map[string]bool{},
+		defaults: cephPool{size: 3, minSize: 2, rule: cephDefaultRule, autoscale: "on"},
+	}
+}
+
+func (l *Lab) routeCeph() {
+	for endpoint, run := range map[string]handler{
+		"GET rules": cephRules, "GET pool": cephPoolList, "POST pool": cephPoolCreate, "PUT pool/{name}": cephPoolUpdate,
+		"DELETE pool/{name}": cephPoolDestroy, "GET pool/{name}/status": cephPoolStatus,
+	} {
+		method, path, _ := strings.Cut(endpoint, " ")
+		l.handle(method, "/nodes/{node}/ceph/"+path, func(c *call) (any, error) {
+			if c.lab.ceph.lacking[c.node] {
+				return nil, fail("binary not installed: /usr/bin/ceph-mon")
+			}
+			return run(c)
+		})
+	}
+	l.handle("GET", "/nodes/{node}/ceph/pool/{name}", func(*call) (any, error) { return subdirs("name", "status"), nil })
+}
+
+// RemoveCeph simulates a node on which Ceph is not installed.
+func (f *Faults) RemoveCeph(name string) error {
+	return f.withNode(name, func(l *Lab, _ *node) error {
+		l.ceph.lacking[name] = true
+		return nil
+	})
+}
+
+// StopCephManager stops Ceph's manager, or starts it again. Without it, pools have no usage and no
+// autoscaler status, and their list lacks the autoscaler's settings.
+func (f *Faults) StopCephManager(stopped bool) {
+	f.lab.locked(func() { f.lab.ceph.noManager = stopped })
+}
+
+// WriteToCephPool sets how many bytes other clients than Proxmox VE, such as Kubernetes, keep in a
+// pool.
+func (f *Faults) WriteToCephPool(name string, bytes int64) (err error) {
+	f.lab.locked(func() {
+		var pool *cephPool
+		if pool, err = f.lab.ceph.pool(name); err == nil {
+			pool.foreignBytes = bytes
+		}
+	})
+	return err
+}
+
+func cephError(command, format string, a ...any) error {
+	return fail("error with '"+command+"': mon_cmd failed - "+format, a...)
+}
+
+func (ceph *cephCluster) pool(name string) (*cephPool, error) {
+	if ceph.pools[name] == nil {
+		return nil, cephError("osd pool get", "unrecognized pool '%s'", name)
+	}
+	return ceph.pools[name], nil
+}
+
+// add creates a pool with Ceph's defaults, unless it exists.
+func (ceph *cephCluster) add(name string, groups int) *cephPool {
+	if ceph.pools[name] == nil {
+		pool := ceph.defaults
+		ceph.lastID++
+		pool.id, pool.name, pool.groups = ceph.lastID, name, groups
+		ceph.pools[name] = &pool
+	}
+	return ceph.pools[name]
+}
+
+// usesCephPool reports whether a storage has its images or their data in a pool of that name.
+func (s *storage) usesCephPool(name string) bool {
+	return s.kind == typeRBD && (orDefault(s.config["pool"], "rbd") == name || s.config["data-pool"] == name)
+}
+
+// cephUsage returns a pool's objects and their bytes, including the volumes of deleted storages. RBD
+// leaves a directory and a marker of 19 bytes in a pool that it has used.
+func (l *Lab) cephUsage(pool *cephPool) (objects, stored int64) {
+	used := false
+	for _, s := range l.lastStorages {
+		if !s.usesCephPool(pool.name) || s.config["monhost"] != "" {
+			continue
+		}
+		used = used || len(s.volumes) > 0
+		for _, v := range s.volumes[""] {
+			objects, stored = objects+3+v.used/cephObjectSize, stored+64+v.used
+		}
+	}
+	if used {
+		objects, stored = objects+2, stored+19
+	}
+	return objects + (pool.foreignBytes+cephObjectSize-1)/cephObjectSize, stored + pool.foreignBytes
+}
+
+func cephRules(c *call) (any, error) {
+	return subdirs("name", slices.DeleteFunc(slices.Clone(c.lab.ceph.rules), func(rule string) bool { return rule == "" })...), nil
+}
+
+// nullIfZero returns nil for a setting that is not set.
+func nullIfZero[T int | int64 | float64](value T) any {
+	if value == 0 {
+		return nil
+	}
+	return value
+}
+
+func (p *cephPool) addTargets(out map[string]any) {
+	out["pg_num_min"], out["target_size"], out["target_size_ratio"] = nullIfZero(p.minGroups), nullIfZero(p.targetBytes), nullIfZero(p.targetRatio)
+}
+
+// autoscaleStatus returns the autoscaler's report. The lab's autoscaler never proposes a change.
+func (p *cephPool) autoscaleStatus(stored int64) map[string]any {
+	raw := stored * int64(p.size)
+	share := float64(raw) / cephCapacity
+	return map[string]any{
+		"pool_id": p.id, "pool_name": p.name, "crush_root_id": -1, "pg_autoscale_mode": p.autoscale, "bias": 1, "bulk": false, "would_adjust": false,
+		"pg_num_target": p.groups, "pg_num_final": p.groups, "pg_num_ideal": 0, "target_bytes": p.targetBytes, "target_ratio": p.targetRatio,
+		"effective_target_ratio": p.targetRatio, "logical_used": stored, "raw_used": raw, "actual_raw_used": raw, "raw_used_rate": p.size,
+		"capacity_ratio": share, "actual_capacity_ratio": share, "subtree_capacity": cephCapacity,
+	}
+}
+
+func cephPoolList(c *call) (any, error) {
+	ceph, list := c.lab.ceph, []map[string]any{}
+	for _, name := range sortedKeys(ceph.pools) {
+		p, applications := ceph.pools[name], map[string]any{}
+		if p.application != "" {
+			applications[p.application] = map[string]any{}
+		}
+		out := map[string]any{
+			"pool": p.id, "pool_name": name, "type": "replicated", "size": p.size, "min_size": p.minSize, "pg_num": p.groups, "pg_autoscale_mode": p.autoscale,
+			"crush_rule": slices.Index(ceph.rules, p.rule), "crush_rule_name": p.rule, "application_metadata": applications,
+		}
+		if p.profile != "" {
+			out["type"] = "erasure"
+		}
+		if _, stored := c.lab.cephUsage(p); !ceph.noManager {
+			p.addTargets(out)
+			out["autoscale_status"], out["pg_num_final"] = p.autoscaleStatus(stored), p.groups
+			out["bytes_used"], out["percent_used"] = stored*int64(p.size), float64(stored*int64(p.size))/cephCapacity
+		}
+		list = append(list, out)
+	}
+	return list, nil
+}
+
+func cephPoolStatus(c *call) (any, error) {
+	p, err := c.lab.ceph.pool(c.params.str("name"))
+	if err != nil {
+		return nil, err
+	}
+	out := map[string]any{
+		"id": p.id, "name": p.name, "size": p.size, "min_size": p.minSize, "pg_num": p.groups, "pgp_num": p.groups, "crush_rule": p.rule,
+		"pg_autoscale_mode": p.autoscale, "hashpspool": true, "use_gmt_hitset": true,
+	}
+	for _, flag := range words("noscrub nodeep-scrub nodelete nopgchange nosizechange write_fadvise_dontneed fast_read") {
+		out[flag] = false
+	}
+	p.addTargets(out)
+	if !c.params.boolean("verbose") {
+		return out, nil
+	}
+	out["application_list"] = words(p.application)
+	if objects, stored := c.lab.cephUsage(p); !c.lab.ceph.noManager {
+		raw := stored * int64(p.size)
+		out["autoscale_status"] = p.autoscaleStatus(stored)
+		out["statistics"] = map[string]any{
+			"objects": objects, "stored": stored, "bytes_used": raw, "kb_used": (raw + 1023) / 1024, "percent_used": float64(raw) / cephCapacity,
+			"max_avail": (cephCapacity - raw) / int64(p.size),
+		}
+	}
+	return out, nil
+}
