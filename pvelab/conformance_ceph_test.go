@@ -2,8 +2,9 @@ package pvelab
 
 // The recorded Ceph cluster had one OSD, a default size of 1, and four pools.
 func init() {
-	floors["9.2"] += 120
+	floors["9.2"] += 119
 	merge("w6", map[int][]step{1: {recordedCeph}})
+	deviations = append(deviations, deviation{"9.2", "w6", []int{32}, "the lab splits placement groups at once"})
 	tolerances = append([]tolerance{
 		tolerate(sameType, `^GET .*/ceph/pool`, `.*\.(autoscale_status\.\w+|statistics\.max_avail|bytes_used|percent_used|pg_num_final)`),
 	}, tolerances...)

@@ -183,23 +183,33 @@ func (cr *ctCreation) build(t *task) error {
 	if err := cr.allocate(t, conf); err != nil {
 		return err
 	}
+	var reference string
 	err := t.step(func() error {
-		if _, err := t.lab.volume(cr.c.node, cr.template); err != nil {
-			if t.lab.has(missingTemplateLogged) {
-				t.logf("%s", err)
-			}
-			return err
+		template, err := t.lab.volume(cr.c.node, cr.template)
+		if err == nil {
+			reference = template.reference
+		} else if t.lab.has(missingTemplateLogged) {
+			t.logf("%s", err)
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	t.logf("extracting archive '%s'", cr.archive())
+	if reference != "" {
+		t.logf("Detected OCI archive")
+	} else {
+		t.logf("extracting archive '%s'", cr.archive())
+	}
 	if err := t.sleep(unpackTime); err != nil {
 		return err
 	}
-	t.logf("Total bytes read: 2191360 (2.1MiB, 93MiB/s)")
+	if reference != "" {
+		cr.applyOCI(reference, t.logf)
+		conf[rawLines] = "lxc.signal.halt: SIGTERM"
+	} else {
+		t.logf("Total bytes read: 2191360 (2.1MiB, 93MiB/s)")
+	}
 	cr.detect(t.logf)
 	t.lab.locked(func() { cr.write(conf) })
 	if err := t.sleep(allocTime); err != nil {

@@ -260,6 +260,7 @@ func (l *Lab) routeStorage() {
 	l.handle("GET", "/nodes/{node}/storage", nodeStorages)
 	l.handle("GET", "/nodes/{node}/storage/{storage}", storageIndex)
 	l.handle("GET", "/nodes/{node}/storage/{storage}/status", storageStatus)
+	l.handle("POST", "/nodes/{node}/storage/{storage}/oci-registry-pull", ociPull)
 	l.handle("POST", "/nodes/{node}/storage/{storage}/upload", uploadFile)
 	l.handle("POST", "/nodes/{node}/storage/{storage}/download-url", downloadURL)
 	l.handle("GET", "/nodes/{node}/query-url-metadata", urlMetadata)

@@ -31,6 +31,8 @@ type volume struct {
 	data []byte
 	// saved is the content of a backup, otherwise nil.
 	saved *backupContent
+	// reference is the OCI image that a container template was pulled from.
+	reference string
 	// loaded holds the checksum given for the download of a file without data.
 	loaded remoteFile
 }

@@ -67,7 +67,7 @@ var pages = map[string]page{
 		capabilities: []string{"firewall", "firewall.node", "firewall.cluster"},
 		timeouts:     "Set with the provider's `timeouts`. The defaults are " + defaults() + ".",
 	},
-	"resources/proxmox_image":     {capabilities: []string{"image", "image.url"}},
+	"resources/proxmox_image":     {capabilities: []string{"image", "image.url", "image.oci"}},
 	"resources/proxmox_seed_iso":  {capabilities: []string{"seed_iso"}},
 	"resources/proxmox_snapshot":  {capabilities: []string{"snapshot"}},
 	"resources/proxmox_volume":    {capabilities: []string{"volume", "id-ledger", "vm.migrate"}},

@@ -63,6 +63,7 @@ var exercises = map[string]func(context.Context, *subject) error{
 	"backup.prune":             exerciseBackup("keep-last=1"),
 	"seed_iso":                 exerciseSeed,
 	"image":                    exerciseImage(proxmox.LocalFile{Size: 5, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("image"))), Open: func() io.Reader { return strings.NewReader("image") }}),
+	"image.oci":                exerciseImage(proxmox.OCIImage{Reference: "nginx:1"}),
 	"image.url":                exerciseImage(proxmox.Download{URL: "https://images.example.com/a.iso"}),
 
 	"firewall":          exerciseGuestFirewall,
@@ -355,8 +356,12 @@ func exerciseSeed(ctx context.Context, s *subject) error {
 func exerciseImage(from proxmox.Source) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
 		file := proxmox.File{Node: "pve1", Storage: "shared-nfs", Content: "iso", Name: fmt.Sprintf("%d.iso", s.vmid)}
+		capability := "image.url"
+		if _, isPull := from.(proxmox.OCIImage); isPull {
+			capability, file.Content, file.Name = "image.oci", "vztmpl", fmt.Sprintf("%d.tar", s.vmid)
+		}
 		if _, err := s.Storage.Transfer(ctx, file, from, nil); err != nil {
-			return privileges.IdentifyMissing(ctx, s.Client, err, "image.url", privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
+			return privileges.IdentifyMissing(ctx, s.Client, err, capability, privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
 		}
 		made, _, err := s.Storage.Volume(ctx, file.Node, file.VolID())
 		if err != nil {

@@ -40,6 +40,9 @@ func TestCapabilities(t *testing.T) {
 			if capability.IsObject() {
 				continue // These are tested with their resources.
 			}
+			if capability.Name == "image.oci" && !b.version.AtLeast(9, 1) {
+				continue
+			}
 			t.Run(capability.Name, func(t *testing.T) {
 				t.Parallel()
 				b.test(t, capability)

@@ -278,6 +278,10 @@ var capabilities = []Capability{
 		Needs: append(slices.Clone(imageNeeds), Need{Path: nodePath, Privilege: "Sys.AccessNetwork", Alternative: "Sys.Modify", Why: "download a file to the node"}),
 	},
 	{
+		Name: "image.oci", Doc: "Pull images to a node from an OCI registry",
+		Needs: append(slices.Clone(imageNeeds), Need{Path: nodePath, Privilege: "Sys.AccessNetwork", Why: "pull an image to the node"}),
+	},
+	{
 		Name: "firewall", Doc: "Set a guest's firewall options and rules",
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Config.Network", Why: "write the guest's firewall"},

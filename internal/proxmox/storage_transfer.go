@@ -31,7 +31,7 @@ type File struct {
 // VolID returns the file's volume ID.
 func (f File) VolID() string { return f.Storage + ":" + f.Content + "/" + f.Name }
 
-// Source is where a file comes from: [Download], [Appliance] or [LocalFile].
+// Source is where a file comes from: [Download], [Appliance], [OCIImage] or [LocalFile].
 type Source interface {
 	// begin starts the PVE task that creates the file.
 	begin(ctx context.Context, s *StorageService, to File) (codec.UPID, error)
@@ -156,7 +156,7 @@ func (s *StorageService) Transfer(ctx context.Context, to File, from Source, pro
 		return codec.UPID{}, fmt.Errorf("another resource of this run also downloads or uploads %s", to.VolID())
 	}
 	defer s.transfers.Delete(only)
-	before, err := s.awaitOthers(ctx, to, progress)
+	before, err := s.awaitOthers(ctx, to, from, progress)
 	if err != nil {
 		return codec.UPID{}, err
 	}
@@ -184,8 +184,12 @@ const maxFileListAge = 5 * time.Second
 // awaitOthers waits for running downloads that write to the same file. It stops none of them,
 // because a download left by a killed run looks the same as one that is still wanted. It returns
 // all downloads that have started on the node so far.
-func (s *StorageService) awaitOthers(ctx context.Context, to File, progress func(line string)) ([]Task, error) {
-	tasks, err := s.c.Tasks.List(ctx, to.Node, TaskFilter{TypeFilter: "download"})
+func (s *StorageService) awaitOthers(ctx context.Context, to File, from Source, progress func(line string)) ([]Task, error) {
+	kind := "download"
+	if _, isPull := from.(OCIImage); isPull {
+		kind = pullTask
+	}
+	tasks, err := s.c.Tasks.List(ctx, to.Node, TaskFilter{TypeFilter: kind})
 	if err != nil {
 		return nil, err
 	}
@@ -212,6 +216,9 @@ var textTarget = regexp.MustCompile(`^(?:downloading .* to|target file:) (/\S+)$
 
 // writes reports whether a task writes the file. known is false until the log shows the target.
 func (s *StorageService) writes(ctx context.Context, upid codec.UPID, to File) (writes, known bool, err error) {
+	if upid.Type == pullTask {
+		return upid.ID == to.Name, true, nil
+	}
 	lines, _, err := s.c.Tasks.Log(ctx, upid, 0, logTail)
 	if err != nil {
 		return false, false, err

@@ -78,7 +78,7 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
-			return otherVolumes.Has(key) && !stays || key == "ostype" || key == "arch" // These come from the new template.
+			return otherVolumes.Has(key) && !stays || isFromTemplate(key, a.State.Text("template"))
 		})
 		planned = settings.Planner{Applied: a.Decided.Removed, Whole: true}.Object(table, path.Empty(), config, kind.AllSettings(had))
 		w.Applied = settings.Applied{}
@@ -99,6 +99,12 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		values[rootSlot] = value
 	}
 	return values, nil
+}
+
+// isFromTemplate reports whether PVE derived a key from the container's template, so that a reinstall
+// does not carry it over. Only a .tar file can be an OCI image.
+func isFromTemplate(key, template string) bool {
+	return key == "ostype" || key == "arch" || strings.HasSuffix(template, ".tar") && (key == "entrypoint" || key == "env" || key == "cmode")
 }
 
 // compare returns all changes to a container's configuration as one update. The marker is kept.

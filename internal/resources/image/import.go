@@ -40,6 +40,7 @@ const privateMoved = "moved"
 // stays, because it saves the verification.
 func (d *draft) forgetSource() {
 	d.state.URL, d.state.Compression, d.state.SourceFile = types.StringNull(), types.StringNull(), types.StringNull()
+	d.state.OCIReference = types.StringNull()
 	if !d.state.Checksum.Equal(d.config.Checksum) {
 		d.state.Checksum = types.StringNull()
 	}

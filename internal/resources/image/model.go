@@ -35,6 +35,8 @@ type model struct {
 	MaxSizeGiB         types.Int64    `tfsdk:"max_size_gib"`
 	SourceFile         types.String   `tfsdk:"source_file"`
 	Appliance          types.String   `tfsdk:"appliance"`
+	OCIReference       types.String   `tfsdk:"oci_reference"`
+	Overwrite          types.Bool     `tfsdk:"overwrite"`
 	VolumeID           types.String   `tfsdk:"volume_id"`
 	SizeBytes          types.Int64    `tfsdk:"size_bytes"`
 	SHA256             types.String   `tfsdk:"sha256"`
@@ -97,7 +99,7 @@ func (m *model) setListed(found proxmox.Volume) {
 
 // hasSource reports whether a source is configured.
 func (m model) hasSource() bool {
-	return !m.URL.IsNull() || !m.SourceFile.IsNull() || !m.Appliance.IsNull()
+	return !m.URL.IsNull() || !m.SourceFile.IsNull() || !m.Appliance.IsNull() || !m.OCIReference.IsNull()
 }
 
 // isStaged reports whether the provider downloads or unpacks the file, and then uploads it. A node
@@ -116,6 +118,9 @@ func (m model) origin() origin {
 
 // capability returns the capability required to create the file.
 func (m model) capability() string {
+	if !m.OCIReference.IsNull() {
+		return "image.oci"
+	}
 	if m.URL.IsNull() || m.isStaged() || m.DownloadBy.IsUnknown() || m.Compression.IsUnknown() {
 		return "image"
 	}
@@ -127,6 +132,8 @@ func (m model) sourceName() types.String {
 	switch {
 	case !m.Appliance.IsNull():
 		return m.Appliance
+	case !m.OCIReference.IsNull():
+		return ociName(m.OCIReference)
 	case m.SourceFile.IsUnknown(), m.URL.IsUnknown():
 		return types.StringUnknown()
 	case !m.SourceFile.IsNull():
@@ -146,6 +153,8 @@ func (m model) source(ctx context.Context, local localFile) proxmox.Source {
 	switch {
 	case !m.Appliance.IsNull():
 		return proxmox.Appliance{}
+	case !m.OCIReference.IsNull():
+		return proxmox.OCIImage{Reference: m.OCIReference.ValueString()}
 	case !m.SourceFile.IsNull():
 		return proxmox.LocalFile{Size: local.Size, SHA256: local.SHA256, Open: func() io.Reader {
 			return &upload{ctx: ctx, path: m.SourceFile.ValueString(), size: local.Size}

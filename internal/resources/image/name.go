@@ -34,10 +34,10 @@ func (d *draft) planName(ctx context.Context) {
 		d.plan.FileName = d.state.FileName
 	}
 	if d.creates && !d.config.hasSource() {
-		d.diags.AddError("No source is configured", "Set url, source_file or appliance. To manage a file that is already on the storage, import it.")
+		d.diags.AddError("No source is configured", "Set url, source_file, appliance or oci_reference. To manage a file that is already on the storage, import it.")
 		return
 	}
-	if d.checkCompression() {
+	if d.checkCompression() && d.checkOCI() {
 		d.checkName()
 	}
 }
@@ -124,6 +124,8 @@ func (d *draft) checkName() {
 		switch packed := compressedExtension.FindStringSubmatch(name.ValueString()); {
 		case packed != nil && content.ValueString() != "vztmpl":
 			detail += fmt.Sprintf(" To unpack the file, set compression = %q, and omit that extension from file_name.", packed[1])
+		case content.ValueString() == "import" && strings.Contains(d.config.sourceName().ValueString(), ".raw"):
+			detail += " The source is a raw image: set file_name to a name that ends in .raw."
 		case content.ValueString() == "import":
 			detail += " A cloud image that ends in .img is usually a qcow2 (check with `qemu-img info`): set file_name to the name with .qcow2 instead of .img."
 		default:

@@ -33,6 +33,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	} else {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
 		d.local, _ = tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
+		d.urlSizes, _ = tfbase.GetPrivate[urlSizes](ctx, req.Private, privateURLSizes, &resp.Diagnostics)
 		if moved, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMoved, &resp.Diagnostics); moved {
 			d.forgetSource()
 		}
@@ -63,8 +64,9 @@ type draft struct {
 	// replacedVolume is the volume of the resource that this one replaces.
 	replacedVolume string
 	// local describes the local file that the volume was uploaded from.
-	local localFile
-	diags *diag.Diagnostics
+	local    localFile
+	urlSizes urlSizes
+	diags    *diag.Diagnostics
 }
 
 // differs reports whether a planned value is known to differ from the state's.
@@ -168,6 +170,14 @@ func (d *draft) compare() {
 	case d.config.SourceFile.IsUnknown():
 	case !d.config.SourceFile.IsNull():
 		d.compareLocal()
+	case !d.config.OCIReference.IsNull():
+		if d.state.hasSource() && differs(d.state.OCIReference, d.config.OCIReference) {
+			d.replace("oci_reference")
+		}
+	case !d.state.OCIReference.IsNull() && d.config.URL.ValueString() != "":
+		d.replace("url")
+	case d.config.followsURL() && d.state.followsURL() && d.urlSizes.changed():
+		d.replace("size_bytes")
 	case d.config.URL.IsNull():
 		// An appliance is identified by its name. Without a source, the imported file is kept.
 	case differs(d.state.Compression, d.config.Compression) && was.URL != "":
@@ -307,7 +317,11 @@ func (r *Resource) checkVersion(ctx context.Context, d *draft) {
 	}
 	version, err := r.Data.Client.Cluster.Version(ctx)
 	explain.AddError(d.diags, "read the version of Proxmox VE", err)
-	if err == nil && !version.AtLeast(9, 1) {
+	switch {
+	case err != nil || version.AtLeast(9, 1):
+	case !d.config.OCIReference.IsNull():
+		d.diags.AddAttributeError(path.Root("oci_reference"), "OCI images require Proxmox VE 9.1", "The cluster runs "+version.String()+". Upgrade it, or use a container template.")
+	default:
 		d.diags.AddAttributeError(path.Root("file_name"), "Uncompressed container templates require Proxmox VE 9.1",
 			"The cluster runs "+version.String()+". Use a template that ends in .tar.gz, .tar.xz, .tar.zst or .tar.bz2.")
 	}

@@ -54,6 +54,12 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		}
 		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
 	}
+	if plan.followsURL() {
+		size, _ := plan.urlSize(ctx, client) // The download or the next refresh reports an error.
+		tfbase.SetPrivate(ctx, resp.Private, privateURLSizes, urlSizes{Downloaded: size}, &resp.Diagnostics)
+	} else {
+		tfbase.DropPrivate(ctx, resp.Private, privateURLSizes, &resp.Diagnostics)
+	}
 	source, digest := plan.source(ctx, local), plan.digest(local)
 	if plan.isStaged() {
 		image, err := plan.origin().stage(ctx, file)
@@ -121,6 +127,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case !state.written().Same(found):
 		resp.Diagnostics.AddWarning("An image was changed outside Terraform",
 			volid+" was changed outside Terraform: "+(&proxmox.FileChangedError{Expected: state.written(), Found: found}).Error()+". "+replacedFileRemedy)
+	default:
+		refreshURLSize(ctx, client, state, resp)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework-validators/boolvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -18,7 +19,7 @@ import (
 )
 
 var (
-	sources      = path.Expressions{path.MatchRoot("url"), path.MatchRoot("source_file"), path.MatchRoot("appliance")}
+	sources      = path.Expressions{path.MatchRoot("url"), path.MatchRoot("source_file"), path.MatchRoot("appliance"), path.MatchRoot("oci_reference")}
 	checksumForm = regexp.MustCompile(`^(md5:[0-9a-fA-F]{32}|sha1:[0-9a-fA-F]{40}|sha224:[0-9a-fA-F]{56}|sha256:[0-9a-fA-F]{64}|sha384:[0-9a-fA-F]{96}|sha512:[0-9a-fA-F]{128})$`)
 	// nameForm matches the names that PVE stores unchanged. It replaces other characters with
 	// underscores.
@@ -30,7 +31,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	ofURL := stringvalidator.AlsoRequires(path.MatchRoot("url"))
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a disk image, ISO image or container template on a storage.\n\n" +
-			"The file is downloaded from a URL (`url`) or from Proxmox VE's appliance list (`appliance`), or uploaded (`source_file`). An existing file of the " +
+			"The file is downloaded from a URL (`url`) or from Proxmox VE's appliance list (`appliance`), pulled from an OCI registry (`oci_reference`), or uploaded (`source_file`). An existing file of the " +
 			"same name is never overwritten or adopted: import it. A destroy deletes the file only if its size and modification time are unchanged, and no VM that the token can read " +
 			"has it in a drive. A value that is unknown in the plan never forces replacement; if it turns out to differ, the next plan does. The [guide on images](../guides/images-and-templates.md) has more, including how to replace an image.",
 		Attributes: map[string]schema.Attribute{
@@ -85,14 +86,26 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				MarkdownDescription: "Whether to verify the TLS certificate of the URL's server. Defaults to `true`.",
 			},
 			"source_file": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{stringvalidator.ConflictsWith(sources[2])},
+				Optional: true, Validators: []validator.String{stringvalidator.ConflictsWith(sources[2:]...)},
 				MarkdownDescription: "The path of a local file to upload. Changing its contents forces replacement. Another resource may write the file during the same apply; add that resource to `depends_on`.",
 			},
 			"appliance": schema.StringAttribute{
 				Optional:   true,
-				Validators: []validator.String{stringvalidator.LengthAtMost(255)},
+				Validators: []validator.String{stringvalidator.LengthAtMost(255), stringvalidator.ConflictsWith(sources[3])},
 				MarkdownDescription: "A container template from Proxmox VE's appliance list, such as `debian-13-standard_13.1-2_amd64.tar.zst`. On a node, `pveam available` shows the list " +
 					"and `pveam update` refreshes it.",
+			},
+			"oci_reference": schema.StringAttribute{
+				Optional: true,
+				Validators: []validator.String{stringvalidator.LengthAtMost(512), stringvalidator.RegexMatches(referenceForm,
+					`must be an image with a tag, not a digest, such as "docker.io/library/nginx:1.29"`)},
+				MarkdownDescription: "An OCI image that the node pulls as a container template, such as `docker.io/library/nginx:1.29`. Requires Proxmox VE 9.1, and `content = \"vztmpl\"`. " +
+					"Changing this forces replacement; a tag that moves in the registry does not.",
+			},
+			"overwrite": schema.BoolAttribute{
+				Optional: true, Validators: []validator.Bool{boolvalidator.AlsoRequires(path.MatchRoot("url"))},
+				MarkdownDescription: "Whether each refresh asks the server for the size of the file at `url`, and a new size forces replacement. It has no effect with a `checksum`, " +
+					"and never overwrites a file that the resource does not manage. Defaults to `false`.",
 			},
 			"volume_id": computed.String("The file's volume id, such as `local:iso/debian.iso`, for a VM's `cdrom` and `import_from` and a container's `template`. It is known in the plan when " +
 				"`storage`, `content` and the file name are known."),

@@ -47,7 +47,25 @@ func (o origin) open(ctx context.Context) (io.ReadCloser, error) {
 	if o.path != "" {
 		return os.Open(o.path)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, o.URL, nil)
+	resp, err := o.request(ctx, http.MethodGet)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
+// size returns the size that the server reports for the URL, or -1.
+func (o origin) size(ctx context.Context) (int64, error) {
+	resp, err := o.request(ctx, http.MethodHead)
+	if err != nil {
+		return 0, err
+	}
+	return resp.ContentLength, resp.Body.Close()
+}
+
+// request returns the server's successful response for the URL.
+func (o origin) request(ctx context.Context, method string) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, o.URL, nil)
 	if err != nil {
 		return nil, errInvalidURL // The parser's error quotes parts of the URL.
 	}
@@ -65,7 +83,7 @@ func (o origin) open(ctx context.Context) (io.ReadCloser, error) {
 	case resp.ContentLength > o.maxBytes:
 		err = o.tooLarge()
 	default:
-		return resp.Body, nil
+		return resp, nil
 	}
 	_ = resp.Body.Close()
 	return nil, err

@@ -14,6 +14,7 @@ func (m *model) inputs() map[string]*types.String {
 	return map[string]*types.String{
 		"node": &m.Node, "storage": &m.Storage, "content": &m.Content, "file_name": &m.FileName, "url": &m.URL, "checksum": &m.Checksum,
 		"compression": &m.Compression, "download_by": &m.DownloadBy, "source_file": &m.SourceFile, "appliance": &m.Appliance,
+		"oci_reference": &m.OCIReference,
 	}
 }
 
@@ -49,5 +50,6 @@ func (d *draft) changesOnlyUnknown() bool {
 			return false
 		}
 	}
-	return d.plan.VerifyCertificates.Equal(d.state.VerifyCertificates) && d.plan.MaxSizeGiB.Equal(d.state.MaxSizeGiB) && d.plan.Timeouts.Equal(d.state.Timeouts)
+	return d.plan.VerifyCertificates.Equal(d.state.VerifyCertificates) && d.plan.MaxSizeGiB.Equal(d.state.MaxSizeGiB) &&
+		d.plan.Overwrite.Equal(d.state.Overwrite) && d.plan.Timeouts.Equal(d.state.Timeouts)
 }

@@ -73,6 +73,7 @@ type stubState struct {
 	Compression        string `json:"compression,omitempty"`
 	VerifyCertificates *bool  `json:"verify_certificates,omitempty"`
 	SourceFile         string `json:"source_file,omitempty"`
+	OCIReference       string `json:"oci_reference,omitempty"`
 }
 
 func (s *server) moveTo(

@@ -190,7 +190,7 @@ func rejectNonImage(old oldState) string {
 func imageSource(old oldState) stubState {
 	from := old.text("url", "source_file.path")
 	if !strings.HasPrefix(from, "http://") && !strings.HasPrefix(from, "https://") {
-		return stubState{SourceFile: from}
+		return stubState{SourceFile: from, OCIReference: old.text("reference")}
 	}
 	stub := stubState{
 		URL: from, Compression: old.text("decompression_algorithm"),
