@@ -56,6 +56,8 @@ type CloneSpec struct {
 	UID string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
+	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's own.
+	LimitKiB int
 	// Progress receives status messages and the lines of the clone's log. It may be nil.
 	Progress func(line string)
 }
@@ -121,7 +123,7 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(kind).Clone(ctx, proxmox.CloneRequest{
 				TemplateNode: s.TemplateNode, Template: s.Template, NewID: vmid, Name: s.Name,
-				Description: description, Target: s.target(), Storage: s.Storage, Format: s.Format, Pool: s.Pool, Full: !s.Linked,
+				Description: description, Target: s.target(), Storage: s.Storage, Format: s.Format, Pool: s.Pool, Full: !s.Linked, LimitKiB: s.LimitKiB,
 			})
 		},
 	}
@@ -141,7 +143,7 @@ type ContainerSpec struct {
 	// the guest, which is not in the pool yet.
 	Settings map[string]string
 	Pool     string
-	// Name is the hostname.
+	// Name is the hostname, or "" for PVE's default.
 	Name string
 	// Description is the user's text, without a marker.
 	Description string
@@ -169,6 +171,9 @@ func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (C
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
 			settings["hostname"], settings["description"] = s.Name, description
+			if s.Name == "" {
+				delete(settings, "hostname")
+			}
 			if s.Pool != "" {
 				delete(settings, "tags")
 			}

@@ -99,7 +99,7 @@ func (s *unfinishedCheck) noteHolder(config *guestconfig.Config) bool {
 	if !HoldsLeftovers(config) {
 		return false
 	}
-	if config.Name() == s.name || config.VMID == s.vmid {
+	if config.Name() == holderNameOf(s.name, config.VMID) || config.VMID == s.vmid {
 		s.holders[config.VMID] = config
 	}
 	return true

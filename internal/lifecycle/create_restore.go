@@ -27,6 +27,8 @@ type RestoreSpec struct {
 	UID string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
+	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's own.
+	LimitKiB int
 	// Progress receives status messages and the lines of the task log. It may be nil.
 	Progress func(line string)
 }
@@ -40,7 +42,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 		operation: "restore " + s.Archive + " to", capability: "vm.restore", scope: privileges.Scope{"source": {proxmox.BackupVMID(s.Archive)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(s.Kind).Restore(ctx, proxmox.RestoreRequest{
-				Node: s.Node, VMID: vmid, Archive: s.Archive, Name: s.Name, Description: description, Storage: s.Storage, Pool: s.Pool,
+				Node: s.Node, VMID: vmid, Archive: s.Archive, Name: s.Name, Description: description, Storage: s.Storage, Pool: s.Pool, LimitKiB: s.LimitKiB,
 			})
 		},
 	}

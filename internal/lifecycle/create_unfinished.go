@@ -220,10 +220,11 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	}
 	name := config.Name()
 	marker, marked := config.Marker()
-	if marked && marker.Creating && !WasFinished(marker) && name == s.name {
+	isNamesake := name == s.name || s.name == "" && name == placeholder(config.Kind, config.VMID)
+	if marked && marker.Creating && !WasFinished(marker) && isNamesake {
 		return false, &UnfinishedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Name: name, UID: marker.UID}
 	}
-	if marked && name == s.name {
+	if marked && name == s.name && name != "" {
 		s.sameName = appendNew(s.sameName, fmt.Sprintf("%s (uid %s)", proxmox.NameGuest(config.Kind, config.VMID, name, config.Node), marker.UID))
 	}
 	if name != "" || config.Lock() == "destroyed" || !proxmox.IsStub(proxmox.Guest{}, config) {

@@ -60,7 +60,7 @@ func (t *traces) freeOrphans(ctx context.Context, f findings, name, pool string)
 
 func (t *traces) createHolder(ctx context.Context, volids []string, name, pool string) (proxmox.Guest, error) {
 	c, vmid := t.c, t.guest.VMID
-	name, pool = cmp.Or(name, "leftovers-"+strconv.Itoa(vmid)), cmp.Or(pool, holderPool(ctx, c))
+	name, pool = holderNameOf(name, vmid), cmp.Or(pool, holderPool(ctx, c))
 	k := &creator{c: c, candidate: vmid, createRequest: createRequest{
 		kind: guestconfig.KindVM, node: t.guest.Node, taskNode: t.guest.Node, vmid: vmid, uid: codec.NewUID(), source: leftoversOf + t.guest.UID,
 		description: "This VM owns volumes that Proxmox VE failed to delete. The next apply deletes them, and this VM.",
@@ -171,3 +171,6 @@ func Leftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, owne
 	left := slices.Sorted(slices.Values(referencesOf(config).deleted))
 	return append(left, "the temporary "+holderIn(config).String()), nil
 }
+
+// holderNameOf returns the name of the holder of a guest's leftovers. The guest may have no name.
+func holderNameOf(name string, vmid int) string { return cmp.Or(name, "leftovers-"+strconv.Itoa(vmid)) }

@@ -185,6 +185,8 @@ type CloneRequest struct {
 	Pool    string
 	Full    bool
 	Format  string
+	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's own.
+	LimitKiB int
 }
 
 // nameParams maps each kind of guest to the PVE parameter for its name.
@@ -204,9 +206,17 @@ func (s *GuestService) Clone(ctx context.Context, r CloneRequest) (codec.UPID, e
 	} {
 		setNonEmpty(params, name, value)
 	}
+	setLimit(params, r.LimitKiB)
 	defer s.c.View.Drop(r.TemplateNode)
 	defer s.c.View.Drop(r.Target)
 	return s.c.startTask(ctx, http.MethodPost, s.path(r.TemplateNode, r.Template, "clone"), params)
+}
+
+// setLimit sets a bandwidth limit in KiB/s. PVE would treat 0 as unlimited.
+func setLimit(params url.Values, kib int) {
+	if kib > 0 {
+		params.Set("bwlimit", strconv.Itoa(kib))
+	}
 }
 
 // RestoreRequest describes a guest to restore from a backup.
@@ -221,6 +231,8 @@ type RestoreRequest struct {
 	// storages. It is required for a container.
 	Storage string
 	Pool    string
+	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's own.
+	LimitKiB int
 }
 
 // Restore starts restoring a backup to a new guest, with new MAC addresses and a new system UUID.
@@ -243,6 +255,7 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 	for name, value := range map[string]string{nameParams[s.kind]: r.Name, "description": r.Description, "storage": r.Storage, "pool": r.Pool} {
 		setNonEmpty(params, name, value)
 	}
+	setLimit(params, r.LimitKiB)
 	defer s.c.View.Drop(r.Node)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)
 }

@@ -117,11 +117,11 @@ func TestClone(t *testing.T) {
 	const clone = "POST /nodes/pve1/qemu/9000/clone"
 	pve := newRecordedPVE(t).on(clone, data(`"UPID:pve1:0000AA23:000C97DD:6B0CD6B8:qmclone:9000:root@pam!lab:"`))
 	c := pve.client(t)
-	upid, err := c.VMs.Clone(t.Context(), CloneRequest{TemplateNode: "pve1", Template: 9000, NewID: 161, Name: "c-161", Description: "x\ny", Full: true, Pool: "tf"})
+	upid, err := c.VMs.Clone(t.Context(), CloneRequest{TemplateNode: "pve1", Template: 9000, NewID: 161, Name: "c-161", Description: "x\ny", Full: true, Pool: "tf", LimitKiB: 500})
 	if err != nil || upid.ID != "9000" {
 		t.Errorf("task %v (%v)", upid, err)
 	}
-	if got := pve.last(t, clone).params.Encode(); got != "description=x%0Ay&full=1&name=c-161&newid=161&pool=tf" {
+	if got := pve.last(t, clone).params.Encode(); got != "bwlimit=500&description=x%0Ay&full=1&name=c-161&newid=161&pool=tf" {
 		t.Errorf("got unexpected parameters %s", got)
 	}
 	for _, id := range []int{99, 200, 0} {

@@ -20,6 +20,10 @@ func exceptionFor(name, fault string) *exception {
 
 var exceptions = []exception{
 	{
+		`ceph_pool/erasure_coding.*`, `^the (plan|apply) refuses.*Ceph fixes it at creation`,
+		"Ceph cannot change it, and a replacement would not keep the pool's data.",
+	},
+	{
 		`(vm|template)/(efi_disk\.(type|pre_enrolled_keys)|tpm\.version)/.*`, `^the (plan|apply) refuses.*cannot be changed after the device is created`,
 		"PVE cannot change these, and recreating the device would lose its keys.",
 	},

@@ -60,6 +60,7 @@ func backups(guest setup) setup {
 var guestSamples = map[string]sample{
 	"vm.name template.name hostname":       of("one", "two"),
 	"vm.vmid container.vmid":               of(20010, 20011),
+	"drop_inherited":                       of("net5", "net6"),
 	"allowed_nodes":                        of("pve1", "pve2"),
 	"placement":                            needs(o{"allowed_nodes": []any{"pve1", "pve2"}}),
 	"tags":                                 of("prod", "web"),

@@ -225,6 +225,7 @@ func otherSubjects(f files) []*subject {
 	return []*subject{
 		&firewall, cluster, node, group, container,
 		&image, image.as("file", o{"url": nil}, "source_file"), image.as("appliance", o{"url": nil, "content": "vztmpl"}, "appliance"),
+		image.as("oci", o{"url": nil, "content": "vztmpl"}, "oci_reference"),
 		&fence,
 		{kind: "volume", reads: guestReads, config: o{"name": "data", "storage": "shared-nfs", "size_gib": 1}},
 		{kind: "seed_iso", reads: []string{"/nodes/{node}/storage/seeds/content", "/nodes/pve1/storage/local/content"}, config: o{"storage": "seeds"}},

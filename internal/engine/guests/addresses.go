@@ -23,6 +23,8 @@ type FoundAddresses struct {
 	// FromAgent is set if Slots contains only what a VM's agent reported.
 	FromAgent bool
 	Slots     map[string][]netip.Prefix
+	// Interfaces are the names of the devices inside the guest.
+	Interfaces map[string]string
 	// Given is the configured addressing of each device.
 	Given map[string]Addressing
 }
@@ -59,7 +61,7 @@ func ParseAddressing(ipv4, ipv6 string) Addressing {
 
 // ConfiguredAddresses returns the static addresses in the configuration.
 func ConfiguredAddresses(given map[string]Addressing) FoundAddresses {
-	found := FoundAddresses{Slots: map[string][]netip.Prefix{}, Given: given}
+	found := FoundAddresses{Slots: map[string][]netip.Prefix{}, Interfaces: map[string]string{}, Given: given}
 	for slot, addressing := range given {
 		for _, address := range addressing.Static {
 			found.Slots[slot] = append(found.Slots[slot], netip.PrefixFrom(address, address.BitLen()))
@@ -69,11 +71,13 @@ func ConfiguredAddresses(given map[string]Addressing) FoundAddresses {
 }
 
 // AddByMAC adds the addresses that a guest reports to the matching devices. slots maps uppercase
-// MAC addresses to slots. Interface names are ignored, because the guest chooses them.
+// MAC addresses to slots. Bridges and VLANs inside the guest share the MAC address of a device, which
+// is listed before them.
 func (f FoundAddresses) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInterface) {
 	for _, each := range interfaces {
 		if slot, ours := slots[strings.ToUpper(each.MAC)]; ours {
 			f.Slots[slot] = append(f.Slots[slot], each.IPs...)
+			f.Interfaces[slot] = cmp.Or(f.Interfaces[slot], each.Name)
 		}
 	}
 }
@@ -130,9 +134,12 @@ func (f FoundAddresses) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
 	return ipv4, ipv6
 }
 
+// interfaceName is the attribute of an element of addresses that has the name inside the guest.
+const interfaceName = "interface"
+
 // addressType is the type of one element of the addresses attribute.
 var addressType = types.ObjectType{AttrTypes: map[string]attr.Type{
-	"mac": types.StringType, "ipv4": types.ListType{ElemType: types.StringType}, "ipv6": types.ListType{ElemType: types.StringType},
+	"mac": types.StringType, interfaceName: types.StringType, "ipv4": types.ListType{ElemType: types.StringType}, "ipv6": types.ListType{ElemType: types.StringType},
 }}
 
 // addressAttributes lists the attributes that report addresses.
@@ -152,8 +159,16 @@ func (f FoundAddresses) device(slot, mac string, last attr.Value) attr.Value {
 		return types.ListValueMust(types.StringType, settings.Texts(texts))
 	}
 	four, six := f.reachable(slot)
+	name := f.Interfaces[slot]
+	if f.Stale {
+		name = cmp.Or(name, settings.TextOf(settings.Fields(last)[interfaceName]))
+	}
+	inside := types.StringNull()
+	if name != "" {
+		inside = types.StringValue(name)
+	}
 	return types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{
-		"mac": types.StringValue(mac), "ipv4": list("ipv4", four), "ipv6": list("ipv6", six),
+		"mac": types.StringValue(mac), interfaceName: inside, "ipv4": list("ipv4", four), "ipv6": list("ipv6", six),
 	})
 }
 
@@ -187,7 +202,7 @@ func settleAddresses(planned, real map[string]attr.Value) map[string]attr.Value 
 			case !value.IsUnknown():
 			case found != nil:
 				fields[name] = found[name]
-			case name == "mac":
+			case name == "mac", name == interfaceName:
 				fields[name] = types.StringNull()
 			default:
 				fields[name] = types.ListNull(types.StringType)

@@ -292,7 +292,8 @@ func (a *Apply) Complete(ctx context.Context) error {
 
 // mark writes the marker to an unmarked guest, if that is planned.
 func (a *Apply) mark(ctx context.Context) error {
-	if settings.IsTrue(a.State.Values["marked"]) || !settings.IsTrue(a.Plan.Values["marked"]) {
+	restores := !settings.IsTrue(a.State.Values["marked"]) && settings.IsTrue(a.Plan.Values["marked"])
+	if !restores && !isAdopting(a.State) {
 		return nil
 	}
 	if err := a.Client.Mark(ctx, a.Guest); err != nil {
@@ -308,10 +309,13 @@ func (a *Apply) Moves() bool {
 	return target != "" && a.Guest.Node != "" && target != a.Guest.Node
 }
 
-// Relocate moves the guest to the planned pool and node, obtains a permission for the next change, and
-// returns the configuration that the gate read. storage is the target for volumes that must be
-// copied; "" means the storage of the same name.
+// Relocate moves the guest to the planned pool and node, a new one without the devices that it drops.
+// It obtains a permission for the next change, and returns the configuration that the gate read.
+// storage is the target for volumes that must be copied; "" means the storage of the same name.
 func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
+	if err := a.dropInherited(ctx); err != nil {
+		return nil, err
+	}
 	if pool := a.Plan.Text("pool"); a.State.Exists() && pool != "" && pool != a.State.Text("pool") {
 		if err := lifecycle.JoinPool(ctx, a.Client, a.Guest, pool); err != nil {
 			return nil, fmt.Errorf("move it to the pool %s: %w", pool, err)

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -142,7 +143,7 @@ func (d *Draft) CheckAddress(at path.Path, config attr.Value) {
 		d.Diags.AddAttributeError(at.AtName("method"), "A configured address requires the static method", "method is "+method+", which does not allow a configured address. Remove either the method or the address attribute.")
 	case method == settings.MethodStatic && settings.IsNull(address):
 		d.Diags.AddAttributeError(at.AtName("address"), "The static method requires an address", "method is "+settings.MethodStatic+": set address, with its prefix length.")
-	case !settings.IsNull(gateway) && settings.IsNull(address):
-		d.Diags.AddAttributeError(at.AtName("gateway"), "A gateway needs an address", "PVE accepts a gateway only with a static address. Set address, or remove gateway.")
+	case !settings.IsNull(gateway) && settings.IsNull(address) && d.Kind.Kind == guestconfig.KindVM:
+		d.Diags.AddAttributeError(at.AtName("gateway"), "A gateway needs an address", "For a VM, PVE accepts a gateway only with a static address. Set address, or remove gateway.")
 	}
 }

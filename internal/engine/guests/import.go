@@ -101,6 +101,17 @@ func adoptedUID(state settings.Document) string {
 	return ""
 }
 
+// AwaitsMarker reports whether a guest that has no marker is one whose adoption is not applied yet.
+func AwaitsMarker(state settings.Document, look proxmox.Inspection) bool {
+	return look.Ownership == proxmox.Damaged && isAdopting(state)
+}
+
+// ReadImported records the volumes that an imported guest is destroyed with.
+func (k *Kind) ReadImported(state settings.Document, config *guestconfig.Config) {
+	adopting, _ := settings.AppliedIn(state)
+	state.Values[settings.AppliedName] = adopting.Value(k.importedVolumes(state, config))
+}
+
 // isAdopting reports whether a state is of a guest whose first marker is not written yet.
 func isAdopting(state settings.Document) bool {
 	return settings.IsNull(state.Values["uid"]) && adoptedUID(state) != ""
@@ -167,6 +178,9 @@ func (s *search) byUID(ctx context.Context, uid string) (proxmox.Guest, error) {
 }
 
 func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Guest, error) {
+	if !s.bounds.Contains(vmid) && s.client.ManagesTemplates() {
+		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's template_range, %s: widen the range to manage it. A template can also be cloned unmanaged", vmid, s.bounds)
+	}
 	if !s.bounds.Contains(vmid) {
 		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's vmid_range, %s, so the provider cannot manage it: "+
 			"widen the range, or import the guest with a provider alias whose range contains it", vmid, s.bounds)
@@ -188,9 +202,8 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 	}
 	switch {
 	case config.Template() && !s.client.ManagesTemplates():
-		return proxmox.Guest{}, fmt.Errorf("%s %d is a template, not a regular guest", s.kind, vmid)
-	case s.adopts && s.client.ManagesTemplates():
-		return proxmox.Guest{}, fmt.Errorf("%s %d is in the template_range, and templates cannot be adopted: clone it without importing it", s.kind, vmid)
+		return proxmox.Guest{}, fmt.Errorf("%s %d is a template, not a regular guest: to manage it, put it into the provider's template_range, "+
+			"and use proxmox_template, or as_template for a container", s.kind, vmid)
 	case !config.Template() && s.client.ManagesTemplates() && !isCreating(config):
 		return proxmox.Guest{}, fmt.Errorf("%s %d is not a template", s.kind, vmid)
 	}

@@ -33,6 +33,9 @@ func (d *Draft) planAddresses() {
 		default:
 			continue
 		}
+		if open != nil {
+			fields[interfaceName] = types.StringUnknown()
+		}
 		for _, family := range open {
 			fields[family] = types.ListUnknown(types.StringType)
 		}

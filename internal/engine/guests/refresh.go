@@ -151,8 +151,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.readMarker(ctx, state)
 	if f.Importing {
 		state.Values["power"] = types.StringValue(status)
-		adopting, _ := settings.AppliedIn(state)
-		state.Values[settings.AppliedName] = adopting.Value(f.kind.importedVolumes(state, config))
+		f.kind.ReadImported(state, config)
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
 	cloudInit := loadCloudInit(ctx, f.Private, f.Diags)

@@ -156,7 +156,13 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 	}
 	return a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
-		Name: a.Plan.Text(a.Kind.NameAttribute), Description: description,
-		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
+		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: description,
+		LimitKiB: a.Plan.Integer(CopyLimit.Name), UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
 	}))
+}
+
+// CopyLimit is the bandwidth_kib setting.
+var CopyLimit = settings.Setting{
+	Name: "bandwidth_kib", Source: settings.Local, Form: settings.Integer{Least: 1},
+	Doc: "The bandwidth limit in KiB/s for the full clone or the restore that creates the guest. Defaults to the limit of the storage or the cluster.",
 }

@@ -94,9 +94,10 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 		"addresses": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"mac":  computed.String("The device's MAC address."),
-				"ipv4": computed.StringList("The device's IPv4 addresses, without prefix length, the configured one first."),
-				"ipv6": computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
+				"mac":         computed.String("The device's MAC address."),
+				interfaceName: computed.String("The device's name inside the guest, such as `eth0` or `ens18`. For a VM it is null until the guest agent has reported it."),
+				"ipv4":        computed.StringList("The device's IPv4 addresses, without prefix length, the configured one first."),
+				"ipv6":        computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
 			}},
 		},
 		macAddresses:   computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
@@ -129,7 +130,7 @@ func Tags(kind string) settings.Setting {
 }
 
 // VLAN is the form of a network device's VLAN.
-var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN, omit the attribute or set it to null."}
+var VLAN = settings.Integer{Most: 4094, ZeroIsUnset: true}
 
 // OnBoot returns the on_boot setting.
 func OnBoot(kind string) settings.Setting {

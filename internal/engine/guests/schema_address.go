@@ -36,7 +36,7 @@ func addressGroup(live settings.Live, name, title, example, suffix string, addre
 			},
 			{
 				Name: "gateway", Live: live, Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
-				Doc: "The gateway of a static address.",
+				Doc: "The gateway. For a VM it requires a static address.",
 			},
 			{
 				Name: "method", Live: live, Place: settings.IPMethod{Prop: ip, Gateway: gw},

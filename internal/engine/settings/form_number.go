@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Integer is an integer from Least to Most; a Most of 0 means no maximum. Instead is the advice for
-// users who write a number below 1 to mean "none".
+// Integer is an integer from Least to Most; a Most of 0 means no maximum.
 type Integer struct {
 	Least, Most int64
-	Instead     string
+	// ZeroIsUnset makes 0 remove the setting, also where null would inherit it.
+	ZeroIsUnset bool
 }
 
 // Attribute returns the schema of a setting of this form.
@@ -24,9 +24,6 @@ func (f Integer) Attribute(doc string, m mode) schema.Attribute {
 	var bounds validator.Int64 = int64validator.AtLeast(f.Least)
 	if f.Most != 0 {
 		bounds = int64validator.Between(f.Least, f.Most)
-	}
-	if f.Instead != "" {
-		bounds = orNull{bounds, f.Instead}
 	}
 	return schema.Int64Attribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc,
@@ -53,8 +50,11 @@ func (Integer) Parse(text string) (attr.Value, error) {
 }
 
 // Print formats a value as PVE's text.
-func (Integer) Print(value attr.Value) string {
+func (f Integer) Print(value attr.Value) string {
 	number, _ := value.(types.Int64)
+	if f.ZeroIsUnset && number.ValueInt64() == 0 {
+		return ""
+	}
 	return strconv.FormatInt(number.ValueInt64(), 10)
 }
 

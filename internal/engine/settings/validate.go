@@ -2,7 +2,6 @@ package settings
 
 import (
 	"context"
-	"fmt"
 	"math"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -10,22 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
-
-// orNull wraps a validator, and tells users who write a number below 1 to mean "none" what to write
-// instead.
-type orNull struct {
-	validator.Int64
-	instead string
-}
-
-// ValidateInt64 checks a number.
-func (v orNull) ValidateInt64(ctx context.Context, req validator.Int64Request, resp *validator.Int64Response) {
-	if !req.ConfigValue.IsNull() && !req.ConfigValue.IsUnknown() && req.ConfigValue.ValueInt64() < 1 {
-		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value: must be at least 1, or omitted", fmt.Sprintf("%s is %d. %s", req.Path, req.ConfigValue.ValueInt64(), v.instead))
-		return
-	}
-	v.Int64.ValidateInt64(ctx, req, resp)
-}
 
 // WholeMiB accepts sizes in GiB that are a whole number of MiB.
 type WholeMiB struct{}

@@ -45,6 +45,13 @@ var user = objects.Kind{
 			Doc: "Change it to set `password_wo` again.",
 		},
 		{
+			Name: "keys_wo", Key: "keys", Place: settings.Whole{}, Source: settings.Secret,
+			Form: settings.Text{Formats: []settings.Format{settings.Matching(`[0-9a-zA-Z!=]*`, "made of ASCII letters, digits, ! and ="), settings.AtMost(4096)}},
+			Doc: "The key for a realm that requires two-factor authentication: a YubiKey's id, or an OATH secret. Write-only: it is not stored in the state or the plan. " +
+				"Removing the attribute leaves the key.",
+		},
+		{Name: "keys_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to set `keys_wo` again."},
+		{
 			Name: "groups", Key: "groups", Place: settings.Whole{}, Shrinks: true, Absent: settings.TextSetOf(),
 			Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
 			Doc:  "All groups that the user belongs to.",

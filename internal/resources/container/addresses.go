@@ -15,7 +15,7 @@ import (
 // findAddresses returns the configured static addresses. Dynamic addresses are read from the
 // running container, in one API call.
 func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guests.FoundAddresses {
-	found := guests.ConfiguredAddresses(addressing(config))
+	found := configuredAddresses(config)
 	if !hasDynamicAddresses(found.Given) {
 		return found
 	}
@@ -28,9 +28,20 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	return found
 }
 
+// configuredAddresses returns the static addresses, and the names of the interfaces.
+func configuredAddresses(config *guestconfig.Config) guests.FoundAddresses {
+	found := guests.ConfiguredAddresses(addressing(config))
+	for key, value := range guests.EffectiveValues(config) {
+		if networkGroup.Has(key) {
+			found.Interfaces[key], _ = settings.Prop{Name: "name"}.Get(value)
+		}
+	}
+	return found
+}
+
 // queryAddresses returns the addresses that a running container reports, plus the configured ones.
 func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guests.FoundAddresses, error) {
-	found, slots := guests.ConfiguredAddresses(addressing(config)), map[string]string{}
+	found, slots := configuredAddresses(config), map[string]string{}
 	for key, value := range guests.EffectiveValues(config) {
 		if mac, ok := (settings.Prop{Name: "hwaddr"}).Get(value); ok && networkGroup.Has(key) {
 			slots[strings.ToUpper(mac)] = key
@@ -65,5 +76,24 @@ func hasDynamicAddresses(given map[string]guests.Addressing) bool {
 // addressSources returns the values that an interface's addresses depend on.
 func addressSources(d settings.Document, slot string) []attr.Value {
 	device := settings.Fields(settings.Entries(d.Values["network"])[slot])
-	return []attr.Value{device["mac_address"], device["ipv4"], device["ipv6"]}
+	return []attr.Value{device["mac_address"], device["ipv4"], device["ipv6"], device["name"]}
+}
+
+// restoreGateways puts back the configured gateways that a new method such as DHCP has removed, along
+// with the static address that they usually belong to.
+func (a *containerApply) restoreGateways(values map[string]string) (err error) {
+	for slot, device := range settings.Entries(a.Managed.Values[networkGroup.Name]) {
+		for family, property := range map[string]string{"ipv4": "gw", "ipv6": "gw6"} {
+			address, place := settings.Fields(settings.Fields(device)[family]), settings.Prop{Name: property}
+			_, has := place.Get(values[slot])
+			if has || values[slot] == "" || !settings.IsKnown(address["gateway"]) || !settings.IsKnown(address["method"]) ||
+				a.Leaves(settings.At(networkGroup.Name).AtMapKey(slot).AtName(family).AtName("method")) {
+				continue
+			}
+			if values[slot], err = place.Put(values[slot], settings.TextOf(address["gateway"])); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

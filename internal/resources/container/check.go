@@ -18,6 +18,7 @@ import (
 // checkSettings runs the checks that need no API call.
 func (d *containerDraft) checkSettings() {
 	d.CheckTexts()
+	d.CheckDropped()
 	d.checkCloned()
 	d.checkAsTemplate()
 	if template := d.Plan.Values["template"]; d.Rebuilds && !template.IsUnknown() && settings.TextOf(template) == "" {

@@ -39,8 +39,8 @@ func (a *containerApply) clone(ctx context.Context) error {
 	}
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
-		Storage: storageOfClone(a.Managed, a.Defaults), Pool: a.Pool(),
-		Name: a.Plan.Text("hostname"), Description: description, UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
+		Storage: storageOfClone(a.Managed, a.Defaults), Pool: a.Pool(), LimitKiB: a.Plan.Integer(guests.CopyLimit.Name),
+		Name: cmp.Or(a.Plan.Text("hostname"), source.Name()), Description: description, UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
 	}))
 }
 

@@ -83,7 +83,7 @@ func (d *containerDraft) findSource(ctx context.Context) {
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("clone container %d", vmid), err)
 		return
 	}
-	d.source, d.Actual = source, kind.AllSettings(guests.EffectiveValues(source))
+	d.source, d.Actual = source, kind.AllSettings(guests.EffectiveValues(d.Inherited(source)))
 }
 
 // Device returns the device in a slot, in PVE's syntax. For a new container it is the source's.
@@ -108,7 +108,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	if backup == nil {
 		return
 	}
-	d.source, d.Actual = backup, kind.AllSettings(guests.EffectiveValues(backup))
+	d.source, d.Actual = backup, kind.AllSettings(guests.EffectiveValues(d.Inherited(backup)))
 	c.CheckSourceAccess(ctx, backup, storageOfClone(d.Config, d.Defaults))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (backup.Get("unprivileged") == "1") {
 		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove the unprivileged attribute, or restore another backup.")

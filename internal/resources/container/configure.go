@@ -111,7 +111,7 @@ func isFromTemplate(key, template string) bool {
 func (a *containerApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	w, err := a.Writer(config, a.newDevice)
 	if err == nil {
-		err = a.correctSizes(config, w.Desired)
+		err = errors.Join(a.correctSizes(config, w.Desired), a.restoreGateways(w.Desired))
 	}
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err

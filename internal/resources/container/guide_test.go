@@ -15,7 +15,7 @@ var checked = tables.Table{
 	},
 	NotOurs: map[string]string{
 		"restore": "the provider sets it for `restore_from`", "unique": "an option of a restore", "force": "overwrites an existing container in a restore",
-		"bwlimit": "the bandwidth limit of a restore", "ignore-unpack-errors": "would create a container from a partly unpacked template",
+		"bwlimit": "use `bandwidth_kib`", "ignore-unpack-errors": "would create a container from a partly unpacked template",
 		"delete": "the provider sends it to unset a key", "revert": "the provider sends it to revert a pending change", "digest": "the provider sends it with each update",
 		"start": "use `power`", "storage": "use `root_volume.storage`", "lock": "Proxmox VE sets it during its own tasks",
 		"debug":    "turns on LXC's debug log",

@@ -15,22 +15,19 @@ import (
 // ImportState finds the container to import, or the template if the VMID is in the provider's
 // template_range. The read that follows fills in its state.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	id, adopts := strings.CutPrefix(req.ID, "adopt:")
+	id := strings.TrimPrefix(req.ID, "adopt:")
 	vmid, _ := strconv.Atoi(path.Base(id))
 	if req.ID == "" && req.Identity != nil {
 		resp.Diagnostics.Append(req.Identity.GetAttribute(ctx, settings.At("vmid"), &vmid)...)
 	}
 	templates := r.forTemplates()
-	switch {
-	case !templates.Ready() || !templates.Data.ForTemplates || !templates.Data.VMIDRange.Contains(vmid):
+	if !templates.Ready() || !templates.Data.ForTemplates || !templates.Data.VMIDRange.Contains(vmid) {
 		r.Import(ctx, req, resp)
-	case adopts:
-		resp.Diagnostics.AddError("Cannot adopt a container template", "An unmanaged template can be cloned as it is: set clone_from to its vmid.")
-	default:
-		if templates.Import(ctx, req, resp); !resp.Diagnostics.HasError() {
-			state := settings.Load(ctx, resp.State, &resp.Diagnostics)
-			state.Values[asTemplate] = types.BoolValue(true)
-			state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
-		}
+		return
+	}
+	if templates.Import(ctx, req, resp); !resp.Diagnostics.HasError() {
+		state := settings.Load(ctx, resp.State, &resp.Diagnostics)
+		state.Values[asTemplate] = types.BoolValue(true)
+		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	}
 }

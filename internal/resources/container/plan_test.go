@@ -77,7 +77,6 @@ func TestInvalidConfigIsRejectedAtPlan(t *testing.T) {
 		"line break in a path":     {mounted(object{"path": "/data\nlxc.x"}), "mount_points.mp0.path", "cannot store this text"},
 		"option in a bridge":       {object{"network": object{"net0": object{"bridge": "vmbr0,tag=1"}}}, "network.net0.bridge", "cannot store this text"},
 		"no such bridge":           {object{"network": object{"net0": object{"bridge": "vmbr99"}}}, "network.net0.bridge", `There is no bridge "vmbr99"`},
-		"gateway without address":  {object{"network": object{"net0": object{"bridge": "vmbr0", "ipv4": object{"gateway": "10.0.0.1"}}}}, "network.net0.ipv4.gateway", "A gateway needs an address"},
 		"quota in unprivileged":    {mounted(object{"quota": true}), "mount_points.mp0.quota", "cannot use quotas"},
 		"a volume without size":    {mounted(object{"size_gib": nil}), "mount_points.mp0.size_gib", "needs a size"},
 		"a volume without storage": {mounted(object{"storage": nil}), "mount_points.mp0.storage", "needs a storage"},

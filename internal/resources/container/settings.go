@@ -26,9 +26,9 @@ const unmanagedOS = "unmanaged"
 var table = &settings.Group{
 	Settings: []settings.Setting{
 		{
-			Name: "hostname", Key: "hostname", Source: settings.Required, Place: settings.Whole{}, Live: settings.Immediate,
+			Name: "hostname", Key: "hostname", Kept: true, Place: settings.Whole{}, Live: settings.Immediate,
 			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
-			Doc:  "The container's host name, a DNS name. It does not have to be unique.",
+			Doc:  "The container's host name, a DNS name. It does not have to be unique. Defaults to the name of the container that is cloned or restored, or to `CT<vmid>`.",
 		},
 		guests.Description("container"),
 		guests.Tags("container"), guests.OnBoot("container"), guests.Protection("the container and its volumes (also in a reinstall)"),
@@ -74,6 +74,8 @@ var table = &settings.Group{
 		},
 		guests.WaitFor("container", "the addresses are then in the state after the first apply.", nil),
 		guests.OnWaitTimeout("container"),
+		guests.DropInherited("container", "slots such as `net1` or `mp0`; or `network` or `passthrough`, for all of their slots that are not configured."),
+		guests.CopyLimit,
 		guests.Reboot("container"),
 		guests.EnforcePower("container"),
 		guests.RestoreMarker("container", fallbackIdentity),

@@ -43,7 +43,7 @@ var networkGroup = &settings.Group{
 		},
 		{
 			Name: "vlan", Live: settings.Immediate, Place: settings.Prop{Name: "tag"}, Form: guests.VLAN,
-			Doc: "The VLAN tag.",
+			Doc: "The VLAN tag, or `0` for none. If it is omitted, a clone keeps the tag of its source.",
 		},
 		{
 			Name: "trunks", Live: settings.Immediate, Place: settings.Prop{Name: "trunks"},

@@ -58,7 +58,7 @@ func TestOtherProvidersSpellingsAreRejected(t *testing.T) {
 	t.Parallel()
 	guest := labWithVersion(t, "9.2").Manage(t, "proxmox_container")
 	for want, net0 := range map[string]object{
-		"vlan is 0": {"bridge": "vmbr0", "vlan": 0}, `Write method = "dhcp"`: {"bridge": "vmbr0", "ipv4": object{"address": "dhcp"}},
+		"between 0 and 4094": {"bridge": "vmbr0", "vlan": -1}, `Write method = "dhcp"`: {"bridge": "vmbr0", "ipv4": object{"address": "dhcp"}},
 	} {
 		_, said := guest.Plan(t, placed(object{"node": "pve1", "network": object{"net0": net0}}))
 		said.Errors().Single(t, want)

@@ -44,7 +44,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.names(ctx)
 	c.inUse(ctx)
 	c.lockout(ctx, tfbase.PerRun[plannedDefinitions](data), creates)
-	c.nodeLockout(ctx)
+	c.nodeLockout(ctx, tfbase.PerRun[plannedDefinitions](data))
 	if creates {
 		c.takeover(ctx)
 	}
@@ -151,7 +151,7 @@ func (c *check) takeover(ctx context.Context) {
 
 // nodeLockout warns about node rules that may block the provider, since they are evaluated before
 // the cluster's rules. Whether the node's firewall is active depends on the cluster's.
-func (c *check) nodeLockout(ctx context.Context) {
+func (c *check) nodeLockout(ctx context.Context, run *plannedDefinitions) {
 	if c.scope.Kind != proxmox.FirewallNode || !c.want.managed || c.planned.AcceptRisk.ValueBool() || !c.fullyKnown() {
 		return
 	}
@@ -159,14 +159,14 @@ func (c *check) nodeLockout(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	a := connection{from: from}
-	for _, entrance := range managementPorts {
-		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
-		if !a.allowedBy(c.want.rules, actionAccept) {
-			c.diags.AddAttributeWarning(path.Root("rules"), "The node's rules may lock the provider out",
-				fmt.Sprintf("The rules block TCP port %d for %s, where the provider runs, or pass that traffic to a security group. Add a rule before them that accepts this traffic. If something else keeps the node reachable, set accept_lockout_risk = true.", a.port, from))
-			return
-		}
+	port := newDefinitions().blockedPort(from, c.want.rules, actionAccept)
+	// The rules may name groups, sets and aliases. Those that cannot be read may block anything.
+	if planned, undecided := run.merged(); port != 0 && !undecided && planned.fill(ctx, c.client, c.want.rules) == nil {
+		port = planned.blockedPort(from, c.want.rules, actionAccept)
+	}
+	if port != 0 {
+		c.diags.AddAttributeWarning(path.Root("rules"), "The node's rules may lock the provider out",
+			fmt.Sprintf("The rules block TCP port %d for %s, where the provider runs, or pass that traffic to a security group that may block it. Add a rule before them that accepts this traffic. If something else keeps the node reachable, set accept_lockout_risk = true.", port, from))
 	}
 }
 

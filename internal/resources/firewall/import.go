@@ -37,6 +37,11 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	if err == nil && uid != "" && uid != j.guest.UID {
 		err = fmt.Errorf("%s is not the requested guest: its ownership marker has the uid %s", j.guest, j.guest.UID)
 	}
+	if proxmox.HasOwnership(err, proxmox.Unmanaged) {
+		explain.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err, "If this run already moves or adopts the guest, remove this import instead. "+
+			"The resource takes the guest's firewall over in the same apply, and leaves equal rules unchanged.")
+		return
+	}
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err)
 		return

@@ -126,18 +126,26 @@ func (c *check) rulesBlockReason(from netip.Addr, rules []proxmox.FirewallRule) 
 
 // rulesBlockReason returns the reason why a list of rules may block an address, or "".
 func (d definitions) rulesBlockReason(from netip.Addr, rules []proxmox.FirewallRule) string {
-	a, rules := connection{from: from, sets: d.sets, aliases: d.aliases}, d.expand(rules)
 	otherwise := d.options["policy_in"]
-	if a.inSet(d.sets[managementSet]) == surely {
+	if (connection{from: from, sets: d.sets, aliases: d.aliases}).inSet(d.sets[managementSet]) == surely {
 		otherwise = actionAccept
 	}
-	for _, entrance := range managementPorts {
-		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
-		if !a.allowedBy(rules, otherwise) {
-			return fmt.Sprintf("no rule is known to accept TCP port %d from %s, where the provider runs", a.port, from)
-		}
+	if port := d.blockedPort(from, rules, otherwise); port != 0 {
+		return fmt.Sprintf("no rule is known to accept TCP port %d from %s, where the provider runs", port, from)
 	}
 	return ""
+}
+
+// blockedPort returns the first management port that rules and a policy may block for an address, or 0.
+func (d definitions) blockedPort(from netip.Addr, rules []proxmox.FirewallRule, policy string) int {
+	a, rules := connection{from: from, sets: d.sets, aliases: d.aliases}, d.expand(rules)
+	for _, entrance := range managementPorts {
+		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
+		if !a.allowedBy(rules, policy) {
+			return a.port
+		}
+	}
+	return 0
 }
 
 // connection is a connection from the provider to a port of a node.

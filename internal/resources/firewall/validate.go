@@ -180,6 +180,9 @@ func (v *validation) members(at path.Path, value attr.Value) {
 		if !aliasForm.MatchString(address) {
 			v.address(at, address)
 		}
+		if network, err := netip.ParsePrefix(address); err == nil && network.Bits() == 0 {
+			v.reject(at, "contains a network of all addresses, which PVE rejects in an IP set: omit the restriction instead")
+		}
 		if other, known := seen[normalizeNetwork(address)]; known && other != except {
 			v.reject(at, fmt.Sprintf("contains %s both as a member and as an exception", address))
 		}
@@ -196,8 +199,6 @@ func (v *validation) address(at path.Path, text string) {
 	switch {
 	case err != nil:
 		v.reject(at, fmt.Sprintf("contains %q, which is neither an address nor a network", text))
-	case network.Bits() == 0:
-		v.reject(at, "contains a network of all addresses, which PVE rejects: omit the restriction instead")
 	case network.Masked() != network:
 		v.reject(at, fmt.Sprintf("contains %q, which PVE stores as %s: write that instead", text, network.Masked()))
 	}

@@ -37,6 +37,7 @@ func TestOCIImage(t *testing.T) {
 	if id := image.State["volume_id"]; id != "local:vztmpl/nginx_1.29.tar" {
 		t.Errorf("the volume is %v", id)
 	}
+	lab.NextRun(t)
 	lab.Manage(t, "proxmox_image").Save(t, protocol.Step{Config: config}).Planning.Single(t, "already exists")
 	imported, _ := lab.Import(t, "proxmox_image", "pve1/local:vztmpl/nginx_1.29.tar", nil)
 	run(t, imported, config, protocol.Update)

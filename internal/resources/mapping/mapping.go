@@ -2,9 +2,11 @@ package mapping
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -28,7 +30,7 @@ var (
 			"/nodes/<node>/hardware/pci` shows the values. If the token has `Sys.Audit` on `/`, the plan checks these " +
 			"attributes and reports the correct values. Each apply and refresh reports the mismatches that the nodes find.",
 		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", Updates: objects.WithDigest,
-		Decode: decodeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
+		Decode: decodeDevices, Reconcile: hideDeviceComments, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
 		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
 			rows.Checked(requiredProperty("path", "path", "The PCI address, such as `0000:01:00.0`, or `0000:01:00` for all functions of the device."),
 				settings.Matching(pciAddress+`(;`+pciAddress+`)*`, "a PCI address with its domain, in lower case, such as 0000:01:00.0")),
@@ -37,6 +39,7 @@ var (
 				"if the device has them, as nearly all do."),
 			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "The device's IOMMU group. Required if the device is in a " +
 				"group, as every device that can be passed through is."},
+			deviceComment,
 		), settings.Setting{
 			Name: "mediated", Key: "mdev", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether the devices are split into mediated devices (mdev). Must be `true` if they support that, and `false` " +
@@ -47,10 +50,11 @@ var (
 		Name: "usb_mapping", Noun: "USB mapping", ID: "{name}",
 		Doc:  "Manages a USB resource mapping, which gives USB devices on several nodes one name for passthrough.\n\nA VM refers to it with `usb = { usb0 = { mapping = … } }`.",
 		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", Updates: objects.WithDigest,
-		Decode: decodeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
+		Decode: decodeDevices, Reconcile: hideDeviceComments, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, at most one for each node.",
 			deviceID("id", "id", true, "The vendor and device id, as `lsusb` shows them: `1a86:7523`."),
 			rows.Checked(rows.Optional("path", "path", "The USB port, such as `1-2`, to tell identical devices apart."), settings.Matching(`\d+-\d+(\.\d+)*`, "a bus and a port, such as 1-2 or 1-2.3")),
+			deviceComment,
 		)},
 	}
 	directoryMapping = objects.Kind{
@@ -110,4 +114,25 @@ func decodeDevices(mapping proxmox.Object) {
 		lines[i] = strings.TrimPrefix(line, ",")
 	}
 	mapping["map"] = strings.Join(lines, "\n")
+}
+
+var deviceComment = settings.Setting{
+	Name: "comment", Place: settings.Prop{Name: "description"},
+	Form: settings.Text{Stored: settings.OneLine | settings.Latin1, Formats: []settings.Format{settings.AtMost(4096)}, Validators: []validator.String{rows.NotBlank}},
+	Doc:  "A comment on the device. While no device has one, comments that were added in Proxmox VE cause no diff.",
+}
+
+// hideDeviceComments drops the devices' comments unless the resource manages any, or is being imported.
+func hideDeviceComments(known settings.Document, found proxmox.Object) {
+	devices, _ := known.Values["devices"].(types.Set)
+	if devices.IsNull() || slices.ContainsFunc(devices.Elements(), func(device attr.Value) bool { return !settings.IsNull(settings.Fields(device)["comment"]) }) {
+		return
+	}
+	lines := strings.Split(found["map"], "\n")
+	for i, line := range lines {
+		if without, err := deviceComment.Place.Drop(line); err == nil {
+			lines[i] = without
+		}
+	}
+	found["map"] = strings.Join(lines, "\n")
 }

@@ -57,6 +57,10 @@ var storage = objects.Kind{
 					"for `dir`, `btrfs`, `nfs` and `cifs`.",
 			},
 			{
+				Name: "create_subdirs", Key: "create-subdirs", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), OnlyIfSet: true,
+				Doc: "Whether Proxmox VE creates the directories of the content types. Only for `dir`, `btrfs`, `nfs`, `cifs` and `cephfs`.",
+			},
+			{
 				Name: "allow_encryption_key_deletion", Source: settings.Local, Form: settings.Boolean{},
 				Doc: "Allows destroying or replacing a `pbs` storage that has an encryption key. Proxmox VE erases the key, and without " +
 					"a copy of `/etc/pve/priv/storage/<name>.enc` no backup encrypted with it can be restored. To destroy the " +

@@ -40,7 +40,7 @@ const (
 	fileContent   = "images rootdir vztmpl iso backup snippets import"
 	blockContent  = "images rootdir"
 	backupOptions = "retention max_protected_backups"
-	fileOptions   = backupOptions + " preallocation"
+	fileOptions   = backupOptions + " preallocation create_subdirs"
 )
 
 var storageTypes = map[string]storageType{
@@ -48,7 +48,7 @@ var storageTypes = map[string]storageType{
 	"btrfs":   {content: fileContent + " none", options: fileOptions + " shared"},
 	"nfs":     {content: fileContent, options: fileOptions, shared: true},
 	"cifs":    {content: fileContent, options: fileOptions, shared: true},
-	"cephfs":  {content: "vztmpl iso backup snippets import", options: backupOptions, shared: true},
+	"cephfs":  {content: "vztmpl iso backup snippets import", options: backupOptions + " create_subdirs", shared: true},
 	"pbs":     {content: "backup none", options: backupOptions, shared: true},
 	"lvm":     {content: blockContent, options: "shared"},
 	"lvmthin": {content: blockContent},
@@ -77,6 +77,7 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 	given := map[string]bool{
 		"shared":                settings.IsKnown(config.Values["shared"]) && (!kind.shared || settings.IsFalse(config.Values["shared"])),
 		"preallocation":         settings.IsKnown(config.Values["preallocation"]),
+		"create_subdirs":        settings.IsKnown(config.Values["create_subdirs"]),
 		"max_protected_backups": settings.IsKnown(config.Values["max_protected_backups"]),
 	}
 	keeps := settings.Fields(config.Values["retention"])

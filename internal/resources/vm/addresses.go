@@ -90,7 +90,7 @@ func addressesByMAC(values map[string]string, given map[string]guests.Addressing
 			slots[strings.ToUpper(mac)] = slot
 		}
 	}
-	found := guests.FoundAddresses{FromAgent: true, Slots: map[string][]netip.Prefix{}, Given: given}
+	found := guests.FoundAddresses{FromAgent: true, Slots: map[string][]netip.Prefix{}, Interfaces: map[string]string{}, Given: given}
 	found.AddByMAC(slots, interfaces)
 	return found
 }

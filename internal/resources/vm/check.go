@@ -20,6 +20,7 @@ import (
 // checkSettings runs the checks that need no API call.
 func (d *vmDraft) checkSettings() {
 	d.CheckTexts()
+	d.CheckDropped()
 	var fresh []string
 	for slot, disk := range d.Elements("disks") {
 		d.checkDisk(settings.At("disks").AtMapKey(slot), slot, disk)

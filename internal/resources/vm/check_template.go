@@ -68,7 +68,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	}
 	d.checkInherited(backup)
 	c.CheckSourceAccess(ctx, backup, d.storage())
-	d.checkBackupDrives(backup)
+	d.checkBackupDrives(d.template)
 	var lacking []string
 	for slot, disk := range d.Elements("disks") {
 		_, held := backup.Disks()[slot]
@@ -89,8 +89,9 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 }
 
 // checkInherited checks the configuration against what the VM inherits from its template or backup.
-func (d *vmDraft) checkInherited(template *guestconfig.Config) {
-	d.template = template
+func (d *vmDraft) checkInherited(source *guestconfig.Config) {
+	template := d.Inherited(source)
+	d.source, d.template = source, template
 	d.Actual = kind.AllSettings(guests.EffectiveValues(template))
 	d.checkPrerequisites(d.Actual)
 	d.checkBootDisk(template)

@@ -60,7 +60,7 @@ func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, w
 		Node: way.node, Storage: way.storage, Format: way.format, Pool: a.Pool(), Linked: isLinked(a.Plan),
 		Name: a.Plan.Text("name"), Description: description,
 		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"),
-		Progress: a.Progress(ctx),
+		LimitKiB: a.Plan.Integer(guests.CopyLimit.Name), Progress: a.Progress(ctx),
 	}
 }
 

@@ -13,7 +13,7 @@ var checked = tables.Table{
 	Otherwise: map[string]string{"vmid": "vmid", "node": "node", "pool": "pool", "storage": "storage", "cipassword": "cloud_init.password_wo", "ha-managed": "ha"},
 	NotOurs: map[string]string{
 		"archive": "use `restore_from`", "live-restore": "an option of a restore", "unique": "an option of a restore", "force": "overwrites a VM in a restore, or deletes volumes; for the latter use `on_removal`",
-		"bwlimit": "the bandwidth limit of a restore or an import", "import-working-storage": "only for appliances (OVA), which the provider does not import",
+		"bwlimit": "use `bandwidth_kib`", "import-working-storage": "only for appliances (OVA), which the provider does not import",
 		"delete": "the provider sends it to unset a key", "revert": "the provider sends it to revert a pending change", "digest": "the provider sends it with each update",
 		"start": "use `power`", "skiplock": "bypasses locks, which the provider never does", "lock": "Proxmox VE sets it during its own tasks",
 		"autostart": "PVE ignores it", "bootdisk": "the older form of `boot`", "smp": "the older form of `sockets`", "cdrom": "an alias of `ide2`",

@@ -12,8 +12,7 @@ func TestOtherProvidersNotationsGetHints(t *testing.T) {
 		config block
 		says   []string
 	}{
-		"VLAN 0":  {block{"network": block{"net0": block{"vlan": 0}}}, []string{"must be at least 1", "vlan is 0", "set it to null"}},
-		"VLAN -1": {block{"network": block{"net0": block{"vlan": -1}}}, []string{"vlan is -1"}},
+		"VLAN -1": {block{"network": block{"net0": block{"vlan": -1}}}, []string{"between 0 and 4094"}},
 		"dhcp as an address": {
 			block{"cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"address": "dhcp"}}}}}, []string{`Write method = "dhcp"`},
 		},

@@ -28,12 +28,26 @@ func effectiveAttribute() schema.Attribute {
 
 // planInherited plans the VM-specific attributes that are reported even if they are not configured.
 func (d *vmDraft) planInherited() {
-	if d.Unfinished() || d.State.Exists() && d.Differs(vmsettings.CloudInitGroup.Name) {
+	if d.Unfinished() || d.State.Exists() && d.changesEffective() {
 		d.Plan.SetUnknown(effectiveName)
 	}
 	if d.Creates() && d.Defaults.ReportInherited && settings.IsNull(d.Plan.Values["storage"]) {
 		d.Plan.SetUnknown("storage")
 	}
+}
+
+// changesEffective reports whether cloud_init changes in more than the location of its drive.
+func (d *vmDraft) changesEffective() bool {
+	planned, held := settings.Fields(d.Plan.Values[vmsettings.CloudInitGroup.Name]), settings.Fields(d.State.Values[vmsettings.CloudInitGroup.Name])
+	if planned == nil || held == nil {
+		return d.Differs(vmsettings.CloudInitGroup.Name)
+	}
+	for name := range effectiveGroup.ObjectType().AttrTypes {
+		if !planned[name].Equal(held[name]) {
+			return true
+		}
+	}
+	return false
 }
 
 // reportEffective sets cloud_init_effective.

@@ -164,8 +164,8 @@ func (d *vmDraft) checkSystem() {
 	const blank = "The new VM has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
 	if d.replacesSystem {
 		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no operating system to boot",
-			blank+"The existing VM has an operating system. To replace it with a blank VM, list a network device in boot_order, or "+
-				"destroy the existing VM first.")
+			blank+"The previous VM, whether or not it still exists, was cloned, restored or imported. To replace it with a blank VM, list a network "+
+				"device in boot_order, or destroy the resource first.")
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")

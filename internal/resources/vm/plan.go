@@ -24,8 +24,9 @@ type vmDraft struct {
 	leavesSeed bool
 	// relocates is set if a new VM is cloned on its template's node and then migrated.
 	relocates bool
-	// template is the configuration of a new guest's template or backup, or nil if it is not known.
-	template *guestconfig.Config
+	// source is the configuration of a new guest's template or backup, or nil if it is not known.
+	// template is what the guest keeps of it.
+	source, template *guestconfig.Config
 
 	// replacesSystem is set if a new VM replaces one that was cloned, restored or imported.
 	replacesSystem bool

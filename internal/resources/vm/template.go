@@ -29,7 +29,7 @@ type Template struct{ guests.Resource }
 
 // NewTemplate returns the resource.
 func NewTemplate() resource.Resource {
-	return &Template{guests.Resource{ResourceBase: tfbase.ResourceBase{Name: "template"}, Kind: templateKind}}
+	return &Template{guests.Resource{ResourceBase: tfbase.ResourceBase{Name: "template", MutableIdentity: true}, Kind: templateKind}}
 }
 
 var _ tfbase.Importable = (*Template)(nil)
@@ -100,7 +100,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 				problem.Error())
 		resp.State.RemoveResource(ctx)
 		return
-	case !look.Ownership.Owned():
+	case !look.Ownership.Owned() && !guests.AwaitsMarker(state, look):
 		diags.AddWarning("A template cannot be read",
 			templateKind.Describe(state)+" cannot be read. "+
 				problem.Error()+"\n\nIts last known state is kept.")
@@ -113,10 +113,13 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	reader := &settings.Reader{Values: guests.EffectiveValues(look.Config), Purpose: settings.Refreshing}
 	if settings.IsNull(state.Values["name"]) {
 		reader.Purpose = settings.Importing
-		state.Values[settings.AppliedName] = settings.Applied{}.Value(templateKind.Attached(reader.Values)) // The attached volumes are imported with the template.
+		templateKind.ReadImported(state, look.Config)
 	}
 	state.Put(reader.Object(templateTable, "", state.Object()))
-	state.Values["node"], state.Values["uid"] = types.StringValue(look.Node), types.StringValue(guest.UID)
+	if state.Values["node"] = types.StringValue(look.Node); look.Ownership.Owned() {
+		state.Values["uid"] = types.StringValue(guest.UID)
+		guests.SaveIdentity(ctx, resp.Identity, state, diags)
+	}
 	state.Values["provisioned"] = types.BoolValue(look.Ownership != proxmox.Unfinished && isConverted(ctx, client, look.Config, diags))
 	state.Save(ctx, &resp.State.Raw, diags)
 	guests.SaveFallbackIdentity(ctx, resp.Private, look.Config, diags)
@@ -145,6 +148,9 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	a := &vmApply{Apply: begun}
 	finished := a.Run(ctx, func(ctx context.Context) error {
+		if err := a.Prepare(ctx); err != nil {
+			return err
+		}
 		if a.First {
 			if err := a.Resume(ctx); err != nil {
 				return err
@@ -203,11 +209,6 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 
 // ImportState finds the template to import. The following Read fills in its state.
 func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	if strings.HasPrefix(req.ID, "adopt:") {
-		resp.Diagnostics.AddError("Cannot adopt an unmanaged template", "A template that this provider did not create can be cloned "+
-			"without importing it: set the template attribute of each proxmox_vm to the template's VMID.")
-		return
-	}
 	r.Import(ctx, req, resp)
 }
 
@@ -219,7 +220,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Values["provisioned"] = types.BoolValue(finished)
 	guests.SetIfUnknown(state, "node", a.Guest.Node)
 	if state.Values[settings.AppliedName].IsUnknown() {
-		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed))
+		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed, a.Known))
 	}
 	state.SetUnknownsNull()
 	state.Save(ctx, into, a.Diags)
@@ -227,14 +228,15 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	a.SavePrivate(ctx)
 }
 
-// templateVolumes returns the slots of the configured volumes, which are destroyed with the
-// template.
-func templateVolumes(config settings.Document) []string {
-	slots := slices.Collect(maps.Keys(settings.Entries(config.Values["disks"])))
+// templateVolumes returns the slots of the volumes that are destroyed with the template: the
+// configured ones, and those known from its import.
+func templateVolumes(config settings.Document, known []string) []string {
+	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(settings.Entries(config.Values["disks"])))
 	for _, g := range volumeGroups {
 		if !settings.IsNull(config.Values[g.Name]) {
 			slots = append(slots, g.Device)
 		}
 	}
-	return slots
+	slices.Sort(slots)
+	return slices.Compact(slots)
 }

@@ -64,6 +64,9 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 		}
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
+	if d.Adopting != "" && d.State.Exists() && settings.IsNull(d.State.Values["uid"]) {
+		d.Plan.Values["uid"] = types.StringValue(d.Adopting)
+	}
 	d.PlanSettings()
 	d.keepUndecidedVolumes()
 	if d.Unfinished() {
@@ -112,7 +115,9 @@ func (d *vmDraft) recreatesVolumes(g *settings.Group) bool {
 			}
 		}
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Keys(held)), func(slot string) bool { return planned[slot] == nil })
+	return slices.ContainsFunc(slices.Collect(maps.Keys(held)), func(slot string) bool {
+		return planned[slot] == nil && (g.Slots == nil || d.Applied.Has(settings.At(g.Name).AtMapKey(slot))) // An imported disk stays if it is not listed.
+	})
 }
 
 // isFixed reports whether a change of a volume's setting forces replacement of the template.

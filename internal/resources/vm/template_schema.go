@@ -76,7 +76,7 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Manages a VM template, built from disk images, for `proxmox_vm` to clone.\n\nIt has the settings of a VM, " +
 			"which its clones inherit. Settings are updated in place and apply to later clones. Changing an image or a disk " +
 			"destroys the template and recreates it, under another VMID unless `vmid` is set. As with a VM, a marker line in its " +
-			"notes proves ownership: a template without the marker is never changed or deleted. Proxmox VE does not destroy a " +
+			"notes proves ownership: a template without the marker is never changed or deleted, until you adopt it with the import id `adopt:<vmid>`. Proxmox VE does not destroy a " +
 			"template whose disks are used by linked clones.",
 		Attributes: attributes,
 	}

@@ -128,10 +128,6 @@ func TestTemplateRejectsUnmanagedOrOutOfRangeVMID(t *testing.T) {
 		t.Errorf("importing an unmanaged template reported %s, want an error about its missing marker", diagnostics)
 	}
 
-	if _, diagnostics := d.lab.Import(t, "proxmox_template", "adopt:9101", nil); !strings.Contains(diagnostics.String(), "set the template attribute of each proxmox_vm") {
-		t.Errorf("adopting an unmanaged template reported %s, want an error that suggests cloning it", diagnostics)
-	}
-
 	d.apply(t, blank(9102))
 	imported, diagnostics := d.lab.Import(t, "proxmox_template", "9102", nil)
 	if len(diagnostics) != 0 {

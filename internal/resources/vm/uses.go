@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -60,16 +61,37 @@ func (d *vmDraft) usesOfInherited() []tfbase.Use {
 	if d.template == nil {
 		return nil
 	}
-	var uses []tfbase.Use
+	uses, cloned := d.usesOfDropped(), d.Actual
+	if d.source != d.template {
+		cloned = kind.AllSettings(d.source.Current)
+	}
 	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup, vmsettings.VirtiofsGroup} {
 		use := g.Uses[len(g.Uses)-1]
-		for _, device := range settings.Entries(settings.Fields(d.Actual)[g.Name]) {
+		for _, device := range settings.Entries(settings.Fields(cloned)[g.Name]) {
 			if name := use.Name(settings.Fields(device)); name != "" {
 				uses = append(uses, tfbase.Use{
 					Capability: use.Capability, Action: "clone a device of the resource mapping " + name, Scope: privileges.Scope{use.Object: {name}},
 					Skip: func(need privileges.Need) bool { return need.Object() != use.Object },
 				})
 			}
+		}
+	}
+	return uses
+}
+
+// usesOfDropped returns the capabilities to remove inherited devices, beyond those of any clone.
+func (d *vmDraft) usesOfDropped() []tfbase.Use {
+	var uses []tfbase.Use
+	for _, key := range slices.Sorted(maps.Keys(d.source.Current)) {
+		drive, isDrive := d.source.CDROMs()[key]
+		switch action := "remove the inherited " + key; {
+		case d.template.Get(key) != "" || d.source.Get(key) == "":
+		case isDrive && drive.IsCloudInit():
+			uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: action})
+		case isDrive:
+			uses = append(uses, tfbase.Use{Capability: "vm.cdrom", Action: action, Skip: func(need privileges.Need) bool { return need.Object() == "iso" }})
+		case vmsettings.SerialGroup.Has(key), vmsettings.USBGroup.Has(key), vmsettings.PCIGroup.Has(key):
+			uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: action})
 		}
 	}
 	return uses

@@ -151,3 +151,21 @@ func TestCostOfDecoys(t *testing.T) {
 		t.Errorf("decoys raise the allocations from %.0f to %.0f", without, with)
 	}
 }
+
+func TestUnsetValuesGetTheHint(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	for hint, config := range map[string]object{
+		"0 does not mean unset":  {"name": "web", "vmid": 0},
+		"-1 does not mean unset": {"name": "web", "network": object{"net0": object{"vlan": -1}}},
+		`"" does not mean unset`: {"name": "web", "pool": ""},
+	} {
+		_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, config)
+		diagnostics.Single(t, hint, "set it to null")
+	}
+	for _, config := range []object{{"name": ""}, {"name": "web", "vmid": 7}} {
+		if _, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, config); len(diagnostics.Errors()) == 0 || diagnostics.Contains("does not mean unset") {
+			t.Errorf("%v: %s", config, diagnostics)
+		}
+	}
+}

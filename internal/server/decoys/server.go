@@ -53,13 +53,16 @@ func fill(resource string, value **tfprotov6.DynamicValue, from encoded) {
 	}
 }
 
-// ValidateResourceConfig reports the decoys that are set.
+// ValidateResourceConfig reports the decoys that are set, and explains values that mean unset elsewhere.
 func (s *server) ValidateResourceConfig(
 	ctx context.Context, req *tfprotov6.ValidateResourceConfigRequest,
 ) (*tfprotov6.ValidateResourceConfigResponse, error) {
 	sent := *req
 	config := strip(req.TypeName, &sent.Config)
 	resp, err := s.Server.ValidateResourceConfig(ctx, &sent)
+	if err == nil {
+		s.hintAtNull(req.TypeName, req.Config, resp.Diagnostics)
+	}
 	if err == nil && config != nil {
 		resp.Diagnostics = append(resources[req.TypeName].report(config, false), resp.Diagnostics...)
 	}

@@ -11,8 +11,10 @@ import (
 
 const (
 	// unknownID is the placeholder in an import block if the old state does not contain the ID.
-	unknownID = "<id>"
-	ifGone    = "If the object in the old state no longer exists, run `terraform state rm` with the old address; the next apply then creates a new one."
+	unknownID  = "<id>"
+	ifGone     = "If the object in the old state no longer exists, run `terraform state rm` with the old address; the next apply then creates a new one."
+	ifInstance = "\n\nA removed block forgets all instances of a count or for_each. For a single instance, keep the moved block, and run `terraform state rm` " +
+		"with that instance's old address instead."
 )
 
 // failure returns an error diagnostic that names the move and the cause.
@@ -30,7 +32,7 @@ func (m move) refusal(cause, detail string) *tfprotov6.Diagnostic {
 	if m.ID != "" {
 		detail += "\n\n" + importBlock(m.To, m.ID)
 	}
-	return m.failure(cause, detail)
+	return m.failure(cause, detail+ifInstance)
 }
 
 // explain rewrites import errors as errors of the move.
@@ -38,7 +40,7 @@ func (m move) explain(diagnostics []*tfprotov6.Diagnostic) []*tfprotov6.Diagnost
 	for i, each := range diagnostics {
 		if isError(each) {
 			diagnostics[i] = m.failure("its import failed", each.Summary+": "+each.Detail+"\n\n"+ifGone+
-				" To import it by another id, or to leave it unmanaged, replace the moved block with:\n\n"+removedBlock(m.From))
+				" To import it by another id, or to leave it unmanaged, replace the moved block with:\n\n"+removedBlock(m.From)+ifInstance)
 		}
 	}
 	return diagnostics

@@ -66,6 +66,9 @@ func pendingMove(private []byte) (move, bool) {
 // planMove returns the move for an old state, or an error that explains what to write instead.
 func planMove(from, to string, old oldState) (move, *tfprotov6.Diagnostic) {
 	src, known := sourceOf(from)
+	if src.to == "proxmox_vm" && old.isTrue("template") {
+		src.to = "proxmox_template"
+	}
 	m := move{From: from, To: src.to}
 	if !known {
 		m.To, m.ID = to, unknownID
@@ -119,6 +122,11 @@ func (m move) check(state tftypes.Value) *tfprotov6.Diagnostic {
 	var macs []string
 	for _, device := range members(values["addresses"]) {
 		macs = append(macs, strings.ToUpper(text(members(device)["mac"])))
+	}
+	if values["addresses"].IsNull() { // A template has none.
+		for _, device := range members(values["network"]) {
+			macs = append(macs, strings.ToUpper(text(members(device)["mac_address"])))
+		}
 	}
 	slices.Sort(macs)
 	// Network devices can be added and removed, and an old state may also list interfaces inside

@@ -116,12 +116,19 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 
 // importMoved imports and reads the moved object, and verifies its identity.
 func (s *server) importMoved(ctx context.Context, req *tfprotov6.ReadResourceRequest, m move) (*tfprotov6.ReadResourceResponse, error) {
-	imported, err := s.ImportResourceState(ctx, &tfprotov6.ImportResourceStateRequest{
+	request := tfprotov6.ImportResourceStateRequest{
 		TypeName: req.TypeName, ID: m.ID,
 		ClientCapabilities: &tfprotov6.ImportResourceStateClientCapabilities{DeferralAllowed: req.ClientCapabilities != nil && req.ClientCapabilities.DeferralAllowed},
-	})
+	}
+	imported, err := s.ImportResourceState(ctx, &request)
 	if err != nil {
 		return nil, err
+	}
+	if request.ID = m.VMID; m.VMID != "" && hasError(imported.Diagnostics) {
+		// An earlier attempt of the move may have marked the guest. Its name and MAC addresses are checked all the same.
+		if marked, err := s.ImportResourceState(ctx, &request); err == nil && !hasError(marked.Diagnostics) {
+			imported = marked
+		}
 	}
 	if imported.Deferred != nil || hasError(imported.Diagnostics) {
 		return &tfprotov6.ReadResourceResponse{Deferred: imported.Deferred, Diagnostics: m.explain(imported.Diagnostics)}, nil

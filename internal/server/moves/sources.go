@@ -37,7 +37,7 @@ func sourceOf(typeName string) (source, bool) {
 
 var (
 	bpgVM = source{
-		to: "proxmox_vm", id: vmid, except: rejectTemplate,
+		to: "proxmox_vm", id: vmid,
 		guest: identifiedBy("name", "network_device.mac_address", "network.*.mac_address", "mac_addresses"),
 	}
 	bpgFile      = source{to: "proxmox_image", id: fileOn("node_name"), except: rejectNonImage, carried: imageSource}
@@ -57,7 +57,7 @@ const oneFirewall = "A single proxmox_firewall manages the options, rules, IP se
 var sources = map[string]source{
 	// bpg/proxmox.
 	"vm": bpgVM, "vm2": bpgVM, "cloned_vm": bpgVM,
-	"container": {to: "proxmox_container", id: vmid, except: rejectTemplate, guest: identifiedBy("initialization.hostname", "network_interface.mac_address")},
+	"container": {to: "proxmox_container", id: vmid, guest: identifiedBy("initialization.hostname", "network_interface.mac_address")},
 
 	"download_file": bpgFile, "file": bpgFile, "oci_image": bpgFile,
 
@@ -112,7 +112,7 @@ var sources = map[string]source{
 
 	// Telmate/proxmox.
 	"vm_qemu":         {to: "proxmox_vm", id: vmid, guest: identifiedBy("name", "network.macaddr")},
-	"lxc":             {to: "proxmox_container", id: vmid, except: rejectTemplate, guest: identifiedBy("hostname", "network.hwaddr")},
+	"lxc":             {to: "proxmox_container", id: vmid, guest: identifiedBy("hostname", "network.hwaddr")},
 	"lxc_guest":       {to: "proxmox_container", id: vmid, guest: identifiedBy("name", "network.mac", "networks.*.mac")},
 	"storage_iso":     {to: "proxmox_image", id: fileOn("pve_node"), carried: imageSource},
 	"lxc_disk":        {instead: "Configure the volume in the mount_points of its proxmox_container."},
@@ -156,14 +156,6 @@ func identifiedBy(namePath string, macPaths ...string) func(oldState) (string, [
 		slices.Sort(macs)
 		return old.text(namePath), slices.Compact(macs)
 	}
-}
-
-func rejectTemplate(old oldState) string {
-	if !old.isTrue("template") {
-		return ""
-	}
-	return "Guest " + vmid(old) + " is a template, and templates are not adopted. You can clone it by its VMID without managing it; " +
-		"keep that VMID outside vmid_range, or in vmid_range.except."
 }
 
 func fileOn(nodeAttribute string) func(oldState) string {

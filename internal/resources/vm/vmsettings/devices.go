@@ -48,7 +48,7 @@ var NetworkGroup = &settings.Group{
 		},
 		{
 			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guests.VLAN, Live: settings.Immediate,
-			Doc: "The VLAN tag of the device's traffic.",
+			Doc: "The VLAN tag of the device's traffic, or `0` for none. If it is omitted, a clone keeps the tag of its template.",
 		},
 		{
 			Name: "trunks", Place: settings.Prop{Name: "trunks"}, Live: settings.Immediate,

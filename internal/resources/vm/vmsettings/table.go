@@ -123,6 +123,9 @@ var Table = &settings.Group{
 		guests.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
 			"Its errors fail the apply, `status` is `installing` meanwhile, and it requires `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),
 		guests.OnWaitTimeout("VM"),
+		guests.DropInherited("VM", "slots such as `net1` or `scsi1`; `cloud_init` for the cloud-init drive; or the name of a map of devices other than `disks`, "+
+			"such as `network` or `cdrom`, for all of its slots that are not configured."),
+		guests.CopyLimit,
 		guests.RebootOfVM(),
 		guests.EnforcePower("VM"),
 		guests.RestoreMarker("VM", FallbackIdentity),

@@ -1,0 +1,192 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+const (
+	dropName = "drop_inherited"
+	// dropCloudInit stands for the cloud-init drive, whatever its slot.
+	dropCloudInit = "cloud_init"
+	// maxDropped exceeds the number of slots that a guest has.
+	maxDropped = 1024
+)
+
+// DropInherited returns the drop_inherited setting. items describes what it can contain.
+func DropInherited(kind, items string) settings.Setting {
+	return settings.Setting{
+		Name: dropName, Source: settings.Local, Absent: types.SetNull(types.StringType),
+		Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.SizeAtMost(maxDropped)}},
+		Doc: fmt.Sprintf("The devices that a cloned or restored %s does not keep from its source: %s A slot that the source lacks is ignored. "+
+			"They are removed before the first start, volumes with their data. It applies only at creation.", kind, items),
+	}
+}
+
+// configuresSlot reports whether a document configures a device in a slot.
+func (k *Kind) configuresSlot(d settings.Document, slot string) bool {
+	return slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool {
+		return g.Device == slot && settings.IsKnown(d.Values[g.Name]) || g.Slots != nil && settings.Entries(d.Values[g.Name])[slot] != nil
+	})
+}
+
+// dropped returns the sorted keys of a guest's values that drop_inherited removes.
+func (k *Kind) dropped(config settings.Document, values map[string]string) []string {
+	items := config.List(dropName)
+	if len(items) == 0 {
+		return nil
+	}
+	var keys []string
+	for key, value := range values {
+		drive, _ := codec.ParseDisk(value)
+		isCloudInit := guestconfig.DiskSlots.Has(key) && drive.IsCloudInit() || strings.HasPrefix(key, "ipconfig")
+		byMap := slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool {
+			if g.Slots == nil || g.Volume != nil || !slices.Contains(items, g.Name) {
+				return false
+			}
+			_, isDevice := g.Slots.SlotOf(key, value)
+			return isDevice
+		})
+		if isCloudInit && slices.Contains(items, dropCloudInit) || (byMap || slices.Contains(items, key)) && !k.configuresSlot(config, key) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// CheckDropped rejects what drop_inherited cannot remove, and warns that a change does not affect an
+// existing guest.
+func (d *Draft) CheckDropped() {
+	here := settings.At(dropName)
+	var groups []string
+	for _, g := range d.Kind.Table.Groups {
+		if g.Slots != nil && g.Volume == nil || g.Name == dropCloudInit {
+			groups = append(groups, g.Name)
+		}
+	}
+	for _, item := range d.Config.List(dropName) {
+		isSlot := slices.ContainsFunc(d.Kind.Table.Groups, func(g *settings.Group) bool { return g.Has(item) && !g.NeverRemoved })
+		switch {
+		case item == "": // It is unknown.
+		case !isSlot && !slices.Contains(groups, item):
+			d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot drop %q", item),
+				"Name a device by its slot, such as net1, or use one of these: "+strings.Join(groups, ", ")+". Volumes are dropped only by their slots, and the root volume never.")
+		case d.Kind.configuresSlot(d.Config, item), item == dropCloudInit && settings.IsKnown(d.Config.Values[item]):
+			d.Diags.AddAttributeError(here, item+" is both dropped and configured", "Remove it from "+dropName+", or from the rest of the configuration.")
+		}
+	}
+	if d.Creates() || len(d.Replaces) > 0 || !d.Differs(dropName) {
+		return
+	}
+	devices := map[string]string{}
+	for slot := range settings.Entries(d.State.Values["devices"]) {
+		devices[slot] = d.Device(slot)
+	}
+	if stay := d.Kind.dropped(d.Config, devices); len(stay) > 0 {
+		d.Diags.AddAttributeWarning(here, dropName+" does not change an existing guest", fmt.Sprintf("%s keeps %s. To remove a device, add it to the "+
+			"configuration and apply, then remove it from the configuration and apply again.", d.Kind.Describe(d.State), strings.Join(stay, ", ")))
+	}
+}
+
+// Inherited returns what a new guest keeps of its source. It rejects dropping the boot disk.
+func (d *Draft) Inherited(source *guestconfig.Config) *guestconfig.Config {
+	dropped := d.Kind.dropped(d.Config, source.Current)
+	if len(dropped) == 0 {
+		return source
+	}
+	if err := checkBootDiskStays(d.Config, source, dropped); err != nil {
+		d.Diags.AddAttributeError(settings.At(dropName), "Cannot drop the boot disk", err.Error()+".")
+	}
+	kept := *source
+	kept.Current = maps.Clone(source.Current)
+	maps.DeleteFunc(kept.Current, func(key, _ string) bool { return slices.Contains(dropped, key) })
+	return &kept
+}
+
+func checkBootDiskStays(config settings.Document, source *guestconfig.Config, dropped []string) error {
+	if boot, found := source.BootDisk(); found && slices.Contains(dropped, boot) && settings.IsNull(config.Values["boot_order"]) {
+		return fmt.Errorf("the source boots from %s: remove it from %s, or set boot_order to another device", boot, dropName)
+	}
+	return nil
+}
+
+// dropInherited removes the devices in drop_inherited from a guest that has not been configured yet.
+func (a *Apply) dropInherited(ctx context.Context) error {
+	if !a.First || len(a.Applied) > 0 || a.Configured || len(a.Managed.List(dropName)) == 0 {
+		return nil
+	}
+	config, err := a.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	dropped := a.Kind.dropped(a.Managed, config.Current)
+	if err := checkBootDiskStays(a.Managed, config, dropped); err != nil || len(dropped) == 0 {
+		return err
+	}
+	volumes := config.Volumes()
+	maps.DeleteFunc(volumes, func(slot, volid string) bool {
+		return !slices.Contains(dropped, slot) || !a.Kind.isVolume(slot, config.Get(slot)) || codec.IsForeign(volid, config.VMID)
+	})
+	// The source's protection would prevent removing drives.
+	protected := config.Get("protection") == "1"
+	if protected {
+		if err := a.deleteKeys(ctx, func(key, _ string) bool { return key == "protection" }); err != nil {
+			return err
+		}
+	}
+	if err := a.removeDevices(ctx, dropped, volumes); err != nil {
+		return fmt.Errorf("remove the inherited %s: %w", strings.Join(dropped, ", "), err)
+	}
+	if !protected {
+		return nil
+	}
+	return a.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
+	})
+}
+
+// removeDevices removes slots, and deletes the volumes among them.
+func (a *Apply) removeDevices(ctx context.Context, slots []string, volumes map[string]string) error {
+	if a.Kind.Kind == guestconfig.KindVM && len(volumes) > 0 {
+		err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.TakePermission(), func(config *guestconfig.Config) []string {
+			return slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), func(slot string) bool { return config.Get(slot) == "" })
+		})
+		if err != nil {
+			return err
+		}
+	}
+	err := a.deleteKeys(ctx, func(key, _ string) bool { return slices.Contains(slots, key) })
+	if err != nil || a.Kind.Kind == guestconfig.KindVM || len(volumes) == 0 {
+		return err
+	}
+	// A container keeps a removed volume as unusedN, and deletes it with that key.
+	return a.deleteKeys(ctx, func(key, value string) bool {
+		return isDetached(key) && slices.Contains(slices.Collect(maps.Values(volumes)), codec.VolumeIn(value))
+	})
+}
+
+// deleteKeys deletes the matching keys of the guest's configuration.
+func (a *Apply) deleteKeys(ctx context.Context, matches func(key, value string) bool) error {
+	return a.Configure(ctx, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
+		for _, key := range slices.Sorted(maps.Keys(config.Current)) {
+			if matches(key, config.Get(key)) {
+				update.Delete = append(update.Delete, key)
+			}
+		}
+		return update, nil
+	})
+}
