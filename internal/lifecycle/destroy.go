@@ -84,7 +84,7 @@ func (e *StaleLockError) Unwrap() error { return e.Err }
 // [*LeftoverError], and calling Destroy again continues, although the guest is gone.
 func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) (Destroyed, error) {
 	d := newDestruction(c, guest, o)
-	if _, err := d.run(ctx); err != nil {
+	if err := d.run(ctx); err != nil {
 		return Destroyed{}, err
 	}
 	if err := d.freeLeftovers(ctx); err != nil {
@@ -100,9 +100,9 @@ func newDestruction(c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) *d
 }
 
 // run destroys the guest itself.
-func (d *destruction) run(ctx context.Context) (Destroyed, error) {
+func (d *destruction) run(ctx context.Context) error {
 	if err := d.awaitTask(ctx); err != nil {
-		return Destroyed{}, err
+		return err
 	}
 	err := d.c.Retry(ctx, func() (again bool, _ error) {
 		err := d.try(ctx)
@@ -114,7 +114,7 @@ func (d *destruction) run(ctx context.Context) (Destroyed, error) {
 	if err != nil {
 		return d.end(err)
 	}
-	return d.result, nil
+	return nil
 }
 
 // destruction is the state of one [Destroy] call.
@@ -323,15 +323,15 @@ func (d *destruction) firstNotFound() bool {
 	return first
 }
 
-// end converts the error of the last attempt into the result.
-func (d *destruction) end(err error) (Destroyed, error) {
+// end returns the error of the last attempt, unless it means that the guest no longer exists.
+func (d *destruction) end(err error) error {
 	var refused *proxmox.OwnershipError
 	if errors.As(err, &refused) && refused.Ownership == proxmox.Gone {
-		return d.result, nil
+		return nil
 	}
 	if errors.As(err, &refused) && refused.Ownership == proxmox.Unmanaged {
 		d.result.Unmanaged = refused
-		return d.result, nil
+		return nil
 	}
-	return Destroyed{}, fmt.Errorf("destroy %s: %w", d.guest, err)
+	return fmt.Errorf("destroy %s: %w", d.guest, err)
 }

@@ -103,7 +103,7 @@ func (t *traces) emptyHolder(ctx context.Context, holder proxmox.Guest) error {
 	}
 	if err == nil {
 		clear(t.unwanted)
-		_, err = newDestruction(t.c, t.guest, DestroyOptions{}).run(ctx)
+		err = newDestruction(t.c, t.guest, DestroyOptions{}).run(ctx)
 	}
 	if err != nil {
 		return &LeftoverError{VMID: holder.VMID, Volumes: t.suspects(), Orphaned: true, Held: true, Err: err}

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +92,7 @@ func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmo
 func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
 	service := c.Guests(guest.GuestKind())
-	var stale error
+	var stale *StaleLockError
 	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
 		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
 		if same = !exists || isMeant(found); err != nil || !exists || !same {
@@ -108,12 +107,15 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		}
 		return err
 	})
-	return same, cmp.Or(stale, err)
+	if stale != nil {
+		return same, stale
+	}
+	return same, err
 }
 
-// lockLeftBy returns a [*StaleLockError] if a snapshot's deletion timed out on a storage's lock,
+// lockLeftBy returns nil unless a snapshot's deletion timed out on a storage's lock,
 // and left the guest locked.
-func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) error {
+func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) *StaleLockError {
 	var failed *apierrors.TaskError
 	if !errors.As(cause, &failed) || !apierrors.IsLockTimeout(failed) {
 		return nil
