@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -221,7 +222,7 @@ func (t translation) place(row mapping.Row, block *item, result converted, out *
 	whole := &node{}
 	whole.at(position, path...).add(result.tree)
 	first := whole.children[whole.keys[0]]
-	first.comments, block.comments = append(block.comments, first.comments...), nil
+	first.comments, block.comments = slices.Concat(block.comments, first.comments), nil
 	if once {
 		out.add(whole)
 		return

@@ -97,7 +97,8 @@ func TestWriteKeepsLinksAndModes(t *testing.T) {
 
 func TestSecretsAreNotPrinted(t *testing.T) {
 	t.Parallel()
-	got := run(t, tree{"main.tf": requiring("bpg/proxmox") + `
+	got := run(t, tree{
+		"main.tf": requiring("bpg/proxmox") + `
 provider "proxmox" {
   endpoint  = "https://ann:hunter1@pve.example.com"
   api_token = "ann@pve!ci=hunter2"
@@ -110,10 +111,10 @@ provider "proxmox" {
   }
 }
 ` + block("@vm", "a", `name = "visible"; # password = "hunter6"; initialization {; user_account { password = var.x ? "hunter7" : "hunter8" }; }`) +
-		block("@file", "a", "source_raw {; data = <<-T\n  chpasswd:\n    list: root:hunter9\n  T\n}") +
-		block("@acme_dns_plugin", "a", `data = {; CF_Key = "hunter10"; }`) +
-		block("proxmox_acme_dns_plugin", "b", `data = { CF_Key = "hunter11" }`) +
-		block("proxmox_storage_cifs", "a", `password = 888888`),
+			block("@file", "a", "source_raw {; data = <<-T\n  chpasswd:\n    list: root:hunter9\n  T\n}") +
+			block("@acme_dns_plugin", "a", `data = {; CF_Key = "hunter10"; }`) +
+			block("proxmox_acme_dns_plugin", "b", `data = { CF_Key = "hunter11" }`) +
+			block("proxmox_storage_cifs", "a", `password = 888888`),
 	}, options(""))
 	expect(t, got.diff+got.report, "!hunter", "!777777", "!888888", "visible", "(sensitive)")
 	expect(t, got.files["main.tf"], `token = "ann@pve!ci=hunter2"`, "hunter7")

@@ -142,22 +142,19 @@ func (g *ignoring) device(row mapping.Row, block *item, index int, rest []step, 
 
 // whole collects the targets of a block that is ignored as a whole.
 func (g *ignoring) whole(row mapping.Row, prefix string) {
-	if row.To != "" {
-		g.widened = g.widened || row.Joins
-		to, _, _ := strings.Cut(row.To, ".@")
-		to, _, _ = strings.Cut(to, ".hostpci#")
-		if g.name != "" {
-			to = row.To
+	if row.To == "" {
+		for _, inner := range row.Rows {
+			g.whole(inner, prefix)
 		}
-		if prefix == "" && row.Shape == mapping.Argument && strings.HasPrefix(to, "cpu.") || strings.HasPrefix(to, "memory.") {
-			to, _, _ = strings.Cut(to, ".")
-		}
-		g.add(row, g.target(prefix, to))
 		return
 	}
-	for _, inner := range row.Rows {
-		g.whole(inner, prefix)
+	to := row.To
+	// The path names no slot, or is bpg's cpu or memory, whose rows each name their object.
+	if g.name == "" && strings.ContainsAny(to, "#@") || strings.HasPrefix(to, "cpu.") || strings.HasPrefix(to, "memory.") {
+		to, _, _ = strings.Cut(to, ".")
 	}
+	g.widened = g.widened || row.Joins
+	g.add(row, g.target(prefix, to))
 }
 
 // target joins a prefix and a row's To. Slots become indexes.

@@ -135,9 +135,11 @@ var bpgFirewalls = []Type{
 	))},
 	{From: "firewall_ipset", To: "proxmox_firewall", Role: FirewallPart, ImportID: firewallID, Rows: rows(firewallScope, each(
 		to("comment", "comments.{+name}").unset(empty),
-		Row{From: "cidr", To: "ip_sets.{name}", Shape: List, Form: `$nomatch == true ? "!${$name}" : $name`, Implied: true,
+		Row{
+			From: "cidr", To: "ip_sets.{name}", Shape: List, Form: `$nomatch == true ? "!${$name}" : $name`, Implied: true,
 			Doc:  "a set named `ipfilter-net0` stays with bpg: write `spoof_protection`",
-			Rows: each(dropped("comment", "an existing comment of a member stays; `comments` can manage it"))},
+			Rows: each(dropped("comment", "an existing comment of a member stays; `comments` can manage it")),
+		},
 	))},
 	{From: "cluster_firewall", To: "proxmox_firewall", Role: FirewallPart, ImportID: `"cluster"`, Rows: rows(
 		each(fixed("scope", `{ cluster = true }`), block("log_ratelimit", "", each(to("enabled", "options.log_rate_limit").or(`"enable=1,burst=5,rate=1/second"`).
