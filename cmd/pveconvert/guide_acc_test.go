@@ -87,9 +87,6 @@ func TestAccSwitchingGuide(t *testing.T) {
 			}
 
 			follow(t, workspace, scripts[2][1])
-			for _, config := range before {
-				acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, config["path"]+"/config", byhand.Params{"description": config["description"]}, nil))
-			}
 			acctest.OutputContains(t, follow(t, workspace, scripts[0][1]), " 0 added", " 0 destroyed")
 		})
 	}
@@ -194,7 +191,7 @@ func guestsOf(t *testing.T, hand *byhand.Hand, marked bool) map[int]map[string]s
 	for _, guest := range guests {
 		var values map[string]any
 		acctest.Must(t, hand.Call(t.Context(), http.MethodGet, guest.Path()+"/config", nil, &values))
-		config := map[string]string{"path": guest.Path()}
+		config := map[string]string{}
 		for key, value := range values {
 			config[key] = fmt.Sprint(value)
 		}

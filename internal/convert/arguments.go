@@ -285,15 +285,22 @@ func (t translation) applies(scope mapping.Scope) expr.Expr {
 // beforeRecentDefaults matches the versions of Telmate/proxmox that do not write the recent defaults.
 var beforeRecentDefaults = regexp.MustCompile(`"[^"0-9]*(2\.|3\.0\.1-rc[1-3]")`)
 
+// isRecent reports whether the state has an argument that only recent versions of Telmate/proxmox
+// write or, without a state, whether the version is recent.
+func (t translation) isRecent(argument string) bool {
+	if len(t.stored) > 0 {
+		return t.stored[0].get(argument) != ""
+	}
+	return !beforeRecentDefaults.MatchString(t.module.providers.textOf(t.owner.provider))
+}
+
 // hasDefault reports whether a row's default applies. One that the state contradicts does not,
 // because writing it out would change a guest that exists.
 func (t translation) hasDefault(row mapping.Row) bool {
 	switch {
 	case row.Default == "":
 		return false
-	case row.Recent && len(t.stored) > 0 && t.stored[0].get(strings.Split(row.From, "|")[0]) == "":
-		return false
-	case row.Recent && len(t.stored) == 0 && beforeRecentDefaults.MatchString(t.module.providers.textOf(t.owner.provider)):
+	case row.Recent && !t.isRecent(strings.Split(row.From, "|")[0]):
 		return false
 	case t.applies(row.Scope) == expr.False:
 		return false

@@ -44,7 +44,9 @@ type resource struct {
 	after []*resource
 
 	// diskImage is set for a disk image that is stored with the content type iso.
-	diskImage     bool
+	diskImage bool
+	// template is set for a guest that is converted as a template.
+	template      bool
 	addressesRead bool
 	// templateName and aclNames are the names of the blocks that were added beside it.
 	templateName string
@@ -164,7 +166,7 @@ func (m *module) classify() error {
 		case res.typ.Stays != "":
 			res.stays = res.typ.Stays
 		case res.role() == mapping.Guest && res.isTemplate():
-			res.stays = "a template cannot be adopted; clones keep using it, and proxmox_template builds its successor"
+			res.stays = res.asTemplate()
 		}
 	}
 	m.findDiskImages()
@@ -188,6 +190,24 @@ func (r *resource) isTemplate() bool {
 		return r.module.facts(r.block.Body).Chance(attribute.Expr, cty.True) == expr.Seen
 	}
 	return slices.ContainsFunc(r.module.instancesOf(r.address()), func(i instance) bool { return i.Attributes.get("template") == expr.True })
+}
+
+// asTemplate prepares a template's conversion, or returns why it stays.
+func (r *resource) asTemplate() string {
+	var ids vmids
+	ids.add(r)
+	switch isVM := r.typ.To == "proxmox_vm"; {
+	case constantText(r.block.Body, "template") != "true":
+		return "it may be a template or a guest, which are different resources here"
+	case len(ids.guests) == 0:
+		return "the template's VMID, which template_range must contain, is not known without -state"
+	case isVM && r.block.Labels[0] != mapping.Template.From:
+		return "write a proxmox_template and a moved block"
+	case isVM:
+		r.typ = &mapping.Template
+	}
+	r.template = true
+	return ""
 }
 
 var diskImageName = regexp.MustCompile(`\.(img|qcow2|raw)\b`)

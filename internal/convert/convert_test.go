@@ -31,7 +31,7 @@ func TestReferences(t *testing.T) {
 			t.Errorf("%s: wait_for is set: %t", old, waits)
 		}
 	}
-	for _, old := range []string{`@vm.a`, `values(@vm.a)`, `local.vms`, `@vm.a[0].memory[0].dedicated`, `@vm.a[0].network_interface_names`} {
+	for _, old := range []string{`@vm.a`, `values(@vm.a)`, `local.vms`, `@vm.a[0].memory[0].dedicated`} {
 		got := run(t, tree{"main.tf": resources, "out.tf": strings.ReplaceAll("\noutput \"o\" { value = "+old+" }\n", "@", "proxmox_virtual_environment_")}, options(""))
 		expect(t, got.report, "out.tf:2: to do")
 		expect(t, got.files["out.tf"], "# pveconvert: ")
@@ -72,11 +72,16 @@ func TestResources(t *testing.T) {
 			block("@firewall_options", "a", "vm_id = 100") + block("@firewall_rules", "a", `vm_id = 100; rule {; action = "ACCEPT"; novel = 1; }`),
 			[]string{`_options" "a" { ` + stays, `_rules" "a" { ` + stays, `!"proxmox_firewall"`, "!removed {"},
 		},
-		"two lists of rules":  {block("@firewall_rules", "a", "") + block("@firewall_rules", "b", ""), []string{"several lists", `!"proxmox_firewall"`}},
-		"repeated alias":      {block("@cluster_firewall", "a", "") + block("@firewall_alias", "b", "for_each = var.x"), []string{"not repeated together", `!"proxmox_firewall"`}},
-		"cluster's firewall":  {block("@cluster_firewall", "a", "enabled = true"), []string{"foreign = true", "to do: proxmox_firewall.a must be imported"}},
-		"snippet":             {block("@file", "a", `content_type = "snippets"`) + block("@vm", "a", "hook_script_file_id = @file.a.id"), []string{stays, "_file.a.id"}},
-		"template":            {block("@vm", "a", "template = true; vm_id = 150") + block("@vm", "b", "vm_id = 101"), []string{stays, "first = 101, last = 199, except = [150]"}},
+		"two lists of rules": {block("@firewall_rules", "a", "") + block("@firewall_rules", "b", ""), []string{"several lists", `!"proxmox_firewall"`}},
+		"repeated alias":     {block("@cluster_firewall", "a", "") + block("@firewall_alias", "b", "for_each = var.x"), []string{"not repeated together", `!"proxmox_firewall"`}},
+		"cluster's firewall": {block("@cluster_firewall", "a", "enabled = true"), []string{"foreign = true", "to do: proxmox_firewall.a must be imported"}},
+		"snippet":            {block("@file", "a", `content_type = "snippets"`) + block("@vm", "a", "hook_script_file_id = @file.a.id"), []string{stays, "_file.a.id"}},
+		"template": {block("@vm", "a", "template = true; vm_id = 150") + block("@vm", "b", "vm_id = 101"), []string{
+			`"proxmox_template" "a"`, "template_range = { first = 150, last = 150 }", "first = 101, last = 199, except = [150]",
+		}},
+		"cloned template":     {block("@vm", "a", "template = true; vm_id = 150; clone { vm_id = 100 }"), []string{stays, "!template_range"}},
+		"clone":               {block("@vm", "a", "clone { vm_id = 100 }; network_device {}"), []string{`drop_inherited = ["network"]`, "vlan = 0"}},
+		"Ceph pool":           {block("proxmox_ceph_pool", "a", `erasure_coding = "k=4,m=2"`), []string{`"proxmox_ceph_pool" "a" { erasure_coding = { k = "4", m = "2" }`, "!moved {"}},
 		"unknown type":        {block("@novel", "a", "x = @vm.a.vm_id") + block("@vm", "a", ""), []string{stays, "x = proxmox_vm.a.vmid"}},
 		"HA of each guest":    {vm + block("@haresource", "a", `for_each = @vm.a; resource_id = "vm:${each.value.vm_id}"`), []string{`ha = { state = "started" }`, "removed"}},
 		"HA of some guests":   {vm + block("@haresource", "a", `for_each = var.some; resource_id = "vm:${@vm.a[each.key].id}"`), []string{"ha = contains([for key, _ in var.some : key], each.key) ?"}},

@@ -11,13 +11,13 @@ import (
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
-// isClone returns the condition under which a guest is a clone.
-func (t translation) isClone() expr.Expr {
-	cloned := expr.False
+// has returns the condition under which the block has an argument or block of one of the names.
+func (t translation) has(names ...string) expr.Expr {
+	present := expr.False
 	for _, each := range t.body.items {
 		condition := expr.True
 		switch {
-		case each.name != "clone" && each.name != "clone_id":
+		case !slices.Contains(names, each.name):
 			continue
 		case each.over != nil:
 			if condition, _ = t.zeroOrOne(each.over); condition == "" {
@@ -26,9 +26,9 @@ func (t translation) isClone() expr.Expr {
 		case each.value != nil && t.facts.Chance(each.value, cty.NullVal(cty.String)) == expr.Seen:
 			condition = t.Fill(`$1 != null`, t.text(each.value))
 		}
-		cloned = t.Fill(`$1 || $2`, cloned, condition)
+		present = t.Fill(`$1 || $2`, present, condition)
 	}
-	return cloned
+	return present
 }
 
 // finishGuest adds what follows from several arguments, or from the rest of the module.
@@ -54,8 +54,29 @@ func (t translation) finishGuest(res *resource, tree *node) {
 	if res.provider == mapping.Telmate && tree.find("cloud_init") != nil && len(tree.find("cloud_init").keys) > 0 && tree.find("cloud_init", "drive_storage") == nil {
 		t.report.note(t.at, "cloud_init adds a cloud-init drive to a VM that has none")
 	}
-	if t.cloned != expr.False && res.typ.To == "proxmox_vm" && (tree.find("network") != nil || res.provider == mapping.Telmate) {
-		t.report.note(t.at, "a new clone keeps its template's VLAN tags and the devices that are not listed, which the old provider removed")
+	if t.cloned != expr.False && res.typ.To == "proxmox_vm" {
+		t.dropInherited(res, tree)
+	}
+	if res.template {
+		tree.remove("on_boot")
+		tree.remove("power")
+	}
+}
+
+// dropInherited makes a new clone lose the devices of its template that the old provider removed.
+func (t translation) dropInherited(res *resource, tree *node) {
+	condition, devices := t.cloned, expr.Expr(`"network"`)
+	switch {
+	case res.provider == mapping.BPG:
+		condition = expr.If(t.cloned, t.has("network_device"), expr.False)
+	case t.isRecent("ciupgrade"):
+		devices += `, "cdrom", "serial", "usb", "pci"`
+		if tree.find("cloud_init") == nil {
+			devices += `, "cloud_init"`
+		}
+	}
+	if condition != expr.False {
+		tree.at(last, "drop_inherited").set(expr.If(condition, "["+devices+"]", expr.Null), true)
 	}
 }
 

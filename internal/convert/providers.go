@@ -3,13 +3,11 @@ package convert
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"terraform-provider-proxmox/internal/convert/expr"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
@@ -219,103 +217,4 @@ func (s scope) convertCall(called *call) {
 func splitProvider(reference string) (name, alias string) {
 	name, alias, _ = strings.Cut(strings.Trim(reference, `"`), ".")
 	return name, strings.TrimSuffix("."+alias, ".")
-}
-
-// vmids are those that vmid_range must contain and those that it must not.
-type vmids struct {
-	guests, others []int
-	// incomplete is set if a guest's VMID is not known.
-	incomplete bool
-}
-
-// writeRange sets vmid_range, from the first guest's VMID to the end of the last one's hundred.
-func (r *run) writeRange(tree *node, p *report, at hcl.Range) {
-	ids := r.vmids()
-	if ids.incomplete && (r.state == nil || len(ids.guests) == 0) {
-		p.manual(at, "set the provider's vmid_range to the VMIDs that the provider may manage, with the templates among them in except; -state finds them", "")
-		return
-	}
-	if len(ids.guests) == 0 {
-		return
-	}
-	slices.Sort(ids.guests)
-	slices.Sort(ids.others)
-	const room = 20
-	first, end := ids.guests[0], (ids.guests[len(ids.guests)-1]+room)/100*100+99
-	var except []string
-	for _, vmid := range slices.Compact(ids.others) {
-		if _, isGuest := slices.BinarySearch(ids.guests, vmid); vmid > first && vmid <= end && !isGuest {
-			except = append(except, strconv.Itoa(vmid))
-		}
-	}
-	value := fmt.Sprintf("first = %d, last = %d", first, end)
-	if len(except) > 0 {
-		value += ", except = [" + strings.Join(except, ", ") + "]"
-	}
-	tree.at(last, "vmid_range").set(expr.Expr("{ "+value+" }"), false)
-	p.note(at, "vmid_range is { "+value+" }: add other templates and other people's guests within it to except")
-}
-
-func (r *run) vmids() vmids {
-	var ids vmids
-	for _, m := range r.modules {
-		for _, res := range m.resources {
-			if res.typ != nil && res.role() == mapping.Guest {
-				ids.add(res)
-			}
-		}
-		if r.state == nil || !m.providers.hasOurs {
-			continue
-		}
-		for address, stored := range r.state.in[m] { // A module that was converted for another root.
-			for _, provider := range mapping.Providers {
-				if typ := provider.Find(stored[0].Type, false); typ != nil && typ.Role == mapping.Guest && m.byAddress[address] == nil {
-					ids.addInstances(m.instancesOf(address), &ids.guests)
-				}
-			}
-		}
-	}
-	return ids
-}
-
-func (ids *vmids) add(res *resource) {
-	into := &ids.guests
-	if !res.converts() {
-		into = &ids.others
-	}
-	ids.addInstances(res.module.instancesOf(res.address()), into)
-	known := false
-	visitAttributes(res.block.Body, "", func(block string, attribute *hclsyntax.Attribute) {
-		own := block == "" && slices.Contains([]string{"vm_id", "vmid", "guest_id", "id"}, attribute.Name)
-		if !own && attribute.Name != "clone_id" && (block != "clone" || attribute.Name != "vm_id") {
-			return
-		}
-		values, _ := res.module.valuesOf(attribute.Expr, res.block.Body)
-		for _, value := range values {
-			text, _ := expr.TextOf(value)
-			switch vmid, _ := strconv.Atoi(text); {
-			case vmid < firstVMID:
-			case own:
-				*into, known = append(*into, vmid), true
-			default:
-				ids.others = append(ids.others, vmid)
-			}
-		}
-	})
-	ids.incomplete = ids.incomplete || !known && res.converts()
-}
-
-// firstVMID is the lowest VMID that Proxmox VE accepts.
-const firstVMID = 100
-
-func (ids *vmids) addInstances(instances []instance, into *[]int) {
-	for _, each := range instances {
-		if vmid := each.Attributes.number("id"); vmid >= firstVMID {
-			*into = append(*into, vmid)
-		}
-		ids.others = append(ids.others, each.Attributes.number("clone_id"), each.Attributes.number("linked_vmid"))
-		for _, clone := range each.Attributes.blocks("clone") {
-			ids.others = append(ids.others, clone.number("vm_id"), clone.number("source_vm_id"), clone.number("id"))
-		}
-	}
 }

@@ -22,10 +22,6 @@ func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Exp
 	// A list of devices has only some of their attributes, so the argument itself is better.
 	if read, length := longestRead(res.typ.Reads, path); length > 0 && (length >= used || argument == nil || !s.canInline(res, base, argument)) {
 		form, used := read.To, length
-		if form == "" {
-			s.unreadable(node, res, path[0].name+": "+read.Note)
-			return base + s.stepsText(path)
-		}
 		if read.Note != "" {
 			s.report.note(node.Range(), path[0].name+": "+read.Note)
 		}

@@ -111,7 +111,7 @@ func format(text string) string { return string(hclwrite.Format([]byte(text))) }
 func (s scope) translate(res *resource) (*node, *shared) {
 	content := res.file.readBody(res.block)
 	t := translation{scope: s, body: content, at: res.block.DefRange(), shared: &shared{facts: res.module.facts(res.block.Body)}}
-	t.cloned, t.stored = t.isClone(), res.stored()
+	t.cloned, t.stored = t.has("clone", "clone_id"), res.stored()
 	for _, each := range content.items {
 		if each.value == nil && slices.Contains(behaviors, each.name) || slices.Contains(metaArguments, each.name) || each.name == res.typ.Owner {
 			each.used, each.content = true, nil
@@ -139,7 +139,7 @@ func (t translation) reportLeftovers() {
 // isAllOrNothing reports whether a resource stays with its provider if anything in it cannot be
 // converted: a firewall rule without one of its conditions would let more through.
 func (r *resource) isAllOrNothing() bool {
-	return r.role() == mapping.FirewallPart || r.role() == mapping.GuestPart || r.data || r.typ.To == "proxmox_image"
+	return r.role() == mapping.FirewallPart || r.role() == mapping.GuestPart || r.data || r.template || r.typ.To == "proxmox_image"
 }
 
 // convertResource returns the new text of a resource and of the parts that it absorbs.

@@ -20,7 +20,7 @@ var bpg = Provider{
 	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgNetworks, bpgCluster, bpgData),
 }
 
-const neverOverwritten = "an existing file is never overwritten, and an image is downloaded again only when its arguments change"
+const neverOverwritten = "a file that the resource did not create is never overwritten"
 
 var imageReads = reads("id:volume_id size:size_bytes file_size:size_bytes datastore_id:storage node_name:node content_type:content file_name")
 
@@ -28,8 +28,12 @@ var bpgFiles = []Type{
 	{From: "download_file", To: "proxmox_image", Reads: imageReads, Rows: rows(
 		same("node_name:node datastore_id:storage url verify:verify_certificates"), optional(empty, "decompression_algorithm:compression"), each(
 			imageContent, imageName("url"), checksum,
-			to("upload_timeout", "timeouts.create").as(seconds), dropped("overwrite|overwrite_unmanaged", neverOverwritten),
+			to("upload_timeout", "timeouts.create").as(seconds), dropped("overwrite_unmanaged", neverOverwritten),
+			to("overwrite", "overwrite").doc("bpg's default, `true`, is not written out, because a replaced image may replace its VMs"),
 		))},
+	{From: "oci_image", To: "proxmox_image", Reads: imageReads, Rows: rows(same("node_name:node datastore_id:storage reference:oci_reference file_name"), each(
+		fixed("content", `"vztmpl"`), to("upload_timeout", "timeouts.create").as(seconds), dropped("overwrite|overwrite_unmanaged", neverOverwritten),
+	))},
 	{From: "file", To: "proxmox_image", Reads: imageReads, Rows: rows(same("node_name:node datastore_id:storage"), each(
 		imageContent,
 		block("source_file", "", each(
@@ -82,7 +86,7 @@ var bpgAccess = []Type{
 	{From: "role", To: "proxmox_role", ImportID: `$role_id`, Rows: same("role_id:name privileges"), Reads: reads("id:name")},
 	{From: "group", To: "proxmox_group", ImportID: `$group_id`, Principal: `"@${$.name}"`, Rows: same("group_id:name comment"), Reads: reads("id:name")},
 	{From: "user", To: "proxmox_user", SameState: true, Principal: `$.user_id`, Reads: reads("id:user_id"), Rows: rows(
-		same("user_id comment email enabled first_name last_name groups"), password("password", "password_wo"),
+		same("user_id comment email enabled first_name last_name groups"), password("password", "password_wo"), password("keys", "keys_wo"),
 		each(to("expiration_date", "expires_at").unset(`"1970-01-01T00:00:00Z"`)),
 	)},
 	{

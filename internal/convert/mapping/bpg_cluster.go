@@ -9,13 +9,22 @@ import (
 var disable = to("disable", "enabled").as(negated)
 
 func storage(kind, object string, own ...[]Row) Type {
-	return Type{From: "storage_" + kind, To: "proxmox_storage", Rows: rows(same("id:name content nodes shared preallocation"), below(object, own...), each(
+	return Type{From: "storage_" + kind, To: "proxmox_storage", Rows: rows(same("id:name content nodes shared preallocation create_subdirs"), below(object, own...), each(
 		disable, block("backups", "", same("max_protected_backups"),
 			below("retention", same("keep_all keep_daily keep_hourly keep_last keep_monthly keep_weekly keep_yearly"))),
 	))}
 }
 
 var bpgStorages = []Type{
+	{From: "ceph_pool", To: "proxmox_ceph_pool", SameState: true, Rows: rows(
+		same("name application size min_size crush_rule pg_num pg_num_min pg_autoscale_mode target_size_ratio"), each(
+			to("target_size", "target_size_gib").by(gib), dropped("node_name", "a pool belongs to the cluster"),
+			property("erasure_coding", "k", "erasure_coding.k"), property("erasure_coding", "m", "erasure_coding.m"),
+			property("erasure_coding", "profile", "erasure_coding.profile"), property("erasure_coding", "device-class", "erasure_coding.device_class"),
+			property("erasure_coding", "failure-domain", "erasure_coding.failure_domain"),
+			manual("add_storages", "write a proxmox_storage, and import it").unset(expr.False),
+			dropped("force_destroy|remove_ecprofile|remove_storages", "a pool with data is never destroyed, and its storages are resources of their own"),
+		))},
 	storage("directory", "dir", same("path create_base_path:create_path")),
 	storage("nfs", "nfs", same("server export options")),
 	storage("cifs", "cifs", same("server share username domain options subdirectory:folder"), password("password", "password_wo")),
@@ -81,7 +90,6 @@ var bpgCluster = []Type{
 		disable, to("data|data_wo", "dns.data_wo").as(`join("\n", [for name, value in $ : "${name}=${value}"])`),
 		to("data_wo_version", "dns.data_wo_version").or("1"),
 	))},
-	{From: "oci_image", Stays: "this provider does not pull OCI images"},
 	{From: "dns|hosts|time|node_config", Stays: "one proxmox_node_settings for each node replaces it, and needs no import"},
 	{From: "apt_repository|apt_standard_repository", Stays: "proxmox_apt_repository replaces it, and needs no import"},
 	{From: "cluster_options", Stays: "proxmox_cluster_options replaces it, under another resource name, and needs no import"},

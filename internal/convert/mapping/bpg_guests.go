@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/convert/expr"
@@ -33,7 +34,7 @@ var bpgVM = Type{
 				doc("without `clone`, bpg's default is written out: the CD-ROM, the first disk of each bus, `net0`"),
 			to("hotplug", "hotplug").unset(empty).as(hotplug),
 			block("clone", "", each(
-				to("vm_id", "template"), to("full", "linked_clone").as(`$ ? null : true`),
+				to("vm_id", "template").doc("with a `network_device`, `drop_inherited = [\"network\"]` is added"), to("full", "linked_clone").as(`$ ? null : true`),
 				to("datastore_id", "storage").as(`$full == false || $ == "" ? null : $`), dropped("node_name|retries", foundItself),
 			)),
 			block("cpu", "", same("cores:cpu.cores sockets:cpu.sockets numa:cpu.numa flags:cpu.flags"),
@@ -69,7 +70,7 @@ var bpgVM = Type{
 		read("network_device.0.mac_address", `$.addresses.net0.mac`), read("network_device.1.mac_address", `$.addresses.net1.mac`),
 		read("initialization.0.ip_config.0.ipv4.0.address", `coalesce($.cloud_init.interfaces.net0.ipv4.address, "dhcp")`),
 		read("initialization.0.ip_config.0.ipv4.0.gateway", `$.cloud_init.interfaces.net0.ipv4.gateway`),
-		Read{From: "network_interface_names", Note: "the guest's interface names are not reported; `addresses` has the network devices by slot"},
+		Read{From: "network_interface_names", To: `concat(["lo"], [for nic in $.addresses : nic.interface])`, Note: onlyDevices},
 		Read{From: "ipv4_addresses.0.0", To: `$.ipv4_address`, Note: "it is now the first address of a network device, never the loopback address"},
 		Read{From: "ipv4_addresses", To: `concat([["127.0.0.1"]], [for nic in $.addresses : nic.ipv4])`, Note: onlyDevices},
 		Read{From: "ipv6_addresses", To: `concat([["::1"]], [for nic in $.addresses : nic.ipv6])`, Note: onlyDevices},
@@ -81,12 +82,37 @@ var bpgVM = Type{
 }
 
 // notTemplate is only reached for a guest that is not known to be a template.
-var notTemplate = Row{From: "template", Doc: "a template stays with the old provider; `proxmox_template` builds new ones", Func: func(s Source) expr.Expr {
+var notTemplate = Row{From: "template", Doc: "`true` makes bpg's VM a `proxmox_template`; any other template stays with the old provider", Func: func(s Source) expr.Expr {
 	if s.Fill(`$ == true`) != expr.False {
 		s.Manual("an instance that is a template cannot be moved: write a proxmox_template for those")
 	}
 	return ""
 }}
+
+var asTemplate = to("template", "as_template").doc("its VMID goes into `template_range`").by(func(s Source) expr.Expr {
+	if s.Get("") == expr.True {
+		return expr.True
+	}
+	return notTemplate.Func(s)
+})
+
+// Template maps bpg's VM with template = true. It has the VM's rows for what a template has.
+var Template = Type{From: bpgVM.From, To: "proxmox_template", Role: Guest, Rows: templateRows(), Reads: reads("vm_id:vmid node_name:node name", read("id", `tostring($.vmid)`))}
+
+func templateRows() []Row {
+	all := slices.Clone(bpgVM.Rows)
+	for i, row := range all {
+		switch name, _, _ := strings.Cut(row.To, "."); {
+		case row.From == "clone":
+			all[i] = manual(row.From, "a proxmox_template is not a clone")
+		case row.From == "template":
+			all[i] = Row{From: row.From, Func: func(Source) expr.Expr { return "" }}
+		case slices.Contains([]string{"on_boot", "power", "reboot", "startup", "stop"}, name):
+			all[i] = dropped(strings.Join(append(row.Others(), row.From), "|"), "a template never runs")
+		}
+	}
+	return all
+}
 
 var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`,
 	same("aio backup cache replicate"), optional(empty, "file_format:format serial"),
@@ -116,8 +142,8 @@ func importSource(s Source) expr.Expr {
 }
 
 var bpgNetwork = slots("network_device", "network", `"net${$position}"`,
-	same("model firewall disconnected:link_down"), optional(zero, "mtu queues rate_limit:rate_mbps vlan_id:vlan"),
-	each(to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words)),
+	same("model firewall disconnected:link_down"), optional(zero, "mtu queues rate_limit:rate_mbps"),
+	each(to("vlan_id", "vlan").or(zero).only(Cloned), to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words)),
 ).when(`$enabled != false`)
 
 var bpgDNS = block("dns", "dns", each(
@@ -162,7 +188,7 @@ var bpgNewVM = Type{
 	From: "proxmox_vm|vm2|cloned_vm", To: "proxmox_vm", Role: Guest, ImportID: `"adopt:${$id}"`,
 	Rows: rows(same("name id:vmid node_name:node description tags timeouts"), bpgDestroy, each(
 		to("started", "power").as(power), to("stop_on_destroy", "stop.shutdown_timeout").as(`$ ? "0s" : null`), notTemplate,
-		block("clone", "", same("source_vm_id:template id:template target_datastore:storage pool_id:pool"),
+		block("clone", "", same("source_vm_id:template id:template target_datastore:storage pool_id:pool bandwidth_limit:bandwidth_kib"),
 			each(to("full", "linked_clone").as(`$ ? null : true`), dropped("source_node_name|retries", foundItself))),
 		block("cpu", "", same("affinity:cpu.affinity architecture cores:cpu.cores flags:cpu.flags limit:cpu.limit numa:cpu.numa "+
 			"sockets:cpu.sockets type:cpu.type units:cpu.units vcpus:cpu.vcpus")),
@@ -182,7 +208,7 @@ var bpgContainer = Type{
 	From: "container", To: "proxmox_container", Role: Guest,
 	Rows: rows(same("node_name:node description tags protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), each(
 		to("vm_id", "vmid").unset(zero, minusOne), to("unprivileged", "unprivileged").or("false").only(Fresh),
-		to("start_on_boot", "on_boot").or("true"), to("started", "power").as(power), notTemplate, bpgStartup,
+		to("start_on_boot", "on_boot").or("true"), to("started", "power").as(power), asTemplate, bpgStartup,
 		to("environment_variables", "environment").as(`[for name, value in $ : "${name}=${value}"]`),
 		block("operating_system", "", each(to("template_file_id", "template"), to("type", "os_type").or(`"unmanaged"`))),
 		block("clone", "", each(
@@ -205,8 +231,8 @@ var bpgContainer = Type{
 		block("initialization", "", same("hostname entrypoint"), each(
 			bpgDNS, block("user_account", "", each(to("keys", "ssh_keys"), to("password", "password_wo").unset(empty))),
 			Row{From: "ip_config", To: "network", Shape: Slots, Form: `"net${$position}"`, Joins: true, Rows: each(
-				block("ipv4", "", each(addressRow("address", "gateway", "ipv4", "dhcp", "manual"))),
-				block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto", "manual"))),
+				block("ipv4", "", each(containerAddress("address", "gateway", "ipv4", "dhcp", "manual"))),
+				block("ipv6", "", each(containerAddress("address", "gateway", "ipv6", "dhcp", "auto", "manual"))),
 			)},
 		)),
 		block("wait_for_ip", "", each(to("ipv4", "wait_for").as(`$ == true || $ipv6 == true ? "addresses" : null`))),

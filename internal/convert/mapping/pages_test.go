@@ -212,8 +212,6 @@ func writeReads(out *strings.Builder, reads []Read) {
 		switch {
 		case string(read.To) == "$."+read.From:
 			continue
-		case read.To == "":
-			here = here[1:]
 		case read.Note == "":
 			here = here[:1]
 		}

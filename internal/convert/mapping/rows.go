@@ -130,6 +130,17 @@ func addressRow(from, gateway, path string, methods ...string) Row {
 		doc("`{ address, gateway }`, or `{ method }` for `" + strings.Join(methods, "`, `") + "`")
 }
 
+// containerAddress is addressRow for a container, which can have a gateway beside a method.
+func containerAddress(from, gateway, path string, methods ...string) Row {
+	return addressRow(from, gateway, path, methods...).by(func(s Source) expr.Expr {
+		value, via := s.Get(""), s.Fill(`$1 == "" ? null : $1`, s.Get(gateway))
+		if method, _ := value.Text(); method == "dhcp" {
+			return s.Fill(`{ method = $1, gateway = $2 }`, value, via)
+		}
+		return address(s, value, via, methods...)
+	}, gateway)
+}
+
 // property maps one key of a property string.
 func property(from, key, path string) Row {
 	return to(from, path).by(func(s Source) expr.Expr { return s.Get("").Property(key) }).doc("its `" + key + "=`")

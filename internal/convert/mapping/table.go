@@ -75,7 +75,7 @@ type Type struct {
 type Read struct {
 	// From is the path after the resource, such as "ipv4_addresses.1.0".
 	From string
-	// To is the new reference, in which `$` is the resource. It is empty if there is none.
+	// To is the new reference, in which `$` is the resource.
 	To expr.Form
 	// Note is reported with each use.
 	Note string

@@ -49,7 +49,7 @@ var telmateVM = Type{
 	Rows: rows(same("name bios tablet protection kvm"), optional(empty, "args machine:machine.type"), telmateGuest, each(
 		to("description|desc", "description").or(`"Managed by Terraform."`).recent(),
 		to("vmid", "vmid").unset(zero), to("tags", "tags").as(words),
-		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID"),
+		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID; `drop_inherited` is added for the devices that Telmate removes"),
 		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(`$ ? null : true`),
 		to("start_at_node_boot|onboot", "on_boot").or("false").only(Cloned),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`), to("oncreate", "power").as(`$ ? null : "stopped"`),
@@ -62,7 +62,7 @@ var telmateVM = Type{
 		to("vcpus", "cpu.vcpus").unset(zero), to("numa", "cpu.numa"),
 		to("iso", "cdrom").unset(empty).as(`{ ide2 = { volume_id = $ } }`),
 		slots("network", "network", "", same("model bridge firewall link_down"), optional(zero, "mtu queues rate:rate_mbps"),
-			each(to("tag", "vlan").unset(zero, minusOne), to("macaddr", "mac_address").unset(empty))).by(numbered("net", "id"), "id"),
+			each(to("tag", "vlan").unset(minusOne).or(zero).only(Cloned), to("macaddr", "mac_address").unset(empty))).by(numbered("net", "id"), "id"),
 	), telmateDisks, telmateDevices, telmateCloudInit, each(
 		dropped("os_type|define_connection_info|preprovision|ssh_user|ssh_private_key|ssh_forward_ip", "this provider does not log in to guests"),
 		dropped("agent_timeout|guest_agent_ready_timeout|skip_ipv4|skip_ipv6|ci_wait|clone_wait|additional_wait",
