@@ -105,6 +105,8 @@ func templateRows() []Row {
 		switch name, _, _ := strings.Cut(row.To, "."); {
 		case row.From == "clone":
 			all[i] = manual(row.From, "a proxmox_template is not a clone")
+		case name == "on_destroy":
+			all[i] = dropped(row.From, "a template has no such option")
 		case row.From == "template":
 			all[i] = Row{From: row.From, Func: func(Source) expr.Expr { return "" }}
 		case slices.Contains([]string{"on_boot", "power", "reboot", "startup", "stop"}, name):

@@ -16,6 +16,11 @@ moved {
 }
 
 moved {
+  from = proxmox_virtual_environment_vm.base
+  to   = proxmox_template.base
+}
+
+moved {
   from = proxmox_virtual_environment_vm.db
   to   = proxmox_vm.db
 }
