@@ -247,7 +247,8 @@ func (l *Lab) recover(sid string, s *haService) {
 	if g == nil || target == "" {
 		return
 	}
-	g.node, g.run, s.node = target, nil, target
+	g.node, s.node = target, target
+	l.setRun(g, nil)
 	if s.state = haStopped; l.ha.resources[sid].requested() == haStarted {
 		s.state = haStarted
 	}

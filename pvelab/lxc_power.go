@@ -110,7 +110,7 @@ func (l *Lab) launchCT(node string, vmid int) error {
 	}
 	now := l.clock.Now()
 	l.lastPID += 16
-	g.run = &guestProcess{pid: l.lastPID, started: now, booted: now}
+	l.setRun(g, &guestProcess{pid: l.lastPID, started: now, booted: now})
 	return nil
 }
 
@@ -144,7 +144,7 @@ func (t *task) endCT(node string, vmid int, after time.Duration) error {
 		return err
 	}
 	t.lab.locked(func() {
-		g.run = nil
+		t.lab.setRun(g, nil)
 		t.lab.applyCTPending(g)
 	})
 	return nil

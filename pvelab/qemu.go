@@ -12,6 +12,9 @@ type qemuState struct {
 	// ignoresShutdown guests ignore ACPI and agent shutdown requests, and mute guests have no running agent.
 	// Both are keyed by VMID, whether or not the guest exists yet.
 	ignoresShutdown, agentMuted map[int]bool
+	// brokenSystems is the set of disk contents whose systems never start their agent.
+	brokenSystems map[string]bool
+	powerChanges  []PowerChange
 	// services are the states of systemd units in guests, by VMID.
 	services map[int]map[string]string
 	// cloudInitErrors are the injected cloud-init errors, by VMID.
@@ -182,7 +185,7 @@ const bootTime = 11500 * time.Millisecond
 func (l *Lab) isUp(g *guest) bool { return g.run != nil && !g.run.paused && l.untilUp(g) <= 0 }
 
 // agentResponds reports whether the guest's agent responds.
-func (l *Lab) agentResponds(g *guest) bool { return l.isUp(g) && g.run.agent && !l.agentMuted[g.vmid] }
+func (l *Lab) agentResponds(g *guest) bool { return l.isUp(g) && g.run.agent && !l.isAgentMuted(g) }
 
 // untilUp returns the remaining boot time, in simulated time.
 func (l *Lab) untilUp(g *guest) time.Duration {

@@ -83,7 +83,7 @@ func (c *call) agent() (*guest, error) {
 // pingWait returns how long a ping of the agent takes: until the agent responds or the ping times
 // out.
 func (l *Lab) pingWait(g *guest) time.Duration {
-	if !g.run.agent || g.run.paused || l.agentMuted[g.vmid] {
+	if !g.run.agent || g.run.paused || l.isAgentMuted(g) {
 		return pingTimeout
 	}
 	return min(pingTimeout, l.untilUp(g))
@@ -249,12 +249,15 @@ type execResult struct {
 	code int
 }
 
-// systemctl simulates `systemctl is-active -- UNIT` in a guest. ok is false for any other command.
+// systemctl simulates `systemctl is-active [--] UNIT` in a guest. ok is false for any other command.
 func (l *Lab) systemctl(g *guest, command []string) (r execResult, ok bool) {
-	if len(command) != 4 || command[0] != "systemctl" || command[1] != "is-active" {
+	if len(command) == 4 && command[2] == "--" {
+		command = slices.Delete(slices.Clone(command), 2, 3)
+	}
+	if len(command) != 3 || command[0] != "systemctl" || command[1] != "is-active" {
 		return execResult{}, false
 	}
-	state := orDefault(l.services[g.vmid][command[3]], "inactive")
+	state := orDefault(l.services[g.vmid][command[2]], "inactive")
 	if r.out = state + "\n"; state != "active" {
 		r.code = 3
 	}

@@ -165,9 +165,9 @@ func (l *Lab) launch(node string, vmid int) error {
 	}
 	delete(g.conf, "lock")
 	l.lastPID += 16
-	g.run = &guestProcess{
+	l.setRun(g, &guestProcess{
 		pid: l.lastPID, started: l.clock.Now(), agent: g.agentEnabled(), files: map[string][]byte{}, execs: map[int]execResult{},
-	}
+	})
 	l.bootSystem(g)
 	return nil
 }
@@ -221,7 +221,7 @@ func (t *task) halt(node string, vmid int) error {
 // vmExited handles the exit of a VM's process and applies its pending changes.
 func (t *task) vmExited(g *guest) {
 	t.lab.locked(func() {
-		g.run = nil
+		t.lab.setRun(g, nil)
 		t.lab.applyPending(nil, g, map[string]string{}, t.logf)
 	})
 }

@@ -297,7 +297,7 @@ func snapshotRollback(c *call) (any, error) {
 			if err := cmp.Or(t.lab.checkRollback(g, name), g.checkLock()); err != nil {
 				return err
 			}
-			g.run = nil
+			t.lab.setRun(g, nil)
 			g.conf["lock"] = "rollback"
 			return nil
 		}

@@ -149,7 +149,7 @@ func (b *guestBackup) shutDown() error {
 	if b.g.kind == kindQemu {
 		b.t.vmExited(b.g)
 	} else {
-		b.t.lab.locked(func() { b.g.run = nil })
+		b.t.lab.locked(func() { b.t.lab.setRun(b.g, nil) })
 	}
 	b.restart = true
 	return b.reach(BackupStopped)
@@ -199,9 +199,9 @@ func (b *guestBackup) beginJob() error {
 		if launched = b.g.run == nil; launched {
 			b.t.logf("INFO: starting kvm to execute backup task")
 			l.lastPID += 16
-			b.g.run = &guestProcess{
+			l.setRun(b.g, &guestProcess{
 				pid: l.lastPID, started: l.clock.Now(), paused: true, agent: b.g.agentEnabled(), files: map[string][]byte{}, execs: map[int]execResult{},
-			}
+			})
 		}
 	})
 	if launched {
@@ -234,7 +234,7 @@ func (b *guestBackup) leaveMode() error {
 	l.locked(func() {
 		if b.resumeVM(); b.g.inPrelaunch() {
 			b.t.logf("INFO: stopping kvm after backup task")
-			b.g.run = nil
+			b.t.lab.setRun(b.g, nil)
 		}
 		if b.unlock(); b.snapshotted {
 			b.t.logf("INFO: cleanup temporary 'vzdump' snapshot")
