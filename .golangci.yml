@@ -57,7 +57,7 @@ linters:
               desc: the client imports nothing else of this module
         operations-know-no-terraform:
           list-mode: lax
-          files: ["**/internal/lifecycle/**", "**/internal/fencing/**", "**/internal/privileges/**", "!$test"]
+          files: ["**/internal/lifecycle/**", "**/internal/fencing/**", "**/internal/rolling/**", "**/internal/privileges/**", "!$test"]
           allow:
             - terraform-provider-proxmox/internal/privileges
             - terraform-provider-proxmox/internal/proxmox

@@ -39,16 +39,17 @@ var arrows = map[string][]string{
 	"convert":      {"server"},
 	"chaos":        {"acctest", "pvelab"},
 	"provider":     {"resources", "datasources", "actions", "server", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
-	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
+	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
 	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"actions":      {"fenceconfig", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"server":       {"tfbase", "codec"},
 	"seedconfig":   {"engine", "tfbase", "privileges", "proxmox", "seed"},
 	"fenceconfig":  {"tfbase", "fencing", "privileges", "proxmox"},
 	"storagefiles": {"tfbase", "proxmox"},
-	"engine":       {"tfbase", "lifecycle", "privileges", "proxmox"},
+	"engine":       {"tfbase", "rolling", "lifecycle", "privileges", "proxmox"},
 	"tfbase":       {"lifecycle", "fencing", "privileges", "proxmox"},
 	"lifecycle":    {"privileges", "proxmox"},
+	"rolling":      {"proxmox"},
 	"fencing":      {"privileges", "proxmox"},
 	"privileges":   {"proxmox"},
 	"proxmox":      {"wire"},
@@ -73,7 +74,7 @@ var arrows = map[string][]string{
 var besideClient = []string{"apierrors", "codec", "guestconfig", "limiter"}
 
 // withoutTerraform are the layers that must not depend on Terraform.
-var withoutTerraform = []string{"lifecycle", "fencing", "privileges", "proxmox", "wire", "apierrors", "codec", "guestconfig", "limiter", "seed", "textfile", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "rolling", "fencing", "privileges", "proxmox", "wire", "apierrors", "codec", "guestconfig", "limiter", "seed", "textfile", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
 // client, both could share a mistake.

@@ -14,7 +14,7 @@ import (
 
 // fixedWords matches the expressions that may be part of a warning's summary: they have only a few
 // values, such as the kind of a guest.
-var fixedWords = regexp.MustCompile(`^(k|kind|verb|summary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
+var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|verb|summary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
 
 // TestWarningsOfGuestsNameNoObject checks that the CLI can fold a warning that a thousand guests have,
 // which it does only if their summaries are the same.

@@ -1,6 +1,7 @@
 # The machines of a Kubernetes cluster: a control plane that is spread over the
 # nodes of Proxmox VE, and workers. Each gets its role and the join token from its
-# seed (a cloud-init ISO), in /etc/kubernetes/join.
+# seed (a cloud-init ISO), in /etc/kubernetes/join. A new template or size is rolled
+# out to one machine of each role at a time, and stops at the first that fails.
 
 terraform {
   required_providers {
@@ -9,7 +10,7 @@ terraform {
 }
 
 variable "cluster" {
-  description = "The cluster's name; the machines' names begin with it."
+  description = "The cluster's name; the names of its machines and groups begin with it."
   type        = string
 }
 
@@ -52,13 +53,24 @@ variable "join_version" {
   default     = 1
 }
 
+variable "ready_command" {
+  description = "What tells that a machine serves again after a reboot or a reinstall. The guest agent runs it."
+  type        = list(string)
+  default     = ["systemctl", "is-active", "kubelet"]
+}
+
+variable "pause" {
+  description = "How long a machine must be ready before the next one goes down."
+  type        = string
+  default     = "30s"
+}
+
 data "proxmox_nodes" "all" {}
 
 locals {
-  nodes = sort(data.proxmox_nodes.all.online)
   machines = merge(
-    { for i in range(var.control_plane) : "${var.cluster}-control-${i}" => { role = "control-plane", node = local.nodes[i % length(local.nodes)], cores = 2, mib = 4096 } },
-    { for i in range(var.workers) : "${var.cluster}-worker-${i}" => { role = "worker", node = local.nodes[i % length(local.nodes)], cores = 4, mib = 8192 } },
+    { for i in range(var.control_plane) : "${var.cluster}-control-${i}" => { role = "control-plane", cores = 2, mib = 4096 } },
+    { for i in range(var.workers) : "${var.cluster}-worker-${i}" => { role = "worker", cores = 4, mib = 8192 } },
   )
 }
 
@@ -66,10 +78,14 @@ resource "proxmox_vm" "machine" {
   for_each = local.machines
 
   name     = each.key
-  node     = each.value.node
   template = var.template
   storage  = var.storage
   tags     = ["kubernetes", each.value.role]
+
+  # All nodes, online or not: a node that is down must not change the plan.
+  allowed_nodes = keys(data.proxmox_nodes.all.nodes)
+  placement     = "spread"
+  anti_affinity = "${var.cluster}-${each.value.role}"
 
   cpu     = { cores = each.value.cores }
   memory  = { mib = each.value.mib }
@@ -88,7 +104,16 @@ resource "proxmox_vm" "machine" {
     })])
   }
 
-  agent = { enabled = true }
+  agent     = { enabled = true }
+  wait_for  = "cloud-init"
+  reboot    = "auto"
+  reinstall = { rollback = true }
+
+  rolling_update = {
+    group         = "${var.cluster}-${each.value.role}"
+    pause         = var.pause
+    ready_command = var.ready_command
+  }
 }
 
 output "placement" {

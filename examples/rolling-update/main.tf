@@ -1,6 +1,7 @@
 # Rolls a new image out to two kinds of VMs in one apply:
 #
-# - web servers are reinstalled in place, and keep their VMID, MAC address, firewall and data disk;
+# - web servers are reinstalled in place, one at a time, and keep their VMID, MAC address, firewall
+#   and data disk. If the first does not come up, it gets its old disk back, and the rollout stops;
 # - the database server is replaced, and its data is kept on a separate proxmox_volume.
 #
 # The provider needs vmid_range and a default node, or PROXMOX_VMID_RANGE and PROXMOX_NODE.
@@ -12,7 +13,7 @@ terraform {
 }
 
 variable "image" {
-  description = "A cloud image with its checksum. Give each release a file name of its own."
+  description = "A cloud image that has the guest agent, with its checksum. Give each release a file name of its own."
   type        = object({ url = string, checksum = string, file_name = string })
 }
 
@@ -25,6 +26,8 @@ variable "web_servers" {
   description = "The names of the web servers."
   type        = set(string)
 }
+
+data "proxmox_nodes" "all" {}
 
 resource "proxmox_image" "os" {
   storage   = var.storage.images
@@ -46,7 +49,16 @@ resource "proxmox_vm" "web" {
   network    = { net0 = { firewall = true } }
   cloud_init = { interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }
 
-  reinstall = { keep = ["scsi1"] }
+  agent    = { enabled = true }
+  wait_for = "cloud-init"
+
+  reinstall      = { keep = ["scsi1"], rollback = true }
+  rolling_update = { group = "web" }
+
+  # Placement skips the nodes that cannot read the image.
+  allowed_nodes = keys(data.proxmox_nodes.all.nodes)
+  placement     = "spread"
+  anti_affinity = "web"
 }
 
 resource "proxmox_firewall" "web" {

@@ -38,7 +38,7 @@ func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	if !errors.As(err, &refused) && !errors.As(err, &failed) || before == nil || ctx.Err() != nil {
 		return err
 	}
-	return errors.Join(err, revert(ctx, c, guest, before, tried))
+	return errors.Join(err, RevertPending(ctx, c, guest, before, tried))
 }
 
 // write applies one update. An update that creates or deletes a VM's volume runs as a task: outside
@@ -89,8 +89,8 @@ func isEmptyUpdate(u proxmox.ConfigUpdate) bool {
 	return len(u.Set) == 0 && len(u.Delete) == 0 && len(u.Revert) == 0
 }
 
-// revert drops the pending values that a rejected change added.
-func revert(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
+// RevertPending drops the pending values that a change has added to the configuration before it.
+func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
 	var left, made []string
 	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		left = nil

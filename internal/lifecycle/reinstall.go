@@ -53,6 +53,8 @@ type ReinstallSpec struct {
 	// OldSource identifies what the container was created from so far. The holder records it, so that
 	// a later run can tell that the configuration was reverted.
 	OldSource string
+	// Tag is called for the holder and for the new container, once each exists. It may be nil.
+	Tag func(context.Context, proxmox.Guest) error
 	// Check is called right before the container is destroyed, with its remaining configuration. An
 	// error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
@@ -114,6 +116,14 @@ func (r *reinstallation) run(ctx context.Context) error {
 	return err
 }
 
+// tag calls the spec's Tag for a container that exists.
+func (r *reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
+	if r.spec.Tag == nil || guest.VMID == 0 {
+		return nil
+	}
+	return r.spec.Tag(ctx, guest)
+}
+
 // isGone reports whether err means that the container no longer exists.
 func (r *reinstallation) isGone(err error) bool {
 	var refused *proxmox.OwnershipError
@@ -166,6 +176,9 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	toRun := marker.Creating && !marker.Stopped // It has not been started yet.
 	r.wasRunning = r.wasRunning || status.Running() || toRun
 	if err := r.prepareHolder(ctx, marker); err != nil {
+		return err
+	}
+	if err := r.tag(ctx, r.holder); err != nil {
 		return err
 	}
 	if err := r.stopReplicas(ctx); err != nil {
@@ -296,6 +309,9 @@ func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
 
 // moveBack restores the firewall, the ACL and the kept volumes, and destroys the holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
+	if err := r.tag(ctx, r.guest); err != nil {
+		return err
+	}
 	r.created.Guest = r.guest
 	if r.holder.VMID != 0 {
 		r.created.Own = nil // The moves below make this permission stale.

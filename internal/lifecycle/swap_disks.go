@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,11 +36,20 @@ type Swap struct {
 	Stopped bool
 	// Again is set if this follows an unfinished reinstall that had already swapped its disks in.
 	Again bool
+	// Originals are the disks from before the reinstall, by slot, and From identifies what they
+	// were created from. Both are empty if that is not known.
+	Originals map[string]string
+	From      string
+	// Copies is set if a temporary clone of the template may exist.
+	Copies bool
 }
 
+// The record is reinstall:<source>[-again][-copies][-from-<source>]:[<slot>=]<volume>,…
 const (
-	swapPrefix  = "reinstall:"
-	againSuffix = "-again"
+	swapPrefix   = "reinstall:"
+	againSuffix  = "-again"
+	copiesSuffix = "-copies"
+	fromInfix    = "-from-"
 )
 
 // SwapOf reads the swap record from a VM's marker.
@@ -50,8 +60,18 @@ func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 		return Swap{}, false
 	}
 	source, old, _ := strings.Cut(note, ":")
-	source, again := strings.CutSuffix(source, againSuffix)
-	return Swap{Source: source, Old: codec.SplitAny(old, ","), Stopped: marker.Stopped, Again: again}, true
+	source, swap.From, _ = strings.Cut(source, fromInfix)
+	source, swap.Copies = strings.CutSuffix(source, copiesSuffix)
+	swap.Source, swap.Again = strings.CutSuffix(source, againSuffix)
+	swap.Stopped = marker.Stopped
+	for _, volid := range codec.SplitAny(old, ",") {
+		if slot, original, found := strings.Cut(volid, "="); found && guestconfig.DiskSlots.Has(slot) {
+			swap.addOriginal(slot, original)
+			volid = original
+		}
+		swap.Old = append(swap.Old, volid)
+	}
+	return swap, true
 }
 
 // Encode encodes the record as the marker's source.
@@ -60,7 +80,19 @@ func (s Swap) Encode() string {
 	if s.Again {
 		source += againSuffix
 	}
-	return swapPrefix + source + ":" + strings.Join(s.Old, ",")
+	if s.Copies {
+		source += copiesSuffix
+	}
+	if s.From != "" {
+		source += fromInfix + s.From
+	}
+	old := slices.Clone(s.Old)
+	for slot, volid := range s.Originals {
+		if i := slices.Index(old, volid); i >= 0 {
+			old[i] = slot + "=" + volid
+		}
+	}
+	return swapPrefix + source + ":" + strings.Join(old, ",")
 }
 
 // WasFinished reports whether a guest whose marker contains "creating" was already finished once,
@@ -84,6 +116,14 @@ func (s Swap) Swapped(config *guestconfig.Config) bool {
 // addOld adds volumes to those that are deleted at the end.
 func (s *Swap) addOld(volids ...string) {
 	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
+}
+
+// addOriginal records a slot's disk, unless an earlier attempt has recorded one.
+func (s *Swap) addOriginal(slot, volid string) {
+	if s.Originals == nil {
+		s.Originals = map[string]string{}
+	}
+	s.Originals[slot] = cmp.Or(s.Originals[slot], volid)
 }
 
 // withMarker returns a VM's description with its marker replaced.
@@ -192,7 +232,13 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		swap = fresh
 	}
 	resumes := begun && swap.Source == fresh.Source
-	swap.Again = swap.Again || begun && !resumes && swap.Swapped(config)
+	if begun && !resumes && swap.Swapped(config) {
+		swap.Again = true
+		if len(swap.Originals) == 0 {
+			swap.From = swap.Source
+		}
+	}
+	swap.Copies = swap.Copies || fresh.Copies
 	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, SpareSlots(config), stagedDisks(config)
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		old := codec.VolumeIn(config.Get(slot))
@@ -205,6 +251,9 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		// Exclude the staged disk from backups and replication.
 		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+stagedSerial+slot, spares[1:]
 		swap.addOld(old)
+		if swap.From != "" {
+			swap.addOriginal(slot, old)
+		}
 	}
 	if len(update.Set) == 0 {
 		return update, nil
@@ -245,10 +294,7 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 				return proxmox.ConfigUpdate{}, fmt.Errorf("the disk in %s changed since the reinstall started, so it was not replaced: "+
 					"remove the new disk in slot %s in Proxmox VE and apply again", slot, spare)
 			}
-			for _, name := range []string{"", "file", "size", "format"} {
-				old.Delete(name)
-			}
-			update.Set[slot] = strings.TrimSuffix(codec.VolumeIn(config.Wanted(spare))+","+old.Text(), ",")
+			update.Set[slot] = withVolume(old, codec.VolumeIn(config.Wanted(spare)))
 			update.Delete = append(update.Delete, spare)
 		}
 		if len(update.Set) == 0 || swap.Stopped == stopped {
@@ -260,6 +306,14 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 		return update, err
 	})
 	return err
+}
+
+// withVolume returns a disk's options with another volume.
+func withVolume(disk codec.Disk, volid string) string {
+	for _, name := range []string{"", "file", "size", "format"} {
+		disk.Delete(name)
+	}
+	return strings.TrimSuffix(volid+","+disk.Text(), ",")
 }
 
 // FinishSwap deletes the old volumes and the swap record in one call, because other volumes can

@@ -364,7 +364,7 @@ var capabilities = []Capability{
 		Needs: []Need{needAgent, needAudit},
 	},
 	{
-		Name: "probe.service", Doc: "Query the state of a service through a VM's agent",
+		Name: "probe.service", Doc: "Query the state of a service, or run `ready_command`, through a VM's agent",
 		Needs: []Need{{
 			Path: guestPath, Privilege: "VM.GuestAgent.Unrestricted", Privilege8: "VM.Monitor", Why: "run a command in the guest through its agent",
 		}, needAudit},

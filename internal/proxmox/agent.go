@@ -121,17 +121,22 @@ func (p *ProbeTarget) Config() *guestconfig.Config { return p.config }
 func (g *Gate) Probe(ctx context.Context, vmid int) (*ProbeTarget, error) {
 	guest := Guest{Kind: guestconfig.KindVM, VMID: vmid}
 	if !slices.Contains(g.c.options.FenceScope.VMIDs, vmid) {
-		own, err := g.ownMarked(ctx, guest)
-		if err != nil {
-			return nil, err
-		}
-		return &ProbeTarget{own.Node(), vmid, own.Config()}, nil
+		return g.ProbeManaged(ctx, guest)
 	}
 	target, err := g.FenceTarget(ctx, guest)
 	if err != nil {
 		return nil, err
 	}
 	return &ProbeTarget{target.config.Node, vmid, target.config}, nil
+}
+
+// ProbeManaged grants permission to query a managed guest, whose UID may be empty.
+func (g *Gate) ProbeManaged(ctx context.Context, guest Guest) (*ProbeTarget, error) {
+	own, err := g.ownMarked(ctx, guest)
+	if err != nil {
+		return nil, err
+	}
+	return &ProbeTarget{own.Node(), guest.VMID, own.Config()}, nil
 }
 
 // unitName matches systemd unit names. A leading hyphen is excluded, because systemctl would take
@@ -157,33 +162,49 @@ func (s *VMService) ServiceState(ctx context.Context, p *ProbeTarget, unit strin
 	if !IsUnitName(unit) {
 		return "", fmt.Errorf("%q is not a valid systemd unit name", unit)
 	}
+	status, err := s.exec(ctx, p, []string{"systemctl", "is-active", "--", unit})
+	state := strings.TrimSpace(string(status.Out))
+	if err == nil && state == "" {
+		err = fmt.Errorf("systemctl in VM %d exited with code %d without reporting a state: %s", p.vmid, status.ExitCode, strings.TrimSpace(string(status.Err)))
+	}
+	return state, err
+}
+
+// ExitCode runs a command that is safe to repeat in a VM, without a shell, and returns its exit
+// code. As in a shell, that is 128 plus the number of a signal that ended it.
+func (s *VMService) ExitCode(ctx context.Context, p *ProbeTarget, command []string) (int, error) {
+	status, err := s.exec(ctx, p, command)
+	if status.Signal != 0 {
+		return 128 + int(status.Signal), err
+	}
+	return int(status.ExitCode), err
+}
+
+// execStatus is the state of a command in a guest.
+type execStatus struct {
+	Exited   codec.Bool `json:"exited"`
+	ExitCode codec.Int  `json:"exitcode"`
+	Signal   codec.Int  `json:"signal"`
+	Out      codec.Text `json:"out-data"`
+	Err      codec.Text `json:"err-data"`
+}
+
+// exec runs a command that is safe to repeat, and waits until it has exited.
+func (s *VMService) exec(ctx context.Context, p *ProbeTarget, command []string) (execStatus, error) {
 	var began struct {
 		PID codec.Int `json:"pid"`
 	}
-	command := url.Values{"command": {"systemctl", "is-active", "--", unit}}
-	if err := s.c.call(wire.Guarded(ctx), http.MethodPost, s.path(p.node, p.vmid, "agent", "exec"), command, &began); err != nil {
-		return "", err
+	if err := s.c.call(wire.Guarded(ctx), http.MethodPost, s.path(p.node, p.vmid, "agent", "exec"), url.Values{"command": command}, &began); err != nil {
+		return execStatus{}, err
 	}
 	query := url.Values{"pid": {strconv.FormatInt(int64(began.PID), 10)}}
 	for {
-		var status struct {
-			Exited   codec.Bool `json:"exited"`
-			ExitCode codec.Int  `json:"exitcode"`
-			Out      codec.Text `json:"out-data"`
-			Err      codec.Text `json:"err-data"`
-		}
-		if err := s.c.get(ctx, s.path(p.node, p.vmid, "agent", "exec-status"), query, &status); err != nil {
-			return "", err
-		}
-		state := strings.TrimSpace(string(status.Out))
-		switch {
-		case bool(status.Exited) && state != "":
-			return state, nil
-		case bool(status.Exited):
-			return "", fmt.Errorf("systemctl in VM %d exited with code %d without reporting a state: %s", p.vmid, status.ExitCode, strings.TrimSpace(string(status.Err)))
+		var status execStatus
+		if err := s.c.get(ctx, s.path(p.node, p.vmid, "agent", "exec-status"), query, &status); err != nil || bool(status.Exited) {
+			return status, err
 		}
 		if err := s.c.Clock.Sleep(ctx, firstPoll); err != nil {
-			return "", err
+			return execStatus{}, err
 		}
 	}
 }

@@ -13,3 +13,7 @@ import (
 func Log(ctx context.Context, msg string, fields map[string]any) {
 	tflog.Debug(ctx, codec.HideURLSecrets(msg), fields)
 }
+
+// LogInfo logs what a user who watches an apply wants to know: the progress of a long task, or what
+// it waits for.
+func LogInfo(ctx context.Context, msg string) { tflog.Info(ctx, msg) }

@@ -1,10 +1,10 @@
-# Example: Create one VM on each online node
+# Example: Create one VM on each node
 
 data "proxmox_nodes" "all" {}
 
-# One machine on each node that is up.
+# All nodes, online or not: a list of online nodes would destroy the VM of a node that is down.
 resource "proxmox_vm" "worker" {
-  for_each = toset(data.proxmox_nodes.all.online)
+  for_each = toset(keys(data.proxmox_nodes.all.nodes))
 
   name     = "worker-${each.key}"
   node     = each.key

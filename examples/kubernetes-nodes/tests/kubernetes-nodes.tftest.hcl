@@ -3,6 +3,10 @@ variables {
   template   = 9000
   storage    = "shared-nfs"
   join_token = "abcdef.0123456789abcdef"
+
+  # The simulator's guests have no kubelet.
+  ready_command = ["true"]
+  pause         = "0s"
 }
 
 run "spread" {

@@ -4,7 +4,7 @@
 data "proxmox_nodes" "all" {}
 
 resource "proxmox_image" "rescue" {
-  for_each  = toset(data.proxmox_nodes.all.online)
+  for_each  = toset(keys(data.proxmox_nodes.all.nodes))
   node      = each.key
   storage   = "local"
   content   = "iso"

@@ -37,7 +37,7 @@ func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 				MarkdownDescription: "The nodes by name.",
 				NestedObject:        schema.NestedAttributeObject{Attributes: attributes},
 			},
-			"online": computed.StringList("The names of the nodes that are online, sorted."),
+			"online": computed.StringList("The names of the nodes that are online, sorted. Do not build `for_each` or a guest's `node` from it: the plan would destroy or migrate guests whenever a node is down. Use `keys(nodes)`."),
 		},
 	}
 }

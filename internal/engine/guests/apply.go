@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -38,6 +39,8 @@ type Apply struct {
 	identity *tfsdk.ResourceIdentity
 	// placements is shared by the whole run. It is nil in an update.
 	placements *placements
+	// interrupted is closed if the user interrupts the run.
+	interrupted <-chan struct{}
 }
 
 // Approved is what an apply is to do. It has no configuration, because the one that the CLI sends
@@ -99,6 +102,12 @@ type Outcome struct {
 	writtenServices map[string]attr.Value
 	// cloudInit contains the cloud-init changes that wait for the next boot.
 	cloudInit pendingCloudInit
+	// written is the update of the settings, and the configuration before it.
+	written struct {
+		before *guestconfig.Config
+		update proxmox.ConfigUpdate
+	}
+	turn turn
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
 }
@@ -142,6 +151,7 @@ func (r *Resource) begin(ctx context.Context, plan tfsdk.Plan, writeOnly tfbase.
 	if diags.HasError() {
 		return nil
 	}
+	a.interrupted, a.turn.run = ctx.Done(), tfbase.PerRun[rolling.Run](r.Data)
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
 	return a
 }
@@ -174,6 +184,14 @@ func (e *WaitError) outcome() string {
 	return "hit an error while waiting for " + e.What
 }
 
+// cause describes why the wait ended.
+func (e *WaitError) cause() string {
+	if e.Err == context.DeadlineExceeded { //nolint:errorlint // An error that wraps it has more to tell.
+		return "it was still not ready when the update timed out"
+	}
+	return e.Err.Error()
+}
+
 // lastWriteError reports that the final write of a create failed: the guest is complete, but its
 // marker still shows it as unfinished.
 type lastWriteError struct {
@@ -197,9 +215,11 @@ const OnTimeoutFail = "fail"
 // So a cancellation or timeout after creation has started, and a failed wait, produce a warning
 // instead: the guest is saved in the state, and the next apply finishes it.
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
-	bounded, cancel := context.WithTimeout(ctx, a.timeout)
+	bounded, cancel := a.withDeadline(ctx)
 	defer cancel()
-	err := a.withPlacement(bounded, a.withLeftovers(work))
+	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.withLeftovers(work)) })
+	var halted *rolling.HaltedError
+	var rolledBack *RolledBackError
 	var waited *WaitError
 	var unwritten *lastWriteError
 	begun := a.First && a.Guest.VMID != 0
@@ -207,6 +227,12 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	switch {
 	case err == nil:
 		return true
+	case errors.As(err, &halted):
+		a.reportHalt(halted, err)
+	case errors.As(err, &rolledBack):
+		rolledBack.report(a.action, a.Diags)
+	case errors.As(err, &waited) && a.turn.notReady:
+		a.reportNotReady(waited)
 	case ctx.Err() != nil && begun:
 		a.Diags.AddWarning("The guest is not fully provisioned: the run was interrupted",
 			unfinished+"the run was interrupted. The guest is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes provisioning the guest.")
@@ -249,6 +275,9 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 		a.Guest = created.Guest
 	}
 	a.permission = created.Own
+	if a.placements != nil {
+		a.placements.noteCreated(a.Guest.VMID)
+	}
 	var interrupted *apierrors.InterruptedError
 	switch {
 	case errors.As(err, &interrupted):
@@ -313,6 +342,7 @@ func (a *Apply) Moves() bool {
 // It obtains a permission for the next change, and returns the configuration that the gate read.
 // storage is the target for volumes that must be copied; "" means the storage of the same name.
 func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
+	a.join(ctx)
 	if err := a.dropInherited(ctx); err != nil {
 		return nil, err
 	}
@@ -322,6 +352,11 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 		}
 	}
 	if target := a.Plan.Text("node"); a.Moves() {
+		if a.restartsToMigrate() {
+			if err := a.TakeTurn(ctx); err != nil {
+				return nil, err
+			}
+		}
 		if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.TakePermission(), target, storage, a.PowerOptions(ctx)); err != nil {
 			return nil, err
 		}

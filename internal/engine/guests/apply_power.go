@@ -49,6 +49,9 @@ func (a *Apply) start(ctx context.Context) error {
 // fails. The guest is marked as unfinished in the meantime, so that the next run starts it if this
 // one is killed.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
+	if err := a.TakeTurn(ctx); err != nil {
+		return err
+	}
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return lifecycle.Reopen(a.Guest, config)
 	})
@@ -101,6 +104,9 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 			a.Kind.warnPending(a.Diags, a.Guest.VMID, waiting)
 		}
 		return false, nil
+	}
+	if err := a.takeTurnToReboot(ctx); err != nil {
+		return false, err
 	}
 	if err := lifecycle.Restart(ctx, a.Client, a.Guest, a.PowerOptions(ctx)); err != nil {
 		return false, err

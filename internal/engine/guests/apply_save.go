@@ -37,6 +37,9 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 		a.saveUnread(state)
 	}
 	a.Kind.reportDeprecated(state, a.Plan.Values["network"])
+	if ready := rollingFields(state)["ready"]; ready != nil && ready.IsUnknown() {
+		setRolling(state, "ready", types.BoolValue(!a.turn.notReady))
+	}
 	state.Values["vmid"] = types.Int64Value(int64(a.Guest.VMID))
 	state.Values["uid"] = types.StringValue(a.Guest.UID)
 	state.Values["provisioned"], state.Values["marked"] = types.BoolValue(finished), types.BoolValue(true)

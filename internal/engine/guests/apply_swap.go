@@ -2,7 +2,10 @@ package guests
 
 import (
 	"context"
+	"errors"
 	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 )
@@ -16,8 +19,11 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 		return lifecycle.Swap{}, err
 	}
 	swap, _ := lifecycle.SwapOf(config)
-	if !lifecycle.HasStaged(config) {
+	if !lifecycle.HasStaged(config) && !a.Decided.Returns {
 		return swap, nil
+	}
+	if err := a.TakeTurn(ctx); err != nil {
+		return swap, err
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
 	// started.
@@ -26,6 +32,12 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	swap.Stopped, a.reached = !wasUp && (swap.Stopped || !resumed), PowerStopped
+	if a.Decided.Returns {
+		if err := lifecycle.SwapBack(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
+			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
+		}
+		return swap, nil
+	}
 	if a.Decided.CopiesEFIDisk {
 		if err := lifecycle.UnlinkEFIDisk(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("copy the EFI disk: %w", err)
@@ -62,6 +74,21 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap lifecycle.Swap) error {
 	return a.applyServices(ctx)
 }
 
+// RollBack gives a VM its disks from before the reinstall back, and starts it.
+func (a *Apply) RollBack(ctx context.Context) error {
+	options := a.PowerOptions(ctx)
+	options.ForceStop = true // The new system may be too broken to shut down.
+	a.permission, a.unspent, a.completion = nil, nil, nil
+	if _, err := lifecycle.StopIfUp(ctx, a.Client, a.Guest, nil, options); err != nil {
+		return fmt.Errorf("stop it: %w", err)
+	}
+	a.reached = PowerStopped
+	if err := lifecycle.SwapBack(ctx, a.Client, a.Guest, false); err != nil {
+		return fmt.Errorf("attach its old disks: %w", err)
+	}
+	return a.Power(ctx, lifecycle.PowerRunning)
+}
+
 // FinishSwap deletes the disks that a reinstall has replaced. It is the last call of the apply.
 func (a *Apply) FinishSwap(ctx context.Context) error {
 	config, err := lifecycle.FinishSwap(ctx, a.Client, a.Guest, a.completion)
@@ -70,4 +97,27 @@ func (a *Apply) FinishSwap(ctx context.Context) error {
 	}
 	a.Latest = config
 	return nil
+}
+
+// RolledBackError reports that a VM did not become ready after its reinstall.
+type RolledBackError struct {
+	// Cause is why, and Err what went wrong in the rollback, or nil.
+	Cause, Err error
+}
+
+func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.Err).Error() }
+
+// report adds the error of an apply.
+func (e *RolledBackError) report(action string, diags *diag.Diagnostics) {
+	cause := e.Cause.Error()
+	if waited := new(WaitError); errors.As(e.Cause, &waited) {
+		cause = fmt.Sprintf("The provider %s: %s", waited.outcome(), waited.cause())
+	}
+	if e.Err != nil {
+		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
+			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. Revert the configuration and apply, which goes on from here.", cause, e.Err))
+		return
+	}
+	diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
+		cause+".\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
 }

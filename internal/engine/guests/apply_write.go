@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// EffectiveValues returns a configuration's values with pending changes merged in and the marker removed
-// from the description.
+// EffectiveValues returns a configuration's values with pending changes merged in, and without the
+// marker and the fleet tags.
 func EffectiveValues(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Current)
 	if values == nil {
@@ -29,6 +29,11 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 		delete(values, key)
 	}
 	values["description"] = codec.SplitDescription(values["description"])
+	if user, fleet := codec.SplitTags(values[tagsName]); fleet != (codec.FleetTags{}) {
+		if values[tagsName] = user; user == "" {
+			delete(values, tagsName)
+		}
+	}
 	return values
 }
 
@@ -96,7 +101,11 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 		w.Desired[tagsName] = w.Actual[tagsName] // PVE may have lowercased them.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
+	a.writeFleetTags(w, config)
 	update := w.Update()
+	if a.written.before == nil {
+		a.written.before, a.written.update = config, update
+	}
 	a.Known = append(a.Known, a.Kind.volumeSlots(update.Set)...)
 	return update, nil
 }

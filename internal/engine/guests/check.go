@@ -79,7 +79,7 @@ func (c *Checker) CheckValues(ctx context.Context) {
 // guest's node. uses lists operations other than setting changes. It reports whether the node is
 // known.
 func (c *Checker) CheckPlaced(ctx context.Context, uses []tfbase.Use) bool {
-	for _, use := range slices.Concat(uses, c.draft.uses(), c.draft.serviceUses()) {
+	for _, use := range slices.Concat(uses, c.draft.uses(), c.draft.serviceUses(), c.draft.rollingUses()) {
 		c.can(ctx, use)
 	}
 	c.checkInheritedAccess(ctx)

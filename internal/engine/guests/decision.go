@@ -31,6 +31,12 @@ type Decision struct {
 	CopiesEFIDisk bool
 	// Restarts is set if the apply may reboot the guest for changes that are pending.
 	Restarts bool
+	// NeedsRestart is set if a change is certain to be pending, and Restarts too.
+	NeedsRestart bool
+	// Source identifies what a VM is reinstalled from. Returns is set if it gets its old disks back
+	// instead, because they are from that source.
+	Source  string
+	Returns bool
 	// StopsToMove is set if a running container is stopped while its volumes move.
 	StopsToMove bool
 	// KeepsPassword is set if the configured password is treated as the one that an imported VM
@@ -52,6 +58,7 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 		return
 	}
 	d.reportForgotten(ctx)
+	d.Decided.NeedsRestart = policyOf(d.Plan).Group != "" && d.needsRestart()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.Rebuilds = settings.ShapeOf(d.Config), d.appliedAfter(), d.Rebuilds
 	d.Decided.Removed = maps.Clone(d.Applied)
 	maps.DeleteFunc(d.Decided.Removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })

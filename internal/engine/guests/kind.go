@@ -36,6 +36,8 @@ type Kind struct {
 	// Addresses returns the addresses of a guest's network devices. If asks is set, it queries the
 	// guest once, without waiting. d is the guest's plan or state.
 	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) FoundAddresses
+	// Awaited tests a value of wait_for once. d is the guest's plan, or empty if that is not known.
+	Awaited func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (bool, error)
 	// AddressSources returns the values that a network device's addresses depend on, apart from
 	// cloud-init's.
 	AddressSources func(d settings.Document, slot string) []attr.Value
@@ -93,5 +95,5 @@ func (k *Kind) pendingAttributes(planned, held map[string]attr.Value, waits func
 
 // progress returns a function that forwards task log lines to Terraform's log.
 func progress(ctx context.Context) func(string) {
-	return func(line string) { tfbase.Log(ctx, line, nil) }
+	return func(line string) { tfbase.LogInfo(ctx, line) }
 }

@@ -31,7 +31,7 @@ func placementAttribute(kind string) schema.Attribute {
 		},
 		MarkdownDescription: fmt.Sprintf("How the node of a new %[1]s is chosen. The only value, `spread`, chooses during the apply: of the `allowed_nodes` that are online and have "+
 			"the %[1]s's storages and bridges, it takes the node with the least configured guest memory relative to its total memory. "+
-			"Guests that the same apply creates are counted. It never moves an existing %[1]s.", kind),
+			"With `anti_affinity`, the node with the fewest members comes first. Guests that the same apply creates are counted. It never moves an existing %[1]s.", kind),
 	}
 }
 
@@ -44,12 +44,14 @@ type placements struct {
 	// created lists the guests that this run is creating or has created. The cluster lists a new
 	// guest late, and at first with its template's node and memory.
 	created []*placement
+	// vmids is the set of their VMIDs, once they have one.
+	vmids map[int]bool
 }
 
-// placement is a guest, its node and its memory in bytes.
+// placement is a guest, its node, its anti-affinity group and its memory in bytes.
 type placement struct {
-	name, node string
-	memory     int64
+	name, node, group string
+	memory            int64
 }
 
 // memoryOf returns the memory in a guest's settings in bytes, or 0 if it is not known.
@@ -130,18 +132,18 @@ func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) er
 // known is counted in later choices.
 func (a *Apply) place(ctx context.Context) (*placement, error) {
 	run := a.placements
-	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Text("node"), memory: memoryOf(a.Plan.Values)}
+	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Text("node"), group: a.Plan.Text(antiAffinityName), memory: memoryOf(a.Plan.Values)}
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	if spreads(a.Managed) {
 		guest.memory = a.Decided.Memory
 		var err error
-		if guest.node, err = run.leastLoaded(ctx, a.Client, a.Decided); err != nil {
+		if guest.node, err = run.leastLoaded(ctx, a.Client, a.Decided, guest.group); err != nil {
 			return nil, fmt.Errorf("choose its node: %w", err)
 		}
 		a.Plan.Values["node"] = types.StringValue(guest.node)
 	}
-	if guest.node != "" && guest.memory != 0 {
+	if guest.node != "" && (guest.memory != 0 || guest.group != "") {
 		run.created = append(run.created, guest)
 	}
 	return guest, nil
@@ -154,9 +156,9 @@ func (p *placements) forget(guest *placement) {
 	p.created = slices.DeleteFunc(p.created, func(other *placement) bool { return other == guest })
 }
 
-// leastLoaded returns the candidate with the lowest share of its memory allocated once it has the
-// guest. If the token cannot read the memory of all nodes, they are treated as equal in size.
-func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of Decision) (string, error) {
+// leastLoaded returns the candidate with the fewest members of the group and, among those, the lowest
+// share of its memory allocated once it has the guest. If the token cannot read the memory of all nodes, they are treated as equal in size.
+func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of Decision, group string) (string, error) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
 		return "", err
@@ -169,6 +171,10 @@ func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of
 	if err != nil {
 		return "", err
 	}
+	members, err := p.members(ctx, client, group)
+	if err != nil {
+		return "", err
+	}
 	sized := !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.MaxMem == 0 })
 	load := func(n proxmox.Node) float64 {
 		if sized {
@@ -176,7 +182,9 @@ func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of
 		}
 		return float64(configured[n.Node])
 	}
-	return slices.MinFunc(nodes, func(a, b proxmox.Node) int { return cmp.Or(cmp.Compare(load(a), load(b)), cmp.Compare(a.Node, b.Node)) }).Node, nil
+	return slices.MinFunc(nodes, func(a, b proxmox.Node) int {
+		return cmp.Or(cmp.Compare(members[a.Node], members[b.Node]), cmp.Compare(load(a), load(b)), cmp.Compare(a.Node, b.Node))
+	}).Node, nil
 }
 
 // configuredMemory adds up the memory of the guests on each node, running or not, without templates.
@@ -188,7 +196,7 @@ func (p *placements) configuredMemory(ctx context.Context, client *proxmox.Clien
 	memory, counted := map[string]int64{}, map[string]bool{}
 	for _, guest := range p.created {
 		memory[guest.node] += guest.memory
-		counted[guest.name] = true
+		counted[guest.name] = guest.memory != 0
 	}
 	for _, guest := range listed {
 		if isCounted := client.IDs.IsOurs(guest.VMID) && (counted[guest.Name] || guest.Lock != ""); !isCounted && !bool(guest.Template) {

@@ -157,6 +157,7 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	d.planVMID()
 	d.planPower()
 	d.planTable(d.Imported)
+	d.planGroups()
 	d.planMarker()
 }
 
@@ -175,7 +176,7 @@ func (d *Draft) LoadActual(ctx context.Context) {
 	}
 	node, vmid := d.State.Text("node"), d.State.Integer("vmid")
 	config, seen := d.Client.View.CachedConfig(d.Kind.Kind, node, vmid)
-	if !seen && d.configuresMore() {
+	if !seen && (d.configuresMore() || rollingFields(d.Plan) != nil) {
 		var err error
 		config, err = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid)
 		seen = err == nil // On error, the checks are left to PVE.

@@ -149,6 +149,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	status := f.power(ctx)
 	state.Values["status"] = types.StringValue(status)
 	f.readMarker(ctx, state)
+	f.readFleet(state)
 	if f.Importing {
 		state.Values["power"] = types.StringValue(status)
 		f.kind.ReadImported(state, config)

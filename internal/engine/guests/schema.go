@@ -78,7 +78,9 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 			MarkdownDescription: fmt.Sprintf("The nodes that the %s may run on. A migration between them, by HA or an operator, causes no diff; "+
 				"`node` then only selects where it is created.", w.Kind),
 		},
-		placementName: placementAttribute(w.Kind),
+		placementName:    placementAttribute(w.Kind),
+		antiAffinityName: antiAffinityAttribute(w.Kind),
+		rollingName:      rollingAttribute(w.Kind),
 		"pool": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.PoolName()},
 			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +

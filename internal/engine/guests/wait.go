@@ -36,8 +36,8 @@ func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Se
 func OnWaitTimeout(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "on_wait_timeout", Source: settings.Local, Absent: types.StringValue(onTimeoutWarn), Form: settings.Choice(onTimeoutWarn, OnTimeoutFail),
-		Doc: fmt.Sprintf("What happens when `wait_for` reaches the create timeout. "+
-			"`warn` keeps the %[1]s with `provisioned = false`, and the next apply continues to wait. `fail` is an error, and the next apply destroys and recreates the %[1]s.", kind),
+		Doc: fmt.Sprintf("What happens when `wait_for` reaches the timeout. "+
+			"`warn` keeps the %[1]s with `provisioned = false`, and the next apply continues to wait. `fail` is an error, and the next apply destroys and recreates a new %[1]s. In an update, a member of a `rolling_update` group always fails.", kind),
 	}
 }
 
@@ -48,19 +48,31 @@ func Waits(d settings.Document) bool {
 	return what != "" && what != WaitNone
 }
 
+// Wait waits for the condition in wait_for, if the apply has started the guest. what names it.
+func (a *Apply) Wait(ctx context.Context, what string) error {
+	if !Waits(a.Plan) || !a.Started || a.Status() != PowerRunning {
+		return nil
+	}
+	config := *a.Latest
+	config.Node = a.Guest.Node
+	return a.poll(ctx, what, func() (bool, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.Text("wait_for")) })
+}
+
 // pollInterval is the polling interval while waiting for a guest.
 const pollInterval = time.Second
 
-// Poll calls ask until it returns true, and keeps waiting while the guest or its agent is
+// poll calls ask until it returns true, and keeps waiting while the guest or its agent is
 // unavailable. A permission error or a command that the agent rejects ends the wait with a
 // [WaitError], which keeps the guest.
-func (a *Apply) Poll(ctx context.Context, what string, ask func() (bool, error)) error {
+func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error)) error {
 	for {
 		done, err := ask()
 		switch {
 		case err == nil && done:
 			return nil
-		case err != nil && (ctx.Err() != nil || apierrors.IsPermission(err) || apierrors.IsAgentRefusal(err)):
+		case ctx.Err() != nil:
+			return &WaitError{What: what, Err: ctx.Err()} // The request that it ended is not the cause.
+		case err != nil && (apierrors.IsPermission(err) || apierrors.IsAgentRefusal(err)):
 			return &WaitError{What: what, Err: err}
 		case err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err):
 			return err

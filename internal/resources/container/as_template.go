@@ -121,7 +121,7 @@ func (d *containerDraft) checkAsTemplate() {
 	refuse := func(name, reason string) {
 		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove the attribute, or set it on the clones.")
 	}
-	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone"} {
+	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone", "rolling_update", "anti_affinity"} {
 		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guests.WaitNone)) {
 			refuse(name, "A template never runs, and its volumes are full copies that never change.")
 		}

@@ -34,6 +34,9 @@ func (a *containerApply) configure(ctx context.Context) error {
 	if err := a.moveVolumes(ctx, config); err != nil {
 		return err
 	}
+	if err := a.BeforeWrite(ctx); err != nil {
+		return err
+	}
 	if err := a.Configure(ctx, a.compare); err != nil {
 		return err
 	}

@@ -8,7 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -101,11 +103,11 @@ func (a *containerApply) finish(ctx context.Context) error {
 
 // wait waits for the container's addresses if wait_for is set and the apply started it.
 func (a *containerApply) wait(ctx context.Context) error {
-	if !guests.Waits(a.Plan) || !a.Started || a.Status() != guests.PowerRunning {
-		return nil
-	}
-	return a.Poll(ctx, "the container's addresses", func() (bool, error) {
-		found, err := queryAddresses(ctx, a.Client, a.Latest)
-		return found.Complete(), err
-	})
+	return a.Wait(ctx, "the container's addresses")
+}
+
+// hasAddresses is the container's [guests.Kind.Awaited].
+func hasAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, _ string) (bool, error) {
+	found, err := queryAddresses(ctx, client, config)
+	return found.Complete(), err
 }

@@ -56,6 +56,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.Creates() && d.Defaults.ReportInherited && !inherits(d.Config) && settings.IsNull(d.Plan.Values["unprivileged"]) {
 		d.Plan.Values["unprivileged"] = types.BoolValue(true)
 	}
+	r.CheckGroups(ctx, begun)
 	d.Save(ctx, resp)
 }
 

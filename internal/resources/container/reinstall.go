@@ -52,13 +52,17 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	for _, slot := range kept {
 		delete(made.Settings, slot)
 	}
+	if err := a.TakeTurn(ctx); err != nil {
+		return err
+	}
 	if err := a.Release(ctx); err != nil {
 		return err
 	}
 	err = a.RecordCreated(lifecycle.Reinstall(ctx, a.Client, lifecycle.ReinstallSpec{
 		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: sourceOf(a.State),
 		WasRunning:  a.State.Text("status") == guests.PowerRunning,
-		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]),
+		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
+		Tag:         a.TagSubstitute,
 		Check: func(config *guestconfig.Config) error {
 			return kind.CheckUnknown(a.Plan, guests.AllValues(config), withConfigured(a.Known, a.Managed, a.Plan))
 		},

@@ -43,7 +43,7 @@ var kind = &guests.Kind{
 	Clones:           isClone,
 	Content:          "rootdir",
 	Addresses:        findAddresses,
-	AddressSources:   addressSources,
+	Awaited:          hasAddresses, AddressSources: addressSources,
 }
 
 // fallbackIdentity describes what identifies a container that has no marker.

@@ -105,7 +105,7 @@ func (u *upload) Read(p []byte) (n int, err error) {
 	}
 	const steps = 10
 	if before := u.read * steps / max(u.size, 1); (u.read+int64(n))*steps/max(u.size, 1) > before {
-		tfbase.Log(u.ctx, fmt.Sprintf("uploaded %d of %d bytes of %s", u.read+int64(n), u.size, u.path), nil)
+		tfbase.LogInfo(u.ctx, fmt.Sprintf("uploaded %d of %d bytes of %s", u.read+int64(n), u.size, u.path))
 	}
 	u.read += int64(n)
 	return n, err

@@ -70,7 +70,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		defer image.close()
 		source, digest = image.source(ctx, file.Name), types.StringValue(image.sha256)
 	}
-	by, err := client.Storage.Transfer(ctx, file, source, func(line string) { tfbase.Log(ctx, line, nil) })
+	by, err := client.Storage.Transfer(ctx, file, source, func(line string) { tfbase.LogInfo(ctx, line) })
 	if err != nil {
 		err = privileges.IdentifyMissing(ctx, client, err, plan.capability(), privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
 		addTransferError(&resp.Diagnostics, file, err)

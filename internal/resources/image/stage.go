@@ -187,7 +187,7 @@ func (s *staged) fill(ctx context.Context, image io.Reader, o origin) error {
 		}
 		digest.Write(buffer[:n])
 		if s.size += int64(n); s.size%progressStep < int64(n) {
-			tfbase.Log(ctx, fmt.Sprintf("prepared %d MiB of %s for the upload", s.size>>20, o), nil)
+			tfbase.LogInfo(ctx, fmt.Sprintf("prepared %d MiB of %s for the upload", s.size>>20, o))
 		}
 		if err != nil {
 			s.sha256 = hex.EncodeToString(digest.Sum(nil))

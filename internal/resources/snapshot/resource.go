@@ -132,7 +132,7 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 	}
 	made, err := lifecycle.Snapshot(ctx, client, guest, proxmox.SnapshotRequest{
 		Name: name, Description: m.Description.ValueString(), Memory: m.IncludeRAM.ValueBool(),
-	}, func(line string) { tfbase.Log(ctx, line, nil) })
+	}, func(line string) { tfbase.LogInfo(ctx, line) })
 	var taken *lifecycle.SnapshotExistsError
 	switch {
 	case errors.As(err, &taken):

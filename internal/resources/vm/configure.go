@@ -58,6 +58,9 @@ func (a *vmApply) configure(ctx context.Context) error {
 // CD-ROM drive to the boot order, either before or after it applies the order in the same request,
 // so a configured order needs a second write.
 func (a *vmApply) write(ctx context.Context) error {
+	if err := a.BeforeWrite(ctx); err != nil {
+		return err
+	}
 	err := a.Configure(ctx, a.compare)
 	if a.skipUnsupportedUpgrade(err) {
 		err = a.Configure(ctx, a.compare)

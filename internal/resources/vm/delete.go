@@ -21,6 +21,12 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	d.BeforeDelete = heldSnapshotsDeletion(ctx, d)
+	if loadReinstalls(ctx, req.Private, d.Diags).note.Copies {
+		if err := lifecycle.DestroyLeftCopies(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
+			explain.AddError(d.Diags, "destroy "+kind.Describe(d.State), err)
+			return
+		}
+	}
 	if d.Destroy(ctx) {
 		deleteSeeds(ctx, d.Client, d.State, loadSeedNote(ctx, req.Private, d.Diags), d.Diags)
 	}

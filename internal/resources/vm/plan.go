@@ -64,6 +64,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		})
 	}
 	r.WarnSharedAddresses(begun)
+	r.CheckGroups(ctx, begun)
 	d.planInherited()
 	d.Save(ctx, resp)
 }
@@ -107,7 +108,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.relocates = false
 	stands := d.checkSourceOrChanges(ctx, c)
 	c.CheckValues(ctx)
-	if !stands || !c.CheckPlaced(ctx, d.uses()) {
+	if !stands || !c.CheckPlaced(ctx, append(d.uses(), d.usesOfCopy(ctx)...)) {
 		return
 	}
 	d.checkReinstall(ctx, c)

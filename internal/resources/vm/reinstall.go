@@ -30,14 +30,27 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, resumed := lifecycle.SwapOf(config)
+	begun, resumed := lifecycle.SwapOf(config)
+	if begun.Copies {
+		if err := lifecycle.DestroyLeftCopies(ctx, a.Client, a.Guest); err != nil {
+			return err
+		}
+	}
 	if err := a.stage(ctx, config); err != nil {
 		return err
 	}
 	swap, err := a.SwapDisks(ctx, resumed)
 	if err != nil {
-		return err
+		return a.unstageIfHalted(ctx, err, resumed && (begun.Again || begun.Swapped(config)))
 	}
+	if err := a.serve(ctx, swap); err != nil {
+		return a.goBack(ctx, swap, err)
+	}
+	return a.finishSwap(ctx)
+}
+
+// serve configures and starts the VM with its new disks, and waits until it is ready.
+func (a *vmApply) serve(ctx context.Context, swap lifecycle.Swap) error {
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
@@ -45,11 +58,12 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 		return err
 	}
 	if err := a.wait(ctx); err != nil {
-		a.Diags.AddWarning("The VM's old disks are kept as unused disks",
-			fmt.Sprintf("The old disks of VM %d are kept as unused disks. ", a.Guest.VMID)+
-				"They are deleted once a later apply finishes the reinstall.")
 		return err
 	}
+	return a.AwaitReady(ctx)
+}
+
+func (a *vmApply) finishSwap(ctx context.Context) error {
 	if err := a.FinishSwap(ctx); err != nil {
 		return err
 	}
@@ -70,34 +84,39 @@ func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
-	fresh := lifecycle.Swap{Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
-	if a.Decided.Reinstalls {
-		fresh.Source = reinstallSource(a.Plan)
-	}
+	fresh := lifecycle.Swap{Source: a.Decided.Source, From: reinstallSource(a.State), Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
 	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
-	if !a.Decided.Reinstalls {
+	if !a.Decided.Reinstalls || a.Decided.Returns {
 		return nil
 	}
-	disks, err := a.newDisks(ctx, config)
-	if err == nil {
-		err = lifecycle.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
-	}
-	if err != nil {
+	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", a.Guest.VMID))
+	if err := a.stageFromSource(ctx, own, fresh, config); err != nil {
 		return fmt.Errorf("cannot create the new disks: %w", err)
 	}
 	return nil
 }
 
-// newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
-// Storage and format default to those of the old disk.
-func (a *vmApply) newDisks(ctx context.Context, config *guestconfig.Config) (map[string]string, error) {
+func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh lifecycle.Swap, config *guestconfig.Config) error {
 	template, err := reinstallTemplate(ctx, a.Client, a.Managed, a.Plan)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	disks, err := a.newDisks(config, template)
+	switch {
+	case err != nil:
+		return err
+	case template != nil && template.Node != config.Node:
+		return a.stageFromElsewhere(ctx, own, fresh, disks, config, template)
+	}
+	return lifecycle.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
+}
+
+// newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
+// Storage and format default to those of the old disk.
+func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]string, error) {
 	sources, disks := diskSources(a.Managed, a.Plan, a.Known, config, template), map[string]string{}
 	for slot, effect := range settings.Entries(a.Plan.Values[reinstallationName]) {
 		if settings.TextOf(effect) != diskReplaced {
@@ -116,9 +135,11 @@ func (a *vmApply) newDisks(ctx context.Context, config *guestconfig.Config) (map
 		if source == "" {
 			size = strconv.FormatFloat(settings.InGiB(settings.BytesOf(given["size_gib"])), 'f', -1, 64)
 		}
-		if disks[slot], err = newDrive(storage, size, source, format); err != nil {
+		disk, err := newDrive(storage, size, source, format)
+		if err != nil {
 			return nil, err
 		}
+		disks[slot] = disk
 	}
 	return disks, nil
 }

@@ -51,13 +51,21 @@ type reinstallNote struct {
 	Swapped bool `json:"swapped,omitempty"`
 	// Again is set if the VM's previous disks came from another unfinished reinstall.
 	Again bool `json:"again,omitempty"`
+	// From is the source of the VM's old disks, if it can get them back.
+	From string `json:"from,omitempty"`
+	// Copies is set if a temporary clone of the template may be left.
+	Copies bool `json:"copies,omitempty"`
 }
 
 // noteReinstall saves a [reinstallNote] for the plan, which does not read the VM again.
 func noteReinstall(ctx context.Context, f *guests.Refresh) {
 	swap, inProgress := lifecycle.SwapOf(f.Inspection.Config)
 	if inProgress || lifecycle.HasStaged(f.Inspection.Config) {
-		tfbase.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Inspection.Config), swap.Again}, f.Diags)
+		note := reinstallNote{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
+		if swap.CanReturn(f.Inspection.Config) {
+			note.From = swap.From
+		}
+		tfbase.SetPrivate(ctx, f.Private, privateReinstall, note, f.Diags)
 	} else {
 		tfbase.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
 	}
@@ -126,7 +134,10 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	r := &d.reinstalls
 	r.decide(d.Config, d.Plan, d.State)
 	d.Rebuilds = len(d.Replaces) == 0 && (r.wanted || r.possible || r.unfinished)
-	d.Decided.Reinstalls = d.Rebuilds && r.wanted
+	if d.Decided.Reinstalls = d.Rebuilds && r.wanted; d.Decided.Reinstalls {
+		d.Decided.Source = reinstallSource(d.Plan)
+		d.Decided.Returns = !r.possible && r.note.From == d.Decided.Source && !r.hasSwapped(d.Plan)
+	}
 	here, vmid := settings.At(vmsettings.ReinstallGroup.Name), d.State.Integer("vmid")
 	switch {
 	case !d.Rebuilds:
@@ -152,7 +163,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		effect, detail := d.effectOn(slot)
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
-	if d.Decided.CopiesEFIDisk = d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
+	if d.Decided.CopiesEFIDisk = !d.Decided.Returns && d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
 		effects[lifecycle.EFISlot], lines = types.StringValue(diskCopied), append(lines, "  "+lifecycle.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
 	verb := "may be"
@@ -173,6 +184,8 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 func (d *vmDraft) effectOn(slot string) (effect, detail string) {
 	source, replaced := d.sources[slot]
 	switch boot := d.systemDisk(); {
+	case source != "" && d.Decided.Returns:
+		return diskReplaced, " by its old disk, " + source
 	case source != "":
 		return diskReplaced, " by a copy of " + source
 	case !d.sourcesKnown && (replaced || slot == boot):
@@ -199,6 +212,11 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 			return false
 		}
 	}
+	if swap, _ := lifecycle.SwapOf(d.vm); d.Decided.Returns {
+		d.sources, d.sourcesKnown = maps.Clone(swap.Originals), true
+		maps.DeleteFunc(d.sources, func(slot, volid string) bool { return d.vm.Volumes()[slot] == volid })
+		return true
+	}
 	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !isUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
 		!slices.Contains(slices.Collect(maps.Values(configuredImages(d.Config))), "") && !slices.Contains(keptDisks(d.Plan), "") &&
 		!isUnknown(settings.Fields(d.Plan.Values[vmsettings.ReinstallGroup.Name])["keep"])
@@ -219,24 +237,21 @@ func (d *vmDraft) replacesDisk(slot string) bool {
 
 // checkReinstall rejects a reinstall that could not be finished, before anything is changed.
 func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
-	if d.vm == nil {
+	if d.vm == nil || d.Decided.Returns {
 		return
 	}
+	d.warnBlindRollback()
 	reject := func(cause, remedy string) {
 		d.Diags.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", d.vm.VMID, cause), remedy)
 	}
 	d.warnBootDisk()
 	boot := d.systemDisk()
-	switch template := d.reinstallFrom; {
+	switch {
 	case slices.Contains(keptDisks(d.Plan), boot):
 		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. If "+boot+" is a data disk, "+
 			"set boot_order to start with the system disk. Otherwise remove it from reinstall.keep.")
 	case d.sourcesKnown && !d.replacesDisk(boot):
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
-	case template != nil && c.Node != "" && template.Node != c.Node:
-		reject(fmt.Sprintf("template %d is on node %s, not on %s", template.VMID, template.Node, c.Node),
-			"Proxmox VE copies a template's disk only on the template's node, even from a shared storage. Use a template on the VM's node, "+
-				"or import_from with a disk image that the node can read, or remove reinstall to replace the VM.")
 	case d.vm.Get("protection") == "1":
 		reject("it is protected", "Set protection = false first, in a separate apply.")
 	case d.vm.Lock() == "suspended":
@@ -250,6 +265,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		}
 	}
 	d.checkNewDisks(ctx, c, reject)
+	d.checkTemplateElsewhere(ctx, c, reject)
 	d.checkStillLinked(ctx, c)
 	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
 	// a call to check that, not the plan that the apply repeats.
@@ -266,7 +282,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 
 // checkNewDisks checks the replacement disks.
 func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
-	note := lifecycle.Swap{Source: reinstallSource(d.Plan)}
+	note := lifecycle.Swap{Source: reinstallSource(d.Plan), From: reinstallSource(d.State), Copies: true, Originals: d.vm.Volumes()}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
 		given := settings.Fields(settings.Entries(d.Config.Values["disks"])[slot])

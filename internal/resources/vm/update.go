@@ -6,6 +6,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -67,28 +70,27 @@ func (a *vmApply) bringUp(ctx context.Context) error {
 	return a.regenerateImage(ctx)
 }
 
+// awaited names what each value of wait_for waits for.
+var awaited = map[string]string{
+	vmsettings.WaitAgent: "the guest agent", vmsettings.WaitCloudInit: "cloud-init in the guest", guests.WaitAddresses: "the VM's addresses",
+}
+
 // wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
-	if !a.Started || a.Status() != guests.PowerRunning {
-		return nil
-	}
-	switch a.Plan.Text("wait_for") {
+	return a.Wait(ctx, awaited[a.Plan.Text("wait_for")])
+}
+
+// isAwaited is the VM's [guests.Kind.Awaited].
+func isAwaited(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (bool, error) {
+	switch what {
 	case vmsettings.WaitAgent:
-		return a.Poll(ctx, "the guest agent", func() (bool, error) {
-			err := a.Client.VMs.AgentPing(ctx, a.Guest.Node, a.Guest.VMID)
-			return err == nil, err
-		})
+		err := client.VMs.AgentPing(ctx, config.Node, config.VMID)
+		return err == nil, err
 	case vmsettings.WaitCloudInit:
-		return a.Poll(ctx, "cloud-init in the guest", func() (bool, error) {
-			return a.Client.VMs.CloudInitDone(ctx, a.Guest.Node, a.Guest.VMID)
-		})
-	case guests.WaitAddresses:
-		return a.Poll(ctx, "the VM's addresses", func() (bool, error) {
-			found, err := agentAddresses(ctx, a.Client, a.Latest, a.Plan)
-			return found.Complete(), err
-		})
+		return client.VMs.CloudInitDone(ctx, config.Node, config.VMID)
 	}
-	return nil
+	found, err := agentAddresses(ctx, client, config, d)
+	return found.Complete(), err
 }
 
 // save writes the planned and the computed values to the state.

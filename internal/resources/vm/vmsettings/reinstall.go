@@ -26,5 +26,10 @@ var ReinstallGroup = &settings.Group{
 			Name: "trigger", Source: settings.Local, Form: settings.Text{},
 			Doc: "Any text. Changing it reinstalls the VM, except in the apply that adds `reinstall`.",
 		},
+		{
+			Name: "rollback", Source: settings.Local, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether a VM that does not become ready, by `wait_for` and the checks of `rolling_update`, gets its old disks back and runs again. The apply fails either way, " +
+				"and other changes to the VM stay.",
+		},
 	},
 }

@@ -1,0 +1,123 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// plannedNodes contains the existing members of each anti-affinity group that a run has planned.
+type plannedNodes struct {
+	mu sync.Mutex
+	// groups maps a group to its members' planned nodes, by VMID.
+	groups map[string]map[int]string
+}
+
+// checkAntiAffinity warns if the guest shares its node with another member although a node is free.
+func (r *Resource) checkAntiAffinity(ctx context.Context, d *Draft) {
+	group, here := d.Plan.Text(antiAffinityName), settings.At(antiAffinityName)
+	if group == "" || len(d.Replaces) > 0 {
+		return
+	}
+	if d.Creates() {
+		if !spreads(d.Config) && settings.IsNull(d.Config.Values["node"]) {
+			d.Diags.AddAttributeWarning(here, "anti_affinity does not choose a node without placement",
+				fmt.Sprintf("%s %q is created on its default node. Set placement = \"spread\" and allowed_nodes.", d.Kind, d.Plan.Text(d.Kind.NameAttribute)))
+		}
+		return
+	}
+	run, vmid, node := tfbase.PerRun[plannedNodes](r.Data), d.State.Integer("vmid"), d.Plan.Text("node")
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if run.groups == nil {
+		run.groups = map[string]map[int]string{}
+	}
+	if run.groups[group] == nil {
+		run.groups[group] = map[int]string{}
+	}
+	planned, neighbor := run.groups[group], 0
+	for other, there := range planned {
+		if other != vmid && there == node && node != "" {
+			neighbor = max(neighbor, other)
+		}
+	}
+	if planned[vmid] = node; neighbor == 0 {
+		return
+	}
+	if free := d.freeNode(ctx, group, planned); free != "" {
+		d.Diags.AddAttributeWarning(here, "Members of an anti-affinity group share a node",
+			fmt.Sprintf("%s and guest %d of the group %q are both on %s, although %s has no member. The provider does not move them: migrate one in Proxmox VE, or change its node or allowed_nodes.",
+				d.Kind.Describe(d.State), neighbor, group, node, free))
+	}
+}
+
+// freeNode returns an online node that the guest may run on and that has no member of a group, or "".
+func (d *Draft) freeNode(ctx context.Context, group string, planned map[int]string) string {
+	nodes, err := d.Client.View.Nodes(ctx)
+	listed, listErr := d.Client.View.Guests(ctx)
+	if err != nil || listErr != nil || d.hasUnknownAllowedNodes() {
+		return "" // It is only a warning.
+	}
+	taken := map[string]bool{}
+	for _, node := range planned {
+		taken[node] = true
+	}
+	for _, guest := range listed {
+		if _, isPlanned := planned[guest.VMID]; !isPlanned && isMember(d.Client, guest, group) {
+			taken[guest.Node] = true
+		}
+	}
+	var free []string
+	allowed := d.Config.List("allowed_nodes")
+	for _, node := range nodes {
+		if node.Online() && !taken[node.Node] && (len(allowed) == 0 || slices.Contains(allowed, node.Node)) {
+			free = append(free, node.Node)
+		}
+	}
+	if len(free) == 0 {
+		return ""
+	}
+	return slices.Min(free)
+}
+
+// isMember reports whether a listed guest belongs to an anti-affinity group.
+func isMember(client *proxmox.Client, guest proxmox.Resource, group string) bool {
+	_, tags := codec.SplitTags(guest.Tags)
+	return group != "" && tags.AntiAffinity == group && client.VMIDRange().Contains(guest.VMID)
+}
+
+// members counts the members of an anti-affinity group on each node, with those that this run creates.
+func (p *placements) members(ctx context.Context, client *proxmox.Client, group string) (map[string]int, error) {
+	counts := map[string]int{}
+	if group == "" {
+		return counts, nil
+	}
+	listed, err := client.View.Guests(ctx)
+	for _, guest := range listed {
+		if isMember(client, guest, group) && !p.vmids[guest.VMID] {
+			counts[guest.Node]++
+		}
+	}
+	for _, guest := range p.created {
+		if guest.group == group {
+			counts[guest.node]++
+		}
+	}
+	return counts, err
+}
+
+// noteCreated records the VMID of a guest that is counted in created.
+func (p *placements) noteCreated(vmid int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.vmids == nil {
+		p.vmids = map[int]bool{}
+	}
+	p.vmids[vmid] = true
+}

@@ -1,0 +1,219 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// plannedGroups contains what the plans of one run have shown of each rolling update group.
+type plannedGroups struct {
+	mu     sync.Mutex
+	groups map[string]*plannedGroup
+}
+
+type plannedGroup struct {
+	// shared contains the first known value of each setting that all members must agree on.
+	shared map[string]sharedSetting
+	// replaced is the set of running members that the run replaces.
+	replaced map[int]bool
+	// restarted names the running members that updates may take down, by VMID.
+	restarted map[int]string
+}
+
+type sharedSetting struct{ value, member string }
+
+// planGroups plans rolling_update and anti_affinity, except for what [Resource.CheckGroups] adds.
+func (d *Draft) planGroups() {
+	d.Plan.Values[rollingName], d.Plan.Values[antiAffinityName] = d.Config.Values[rollingName], d.Config.Values[antiAffinityName]
+	// An update waits for a member that an earlier one left not ready, unless it is stopped.
+	held := rollingFields(d.State)["ready"]
+	setRolling(d.Plan, "ready", types.BoolValue(!settings.IsFalse(held) || d.State.Text("status") != PowerStopped || !shouldRun(d.Plan)))
+}
+
+// CheckGroups checks a guest against the other members of its groups, and announces its turn. It
+// runs for plans without changes too.
+func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
+	d.checkReservedTags()
+	if d.Client == nil {
+		return
+	}
+	r.checkAntiAffinity(ctx, d)
+	group := settings.TextOf(rollingFields(d.Config)["group"])
+	if group == "" {
+		return
+	}
+	if d.State.Text("status") == PowerStopped && (d.Rebuilds || d.changesPower()) && settings.IsFalse(rollingFields(d.State)["ready"]) {
+		setRolling(d.Plan, "ready", types.BoolUnknown())
+	}
+	d.checkReadyCommand()
+	run := tfbase.PerRun[plannedGroups](r.Data)
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if run.groups == nil {
+		run.groups = map[string]*plannedGroup{}
+	}
+	if run.groups[group] == nil {
+		run.groups[group] = &plannedGroup{shared: map[string]sharedSetting{}, replaced: map[int]bool{}, restarted: map[int]string{}}
+	}
+	planned := run.groups[group]
+	d.checkAgreement(group, planned)
+	switch {
+	case d.Creates() && d.Predecessor != 0:
+		d.checkReplaced(ctx, group, planned)
+	case d.mayGoDown():
+		planned.restarted[d.State.Integer("vmid")] = d.Kind.Describe(d.State)
+		d.announceTurn()
+		d.checkMixed(group, planned)
+	default:
+		delete(planned.restarted, d.State.Integer("vmid"))
+	}
+}
+
+// checkReservedTags rejects a tag that the provider would mistake for one of its own.
+func (d *Draft) checkReservedTags() {
+	for _, tag := range d.Config.List(tagsName) {
+		if codec.IsFleetTag(tag) {
+			d.Diags.AddAttributeError(settings.At(tagsName), "The tag "+tag+" is reserved", "The provider writes tags of this form for rolling_update and anti_affinity. Set those attributes, or choose another tag.")
+		}
+	}
+}
+
+// checkReadyCommand rejects a command that no agent can run.
+func (d *Draft) checkReadyCommand() {
+	here := settings.At(rollingName).AtName("ready_command")
+	switch {
+	case settings.IsNull(rollingFields(d.Config)["ready_command"]) || !d.Changes():
+	case d.Kind.Kind == guestconfig.KindContainer:
+		d.Diags.AddAttributeError(here, "A container cannot have a ready_command", "Proxmox VE's API runs commands only through a VM's guest agent. Use ready_url instead.")
+	case settings.IsFalse(settings.Fields(d.PlannedSettings()["agent"])["enabled"]):
+		d.Diags.AddAttributeError(here, "ready_command needs the guest agent", "Set agent = { enabled = true }, with the agent installed in the guest, or use ready_url instead.")
+	}
+}
+
+// rollingUses returns the capabilities that the ready checks require.
+func (d *Draft) rollingUses() []tfbase.Use {
+	if len(policyOf(d.Plan).Checks.Command) == 0 || d.Kind.Kind != guestconfig.KindVM {
+		return nil
+	}
+	return []tfbase.Use{{Capability: "probe.service", Action: "run rolling_update.ready_command"}}
+}
+
+// checkAgreement rejects a member whose settings for the group differ from another's.
+func (d *Draft) checkAgreement(group string, planned *plannedGroup) {
+	running := d.Config.Clone()
+	running.SetNullAt("power")
+	running.SetNullAt(haGroup.Name)
+	fields, policy := rollingFields(d.Config), policyOf(running)
+	member := fmt.Sprintf("%s %q", d.Kind, d.Plan.Text(d.Kind.NameAttribute))
+	for _, setting := range [][2]string{
+		{"max_unavailable", fmt.Sprint(policy.MaxUnavailable)}, {"pause", policy.Pause.String()}, {"allow_replace", fmt.Sprint(settings.IsTrue(fields["allow_replace"]))},
+	} {
+		name, value := setting[0], setting[1]
+		switch first, exists := planned.shared[name]; {
+		case fields[name].IsUnknown():
+		case !exists:
+			planned.shared[name] = sharedSetting{value, member}
+		case first.value != value:
+			d.Diags.AddAttributeError(settings.At(rollingName).AtName(name), fmt.Sprintf("The members of the group %q disagree on %s", group, name),
+				fmt.Sprintf("It is %s for %s, and %s for %s. Set the same value for all members, for example from a local value.", value, member, first.value, first.member))
+		}
+	}
+}
+
+// mayGoDown reports whether the update may take a running member down.
+func (d *Draft) mayGoDown() bool {
+	runs := d.State.Provisioned() && d.State.Text("status") == PowerRunning && shouldRun(d.Plan) && len(d.Replaces) == 0
+	restarts := d.Kind.Kind == guestconfig.KindContainer && (d.Moves() || d.Plan.Values["provisioned"].IsUnknown())
+	return runs && (d.Rebuilds || d.Decided.Restarts || restarts)
+}
+
+// announceTurn warns that the member is taken down in its turn. The CLI folds the warnings of a group.
+func (d *Draft) announceTurn() {
+	policy := policyOf(d.Plan)
+	ready := "it runs: set wait_for, ready_command or ready_url to check more"
+	if policy.Checks.Digest(d.Kind.Kind) != "" {
+		ready = "its wait_for and its ready checks hold"
+	}
+	limit := fmt.Sprint(policy.MaxUnavailable)
+	if rollingFields(d.Plan)["max_unavailable"].IsUnknown() {
+		limit = "max_unavailable"
+	}
+	d.Diags.AddAttributeWarning(settings.At(rollingName), fmt.Sprintf("Members of the group %q go down %s at a time", policy.Group, limit),
+		fmt.Sprintf("If its update needs downtime, %s waits for its turn. A member is ready again when %s. The first one that does not become ready halts the group.", d.Kind.Describe(d.State), ready))
+}
+
+const replaceRemedy = "Terraform destroys all guests that it replaces before it creates one, so replacements cannot take turns. " +
+	"Set reinstall, which rolls a new template or image out in place, or replace fewer members in one apply, with -target. " +
+	"With create_before_destroy, or to accept the downtime, set rolling_update.allow_replace = true."
+
+// checkReplaced rejects a replacement that takes more members down than the group allows. It runs
+// in the plan of the successor, which -replace has too.
+func (d *Draft) checkReplaced(ctx context.Context, group string, planned *plannedGroup) {
+	delete(planned.restarted, d.Predecessor)
+	if allowed := rollingFields(d.Config)["allow_replace"]; settings.IsTrue(allowed) || allowed.IsUnknown() {
+		return
+	}
+	running, unavailable, err := rolling.Members(ctx, d.Client, group)
+	explain.AddError(d.Diags, fmt.Sprintf("list the members of the group %q", group), err)
+	if !running[d.Predecessor] {
+		return
+	}
+	planned.replaced[d.Predecessor] = true
+	limit, _ := rollingFields(d.Config)["max_unavailable"].(types.Int64)
+	if allowed := max(1, int(limit.ValueInt64())); len(planned.replaced)+len(unavailable) > allowed {
+		detail := fmt.Sprintf("max_unavailable is %d, and this plan replaces at least %d running members, among them %s %d.", allowed, len(planned.replaced), d.Kind, d.Predecessor)
+		if len(unavailable) > 0 {
+			detail += " These are already unavailable: " + strings.Join(unavailable, ", ") + "."
+		}
+		d.Diags.AddAttributeError(settings.At(rollingName), fmt.Sprintf("The plan replaces too many members of the group %q", group), detail+"\n\n"+replaceRemedy)
+		return
+	}
+	d.checkMixed(group, planned)
+}
+
+// checkMixed rejects a plan that replaces one running member and takes another down in an update,
+// which would not know that the first is missing.
+func (d *Draft) checkMixed(group string, planned *plannedGroup) {
+	for replaced := range planned.replaced {
+		for _, restarted := range planned.restarted {
+			d.Diags.AddAttributeError(settings.At(rollingName), fmt.Sprintf("The plan replaces a member of the group %q while it takes others down", group),
+				fmt.Sprintf("It replaces guest %d, and may take %s down at the same time.\n\n%s", replaced, restarted, replaceRemedy))
+			return
+		}
+	}
+}
+
+// needsRestart reports whether PVE is certain to leave a planned change pending, so that a member
+// takes its turn before the change is written.
+func (d *Draft) needsRestart() bool {
+	if !d.Decided.Restarts || d.Actual == nil {
+		return false
+	}
+	held := settings.Fields(d.Actual)
+	planned := d.PlannedSettings()
+	waits := func(l settings.Live) bool {
+		return settings.MayWait(l) && settings.WaitsWithout(settings.ItemsOf(held["hotplug"]))(l)
+	}
+	return len(d.Kind.pendingAttributes(planned, held, waits)) > 0 || len(d.Kind.rebootsFor(d.Plan, d.State.List("reboot_required"))) > 0 ||
+		rebootsForCloudInit(d.Plan) && slices.ContainsFunc(d.Kind.cloudInitInputs(d.Plan, d.State), func(name string) bool { return !sameValue(planned[name], held[name]) })
+}
+
+func sameValue(a, b attr.Value) bool { return a != nil && b != nil && a.Equal(b) }
+
+// ChecksReadiness reports whether the plan tells a guest that works from one that only runs.
+func (d *Draft) ChecksReadiness() bool {
+	return Waits(d.Plan) || d.Plan.Values["wait_for"].IsUnknown() || d.HasUnknown(rollingName) || policyOf(d.Plan).Checks.Digest(d.Kind.Kind) != ""
+}

@@ -1,0 +1,183 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// The attributes that make a guest a member of a group.
+const (
+	rollingName      = "rolling_update"
+	antiAffinityName = "anti_affinity"
+)
+
+func groupValidators() []validator.String {
+	return []validator.String{stringvalidator.RegexMatches(codec.GroupPattern,
+		"must have at most 63 lowercase letters, digits, hyphens, underscores and dots, beginning with a letter or digit, because it is stored as a tag")}
+}
+
+func rollingAttribute(kind string) schema.Attribute {
+	return schema.SingleNestedAttribute{
+		Optional: true,
+		MarkdownDescription: fmt.Sprintf("Makes the %s a member of a group whose guests are taken down in turns. Whatever takes a running member down in an update, such as a reboot "+
+			"or a reinstall, waits until the members before it are ready again, and the first failure halts the group. "+
+			"See [Rolling out a new image](../guides/rolling-out-a-new-image.md).", kind),
+		Attributes: map[string]schema.Attribute{
+			"group": schema.StringAttribute{
+				Required: true, Validators: groupValidators(),
+				MarkdownDescription: "The group's name, which VMs and containers in the provider's `vmid_range` share, whatever their resources and modules. " +
+					"Proxmox VE shows it as the tag `tf-rolling.<group>`, which is not part of `tags`.",
+			},
+			"max_unavailable": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
+				MarkdownDescription: "How many members may be down or not ready at a time, whoever took them down. All members must have the same value. Defaults to `1`.",
+			},
+			"pause": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{validators.Duration()},
+				MarkdownDescription: "How long a member must be ready before the next one goes down, such as `\"30s\"`. All members must have the same value. Defaults to none.",
+			},
+			"ready_command": schema.ListAttribute{
+				Optional: true, ElementType: types.StringType,
+				Validators: []validator.List{listvalidator.SizeAtLeast(1), listvalidator.NoNullValues()},
+				MarkdownDescription: "A program and its arguments, which the guest agent runs without a shell until it exits with 0. It must be safe to repeat. " +
+					"Requires `VM.GuestAgent.Unrestricted`. Only for VMs.",
+			},
+			"ready_url": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{readyValidator{checkReadyURL}},
+				MarkdownDescription: "An HTTP or HTTPS URL that responds with a 2xx status once the guest is ready. It is requested from the machine that runs Terraform, " +
+					"without any of the provider's credentials. Redirects are not followed.",
+			},
+			"ready_ca_pem": schema.StringAttribute{
+				Optional:            true,
+				Validators:          []validator.String{readyValidator{checkReadyCA}, stringvalidator.AlsoRequires(path.MatchRelative().AtParent().AtName("ready_url"))},
+				MarkdownDescription: "The CA certificates, in PEM, that verify `ready_url`. Defaults to the system's.",
+			},
+			"allow_replace": schema.BoolAttribute{
+				Optional: true,
+				MarkdownDescription: "Allows a plan to replace more running members than `max_unavailable`, as is safe with `create_before_destroy`. " +
+					"Terraform does not replace guests in turns. All members must have the same value. Defaults to `false`.",
+			},
+			"ready": computed.Bool("`false` if an apply took the guest down and did not see it ready again. No other member goes down until it is ready."),
+		},
+	}
+}
+
+func antiAffinityAttribute(kind string) schema.Attribute {
+	return schema.StringAttribute{
+		Optional: true, Validators: groupValidators(),
+		MarkdownDescription: fmt.Sprintf("The name of a group whose members should run on different nodes. With `placement`, a new %s goes to the allowed node with the fewest members, "+
+			"and only then by memory. The plan warns if members share a node although another is free, but never moves one. "+
+			"Proxmox VE shows the group as the tag `tf-anti-affinity.<group>`, which is not part of `tags`.", kind),
+	}
+}
+
+// readyValidator validates a string without quoting it, because it may contain a secret.
+type readyValidator struct{ check func(string) error }
+
+func (readyValidator) Description(context.Context) string { return "must be usable as a ready check" }
+
+func (v readyValidator) MarkdownDescription(ctx context.Context) string { return v.Description(ctx) }
+
+func (v readyValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+	if !settings.IsKnown(req.ConfigValue) {
+		return
+	}
+	if err := v.check(req.ConfigValue.ValueString()); err != nil {
+		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", fmt.Sprintf("%s: %s.", req.Path, err))
+	}
+}
+
+func checkReadyURL(text string) error {
+	if parsed, err := url.Parse(textfile.Value(text)); err != nil || parsed.Hostname() == "" || parsed.Scheme != "http" && parsed.Scheme != "https" {
+		return fmt.Errorf("it must be an HTTP or HTTPS URL, such as %s", "https://10.0.0.11:2379/health")
+	}
+	return nil
+}
+
+func checkReadyCA(text string) error {
+	_, err := textfile.Certificates(text)
+	return err
+}
+
+// rollingFields returns the attributes of a document's rolling_update, or nil.
+func rollingFields(d settings.Document) map[string]attr.Value {
+	return settings.Fields(d.Values[rollingName])
+}
+
+// policyOf returns the rolling update policy of a guest. Its group is "" for a guest that has none
+// or is configured not to run. Unknown values count as not set.
+func policyOf(d settings.Document) rolling.Policy {
+	fields := rollingFields(d)
+	if fields == nil || !shouldRun(d) {
+		return rolling.Policy{}
+	}
+	limit, _ := fields["max_unavailable"].(types.Int64)
+	// These values are validated.
+	pause, _ := time.ParseDuration(settings.TextOf(fields["pause"]))
+	ca, _ := textfile.Certificates(settings.TextOf(fields["ready_ca_pem"]))
+	policy := rolling.Policy{
+		Group: settings.TextOf(fields["group"]), MaxUnavailable: max(1, int(limit.ValueInt64())), Pause: pause,
+		Checks: rolling.Checks{URL: textfile.Value(settings.TextOf(fields["ready_url"])), CA: ca},
+	}
+	command, _ := fields["ready_command"].(types.List)
+	for _, word := range command.Elements() {
+		policy.Checks.Command = append(policy.Checks.Command, settings.TextOf(word))
+	}
+	if Waits(d) {
+		policy.Checks.WaitFor = d.Text("wait_for")
+	}
+	return policy
+}
+
+// shouldRun reports whether a guest is not configured as stopped or paused.
+func shouldRun(d settings.Document) bool {
+	power := d.Text("power")
+	return power != PowerStopped && power != PowerPaused && haPower(d) != PowerStopped
+}
+
+// setRolling sets one attribute of a document's rolling_update, if it has one.
+func setRolling(d settings.Document, name string, value attr.Value) {
+	if fields := rollingFields(d); fields != nil {
+		fields[name] = value
+		d.Values[rollingName] = types.ObjectValueMust(d.Types[rollingName].(types.ObjectType).AttrTypes, fields)
+	}
+}
+
+// readFleet refreshes the guest's groups from its tags. One that someone has removed shows as drift.
+func (f *Refresh) readFleet(state settings.Document) {
+	_, tags := codec.SplitTags(f.Inspection.Config.Wanted(tagsName))
+	setRolling(state, "ready", types.BoolValue(!tags.NotReady))
+	if f.Inspection.Ownership.Owned() && !f.isFinished() {
+		return
+	}
+	if group := policyOf(state).Group; group != "" && group != tags.Group {
+		setRolling(state, "group", types.StringValue(tags.Group))
+	}
+	if group := state.Text(antiAffinityName); group != "" && group != tags.AntiAffinity {
+		state.SetNullAt(antiAffinityName)
+	}
+}
+
+// isFinished reports whether no create or reinstall of the guest is unfinished.
+func (f *Refresh) isFinished() bool {
+	marker, _ := f.Inspection.Config.Marker()
+	return !marker.Creating
+}

@@ -1,0 +1,91 @@
+package codec
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// FleetTags are the tags by which PVE knows the groups that a guest belongs to. They are tags and
+// not notes because the cluster's list of guests has them, even for a node that is down.
+type FleetTags struct {
+	// Group is the rolling update group of a guest that should run.
+	Group string
+	// Checks is a digest of the guest's ready checks, or "" if it has none.
+	Checks string
+	// NotReady is set from before an update takes the guest down until it is ready again.
+	NotReady bool
+	// RolledBack is a digest of the source of a reinstall that was rolled back.
+	RolledBack string
+	// StandsFor is set on the holder of a container that is being reinstalled, to that container's
+	// VMID.
+	StandsFor int
+	// AntiAffinity is the group whose members are placed on different nodes.
+	AntiAffinity string
+}
+
+const (
+	tagGroup        = "tf-rolling."
+	tagChecks       = "tf-rolling-checks."
+	tagNotReady     = "tf-rolling-not-ready"
+	tagRolledBack   = "tf-rolling-rolled-back."
+	tagStandsFor    = "tf-rolling-for."
+	tagAntiAffinity = "tf-anti-affinity."
+)
+
+// GroupPattern matches the name of a group. PVE may fold the case of a tag.
+var GroupPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9_.-]{0,62}$`)
+
+// SplitTags separates a guest's fleet tags from the user's. Without fleet tags, it returns the
+// value unchanged.
+func SplitTags(value string) (user string, fleet FleetTags) {
+	if !strings.Contains(value, "tf-") {
+		return value, fleet
+	}
+	all := SplitList(value)
+	count := len(all)
+	if all = slices.DeleteFunc(all, fleet.take); len(all) == count {
+		return value, fleet
+	}
+	return strings.Join(all, ";"), fleet
+}
+
+// IsFleetTag reports whether the provider reserves a tag.
+func IsFleetTag(tag string) bool { return new(FleetTags).take(strings.ToLower(tag)) }
+
+// take reads a tag, and reports whether it is a fleet tag.
+func (t *FleetTags) take(tag string) bool {
+	if tag == tagNotReady {
+		t.NotReady = true
+		return true
+	}
+	for prefix, field := range map[string]*string{tagGroup: &t.Group, tagChecks: &t.Checks, tagRolledBack: &t.RolledBack, tagAntiAffinity: &t.AntiAffinity} {
+		if value, found := strings.CutPrefix(tag, prefix); found {
+			*field = value
+			return true
+		}
+	}
+	id, found := strings.CutPrefix(tag, tagStandsFor)
+	if found {
+		t.StandsFor, _ = strconv.Atoi(id)
+	}
+	return found
+}
+
+// Join returns the value of a guest's tags: the user's, and these.
+func (t FleetTags) Join(user string) string {
+	all := SplitList(user)
+	for _, each := range [][2]string{{tagAntiAffinity, t.AntiAffinity}, {tagGroup, t.Group}, {tagChecks, t.Checks}, {tagRolledBack, t.RolledBack}} {
+		if each[1] != "" {
+			all = append(all, each[0]+each[1])
+		}
+	}
+	if t.NotReady {
+		all = append(all, tagNotReady)
+	}
+	if t.StandsFor != 0 {
+		all = append(all, tagStandsFor+strconv.Itoa(t.StandsFor))
+	}
+	return strings.Join(all, ";")
+}

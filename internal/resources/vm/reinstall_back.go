@@ -1,0 +1,69 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/rolling"
+)
+
+func rollsBack(d settings.Document) bool {
+	return settings.IsTrue(settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["rollback"])
+}
+
+// unstageIfHalted deletes the new disks of a VM that gets no turn, so that it is as it was. It returns
+// err. swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
+func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) error {
+	var halted *rolling.HaltedError
+	if !errors.As(err, &halted) || swapped {
+		return err
+	}
+	_, discarded := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, nil, "")
+	if discarded == nil {
+		discarded = a.finishSwap(ctx)
+	}
+	return errors.Join(err, discarded)
+}
+
+// goBack handles a VM that did not become ready with its new disks. It rolls the VM back if that is
+// configured, and otherwise tells that the old disks are kept. It returns the apply's error.
+func (a *vmApply) goBack(ctx context.Context, swap lifecycle.Swap, cause error) error {
+	var halted *rolling.HaltedError
+	if !rollsBack(a.Plan) || !a.Decided.Reinstalls || a.Decided.Returns || swap.Stopped || errors.Is(ctx.Err(), context.Canceled) || errors.As(cause, &halted) {
+		a.Diags.AddWarning("The VM's old disks are kept as unused disks",
+			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
+		return cause
+	}
+	a.HaltGroup("it did not become ready, and was rolled back")
+	ctx, cancel := a.Afterwards(ctx)
+	defer cancel()
+	return &guests.RolledBackError{Cause: cause, Err: a.rollBack(ctx)}
+}
+
+// rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones.
+func (a *vmApply) rollBack(ctx context.Context) error {
+	if err := a.RollBack(ctx); err != nil {
+		return err
+	}
+	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
+	patience, cancel := context.WithTimeout(ctx, a.Timeout())
+	defer cancel()
+	waited := a.wait(patience)
+	if waited == nil {
+		waited = a.AwaitReady(patience)
+	}
+	return errors.Join(waited, a.finishSwap(ctx), a.TagReady(ctx, a.Decided.Source))
+}
+
+// warnBlindRollback warns that nothing tells a broken system from a working one.
+func (d *vmDraft) warnBlindRollback() {
+	if rollsBack(d.Plan) && !d.ChecksReadiness() {
+		d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
+			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", kind.Describe(d.State)))
+	}
+}

@@ -1,0 +1,165 @@
+package rolling_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// rollout is one version of a group's configuration.
+type rollout struct {
+	group              string
+	first, size, most  int
+	memory, generation int
+	isHighlyAvailable  bool
+}
+
+func (r rollout) String() string {
+	ha := "null"
+	if r.isHighlyAvailable {
+		ha = "{}"
+	}
+	return fmt.Sprintf(`
+resource "proxmox_vm" %[1]q {
+  count     = %[3]d
+  name      = "acc-%[1]s-${count.index}"
+  vmid      = %[2]d + count.index
+  template  = 9000
+  storage   = "shared-nfs"
+  memory    = { mib = %[5]d }
+  agent     = { enabled = true }
+  wait_for  = "agent"
+  reboot    = "auto"
+  reinstall = { trigger = "%[6]d" }
+  ha        = %[7]s
+
+  rolling_update = { group = %[1]q, max_unavailable = %[4]d }
+}
+`, r.group, r.first, r.size, r.most, 256+16*r.memory, r.generation, ha)
+}
+
+func write(t *testing.T, target *acctest.Target, workspace *cli.Workspace, groups ...rollout) {
+	t.Helper()
+	text := target.Provider()
+	for _, group := range groups {
+		text += target.Translate(group.String())
+	}
+	acctest.Must(t, workspace.Write(text))
+}
+
+// TestAccRolling runs on a real node too, where it cannot check how many members were down.
+func TestAccRolling(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t, pvelab.Options{Speed: speed})
+	workspace, group := target.Workspace(t), rollout{group: "web", first: target.First, size: 3, most: 1}
+	write(t, target, workspace, group)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	for _, next := range []func(){func() { group.memory++ }, func() { group.generation++ }} {
+		next()
+		write(t, target, workspace, group)
+		output := acctest.MustRun(t, workspace, "plan", "-out", "rollout.plan")
+		if strings.Count(output, `Members of the group "web" go down 1 at a time`) != 1 {
+			t.Errorf("want one folded warning about the group:\n%s", output)
+		}
+		since := func(int, int) downtime { return downtime{stopped: make([]int, group.size)} }
+		if target.Lab != nil {
+			since = watch(target.Lab)
+		}
+		acctest.MustRun(t, workspace, "apply", "rollout.plan")
+		since(target.First, target.Last).want(t, group.size, 1)
+		acctest.EmptyPlan(t, workspace)
+	}
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}
+
+// TestAccFleet rolls 25 members out beside a second group under HA.
+func TestAccFleet(t *testing.T) {
+	acctest.Long(t, "takes 29 VMs down four times for each parallelism")
+	for _, parallelism := range []int{1, 10} {
+		t.Run(fmt.Sprint("parallelism=", parallelism), func(t *testing.T) {
+			t.Parallel()
+			target := acctest.OnlyLab(t, "reads the lab's record of power states", pvelab.Options{Speed: speed})
+			workspace := target.Workspace(t)
+			many, ha := rollout{group: "many", first: target.First, size: 25, most: 1}, rollout{group: "ha", first: target.First + 25, size: 4, most: 1, isHighlyAvailable: true}
+			write(t, target, workspace, many, ha)
+			acctest.MustRun(t, workspace, "apply", "-auto-approve")
+			for _, round := range []struct{ most, reboots, reinstalls int }{{1, 1, 0}, {3, 1, 0}, {1, 0, 1}, {3, 0, 1}} {
+				for _, group := range []*rollout{&many, &ha} {
+					group.most, group.memory, group.generation = round.most, group.memory+round.reboots, group.generation+round.reinstalls
+				}
+				write(t, target, workspace, many, ha)
+				since := watch(target.Lab)
+				acctest.MustRun(t, workspace, "apply", "-auto-approve", fmt.Sprint("-parallelism=", parallelism))
+				for _, group := range []rollout{many, ha} {
+					since(group.first, group.first+group.size-1).want(t, group.size, group.most)
+				}
+			}
+			acctest.EmptyPlan(t, workspace)
+		})
+	}
+}
+
+// TestAccFleet_killed kills the provider after each changing call of a rollout. The next apply
+// finishes it, and at no time are two members down.
+func TestAccFleet_killed(t *testing.T) {
+	acctest.Long(t, "starts a rollout for every change that it makes")
+	for name, next := range map[string]func(*rollout){"reboot": func(r *rollout) { r.memory++ }, "reinstall": func(r *rollout) { r.generation++ }} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			target := acctest.OnlyLab(t, "reads the lab's record of power states", pvelab.Options{Speed: speed})
+			workspace, group := target.Workspace(t), rollout{group: "web", first: target.First, size: 2, most: 1}
+			write(t, target, workspace, group)
+			acctest.MustRun(t, workspace, "apply", "-auto-approve")
+			kills := 0
+			for killed := true; killed; kills++ {
+				next(&group)
+				write(t, target, workspace, group)
+				since := watch(target.Lab)
+				_, killed = target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: kills}, (*cli.Process).KillProvider, "apply", "-auto-approve")
+				target.Settle(t)
+				acctest.MustRun(t, workspace, "apply", "-auto-approve")
+				since(target.First, target.Last).want(t, group.size, 1)
+				for i := range group.size {
+					config, err := target.Hand.Config(t.Context(), group.first+i)
+					if acctest.Must(t, err); strings.Contains(config["tags"], "not-ready") || strings.Contains(config["description"], "creating") || config["unused0"] != "" {
+						t.Fatalf("after a kill at change %d the next apply left %v", kills+1, config)
+					}
+				}
+			}
+			t.Logf("killed at each of %d changing calls", kills-1)
+			acctest.EmptyPlan(t, workspace)
+		})
+	}
+}
+
+func TestAccExamplesPlanWhileANodeIsDown(t *testing.T) {
+	t.Parallel()
+	for example, variables := range map[string]string{
+		"kubernetes-nodes": `{"cluster": "k8s", "template": 9000, "storage": "shared-nfs", "join_token": "x", "workers": 1}`,
+		"rolling-update": `{"storage": {"images": "local", "disks": "local-lvm"}, "web_servers": ["a", "b"], "image": {"url": "https://images.example.com/a.qcow2", "file_name": "a.qcow2",
+			"checksum": "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"}}`,
+	} {
+		t.Run(example, func(t *testing.T) {
+			t.Parallel()
+			target := acctest.OnlyLab(t, "takes a node offline", pvelab.Options{Speed: speed})
+			module, err := filepath.Abs("../../examples/" + example + "/main.tf")
+			acctest.Must(t, err)
+			text, err := os.ReadFile(module)
+			acctest.Must(t, err)
+			workspace := target.Workspace(t)
+			_, body, _ := strings.Cut(string(text), "\n}\n") // The workspace has its own terraform block.
+			acctest.Must(t, workspace.Write(strings.Replace(target.Provider(), "defaults     = {", `defaults = { bridge = "vmbr0",`, 1)+body))
+			acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), "terraform.tfvars.json"), []byte(variables), 0o600))
+			acctest.MustRun(t, workspace, "apply", "-auto-approve")
+			acctest.Must(t, target.Lab.Faults().NodeOffline("pve2"))
+			acctest.EmptyPlan(t, workspace)
+		})
+	}
+}
