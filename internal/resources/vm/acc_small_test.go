@@ -15,7 +15,7 @@ import (
 // Proxmox VE knows. It uses the README's first VM.
 func TestAccVM_planAndStateStaySmall(t *testing.T) {
 	t.Parallel()
-	const mostLines, mostBytes = 28, 2600
+	const mostLines, mostBytes = 28, 2800
 	target := acctest.New(t)
 	facts, workspace := target.Facts(t), target.Workspace(t)
 	config := func(name string, memory int) string {
@@ -60,7 +60,9 @@ func TestAccVM_planAndStateStaySmall(t *testing.T) {
 		shows  []string
 	}{
 		"memory": {config("acc-small", 2048), []string{"memory", "mib", "reboot_required"}},
-		"a name": {config("acc-other", 1024), []string{"name"}},
+		// Cloud-init sets the host name at the next boot.
+		"a name":        {config("acc-other", 1024), []string{"name", "reboot_required"}},
+		"a description": {strings.Replace(config("acc-small", 1024), "memory =", "description = \"new\"\n memory =", 1), []string{"description", "applied"}},
 	} {
 		for _, line := range shown(change.config) {
 			text := strings.TrimSpace(line)

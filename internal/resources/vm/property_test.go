@@ -73,6 +73,8 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 	var before map[string]any
 	for _, what := range []string{"created", "changed"} {
 		config := r.Config(before)
+		// A new VM with the name of one that is refreshed but not yet planned counts as its replacement.
+		config["name"] = fmt.Sprintf("%s-%d", config["name"], seed)
 		block := object(config)
 		block["template"] = 9000
 		if !r.Running {
