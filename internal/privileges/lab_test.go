@@ -79,7 +79,7 @@ func newBench(t *testing.T, version string) *bench {
 	id, secret := lab.Token("full")
 	b.admin, err = byhand.New(lab.URL(), id, secret, lab.CAPEM())
 	pvetest.NoError(t, err)
-	pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPut, "/storage/shared-nfs", byhand.Params{"content": "images,rootdir,iso,vztmpl,import,backup,snippets"}, nil))
+	pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPut, "/storage/shared-nfs", byhand.Params{"content": "images,rootdir,iso,vztmpl"}, nil))
 	b.last.Store(20000)
 	return b
 }

@@ -97,7 +97,7 @@ func gib(size float64) attr.Value { return types.Float64Value(size) }
 
 func nic(mac string, ipv4, ipv6 []string) attr.Value {
 	return types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{
-		"mac":  types.StringValue(mac),
+		"mac": types.StringValue(mac), interfaceName: types.StringNull(),
 		"ipv4": types.ListValueMust(types.StringType, settings.Texts(ipv4)),
 		"ipv6": types.ListValueMust(types.StringType, settings.Texts(ipv6)),
 	})
@@ -130,9 +130,9 @@ func TestSettleAddressesFillsOnlyUnknowns(t *testing.T) {
 	t.Parallel()
 	unknown := types.ListUnknown(types.StringType)
 	before, now := nic("AA", []string{"10.0.0.5"}, nil), nic("BB", []string{"10.0.0.6"}, []string{"2001:db8::6"})
-	partly := types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{"mac": types.StringValue("AA"), "ipv4": unknown, "ipv6": unknown})
+	partly := types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{"mac": types.StringValue("AA"), interfaceName: types.StringUnknown(), "ipv4": unknown, "ipv6": unknown})
 	nothing := types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{
-		"mac": types.StringValue("AA"), "ipv4": types.ListNull(types.StringType), "ipv6": types.ListNull(types.StringType),
+		"mac": types.StringValue("AA"), interfaceName: types.StringNull(), "ipv4": types.ListNull(types.StringType), "ipv6": types.ListNull(types.StringType),
 	})
 	for name, test := range map[string]struct{ planned, real, want map[string]attr.Value }{
 		"planned values are kept": {

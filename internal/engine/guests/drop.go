@@ -97,7 +97,7 @@ func (d *Draft) CheckDropped() {
 		devices[slot] = d.Device(slot)
 	}
 	if stay := d.Kind.dropped(d.Config, devices); len(stay) > 0 {
-		d.Diags.AddAttributeWarning(here, dropName+" does not change an existing guest", fmt.Sprintf("%s keeps %s. To remove a device, add it to the "+
+		d.Diags.AddAttributeWarning(here, "drop_inherited does not change an existing guest", fmt.Sprintf("%s keeps %s. To remove a device, add it to the "+
 			"configuration and apply, then remove it from the configuration and apply again.", d.Kind.Describe(d.State), strings.Join(stay, ", ")))
 	}
 }

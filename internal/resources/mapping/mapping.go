@@ -118,8 +118,11 @@ func decodeDevices(mapping proxmox.Object) {
 
 var deviceComment = settings.Setting{
 	Name: "comment", Place: settings.Prop{Name: "description"},
-	Form: settings.Text{Stored: settings.OneLine | settings.Latin1, Formats: []settings.Format{settings.AtMost(4096)}, Validators: []validator.String{rows.NotBlank}},
-	Doc:  "A comment on the device. While no device has one, comments that were added in Proxmox VE cause no diff.",
+	Form: settings.Text{
+		Stored: settings.OneLine | settings.Latin1, Validators: []validator.String{rows.NotBlank},
+		Formats: []settings.Format{settings.AtMost(4096), settings.Matching(`.*\S`, "a text that does not end with whitespace")},
+	},
+	Doc: "A comment on the device. While no device has one, comments that were added in Proxmox VE cause no diff.",
 }
 
 // hideDeviceComments drops the devices' comments unless the resource manages any, or is being imported.

@@ -34,7 +34,7 @@ const (
 
 var (
 	cephName   = settings.Matching(`\w[\w.-]*`, "a name of ASCII letters, digits, _, . and - that does not begin with . or -")
-	cephText   = rows.Formatted(settings.OneLine, cephName, settings.AtMost(128))
+	cephText   = settings.Text{Stored: settings.OneLine, Formats: []settings.Format{cephName, settings.AtMost(128)}, Validators: []validator.String{rows.NotBlank}}
 	poolGroups = settings.Integer{Least: 1, Most: 32768}
 )
 

@@ -108,7 +108,7 @@ func TestDraftChanges(t *testing.T) {
 			config: o{"name": "web", "network": o{"net0": o{"mac_address": "BC:24:11:00:00:02"}}},
 			want: o{
 				"network": o{"net0": o{"mac_address": "BC:24:11:00:00:02"}}, "devices": devicesBut("net0"), "reboot_required": "?",
-				"addresses": o{"net0": o{"mac": "?", "ipv4": "?", "ipv6": "?"}}, "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
+				"addresses": o{"net0": o{"mac": "?", "interface": "?", "ipv4": "?", "ipv6": "?"}}, "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
 			},
 		},
 		"a local setting changes nothing else": {config: o{"name": "web", "on_wait_timeout": "fail"}, want: o{"on_wait_timeout": "fail"}},
@@ -142,7 +142,7 @@ func TestDraftChanges(t *testing.T) {
 			config: o{"name": "web", "power": "running", "enforce_power": true}, state: finished(o{"power": "running", "enforce_power": true}),
 			want: o{
 				"status": "?", "reboot_required": "?", "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
-				"addresses": o{"net0": o{"mac": "BC:24:11:00:00:01", "ipv4": "?", "ipv6": "?"}},
+				"addresses": o{"net0": o{"mac": "BC:24:11:00:00:01", "interface": "?", "ipv4": "?", "ipv6": "?"}},
 			},
 		},
 		"power is not enforced":                {config: o{"name": "web", "power": "running"}, state: finished(o{"power": "running"}), want: o{}},

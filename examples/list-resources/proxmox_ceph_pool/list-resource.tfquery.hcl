@@ -1,0 +1,3 @@
+list "proxmox_ceph_pool" "all" {
+  provider = proxmox
+}

@@ -1,0 +1,6 @@
+import {
+  to = proxmox_ceph_pool.guests
+  identity = {
+    name = "guests"
+  }
+}
