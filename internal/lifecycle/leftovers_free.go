@@ -74,6 +74,9 @@ func (t *traces) tryFree(ctx context.Context) error {
 	if err := addUnused(ctx, t.c, t.guest, own, f.left); err != nil {
 		return err
 	}
+	if err := t.checkUnattached(ctx, f.left); err != nil {
+		return err
+	}
 	if err := deleteUnused(ctx, t.c, t.guest, f.left); err != nil {
 		return err
 	}
@@ -86,6 +89,16 @@ func (t *traces) tryFree(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// checkUnattached returns an error if another guest has attached a leftover, as an operator may do
+// to rescue its data.
+func (t *traces) checkUnattached(ctx context.Context, volids []string) error {
+	uses, err := t.c.View.ForeignUsesOf(ctx, t.guest.Node, t.guest.VMID, volids)
+	if err != nil || len(uses) == 0 {
+		return err
+	}
+	return fmt.Errorf("%s: detach it there first and, to keep its data, reassign it from VMID %d in Proxmox VE (Reassign Owner)", uses[0], t.guest.VMID)
 }
 
 // addUnused adds volumes to a guest as unused ones, unless it refers to them.

@@ -138,6 +138,9 @@ func findHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fou
 	return found, nil
 }
 
+// destroyTask is the type of the task that destroys a VM.
+const destroyTask = "qmdestroy"
+
 // readLastDestroy notes what the log of the last destroy of a VM says, if the token started that.
 // It is the only record if a run was killed, or the response was lost. It reports whether the log
 // was read.
@@ -145,8 +148,10 @@ func (t *traces) readLastDestroy(ctx context.Context) bool {
 	if t.guest.Node == "" || t.guest.GuestKind() != guestconfig.KindVM {
 		return false
 	}
-	tasks, err := t.c.Tasks.List(ctx, t.guest.Node, proxmox.TaskFilter{VMID: t.guest.VMID, TypeFilter: "qmdestroy"})
-	if err != nil || len(tasks) == 0 || !t.c.Started(tasks[0].UPID) {
+	tasks, err := t.c.Tasks.List(ctx, t.guest.Node, proxmox.TaskFilter{VMID: t.guest.VMID})
+	// After a later task that succeeded, the names in the log may be those of a later guest's volumes.
+	tasks = slices.DeleteFunc(tasks, func(task proxmox.Task) bool { return task.UPID.Type != destroyTask && task.Status != "OK" })
+	if err != nil || len(tasks) == 0 || tasks[0].UPID.Type != destroyTask || !t.c.Started(tasks[0].UPID) {
 		return false
 	}
 	result, err := t.c.Tasks.Wait(ctx, tasks[0].UPID, proxmox.WaitOptions{ReadLog: true})

@@ -42,7 +42,7 @@ func withCleanStorages(handler http.Handler) http.Handler {
 		query := r.URL.Query()
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/content") && slices.Contains([]string{"images", "rootdir"}, query.Get("content")),
-			strings.HasSuffix(r.URL.Path, "/tasks") && (query.Get("typefilter") == "qmdestroy" || query.Has("since")):
+			strings.HasSuffix(r.URL.Path, "/tasks") && (query.Get("source") == "all" && !query.Has("typefilter") || query.Has("since")):
 			_, _ = w.Write([]byte(`{"data":[]}`))
 		case strings.HasSuffix(r.URL.Path, "/access/permissions") && destroyed.Load():
 			_, _ = w.Write([]byte(`{"data":{"/":{"Datastore.Allocate":1}}}`))

@@ -83,6 +83,8 @@ type ForeignUse struct {
 	Volume, Slot string
 	// User has the volume in Slot.
 	User Resource
+	// ownedOn is the node of the guest that owns the volume, or "" if that does not refer to it.
+	ownedOn string
 }
 
 func (u ForeignUse) String() string {
@@ -95,6 +97,30 @@ const foreignUsesTTL = 10 * time.Minute
 // ForeignUses returns where other guests have attached the volumes of a guest. All guests are read
 // once for all callers. Those that cannot be read are omitted.
 func (v *View) ForeignUses(ctx context.Context, owner int) ([]ForeignUse, error) {
+	uses, err := v.usesByName(ctx, owner)
+	// A volume that its owner does not refer to outlives it.
+	return slices.DeleteFunc(uses, func(use ForeignUse) bool { return use.ownedOn == "" || !v.reaches(ctx, use, use.ownedOn) }), err
+}
+
+// ForeignUsesOf is like [View.ForeignUses] for some of a VMID's volumes that a node has, whether or
+// not their owner refers to them.
+func (v *View) ForeignUsesOf(ctx context.Context, node string, owner int, volids []string) ([]ForeignUse, error) {
+	uses, err := v.usesByName(ctx, owner)
+	return slices.DeleteFunc(uses, func(use ForeignUse) bool { return !slices.Contains(volids, use.Volume) || !v.reaches(ctx, use, node) }), err
+}
+
+// reaches reports whether a use may be of the volume that a node has. On a local storage, the same
+// ID names another volume on each node.
+func (v *View) reaches(ctx context.Context, use ForeignUse, node string) bool {
+	if use.User.Node == node {
+		return true
+	}
+	storage, _, _ := codec.SplitVolID(use.Volume)
+	isShared, err := v.SharesStorage(ctx, node, storage)
+	return isShared || err != nil
+}
+
+func (v *View) usesByName(ctx context.Context, owner int) ([]ForeignUse, error) {
 	byOwner, err := shared(ctx, v, viewKey[map[int][]ForeignUse]{viewID{what: "foreign uses", ttl: foreignUsesTTL}}, v.foreignUses)
 	return slices.Clone(byOwner[owner]), err
 }
@@ -123,13 +149,16 @@ func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
 			continue
 		}
 		for _, slot := range config.ForeignSlots() {
-			volid := codec.VolumeIn(config.Get(slot))
-			// A volume that its owner does not refer to outlives it.
-			if owner := configs[codec.VolumeOwner(volid)]; owner != nil && !guestconfig.UnusedSlots.Has(slot) &&
-				slices.Contains(slices.Collect(maps.Values(owner.Volumes())), volid) {
-				guest.Name = config.Name()
-				byOwner[owner.VMID] = append(byOwner[owner.VMID], ForeignUse{Volume: volid, Slot: slot, User: guest})
+			if guestconfig.UnusedSlots.Has(slot) {
+				continue
 			}
+			guest.Name = config.Name()
+			use := ForeignUse{Volume: codec.VolumeIn(config.Get(slot)), Slot: slot, User: guest}
+			vmid := codec.VolumeOwner(use.Volume)
+			if owner := configs[vmid]; owner != nil && slices.Contains(slices.Collect(maps.Values(owner.Volumes())), use.Volume) {
+				use.ownedOn = owner.Node
+			}
+			byOwner[vmid] = append(byOwner[vmid], use)
 		}
 	}
 	return byOwner, nil

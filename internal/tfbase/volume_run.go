@@ -43,6 +43,8 @@ type NewVolume struct {
 	// Node is the only node with access to the volume, or "" if all nodes have access or it is
 	// unknown.
 	Node string
+	// Planned has the storage and format, each "" if it is unknown.
+	Planned proxmox.PlannedVolume
 }
 
 func (r *VolumeRun) lock() (unlock func()) {
@@ -108,6 +110,18 @@ func (r *VolumeRun) Await(disk string) (volumes []NewVolume, disks []string) {
 	defer r.lock()()
 	r.waiting[disk] = true
 	return slices.Collect(maps.Values(r.created)), slices.Sorted(maps.Keys(r.waiting))
+}
+
+// CreatedAlike returns the storage and format of the new volumes, if they all have the same.
+func (r *VolumeRun) CreatedAlike() (planned proxmox.PlannedVolume, alike bool) {
+	defer r.lock()()
+	for _, volume := range r.created {
+		if alike && volume.Planned != planned {
+			return planned, false
+		}
+		planned, alike = volume.Planned, true
+	}
+	return planned, alike
 }
 
 // LockHolder prevents other volumes of the same holder from changing it until unlock is called.

@@ -57,6 +57,16 @@ func (c *Checker) NotePlanned(volumes map[string]proxmox.PlannedVolume) {
 	c.Client.View.PlanGuest(d.Config.Integer("vmid"), proxmox.PlannedGuest{Kind: d.Kind.Kind, Template: c.data.ForTemplates, Node: c.Node, Volumes: volumes})
 }
 
+// PlannedHeld returns the storage and format of a proxmox_volume that a new VM attaches. volid is ""
+// for one that this run creates, which is known if all of those are alike.
+func (c *Checker) PlannedHeld(volid string) (_ proxmox.PlannedVolume, known bool) {
+	if volid != "" {
+		disk := codec.Disk{Volume: volid}
+		return proxmox.PlannedVolume{Storage: disk.Storage(), Format: disk.VolumeFormat()}, true
+	}
+	return c.data.Volumes.CreatedAlike()
+}
+
 // ReplicationTargets returns the target nodes of all the guest's replication jobs, managed or not.
 func (c *Checker) ReplicationTargets(ctx context.Context) ([]string, error) {
 	jobs, err := c.Client.View.ReplicationJobs(ctx)

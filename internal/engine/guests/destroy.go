@@ -45,6 +45,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 		d.Client.IDs.Keep(vmid)
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
+	r.recheckUses(ctx, d)
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}

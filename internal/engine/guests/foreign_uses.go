@@ -2,31 +2,109 @@ package guests
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// foreignUses refuses to destroy a guest while another guest has one of its volumes attached. PVE
-// would delete the volume all the same.
-func (r *Resource) foreignUses(ctx context.Context, vmid int, diags *diag.Diagnostics) []refusal {
-	uses, err := r.Data.Client.View.ForeignUses(ctx, vmid)
-	explain.AddWarning(diags, "check whether other guests use the volumes of a guest that is destroyed", err)
+// PVE deletes a volume even while another guest has it attached. Finding such guests takes a call
+// for each guest of the cluster, once for each run.
+
+const (
+	// privateUsesChecked passes the time of a destroy's plan to its apply, in Unix seconds.
+	privateUsesChecked = "uses_checked"
+	// usesCheckedFor is how long the apply relies on the plan's check.
+	usesCheckedFor = 2 * time.Minute
+)
+
+// usersOf describes where guests that this run does not destroy have a guest's volumes attached.
+// selected may be nil for all volumes.
+func usersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected []string, diags *diag.Diagnostics) []string {
+	uses, err := data.Client.View.ForeignUses(ctx, vmid)
+	explain.AddWarning(diags, "check whether other guests use the volumes that are deleted", err)
 	var kept []string
 	for _, use := range uses {
-		if !r.Data.IsDestroyed("guest", strconv.Itoa(use.User.VMID)) {
+		if (selected == nil || slices.Contains(selected, use.Volume)) && !data.IsDestroyed("guest", strconv.Itoa(use.User.VMID)) {
 			kept = append(kept, use.String())
 		}
 	}
-	if len(kept) == 0 {
+	return kept
+}
+
+const detachFirst = "Detach the volume from the other guest, or destroy that guest, in a separate apply first. " +
+	"To keep the data, reassign the volume in Proxmox VE (Reassign Owner)."
+
+// foreignUses refuses to destroy a guest while another guest has one of its volumes attached.
+func (r *Resource) foreignUses(ctx context.Context, vmid int, diags *diag.Diagnostics) []refusal {
+	users := usersOf(ctx, r.Data, vmid, nil, diags)
+	if len(users) == 0 {
 		return nil
 	}
-	return []refusal{{
-		cause: "another guest uses its volumes",
-		remedy: strings.Join(kept, "; ") + ". Proxmox VE deletes a volume with the guest that owns it. Detach the volume from the other guest, or destroy " +
-			"that guest, in a separate apply first. To keep the data, reassign the volume in Proxmox VE (Reassign Owner).",
-	}}
+	return []refusal{{"another guest uses its volumes", strings.Join(users, "; ") + ". Proxmox VE deletes a volume with the guest that owns it. " + detachFirst}}
+}
+
+// noteUsesChecked records that the plan of a destroy has called [Resource.foreignUses].
+func noteUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
+	tfbase.SetPrivate(ctx, private, privateUsesChecked, time.Now().Unix(), diags)
+}
+
+// recheckUses repeats [Resource.foreignUses] in the apply of a destroy, unless its plan is recent.
+func (r *Resource) recheckUses(ctx context.Context, d *Deletion) {
+	vmid := d.State.Integer("vmid")
+	r.NoteDestroyed("guest", strconv.Itoa(vmid))
+	checked, _ := tfbase.GetPrivate[int64](ctx, d.private, privateUsesChecked, d.Diags)
+	if time.Since(time.Unix(checked, 0)).Abs() < usesCheckedFor {
+		return
+	}
+	refusals := r.foreignUses(ctx, vmid, d.Diags)
+	if len(refusals) == 0 {
+		return
+	}
+	// If another guest has the VMID by now, the volumes are that guest's, and the destroy leaves them.
+	if _, look, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags); err != nil || look.Ownership != proxmox.Unmanaged {
+		refusals[0].report(d.kind.Describe(d.State), "", d.Diags)
+	}
+}
+
+// RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has
+// attached. slots are those that it replaces or moves; it adds those that on_removal destroys.
+func (c *Checker) RejectUsedElsewhere(ctx context.Context, slots []string) {
+	d := c.draft
+	var volids []string
+	for _, slot := range slices.Concat(slots, d.destroyedSlots()) {
+		if volid := d.ownVolume(slot); volid != "" {
+			volids = append(volids, volid)
+		}
+	}
+	if len(volids) == 0 {
+		return
+	}
+	if users := usersOf(ctx, c.data, d.State.Integer("vmid"), volids, d.Diags); len(users) > 0 {
+		d.Diags.AddError("Cannot update "+d.Kind.Describe(d.State)+": another guest uses its volumes",
+			strings.Join(users, "; ")+". This update would delete, replace or move the volume. "+detachFirst)
+	}
+}
+
+// destroyedSlots returns the slots whose volumes the plan deletes because of on_removal.
+func (d *Draft) destroyedSlots() (slots []string) {
+	for _, g := range d.Kind.Table.Groups {
+		held := d.State.Values[g.Name]
+		switch {
+		case g.Volume == nil:
+		case g.Slots != nil:
+			removed := Removed(g.Name, d.Applied, d.Config)
+			slots = append(slots, slices.DeleteFunc(removed, func(slot string) bool { return !DestroysOnRemoval(settings.Entries(held)[slot]) })...)
+		case d.Applied.Has(settings.At(g.Name)) && settings.IsNull(d.Config.Values[g.Name]) && DestroysOnRemoval(held):
+			slots = append(slots, g.Device)
+		}
+	}
+	return slots
 }

@@ -47,6 +47,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		r.Data.Replacements.Take(guest.VMID)
 		r.NoteDestroyed("guest", strconv.Itoa(guest.VMID))
 		if r.checkLoss(ctx, l, diags) {
+			noteUsesChecked(ctx, resp.Private, diags)
 			return
 		}
 	}

@@ -63,8 +63,8 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 	}
 	if old, second := tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags); second {
 		r.Data.NoteReplaced(old)
-		if guest, unchecked := run.Take(old); unchecked {
-			r.checkLoss(ctx, loss{guest: guest, replaced: true, keepsID: vmid == old}, &found)
+		if guest, unchecked := run.Take(old); unchecked && r.checkLoss(ctx, loss{guest: guest, replaced: true, keepsID: vmid == old}, &found) {
+			noteUsesChecked(ctx, resp.Private, d.Diags)
 		}
 		d.Diags.Append(found.Errors()...)
 		run.Defer(found.Warnings())

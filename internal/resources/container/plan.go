@@ -130,6 +130,7 @@ func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) 
 	}
 	c.CheckMembership(ctx)
 	c.RejectSnapshotted(ctx, d.moves())
+	c.RejectUsedElsewhere(ctx, d.renamedSlots())
 	if d.Rebuilds {
 		// The reinstall runs on the current node; any migration follows it.
 		c.Node = d.State.Text("node")

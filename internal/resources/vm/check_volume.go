@@ -53,6 +53,7 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 		}
 	})
 	c.RejectSnapshotted(ctx, moves)
+	c.RejectUsedElsewhere(ctx, slices.AppendSeq(slices.Collect(maps.Keys(moves)), maps.Keys(d.sources)))
 }
 
 // notePlanned records a new VM's disks for the plans of its clones and snapshots.
@@ -72,6 +73,11 @@ func (d *vmDraft) notePlanned(c *guests.Checker) {
 			volumes[slot] = proxmox.PlannedVolume{Storage: cmp.Or(settings.TextOf(volume["storage"]), d.storageOfNew(slot)), Format: settings.TextOf(volume["format"])}
 		}
 	})
+	for slot, volid := range heldVolumes(d.Config) {
+		if planned, known := c.PlannedHeld(volid); known {
+			volumes[slot] = planned
+		}
+	}
 	c.NotePlanned(volumes)
 }
 

@@ -143,7 +143,7 @@ func (d *vmDraft) recordAttaches(ctx context.Context, resp *resource.ModifyPlanR
 func checkHeldSurvive(ctx context.Context, d *guests.Deletion, private guests.PrivateState) bool {
 	attaches, _ := tfbase.GetPrivate[[]string](ctx, private, privateAttaches, d.Diags)
 	tfbase.DropPrivate(ctx, private, privateAttaches, d.Diags) // After an error, the CLI saves the private state.
-	held := heldSlots(d.State, false) // The plan has checked what the state shows as moved.
+	held := heldSlots(d.State, false)                          // The plan has checked what the state shows as moved.
 	if len(held)+len(attaches) == 0 {
 		return true
 	}

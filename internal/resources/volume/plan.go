@@ -95,6 +95,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		}
 		r.warnUnguarded(ctx, &plan, diags)
 	}
+	where.Planned = proxmox.PlannedVolume{Storage: plan.Storage.ValueString(), Format: plan.Format.ValueString()}
 	r.Data.Volumes.Create(plan.Name.ValueString(), where)
 	r.Data.PlanVMID(ctx, 0, diags)
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
