@@ -133,7 +133,8 @@ func (r *Resource) request(t testing.TB, given tftypes.Value) (*Plan, Diagnostic
 	for _, each := range planned.RequiresReplace {
 		plan.Replace = append(plan.Replace, each.String())
 	}
-	if broken := invalid(t, r.schema.Block.Attributes, given, plan.planned, r.state); len(broken) != 0 {
+	tolerated := planned.UnsafeToUseLegacyTypeSystem //nolint:staticcheck // The CLI honors it.
+	if broken := invalid(t, r.schema.Block.Attributes, given, plan.planned, r.state); len(broken) != 0 && !tolerated {
 		t.Errorf("invalid plan: %s", broken)
 	}
 	return plan, planned.Diagnostics

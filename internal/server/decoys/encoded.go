@@ -130,11 +130,15 @@ func (o *object) rewriteOne(value, other encoded, change func(o *object, attribu
 	return join(change(o, attributes, others), false)
 }
 
+func (o *object) isDecoy(name string) bool {
+	return slices.ContainsFunc(o.decoys, func(d decoy) bool { return d.name == name })
+}
+
 // strip removes the decoys from a value, and reports whether any of them was set.
 func (o *object) strip(value encoded) (stripped encoded, set bool) {
 	stripped = o.rewrite(value, nil, func(o *object, attributes, _ []member) []member {
 		return slices.DeleteFunc(attributes, func(each member) bool {
-			isDecoy := slices.ContainsFunc(o.decoys, func(d decoy) bool { return d.name == each.key })
+			isDecoy := o.isDecoy(each.key)
 			set = set || isDecoy && !each.value.isNull()
 			return isDecoy
 		})

@@ -107,6 +107,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	resp.Diagnostics = append(resp.Diagnostics, resources[req.TypeName].report(config, true)...)
 	if req.PriorState != nil {
 		resp.PlannedState.MsgPack, err = s.keepUnchanged(req.TypeName, resp.PlannedState.MsgPack, req.PriorState.MsgPack)
+		resources[req.TypeName].leaveUndecided(req, resp)
 	}
 	return resp, err
 }
