@@ -19,6 +19,9 @@ func (m Model) network(macs map[string]string) (string, error) {
 	elements := m.Interfaces.Elements()
 	var interfaces []seed.Interface
 	for _, key := range slices.Sorted(maps.Keys(elements)) {
+		if elements[key].IsNull() {
+			continue
+		}
 		device := attributes(elements[key])
 		each := seed.Interface{Name: key, MAC: text(device["mac_address"])}
 		if macs != nil {
