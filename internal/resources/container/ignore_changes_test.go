@@ -51,3 +51,18 @@ func TestUnknownReinstall(t *testing.T) {
 	run(t, guest, protocol.Step{Config: keeping(nil).With(t, "reinstall.trigger", "b"), Unknown: []string{"reinstall"}})
 	guest.State.Want(t, object{"reinstallation": object{"rootfs": "rebuilt", "mp0": "kept", "mp1": "rebuilt"}})
 }
+
+func TestReinstallWithIgnoredMountPoints(t *testing.T) {
+	t.Parallel()
+	guest := labWithVersion(t, "9.2").Manage(t, "proxmox_container")
+	base := placed(object{
+		"node": "pve1", "power": "stopped", "vmid": 20000, "mount_points": object{"mp0": data(nil)}, "reinstall": object{"trigger": "a", "keep": []any{"mp0"}},
+	})
+	run(t, guest, protocol.Step{Config: base})
+	again := base.With(t, "reinstall.trigger", "b")
+	for _, config := range []object{again, again.With(t, "reinstall.keep", nil)} {
+		guest.Run(t, protocol.Step{Config: config, Ignore: []string{"mount_points"}}).Planning.Errors().Single(t, "ignore_changes on mount_points", "Ignore single attributes")
+	}
+	run(t, guest, protocol.Step{Config: again, Ignore: []string{`mount_points["mp0"].size_gib`, "root_volume"}})
+	guest.State.At(t, "reinstallation").Want(t, object{"mp0": "kept", "rootfs": "rebuilt"})
+}

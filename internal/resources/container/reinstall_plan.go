@@ -231,6 +231,11 @@ func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guests.Checker)
 	return uses
 }
 
+// ignoredVolume explains a volume attribute that the user did not write. The CLI copies all of an
+// ignored mount point from the state into the configuration, and then requires it to stay.
+const ignoredVolume = "\n\nignore_changes on mount_points, or on a whole slot, also sets volume. " +
+	`Ignore single attributes instead, such as mount_points["mp0"].size_gib.`
+
 // checkByID rejects a mount point that names a volume which the reinstall destroys.
 func (d *containerDraft) checkByID() {
 	for slot, mount := range d.Elements("mount_points") {
@@ -238,7 +243,7 @@ func (d *containerDraft) checkByID() {
 		if codec.VolumeOwner(volid) == d.State.Integer("vmid") && !slices.Contains(keptSlots(d.Plan), slot) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
 				fmt.Sprintf("The reinstall would destroy %s, so the new container could not mount it. Remove the volume attribute. To keep the data, "+
-					"also add %s to reinstall.keep: the provider then mounts the volume again under a new name.", volid, slot))
+					"also add %s to reinstall.keep: the provider then mounts the volume again under a new name.", volid, slot)+ignoredVolume)
 		}
 	}
 }
@@ -265,7 +270,8 @@ func (d *containerDraft) checkKept() {
 				"A kept volume is reassigned to a temporary container, which Proxmox VE cannot do with a volume that has size_gib = 0 on such a storage. "+
 					"Move it to a ZFS storage in an earlier apply, or copy its data to a mount point with a size.")
 		case !settings.IsNull(settings.Fields(mount)["volume"]):
-			d.Diags.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set", "A kept volume is renamed during the reinstall. Remove the volume attribute, or remove the slot from reinstall.keep. Bind mounts and devices keep their data anyway.")
+			d.Diags.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set",
+				"A kept volume is renamed during the reinstall. Remove the volume attribute, or remove the slot from reinstall.keep. Bind mounts and devices keep their data anyway."+ignoredVolume)
 		}
 	}
 }

@@ -40,7 +40,8 @@ func TestZoneIPAM(t *testing.T) {
 	old.Refresh(t).Single(t, "DHCP without an IPAM", `ipam = "pve"`)
 	objecttest.Post(t, lab, vnets, byhand.Params{"vnet": "web", "zone": "old"})
 	objecttest.Post(t, lab, vnets+"/web/subnets", byhand.Params{"subnet": "10.7.0.0/24", "type": "subnet"})
-	objecttest.PlanOf(t, lab, old, objecttest.With(dhcp, o{"name": "old", "ipam": "pve"})).Single(t, "change the IPAM of zone old", "subnet 10.7.0.0/24", "replace_triggered_by")
+	objecttest.PlanOf(t, lab, old, objecttest.With(dhcp, o{"name": "old", "ipam": "pve"})).Single(t, "change the IPAM of zone old", "subnet 10.7.0.0/24", "replace_triggered_by",
+		"only if the subnets are destroyed or replaced in the same run")
 }
 
 func TestUpdateOfOnlyTheDNSZone(t *testing.T) {
