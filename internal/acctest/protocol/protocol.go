@@ -18,6 +18,8 @@ import (
 type Server struct {
 	// Schemas are the provider's schemas.
 	Schemas *tfprotov6.GetProviderSchemaResponse
+	// Version is the CLI's version, as the provider is told when it is configured.
+	Version string
 
 	server tfprotov6.ProviderServer
 	// block is the provider's last valid configuration.
@@ -37,7 +39,7 @@ func New(t testing.TB, p provider.Provider) *Server {
 	if errors := Diagnostics(schemas.Diagnostics).Errors(); len(errors) != 0 {
 		t.Fatalf("the provider's schemas are not valid: %s", errors)
 	}
-	return &Server{Schemas: schemas, server: server}
+	return &Server{Schemas: schemas, Version: "1.15.5", server: server}
 }
 
 // Configure validates a provider block and, if it is valid, configures the provider, as the CLI
@@ -62,7 +64,7 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 func (s *Server) configure(t testing.TB) Diagnostics {
 	t.Helper()
 
-	configured, err := s.server.ConfigureProvider(t.Context(), &tfprotov6.ConfigureProviderRequest{TerraformVersion: "1.11.4", Config: s.block})
+	configured, err := s.server.ConfigureProvider(t.Context(), &tfprotov6.ConfigureProviderRequest{TerraformVersion: s.Version, Config: s.block})
 	Must(t, err)
 	return configured.Diagnostics
 }

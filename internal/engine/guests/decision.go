@@ -49,11 +49,7 @@ type Decision struct {
 
 // Record writes the plan to the response, with its decision if there is anything to apply.
 func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
-	plan := d.Plan
-	if !d.OnlyImported() {
-		plan = plan.ListedAs(d.Config, d.State)
-	}
-	plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+	d.listedPlan(ctx).Save(ctx, &resp.Plan.Raw, d.Diags)
 	if !d.Changes() && !d.Config.HasNullEntries() && !d.State.HasNullEntries() {
 		return
 	}

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Draft is a plan under construction.
@@ -59,6 +60,8 @@ type Draft struct {
 	// sameTags is set if the configured tags differ from the guest's only in case, and the cluster
 	// does not preserve case.
 	sameTags bool
+	// verbatim is [handover.Plan.Verbatim].
+	verbatim func(at string, partlyUnknown bool) bool
 	// offline lists the nodes that the guest cannot migrate to because they are offline.
 	offline []string
 }
@@ -79,6 +82,7 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 		State:    settings.Load(ctx, req.State, &resp.Diagnostics),
 		Defaults: r.defaults(),
 		Diags:    &resp.Diagnostics,
+		verbatim: handover.PlanOf(ctx).Verbatim,
 	}
 	if r.Ready() {
 		d.Client = r.Client(d.Diags)
@@ -219,11 +223,11 @@ func (d *Draft) OnlyImported() bool {
 }
 
 func (d *Draft) planTable(keepLocal bool) {
-	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal}
+	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal, Verbatim: d.verbatim}
 	config, state := d.Config.Object(), d.State.Object() // Each call type-checks every value.
 	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), config, state))
 	d.planServices(p, config, state)
-	if d.sameTags {
+	if d.sameTags && !d.verbatim(tagsName, false) {
 		d.Plan.Values[tagsName] = d.State.Values[tagsName]
 	}
 }

@@ -27,6 +27,32 @@ func (d *Draft) keepNullEntries() {
 	})
 }
 
+// listedPlan returns the plan with the null entries that the CLI needs.
+//
+// Terraform needs those of the configuration. OpenTofu 1.11 and 1.12 crash on them, unless the map
+// is planned exactly as it is configured or stored. They do accept a plan that omits them.
+func (d *Draft) listedPlan(ctx context.Context) settings.Document {
+	switch cli := handover.PlanOf(ctx); {
+	case d.OnlyImported():
+		return d.Plan
+	case !cli.OmitsNullEntries:
+		return d.Plan.ListedAs(d.Config, d.State)
+	case !d.Changes():
+		cli.Departs = d.Config.HasNullEntries() || d.State.HasNullEntries()
+		return d.Plan
+	default:
+		for _, at := range d.keptNullEntries {
+			if in := at.ParentPath(); !d.Plan.At(in).Equal(d.State.At(in)) {
+				d.Diags.AddAttributeError(at, "Cannot change a map in which a null entry stands for an existing device",
+					fmt.Sprintf("OpenTofu cannot plan that. To keep %s, set it to {}. To remove it, delete the entry.", at))
+			}
+		}
+		plan, undecided := d.Plan.Unlisted(d.Config)
+		cli.Departs = undecided || d.Config.HasNullEntries()
+		return plan
+	}
+}
+
 // Notes for the plan that the apply repeats, which must arrive at the same result.
 const (
 	// noteRecordsImport is left by a plan that changes an imported guest.

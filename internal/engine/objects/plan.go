@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // privateObjectID records the id of the resource's object, so that a forced replacement can recognize
@@ -40,7 +41,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
 	change.Config, change.Plan = config, config.Clone()
-	planner := settings.Planner{Applied: r.Kind.owned(change.State)}
+	planner := settings.Planner{Applied: r.Kind.owned(change.State), Verbatim: handover.PlanOf(ctx).Verbatim}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
 	if r.Kind.Adjust != nil && change.State.Exists() && r.Ready() {
 		change.Client = r.Client(change.Diags)

@@ -136,3 +136,31 @@ func listedAs(planned, config, listedConfig, listedState attr.Value) attr.Value 
 	}
 	return withMembers(planned, fields)
 }
+
+// Unlisted returns a plan that is saved without null entries. An unknown entry may turn out null and
+// could then not be dropped, so its whole map is planned as unknown, which undecided reports.
+func (d Document) Unlisted(config Document) (plan Document, undecided bool) {
+	var open func(planned, config attr.Value) attr.Value
+	open = func(planned, config attr.Value) attr.Value {
+		for _, entry := range Entries(config) {
+			if _, isObject := entry.(types.Object); isObject && entry.IsUnknown() {
+				undecided = true
+				return valueOf(config.Type(context.Background()), tftypes.UnknownValue)
+			}
+		}
+		fields, given := Fields(planned), Fields(config)
+		if fields == nil || given == nil {
+			return planned
+		}
+		for name, field := range fields {
+			fields[name] = open(field, given[name])
+		}
+		return withMembers(planned, fields)
+	}
+	plan = d.Clone()
+	plan.listed = nil
+	for name, planned := range plan.Values {
+		plan.Values[name] = open(planned, config.Values[name])
+	}
+	return plan, undecided
+}

@@ -24,6 +24,8 @@ type Planner struct {
 	// have. The state argument is then all of its actual settings, and anything missing there is
 	// unknown.
 	Whole bool
+	// Verbatim selects the settings that do not get the state's spelling. It may be nil.
+	Verbatim func(at string, partlyUnknown bool) bool
 }
 
 // group plans a group from its configured value and its state. Either may be nil if the parent is
@@ -137,7 +139,7 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 		return state
 	case !IsNull(config) && config.IsUnknown():
 		return config
-	case !IsNull(config) && IsKnown(state) && canStandFor(s.Form, state, config):
+	case !IsNull(config) && IsKnown(state) && p.keepsSpelling(s, at, config, state):
 		return state
 	case !IsNull(config) && p.Whole && state != nil && state.IsNull() && !containsUnknown(config) && s.Form.Print(config) == "":
 		return state // PVE does not store an empty value.
@@ -145,6 +147,16 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 		return config
 	}
 	return p.unconfigured(s, at, state)
+}
+
+// keepsSpelling reports whether the state's value is planned in place of the configured one.
+func (p Planner) keepsSpelling(s *Setting, at path.Path, config, state attr.Value) bool {
+	equivalent := canStandFor(s.Form, state, config)
+	if p.Verbatim == nil || s.Source == Structural || equivalent && state.Equal(config) {
+		return equivalent
+	}
+	unknown := containsUnknown(config)
+	return (equivalent || unknown) && !p.Verbatim(at.String(), unknown)
 }
 
 // unconfigured plans a setting that is not configured.

@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // OmitDefaults leaves a generated configuration unchanged, because a firewall's state contains no
@@ -137,6 +138,11 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 	if d.state == nil {
 		return want
 	}
+	mayKeep := func(name string, same bool) bool {
+		planned, unknown := d.plan[name], !d.plan[name].IsFullyKnown()
+		return (same || unknown) && planned.IsKnown() && !d.state[name].IsNull() && !planned.Equal(d.state[name]) &&
+			!handover.PlanOf(ctx).Verbatim(name, unknown)
+	}
 	sets, filters := want.byKind()
 	hadSets, hadFilters := was.byKind()
 	for name, same := range map[string]bool{
@@ -148,7 +154,7 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 		"ip_sets":          maps.EqualFunc(sets, hadSets, maps.Equal[members, members]),
 		"spoof_protection": maps.EqualFunc(filters, hadFilters, maps.Equal[members, members]),
 	} {
-		if same && !d.state[name].IsNull() && d.plan[name].IsFullyKnown() && !hasNullEntry(d.plan[name]) {
+		if mayKeep(name, same) && !hasNullEntry(d.plan[name]) {
 			d.plan[name] = d.state[name]
 		}
 	}
@@ -156,7 +162,7 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 	if d.plan["ownership"].IsNull() && d.before.Ownership.ValueString() == ownsAll {
 		d.plan["ownership"] = d.state["ownership"]
 	}
-	if rules := d.plan["rules"]; !rules.IsNull() && !rules.Equal(d.state["rules"]) {
+	if rules := d.plan["rules"]; !rules.IsNull() && mayKeep("rules", true) {
 		d.keepEnabled(want.rules, was.rules)
 	}
 	return want

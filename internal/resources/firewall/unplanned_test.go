@@ -147,3 +147,24 @@ func TestUnknownValues(t *testing.T) {
 		}
 	}
 }
+
+// TestOtherSpellingBesideAnUnknownValue has unknown values that turn out unchanged, so that their
+// attributes are equivalent to the state's only in the apply.
+func TestOtherSpellingBesideAnUnknownValue(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	config := func(host string, enabled any) object {
+		return of(20000, object{
+			"rules":   []any{port("22", object{"enabled": enabled}), port("80", object{"source": "10.0.0.2"})},
+			"aliases": object{"one": host, "two": "10.0.0.2"}, "ip_sets": object{"one": []any{host}, "two": []any{"10.0.0.2"}},
+		})
+	}
+	wall := lab.Manage(t, "proxmox_firewall")
+	apply(t, wall, config("10.0.0.1", true))
+	step := protocol.Step{Config: config("10.0.0.1/32", nil), Unknown: []string{"rules[1].source", `aliases["two"]`, `ip_sets["two"]`}}
+	if saved := wall.Run(t, step); saved.Verb != protocol.Update || len(saved.Diagnostics().Errors()) != 0 {
+		t.Errorf("%s: %s", saved.Verb, saved.Diagnostics())
+	}
+	wall.WantSettled(t, step)
+}

@@ -167,3 +167,21 @@ func TestPlacementWithAChangingPassword(t *testing.T) {
 	}
 	d.WantEmpty(t, spread("second"))
 }
+
+// TestOtherSpellingBesideAnUnknownElement has unknown elements that turn out unchanged, so that the
+// whole collection is equivalent to the state's only in the apply.
+func TestOtherSpellingBesideAnUnknownElement(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJ"
+	with := func(tags, keys []any) block {
+		return config(block{"tags": tags, "cloud_init": block{"ssh_keys": keys}})
+	}
+	d.run(t, protocol.Step{Config: with([]any{"web", "db"}, []any{key + "l a", key + "m b"})})
+	before := d.real(t)
+	d.run(t, protocol.Step{
+		Early:  with([]any{"WEB", protocol.Unknown}, []any{key + "l a\n", protocol.Unknown}),
+		Config: with([]any{"WEB", "db"}, []any{key + "l a\n", key + "m b"}),
+	})
+	d.wantChanged(t, before)
+}

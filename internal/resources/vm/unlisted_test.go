@@ -29,7 +29,21 @@ func optionalDevices(isOn bool) block {
 
 func TestNullEntryIsNotListed(t *testing.T) {
 	t.Parallel()
-	d := newDevice(t, "9.2")
+	for cli, version := range map[string]string{"Terraform": "1.15.5", "OpenTofu": "1.11.5"} {
+		t.Run(cli, func(t *testing.T) {
+			t.Parallel()
+			d := newDevice(t, "9.2")
+			d.lab.Version = version
+			switchOptionalDevices(t, d)
+			if _, listed := d.State.At(t, "network")["net1"]; listed != (cli == "Terraform") {
+				t.Errorf("the state has the network devices %v", d.State["network"])
+			}
+		})
+	}
+}
+
+func switchOptionalDevices(t *testing.T, d *device) {
+	t.Helper()
 	wantDevices := func(exist bool) {
 		t.Helper()
 		for _, key := range []string{"net1", "serial1", "scsi1", "ipconfig1"} {
@@ -44,6 +58,10 @@ func TestNullEntryIsNotListed(t *testing.T) {
 	}
 	for _, isOn := range []bool{false, true, false} {
 		d.run(t, protocol.Step{Config: optionalDevices(isOn)})
+		wantDevices(isOn)
+	}
+	for _, isOn := range []bool{true, false} {
+		d.run(t, protocol.Step{Config: optionalDevices(isOn), Unknown: []string{`network["net1"]`, `disks["scsi1"]`, `cloud_init.interfaces["net1"]`}})
 		wantDevices(isOn)
 	}
 	d.run(t, protocol.Step{Config: optionalDevices(false).With(t, `serial["serial1"]`, protocol.Omitted)})

@@ -32,6 +32,8 @@ type server struct {
 	endpoint atomic.Pointer[[]byte]
 	// refreshed is set once a resource was refreshed, which an apply never does.
 	refreshed atomic.Bool
+	// openTofu is set if the CLI may be OpenTofu.
+	openTofu atomic.Bool
 }
 
 // Wrap returns a server that fills the context as package handover describes.
@@ -45,7 +47,14 @@ func Wrap(inner packed.Server) packed.Server {
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	s.endpoint.Store(new(attributeOf(req.Config, "endpoint")))
 	s.refreshed.Store(false)
+	s.openTofu.Store(mayBeOpenTofu(req.TerraformVersion))
 	return s.Server.ConfigureProvider(ctx, req)
+}
+
+// mayBeOpenTofu reports whether a version is one that OpenTofu sends. The protocol does not name
+// the CLI. OpenTofu sent its own version until it began to claim Terraform 1.13.0.
+func mayBeOpenTofu(version string) bool {
+	return strings.HasPrefix(version, "1.11.") || strings.HasPrefix(version, "1.12.") || version == "1.13.0"
 }
 
 // ReadResource records that this is not an apply.
@@ -60,11 +69,14 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	plan := &handover.Plan{
 		IsNewTemplate: func(attribute string) bool { return isNewTemplate(attributeOf(req.Config, attribute)) },
 		Noted:         func(fact string) bool { return s.take(note(fact)) },
+
+		OmitsNullEntries: s.openTofu.Load(),
 	}
 	resp, err := s.Server.PlanResourceChange(handover.WithPlan(ctx, plan), req)
 	if err != nil || resp.PlannedState == nil {
 		return resp, err
 	}
+	resp.UnsafeToUseLegacyTypeSystem = plan.Departs //nolint:staticcheck // Nothing else makes the CLI accept other keys.
 	switch {
 	case isNull(req.PriorState) && plan.NewTemplate:
 		markNewTemplate(resp.PlannedState, "vmid")

@@ -48,11 +48,18 @@ type Plan struct {
 	// Noted reports whether this plan repeats, during the apply, one that had unknown values and
 	// called [Plan.Note]. It is false if that plan ran on another machine.
 	Noted func(fact string) bool
+	// OmitsNullEntries is set if the CLI may crash on a plan that has a null entry in a map of objects.
+	OmitsNullEntries bool
 
+	// Departs is set by a plan whose maps have other keys than the configuration's. The CLI is then
+	// asked to accept it.
+	Departs bool
 	// NewTemplate is set by a template whose planned vmid is unknown.
 	NewTemplate bool
 	// Notes lists the facts that the resource has passed to [Plan.Note].
 	Notes []string
+
+	verbatim map[string]bool
 }
 
 // Note records a choice that the repeated plan must make too, although it then knows all values.
@@ -60,6 +67,24 @@ func (p *Plan) Note(fact string) {
 	if !slices.Contains(p.Notes, fact) {
 		p.Notes = append(p.Notes, fact)
 	}
+}
+
+// Verbatim reports whether a collection has to be planned as it is configured, even if the state
+// has an equivalent spelling. One with an unknown element is, so the repeated plan may not go back
+// to the state's spelling of its other elements.
+func (p *Plan) Verbatim(at string, partlyUnknown bool) bool {
+	fact := "verbatim " + at
+	if partlyUnknown {
+		p.Note(fact)
+		return true
+	}
+	if _, asked := p.verbatim[at]; !asked {
+		if p.verbatim == nil {
+			p.verbatim = map[string]bool{}
+		}
+		p.verbatim[at] = p.Noted(fact)
+	}
+	return p.verbatim[at]
 }
 
 // WithPlan returns the context for a plan.
