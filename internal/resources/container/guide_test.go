@@ -50,7 +50,7 @@ This page is generated from the settings table of ` + "`proxmox_container`" + `.
 
 **Omitted and removed settings.** The plan and the state contain only what you configure. A setting that you remove from the configuration is reset to the value in the third column. A setting that was changed manually and is not configured stays as it is, and causes no diff. The data source ` + "`proxmox_container`" + ` returns all settings.
 
-In ` + "`mount_points`" + `, ` + "`network`" + ` and ` + "`passthrough`" + `, only the slots that you list are managed.
+In ` + "`mount_points`" + `, ` + "`network`" + ` and ` + "`passthrough`" + `, only the slots that you list are managed. A null entry is not listed: it creates nothing, and removes a device that was configured.
 
 **Changing a running container.** "At once" takes effect without a reboot. Other changes are pending until the next start: ` + "`reboot_required`" + ` lists the pending PVE keys, and ` + "`reboot = \"auto\"`" + ` reboots the container, which the plan announces.
 

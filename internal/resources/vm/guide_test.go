@@ -61,7 +61,7 @@ This page is generated from the settings table of ` + "`proxmox_vm`" + `.
 
 **Omitted and removed settings.** The plan and the state contain only what you configure. An omitted setting is null there, keeps the value from the template or from Proxmox VE, and causes no diff. A setting that you remove from the configuration is reset to the value in the third column, not to the template's. An imported value stays as it is until you configure it. The data source ` + "`proxmox_vm`" + ` returns all settings, configured or inherited.
 
-In ` + "`disks`" + `, ` + "`network`" + ` and the other maps, only the slots that you list are managed. The next apply corrects drift in any configured setting.
+In ` + "`disks`" + `, ` + "`network`" + ` and the other maps, only the slots that you list are managed. A null entry is not listed: it creates nothing, and removes a device that was configured. The next apply corrects drift in any configured setting. An update writes only what its plan showed, so a setting that was changed in Proxmox VE after the plan stays until the next one.
 
 **Changing a running VM.** "At once" takes effect without a reboot. Hotplug needs the feature, such as ` + "`disk`" + `, in the VM's ` + "`hotplug`" + `, and support in the guest. Otherwise the change is pending, like those marked "at the next start": ` + "`reboot_required`" + ` lists the pending PVE keys, and ` + "`reboot = \"auto\"`" + ` reboots the VM, which the plan announces. A change that PVE rejects is reverted and reported as an error.
 
