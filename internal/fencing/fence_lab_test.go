@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ type fenceBench struct {
 	admin   *byhand.Hand
 	client  *proxmox.Client
 	options proxmox.Options
+	clock   *stoppableClock
 }
 
 func newFenceBench(t *testing.T, version string, change ...func(*proxmox.Options)) *fenceBench {
@@ -51,6 +53,8 @@ func newFenceBench(t *testing.T, version string, change ...func(*proxmox.Options
 		f(&o)
 	}
 	b.options = o
+	b.clock = &stoppableClock{running: cmp.Or[proxmox.Clock](o.Clock, proxmox.SystemClock{})}
+	o.Clock = b.clock
 	b.client, err = proxmox.New(o)
 	pvetest.NoError(t, err)
 	return b
@@ -290,6 +294,8 @@ func (b *fenceBench) wantProofRequests(t *testing.T, f Request, state State, cal
 	calls = maps.Clone(calls)
 	calls["GET /cluster/status"]++
 	calls["GET /cluster/ha/status/current"]++
+	b.clock.stop()
+	defer b.clock.resume()
 	before := b.Counters().Snapshot()
 	proof, err := Prove(t.Context(), b.client, f)
 	pvetest.NoError(t, err)
