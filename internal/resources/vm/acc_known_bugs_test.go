@@ -91,9 +91,9 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 	output := apply(t, workspace, config(6, "tags = [\"c\"]\ncpu = { cores = 1 }"))
 	wantInOutput(t, output, "10.0.0.6/24", "1 changed", "0 destroyed")
-	waits("[]")
+	waits("[ipconfig0]")
 	apply(t, workspace, config(6, "tags = [\"c\"]\ncpu = { cores = 2 }\nmemory = { mib = 1024 }"))
-	waits("[cores memory]")
+	waits("[cores ipconfig0 memory]")
 	if now := starts(t, target, vmidOf(vm)); now != began {
 		t.Errorf("the VM was restarted: %d tasks, then %d", began, now)
 	}
