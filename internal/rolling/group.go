@@ -56,6 +56,8 @@ type group struct {
 	ready map[int]bool
 	// unmanaged is the set of guests that have the group's tag but no marker, such as copies.
 	unmanaged map[int]bool
+	// starting has, for each member that this run started without checking it, when it has to be ready.
+	starting map[int]time.Time
 	// outside is the number of members that were last found unavailable without having a turn.
 	outside int
 	// proceeding is set once a member was given a turn.
@@ -68,7 +70,7 @@ type group struct {
 	changed chan struct{}
 }
 
-// Join registers a member's create or update, which must end with [Member.Leave]. name describes
+// Join registers a member's create, update or destroy, which must end with [Member.Leave]. name describes
 // the guest, and log receives who waits for whom.
 func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, name string, log func(string)) *Member {
 	r.mu.Lock()
@@ -80,7 +82,7 @@ func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, n
 	if g == nil {
 		g = &group{
 			deciding: make(chan struct{}, 1), changed: make(chan struct{}),
-			active: map[int]*Member{}, ready: map[int]bool{}, unmanaged: map[int]bool{},
+			active: map[int]*Member{}, ready: map[int]bool{}, unmanaged: map[int]bool{}, starting: map[int]time.Time{},
 		}
 		r.groups[policy.Group] = g
 	}

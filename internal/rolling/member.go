@@ -15,6 +15,9 @@ const (
 	// grace is how long blocked members wait for the update of their obstacle to start. The CLI
 	// starts updates in no particular order.
 	grace = 10 * time.Second
+	// startLimit is how long others wait at most for a member that this run has created or started,
+	// and startInterval how often they check it.
+	startLimit, startInterval = 5 * time.Minute, 3 * time.Second
 	// pollInterval is the interval between two runs of a guest's checks.
 	pollInterval = 500 * time.Millisecond
 )
@@ -25,6 +28,9 @@ type Member struct {
 	// Source is a digest of what the update reinstalls the guest from, or "". If another member was
 	// rolled back from the same source, that one tries it first.
 	Source string
+	// Former is the group that the guest was in so far, or "". Its members count too, because they
+	// get the tag of a renamed group one by one.
+	Former string
 
 	client *proxmox.Client
 	group  *group
@@ -94,6 +100,10 @@ func (m *Member) ask(ctx context.Context, takes bool) (stopped bool, _ error) {
 			case <-ctx.Done():
 				err = ctx.Err()
 			}
+		case m.awaitsStart(v.obstacles):
+			if err = m.client.Clock.Sleep(ctx, startInterval); err == nil {
+				continue
+			}
 		case len(v.obstacles) > 0 && m.inGrace():
 			if err = m.client.Clock.Sleep(ctx, 2*pollInterval); err == nil {
 				continue
@@ -109,6 +119,23 @@ func (m *Member) ask(ctx context.Context, takes bool) (stopped bool, _ error) {
 }
 
 func (m *Member) enter(next phase) { m.group.update(func() { m.phase = next }) }
+
+// awaitsStart reports whether an obstacle is a member that this run has started, and that may still
+// become ready.
+func (m *Member) awaitsStart(obstacles []Obstacle) bool {
+	g, now := m.group, m.client.Clock.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !slices.ContainsFunc(obstacles, func(o Obstacle) bool { return o.Failed }) &&
+		slices.ContainsFunc(obstacles, func(o Obstacle) bool { return now.Before(g.starting[o.VMID]) })
+}
+
+// Started gives a member that was started without a turn, such as a new one, up to timeout to become
+// ready before it halts the others.
+func (m *Member) Started(timeout time.Duration) {
+	end := m.client.Clock.Now().Add(min(timeout, startLimit))
+	m.group.update(func() { m.group.starting[m.guest.VMID] = end })
+}
 
 // inGrace reports whether an obstacle's update may still start. The members of a group share one
 // period, so that they fail quickly after the first.
@@ -131,7 +158,7 @@ func (m *Member) judge(ctx context.Context) (v verdict, changed <-chan struct{},
 	if m.checked && len(turns) > 0 && len(turns)+outside >= m.MaxUnavailable {
 		return verdict{awaits: turns}, changed, nil // There is no need to ask PVE.
 	}
-	listed, err := list(ctx, m.client, m.Group, m.guest)
+	listed, err := list(ctx, m.client, m.guest, m.Group, m.Former)
 	if err != nil {
 		return v, nil, fmt.Errorf("list the members of the group %q: %w", m.Group, err)
 	}
@@ -257,7 +284,7 @@ func (m *Member) Fail(reason string) {
 	})
 }
 
-// Leave ends the member's create or update.
+// Leave ends the member's create, update or destroy.
 func (m *Member) Leave() {
 	m.group.update(func() {
 		delete(m.group.active, m.guest.VMID)

@@ -29,15 +29,15 @@ func listingOf(resource proxmox.Resource, tags codec.FleetTags) listing {
 	return listing{guest: guest, name: proxmox.NameGuest(guest.Kind, guest.VMID, resource.Name, guest.Node), tags: tags}
 }
 
-// listTagged returns the guests in the client's range that have a group's tag, by VMID. The holder
-// of a container that is being reinstalled stands for it while it is missing.
-func listTagged(ctx context.Context, client *proxmox.Client, group string) (map[int]listing, error) {
+// listTagged returns the guests in the client's range that have one of the groups' tags, by VMID. The
+// holder of a container that is being reinstalled stands for it while it is missing.
+func listTagged(ctx context.Context, client *proxmox.Client, groups ...string) (map[int]listing, error) {
 	client.View.Drop("")
 	resources, err := client.View.Guests(ctx)
 	found := map[int]listing{}
 	for _, resource := range resources {
 		_, tags := codec.SplitTags(resource.Tags)
-		if tags.Group != group || !client.VMIDRange().Contains(resource.VMID) {
+		if tags.Group == "" || !slices.Contains(groups, tags.Group) || !client.VMIDRange().Contains(resource.VMID) {
 			continue
 		}
 		member := listingOf(resource, tags)
@@ -52,8 +52,8 @@ func listTagged(ctx context.Context, client *proxmox.Client, group string) (map[
 
 // list is like [listTagged], and adds self and each member's current power state. It makes one
 // call, and one for each node and kind of guest.
-func list(ctx context.Context, client *proxmox.Client, group string, self proxmox.Guest) (map[int]listing, error) {
-	found, err := listTagged(ctx, client, group)
+func list(ctx context.Context, client *proxmox.Client, self proxmox.Guest, groups ...string) (map[int]listing, error) {
+	found, err := listTagged(ctx, client, groups...)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +82,16 @@ func list(ctx context.Context, client *proxmox.Client, group string, self proxmo
 		found[vmid] = member
 	}
 	return found, nil
+}
+
+// WasLeftNotReady reports whether an earlier run has tagged the member, or its holder, as not ready.
+// It uses the cached list.
+func (m *Member) WasLeftNotReady(ctx context.Context) (bool, error) {
+	resources, err := m.client.View.Guests(ctx)
+	return slices.ContainsFunc(resources, func(resource proxmox.Resource) bool {
+		_, tags := codec.SplitTags(resource.Tags)
+		return tags.NotReady && cmp.Or(tags.StandsFor, resource.VMID) == m.guest.VMID
+	}), err
 }
 
 // surveyLimit is the number of members that are checked at once.

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -30,6 +31,7 @@ type Deletion struct {
 
 	kind    *Kind
 	private PrivateState
+	groups  *rolling.Run
 }
 
 // BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
@@ -40,6 +42,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 	if d.Client == nil {
 		return ctx, nil, func() {}
 	}
+	d.groups = tfbase.PerRun[rolling.Run](r.Data)
 	r.Data.NoteReplaced(d.State.Integer("vmid"))
 	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, privateSuccessor, diags); replaced {
 		d.Client.IDs.Keep(vmid)
@@ -67,6 +70,7 @@ func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
 // Destroy destroys the guest and reports whether it is gone. It succeeds if the guest was already
 // deleted.
 func (d *Deletion) Destroy(ctx context.Context) bool {
+	defer leaving(d.groups, d.Client, d.kind, d.State)()
 	who, guest := d.kind.Describe(d.State), d.kind.managed(ctx, d.State, d.private, d.Diags)
 	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest.Guest, d.options(ctx, guest))
 	if err == nil && destroyed.Unmanaged != nil && !guest.HasFallbackIdentity() {

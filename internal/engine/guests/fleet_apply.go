@@ -42,7 +42,7 @@ func (a *Apply) withDeadline(ctx context.Context) (context.Context, context.Canc
 // ends if the run is interrupted.
 func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
 	const least = 5 * time.Minute
-	again, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(a.timeout, least))
+	again, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(a.ReadyTimeout(), least))
 	go func() {
 		select {
 		case <-a.interrupted:
@@ -56,11 +56,14 @@ func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.Cancel
 // inGroup calls work as a member of the guest's group, if it has one.
 func (a *Apply) inGroup(ctx context.Context, work func(context.Context) error) error {
 	if a.turn.deadline == nil {
+		defer leaving(a.turn.run, a.Client, a.Kind, a.State)()
 		return work(ctx)
 	}
 	a.join(ctx)
-	a.turn.notReady = settings.IsFalse(rollingFields(a.State)["ready"])
-	err := a.admit(ctx)
+	err := a.loadNotReady(ctx)
+	if err == nil {
+		err = a.admit(ctx)
+	}
 	if err == nil {
 		err = work(ctx)
 	}
@@ -75,9 +78,34 @@ func (a *Apply) inGroup(ctx context.Context, work func(context.Context) error) e
 		if err != nil && a.turn.notReady && !a.turn.served && !errors.As(err, &halted) {
 			m.Fail("its update failed in this apply")
 		}
+		if err == nil && a.Started && !a.turn.served {
+			m.Started(a.timeout)
+		}
 		m.Leave()
 	}
 	return err
+}
+
+// leaving lets the other members wait for a guest that is stopped for good or destroyed, which counts
+// as unavailable while it still has the group's tag. The caller calls done afterwards.
+func leaving(run *rolling.Run, client *proxmox.Client, kind *Kind, state settings.Document) (done func()) {
+	policy := policyOf(state)
+	if policy.Group == "" {
+		return func() {}
+	}
+	return run.Join(client, policy, proxmox.Guest{Kind: kind.Kind, VMID: state.Integer("vmid")}, kind.Describe(state), nil).Leave
+}
+
+// loadNotReady finds out whether an earlier apply left the member not ready. The state does not tell
+// if that apply also added rolling_update, or if a container is missing in its reinstall.
+func (a *Apply) loadNotReady(ctx context.Context) (err error) {
+	if a.turn.notReady = settings.IsFalse(rollingFields(a.State)["ready"]); a.turn.notReady || a.turn.member == nil {
+		return nil
+	}
+	if a.turn.notReady, err = a.turn.member.WasLeftNotReady(ctx); err != nil {
+		return fmt.Errorf("list the members of its group: %w", err)
+	}
+	return nil
 }
 
 // join registers the apply with the guest's group, once the guest has a VMID.
@@ -95,7 +123,7 @@ func (a *Apply) join(ctx context.Context) {
 	}
 	name := fmt.Sprintf("%s %d %q", a.Kind, a.Guest.VMID, a.Plan.Text(a.Kind.NameAttribute))
 	a.turn.member = a.turn.run.Join(a.Client, policy, a.Guest, name, func(line string) { tfbase.LogInfo(ctx, line) })
-	a.turn.member.Source = a.Decided.Source
+	a.turn.member.Source, a.turn.member.Former = a.Decided.Source, policyOf(a.State).Group
 }
 
 // admit fails before the first change if the update needs a turn that it cannot get.
@@ -260,8 +288,8 @@ func (a *Apply) reportHalt(halted *rolling.HaltedError, err error) {
 			"To go on without it, remove it from the group %q, or destroy it.", err, a.Kind, halted.Group))
 }
 
-// Timeout returns the time that the create or update may take.
-func (a *Apply) Timeout() time.Duration { return a.timeout }
+// ReadyTimeout returns the time that the guest gets to become ready: its timeout, and its group's pause.
+func (a *Apply) ReadyTimeout() time.Duration { return a.timeout + policyOf(a.Plan).Pause }
 
 // reportNotReady adds the error of a member that did not become ready.
 func (a *Apply) reportNotReady(waited *WaitError) {

@@ -98,6 +98,10 @@ func (a *containerApply) finish(ctx context.Context) error {
 	if err := a.wait(ctx); err != nil {
 		return err
 	}
+	// Until it is complete, the marker tells a later plan what a member was reinstalled from.
+	if err := a.AwaitReady(ctx); err != nil {
+		return err
+	}
 	return a.Complete(ctx)
 }
 

@@ -3,6 +3,7 @@ package container
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -20,9 +21,13 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	}
 	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.Integer("vmid"), Node: d.State.Text("node"), UID: d.State.Text("uid")}
 	if named, err := lifecycle.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
+		d.planReturn(ctx)
 		return
 	}
 	holders, _ := lifecycle.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
+	if len(holders) == 0 {
+		d.planReturn(ctx)
+	}
 	if len(holders) != 1 || !d.isReverted(holders[0]) {
 		return
 	}
@@ -40,6 +45,25 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be finished",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
 				"The container is created from the configured template, with its kept volumes.", guest.VMID))
+	}
+}
+
+// planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,
+// from a source that the configuration no longer asks for. The state still has the old one.
+func (d *containerDraft) planReturn(ctx context.Context) {
+	if d.Decided.Reinstalls || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
+		return
+	}
+	vmid := d.State.Integer("vmid")
+	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Text("node"), vmid)
+	if err != nil {
+		return // The apply reports it.
+	}
+	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", lifecycle.Reopened, sourceOf(d.State), sourceOf(d.Plan)}, marker.Source) {
+		d.Decided.Reinstalls = true
+		d.Diags.AddAttributeWarning(settings.At("reinstall"), "The container is reinstalled",
+			fmt.Sprintf("An unfinished reinstall has created container %d from another template or trigger. "+
+				"It is created again from the configured template, with its kept volumes. The data on its other volumes is deleted.", vmid))
 	}
 }
 

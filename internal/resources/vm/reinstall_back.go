@@ -34,29 +34,37 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) 
 // configured, and otherwise tells that the old disks are kept. It returns the apply's error.
 func (a *vmApply) goBack(ctx context.Context, swap lifecycle.Swap, cause error) error {
 	var halted *rolling.HaltedError
-	if !rollsBack(a.Plan) || !a.Decided.Reinstalls || a.Decided.Returns || swap.Stopped || errors.Is(ctx.Err(), context.Canceled) || errors.As(cause, &halted) {
+	switch {
+	case a.Decided.Returns, swap.From == "": // The record of an earlier release does not name the old disks' slots.
+		a.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
+			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
+		return cause
+	case !rollsBack(a.Plan), !a.Decided.Reinstalls, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), errors.As(cause, &halted):
 		a.Diags.AddWarning("The VM's old disks are kept as unused disks",
 			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
 	}
 	a.HaltGroup("it did not become ready, and was rolled back")
-	ctx, cancel := a.Afterwards(ctx)
-	defer cancel()
 	return &guests.RolledBackError{Cause: cause, Err: a.rollBack(ctx)}
 }
 
-// rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones.
-func (a *vmApply) rollBack(ctx context.Context) error {
+// rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones. The
+// apply has timed out, and the wait may time out too, so each part gets a timeout of its own.
+func (a *vmApply) rollBack(expired context.Context) error {
+	ctx, cancel := a.Afterwards(expired)
+	defer cancel()
 	if err := a.RollBack(ctx); err != nil {
 		return err
 	}
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
-	patience, cancel := context.WithTimeout(ctx, a.Timeout())
+	patience, cancel := context.WithTimeout(ctx, a.ReadyTimeout())
 	defer cancel()
 	waited := a.wait(patience)
 	if waited == nil {
 		waited = a.AwaitReady(patience)
 	}
+	ctx, cancel = a.Afterwards(expired)
+	defer cancel()
 	return errors.Join(waited, a.finishSwap(ctx), a.TagReady(ctx, a.Decided.Source))
 }
 

@@ -89,7 +89,12 @@ func loadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *di
 // sets reinstall is reinstalled. If its source is unknown because it was imported, only the trigger
 // causes a reinstall.
 func (r *reinstallDecision) decide(config, plan, state settings.Document) {
-	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) || !state.Provisioned() {
+	if !state.Provisioned() {
+		return
+	}
+	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) {
+		// Reverting the change that also added reinstall brings the old disks back too.
+		r.wanted = r.note.From != "" && r.note.From == reinstallSource(plan) && !r.hasSwapped(plan)
 		return
 	}
 	compare := func(want, had attr.Value) {
