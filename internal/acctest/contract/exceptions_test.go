@@ -24,6 +24,10 @@ var exceptions = []exception{
 		"Ceph cannot change it, and a replacement would not keep the pool's data.",
 	},
 	{
+		`vm/seed\.slot/.*`, `^the plan did not show cdrom`,
+		"The seed's old drive stays, empty, since a running VM cannot lose one. The plan shows it in devices.",
+	},
+	{
 		`(vm|template)/(efi_disk\.(type|pre_enrolled_keys)|tpm\.version)/.*`, `^the (plan|apply) refuses.*cannot be changed after the device is created`,
 		"PVE cannot change these, and recreating the device would lose its keys.",
 	},

@@ -262,7 +262,7 @@ func (r *round) judgeGuests() (faults []string) {
 			faults = append(faults, "a guest was stopped, and the plan did not say so: "+each.String())
 		case strings.HasPrefix(each.key, "data/") && each.after == "" && !mayLose:
 			faults = append(faults, fmt.Sprint("a volume's data is lost, and the plan did not say so: ", r.changed))
-		case strings.HasPrefix(each.key, "guest/900"):
+		case isBystander(each.key):
 			faults = append(faults, "another guest has changed: "+each.String())
 		}
 	}

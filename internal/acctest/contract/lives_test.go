@@ -156,8 +156,10 @@ func (r *round) judgeEnding(from origin, e ending, empty, before, after facts) (
 	if !e.destroy && len(after.vmids()) != len(before.vmids()) {
 		faults = append(faults, fmt.Sprintf("the guests were %v, and are now %v", before.vmids(), after.vmids()))
 	}
-	isData := func(each difference) bool { return strings.HasPrefix(each.key, "data/") }
-	if slices.ContainsFunc(before.since(empty), isData) && !slices.ContainsFunc(r.changed, isData) {
+	identifies := func(each difference) bool {
+		return strings.HasPrefix(each.key, "data/") || strings.HasSuffix(each.key, "/smbios1")
+	}
+	if slices.ContainsFunc(before.since(empty), identifies) && !slices.ContainsFunc(r.changed, identifies) {
 		faults = append(faults, "the old guest still exists")
 	}
 	return faults

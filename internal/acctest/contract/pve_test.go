@@ -39,6 +39,9 @@ func readFacts(t testing.TB, lab *protocol.Lab, paths []string) facts {
 // guests is the path that stands for all guests, and the data on their volumes.
 const guests = "guests"
 
+// isBystander reports whether a fact is about one of the lab's own templates.
+func isBystander(key string) bool { return strings.HasPrefix(key, "guest/900") }
+
 func (f facts) readGuests(t testing.TB, lab *protocol.Lab) {
 	for _, node := range lab.Nodes() {
 		for _, kind := range []string{"qemu", "lxc"} {
@@ -54,7 +57,7 @@ func (f facts) readGuests(t testing.TB, lab *protocol.Lab) {
 				}
 				number, _ := strconv.Atoi(vmid)
 				for slot, id := range lab.Contents(number) {
-					if !strings.Contains(plain(config[slot]), "media=cdrom") {
+					if !strings.Contains(plain(config[slot]), "media=cdrom") && !isBystander(at) { // A clone's data has its template's id.
 						f["data/"+id] = "exists"
 					}
 				}
