@@ -36,7 +36,7 @@ var exceptions = []exception{
 		"The CLI would destroy the guest or image even if the value turned out equal, so the plan keeps it and warns.",
 	},
 	{
-		`vm/cdrom.*`, `^the plan did not show boot_order`,
+		`(vm|template)/cdrom.*`, `^the plan did not show boot_order`,
 		"PVE itself adds a new CD-ROM drive to the boot order, and takes a removed one out. A configured boot_order is kept.",
 	},
 	{

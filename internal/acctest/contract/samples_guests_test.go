@@ -141,6 +141,7 @@ var vmSamples = map[string]sample{
 	"mbps_max_seconds":                        limit("mbps", "mbps_max"),
 	"mbps_read_max_seconds":                   limit("mbps_read", "mbps_read_max"),
 	"mbps_write_max_seconds":                  limit("mbps_write", "mbps_write_max"),
+	"vm.tpm":                                  {vary: "storage", with: stopped},
 	"efi_disk tpm":                            {vary: "storage"},
 	"cdrom":                                   {keys: []string{"sata1", "sata2"}},
 	"cdrom.volume_id":                         of("local:iso/debian-13.1.0-amd64-netinst.iso", "none"),

@@ -139,7 +139,7 @@ func guestSubjects() []*subject {
 		}),
 		again(vm.as("destroying", nil, "disks$", "efi_disk$", "tpm$"), map[string]sample{
 			"disks":    {keys: []string{"scsi1", "scsi2"}, content: destroyed, vary: "backup"},
-			"efi_disk": {content: o{"on_removal": "destroy"}, vary: "storage"}, "tpm": {content: o{"on_removal": "destroy"}, vary: "storage"},
+			"efi_disk": {content: o{"on_removal": "destroy"}, vary: "storage"}, "tpm": {content: o{"on_removal": "destroy"}, vary: "storage", with: stopped},
 		}),
 		again(container.as("destroying", nil, "mount_points$"), map[string]sample{"mount_points": {keys: []string{"mp0", "mp1"}, content: destroyed, vary: "path"}}),
 		again(vm.as("reinstalled", o{"reinstall": o{"trigger": "b"}}, "template", "reinstall.trigger"), nil, o{"reinstall.trigger": "a"}),

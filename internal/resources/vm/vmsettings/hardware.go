@@ -328,11 +328,11 @@ var EFIGroup = &settings.Group{
 	Settings: []settings.Setting{
 		volumeStorageSetting, formatSetting, removalSetting,
 		{
-			Name: "type", Place: settings.Prop{Name: "efitype"}, Absent: types.StringValue("2m"), Form: settings.Choice("2m", "4m"), Fixed: true,
+			Name: "type", Place: settings.Prop{Name: "efitype"}, Absent: types.StringValue("2m"), Form: settings.Choice("2m", "4m"), Fixed: true, Kept: true,
 			Doc: "The size of the variable store: `4m`, which Secure Boot requires, or `2m`. It cannot be changed after the disk is created.",
 		},
 		{
-			Name: "pre_enrolled_keys", Place: settings.Prop{Name: "pre-enrolled-keys"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Fixed: true,
+			Name: "pre_enrolled_keys", Place: settings.Prop{Name: "pre-enrolled-keys"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Fixed: true, Kept: true,
 			Doc: "Whether to enroll Microsoft's and the distributions' keys and enable Secure Boot; `4m` only. It cannot be changed after the disk is created.",
 		},
 	},
@@ -345,7 +345,7 @@ var TPMGroup = &settings.Group{
 	Settings: []settings.Setting{
 		volumeStorageSetting, removalSetting,
 		{
-			Name: "version", Place: settings.Prop{Name: "version"}, Absent: types.StringValue("v1.2"), Form: settings.Choice("v1.2", "v2.0"), Fixed: true,
+			Name: "version", Place: settings.Prop{Name: "version"}, Absent: types.StringValue("v1.2"), Form: settings.Choice("v1.2", "v2.0"), Fixed: true, Kept: true,
 			Doc: "The TPM version: `v2.0`, which Windows 11 requires, or `v1.2`. It cannot be changed after the disk is created.",
 		},
 	},
