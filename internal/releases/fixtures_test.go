@@ -74,6 +74,7 @@ func fixtureOf(t *testing.T, example string) fixture {
 		"from-nothing":        {variables: `{"servers": {"a": 20}}`},
 		"kubernetes-nodes":    {variables: `{"cluster": "k8s", "storage": "shared-nfs", "control_plane": 1, "workers": 1}`},
 		"least-privilege":     {variables: `{"storage": "local-lvm"}`},
+		"rolling-update":      {variables: `{"storage": {"images": "local", "disks": "local-lvm"}, "web_servers": ["web-1"]}`},
 		"talos":               {variables: `{"nodes": {"control-1": "version: v1alpha1\nmachine: { type: controlplane }\n"}}`},
 		"two-sites":           {variables: `{"sites": {"dc1": ` + anySite + `, "dc2": ` + anySite + `}}`},
 		"web-tier": {variables: `{"template": "debian-13", "seed_storage": "seeds", "servers": {"web-a": "10.0.0.11"},
@@ -111,9 +112,6 @@ func fixtureOf(t *testing.T, example string) fixture {
 			{Method: http.MethodPut, Path: "/nodes/pve1/network"},
 		}},
 		"resources/proxmox_replication_job": {requests: runningVM("pve1", "110", "name=legacy")},
-		"resources/proxmox_sdn_subnet": {requests: []request{
-			post("/cluster/sdn/zones", "zone=lab&type=simple"), post("/cluster/sdn/vnets", "vnet=web&zone=lab"), {Method: http.MethodPut, Path: "/cluster/sdn"},
-		}},
 	}[path.Dir(example)]
 	found.requests = slices.Clip(found.requests)
 	return found
