@@ -19,6 +19,22 @@ func exceptionFor(name, fault string) *exception {
 }
 
 var exceptions = []exception{
+{
+`vm\+inherited/(disks|network)[^./]*/(removed|changed to null|unknown, then null)`, `^the (plan|apply) refuses.*cannot be removed: it is`,
+"A VM keeps its boot disk and its first network device.",
+},
+{
+`vm\+inherited/disks\["scsi0"\]\.storage/.*`, `^the plan did not show storage:`,
+"PVE does not store a VM's storage. An import takes it from the boot disk.",
+},
+{
+`template/network/.*`, `^the plan did not show boot_order`,
+"PVE itself takes a removed device out of the boot order.",
+},
+{
+`container/rolling_update\.ready_command.*`, `(plan|apply) refuses.*ready_command`,
+"A container has no guest agent.",
+},
 	{
 		`ceph_pool/erasure_coding.*`, `^the (plan|apply) refuses.*Ceph fixes it at creation`,
 		"Ceph cannot change it, and a replacement would not keep the pool's data.",

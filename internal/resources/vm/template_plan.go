@@ -55,6 +55,9 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	}
 	for _, name := range []string{"vmid", "node", "pool", "storage"} {
 		config, state := d.Config.Values[name], d.State.Values[name]
+		if settings.IsNull(config) && (name == "pool" || name == "storage") {
+			d.Plan.Values[name] = config // These are not computed, so the CLI accepts no prior value.
+		}
 		if settings.IsNull(config) || d.KeepUndecided(name, !settings.IsNull(state)) {
 			continue
 		}
