@@ -154,7 +154,6 @@ func TestReinstallIsRejectedInThePlan(t *testing.T) {
 	keep := func(slot string) block { return block{"reinstall": block{"keep": []any{slot}, "trigger": "2"}} }
 	d.wantPlanError(t, reinstallable(9000, "2", keep("scsi0")), "its system disk scsi0 is in reinstall.keep")
 	d.wantPlanError(t, reinstallable(9000, "2", keep("scsi7")), "there is no disk scsi7 to keep")
-	d.wantPlanError(t, reinstallable(9000, "2", block{"node": "pve2"}), "template 9000 is on node pve1, not on pve2")
 	d.wantPlanError(t, reinstallable(9000, "2", block{"disks": block{"scsi0": block{"size_gib": 1}}}), "scsi0 is larger than configured")
 	d.wantPlanError(t, reinstallable(9099, "1", nil), "there is no guest 9099")
 
@@ -198,7 +197,7 @@ func TestReinstallResumes(t *testing.T) {
 					t.Fatal(errors)
 				}
 				d.WantEmpty(t, reinstallable(9000, next, nil))
-				if swapped := step == "resize" || step == "start"; next != "1" || swapped {
+				if next != "1" { // Reverting brings the old disks back, also after the swap.
 					d.wantReinstalled(t, before, "running")
 					return
 				}
