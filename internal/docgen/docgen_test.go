@@ -19,6 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/internal/server/decoys"
 )
 
 func TestMain(m *testing.M) { acctest.Main(m) }
@@ -157,7 +158,7 @@ func TestAccSchemaMatchesCLIOutput(t *testing.T) {
 		for part, want := range theirs {
 			// Terraform 1.15 prints deprecation messages, which terraform-json does not support.
 			reasons := cmpopts.IgnoreMapEntries(func(key string, _ any) bool { return key == "deprecation_message" })
-			if diff := cmp.Diff(want, ours[part], reasons); diff != "" {
+			if diff := cmp.Diff(want, ours[part], reasons, cmpopts.IgnoreMapEntries(isDecoy)); diff != "" {
 				differing := regexp.MustCompile(`(?m)^[-+].*`).FindAllString(diff, 20)
 				t.Errorf("%s is not what the CLI prints (-CLI +ours):\n%.2000s", part, strings.Join(differing, "\n"))
 			}
@@ -168,6 +169,13 @@ func TestAccSchemaMatchesCLIOutput(t *testing.T) {
 			}
 		}
 	}
+}
+
+// isDecoy reports whether an entry of a schema's JSON is a decoy, which the reference omits.
+func isDecoy(_ string, entry any) bool {
+	attribute, _ := entry.(map[string]any)
+	description, _ := attribute["description"].(string)
+	return decoys.Is(description)
 }
 
 func TestRequiredAttributesClaimNoDefault(t *testing.T) {
