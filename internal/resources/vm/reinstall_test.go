@@ -240,9 +240,9 @@ func TestReinstallAbandonedTwiceReturnsToItsSource(t *testing.T) {
 	d.failReinstall(t, reinstallable(9001, "1", nil), http.MethodPost, "/status/start")
 	d.failReinstall(t, reinstallable(9001, "2", nil), http.MethodPut, "/config")
 	before := d.real(t)
-	d.Apply(t, reinstallable(9000, "1", nil)).Single(t, "VM 20000 is reinstalled", "base-9000")
+	d.Apply(t, reinstallable(9000, "1", nil)).Single(t, "VM 20000 is reinstalled", "scsi0: replaced by its old disk, local-lvm:vm-20000-disk-0")
 	if after := d.real(t); after["scsi0"] == before["scsi0"] || len(d.volumesOfVM(t, "local-lvm")) != 4 {
-		t.Errorf("the VM is %v with the volumes %v, want a new scsi0 and 4 volumes", after, d.volumesOfVM(t, "local-lvm"))
+		t.Errorf("the VM is %v with the volumes %v, want its first scsi0 and 4 volumes", after, d.volumesOfVM(t, "local-lvm"))
 	}
 	d.WantEmpty(t, reinstallable(9000, "1", nil))
 }
