@@ -19,22 +19,30 @@ func exceptionFor(name, fault string) *exception {
 }
 
 var exceptions = []exception{
-{
-`vm\+inherited/(disks|network)[^./]*/(removed|changed to null|unknown, then null)`, `^the (plan|apply) refuses.*cannot be removed: it is`,
-"A VM keeps its boot disk and its first network device.",
-},
-{
-`vm\+inherited/disks\["scsi0"\]\.storage/.*`, `^the plan did not show storage:`,
-"PVE does not store a VM's storage. An import takes it from the boot disk.",
-},
-{
-`template/network/.*`, `^the plan did not show boot_order`,
-"PVE itself takes a removed device out of the boot order.",
-},
-{
-`container/rolling_update\.ready_command.*`, `(plan|apply) refuses.*ready_command`,
-"A container has no guest agent.",
-},
+	{
+		`(vm|container)/rolling_update\.ready_.*/changed in PVE under ignore_changes`, `^the plan did not show.*tf-rolling-checks`,
+		"PVE has only a hash of the checks, which is the provider's own record and follows the state.",
+	},
+	{
+		`template/(pool|storage)/unknown, then null`, `^the next plan is not empty: update .* (pool|storage): \S+ -> <nil>`,
+		"The plan keeps the prior value, since another would force replacement. The next only drops it from the state.",
+	},
+	{
+		`vm\+inherited/(disks|network)[^./]*/(removed|changed to null|unknown, then null)`, `^the (plan|apply) refuses.*cannot be removed: it is`,
+		"A VM keeps its boot disk and its first network device.",
+	},
+	{
+		`vm\+inherited/disks\["scsi0"\]\.storage/.*`, `^the plan did not show storage:`,
+		"PVE does not store a VM's storage. An import takes it from the boot disk.",
+	},
+	{
+		`template/network/.*`, `^the plan did not show boot_order`,
+		"PVE itself takes a removed device out of the boot order.",
+	},
+	{
+		`container/rolling_update\.ready_command.*`, `(plan|apply) refuses.*ready_command`,
+		"A container has no guest agent.",
+	},
 	{
 		`ceph_pool/erasure_coding.*`, `^the (plan|apply) refuses.*Ceph fixes it at creation`,
 		"Ceph cannot change it, and a replacement would not keep the pool's data.",

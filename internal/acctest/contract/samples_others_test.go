@@ -95,10 +95,10 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 	controllers := post("/cluster/sdn/controllers", "controller=fabric", "type=evpn", "asn=65000", "peers=192.0.2.1")
 	return map[string]sample{
 		"rolling_update.group anti_affinity": of("one", "two"), "rolling_update.pause": of("1s", "2s"), "ready_command": of("true", "-v"),
-"ready_url": of(f.url+"/one", f.url+"/two"), "ready_ca_pem": of(chain).and(o{"ready_url": "https" + strings.TrimPrefix(f.url, "http")}),
-"rolling_update": {vary: "group"},
+		"ready_url": of(f.url+"/one", f.url+"/two"), "ready_ca_pem": of(chain).and(o{"ready_url": "https" + strings.TrimPrefix(f.url, "http")}),
+		"rolling_update": {vary: "group"},
 
-"name backup_job.id":          of("one", "two"),
+		"name backup_job.id":          of("one", "two"),
 		"server":                      of("one.example.com", "two.example.com"),
 		"fallback_server":             of("three.example.com", "four.example.com"),
 		"username":                    of("ann", "bob"),

@@ -19,6 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -172,7 +173,7 @@ func (f *Refresh) readFleet(state settings.Document) {
 		setRolling(state, "group", types.StringValue(tags.Group))
 	}
 	if group := state.Text(antiAffinityName); group != "" && group != tags.AntiAffinity {
-		state.SetNullAt(antiAffinityName)
+		state.Values[antiAffinityName] = tfbase.TextOrNull(tags.AntiAffinity)
 	}
 }
 
