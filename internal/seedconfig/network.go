@@ -45,7 +45,9 @@ func (m Model) network(macs map[string]string) (string, error) {
 	var servers, search []string
 	if list, ok := dns["servers"].(types.List); ok {
 		for _, server := range list.Elements() {
-			servers = append(servers, text(server))
+			if !server.IsNull() {
+				servers = append(servers, text(server))
+			}
 		}
 	}
 	if domain := text(dns["domain"]); domain != "" {

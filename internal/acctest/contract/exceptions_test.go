@@ -20,6 +20,10 @@ func exceptionFor(name, fault string) *exception {
 
 var exceptions = []exception{
 	{
+		`seed_iso/.*`, `^the (plan did not show|value is the same, but PVE has changed): \[(\S+ "[^"]+" -> "" ?)+\]$`,
+		"A superseded image is kept until VMs have switched to the new one, so the next update deletes it.",
+	},
+	{
 		`(vm|container)/rolling_update\.ready_.*/changed in PVE under ignore_changes`, `^the plan did not show.*tf-rolling-checks`,
 		"PVE has only a hash of the checks, which is the provider's own record and follows the state.",
 	},

@@ -157,7 +157,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"hosts": of("192.0.2.10 nas", "192.0.2.11 db"), "wake_on_lan_mac": of("bc:24:11:00:00:01", "bc:24:11:00:00:02"),
 		"handle": of("no-subscription", "test"), "dns.api": of("cf", "aws"), "data_wo": of("CF_Token=one", "CF_Token=two"),
 		"eab_kid_wo": needs(o{"eab_hmac_key_wo": "c2VjcmV0"}), "eab_hmac_key_wo": of("c2VjcmV0", "b3RoZXI").and(o{"eab_kid_wo": "one"}),
-		"acme.account": of("default"), "domains.domain domains.alias": of("one.example.com", "two.example.com"), "domains.plugin": of("standalone"),
+		"acme.domains": {vary: "domain"}, "acme.account": of("default"), "domains.domain domains.alias": of("one.example.com", "two.example.com"), "domains.plugin": of("standalone"),
 		"uploaded.certificate": of(chain).and(o{"private_key_wo": key}).needed(), "private_key_wo": of(key).and(o{"certificate": chain}),
 
 		"ceph_pool.name": of("one", "two"), "crush_rule": of("replicated_rule"), "ceph_pool.size": of(4, 5), "ceph_pool.min_size": of(1, 3), "pg_num": of(16, 64),
