@@ -67,9 +67,11 @@ func (m Model) content() []attr.Value {
 	}
 }
 
-// UsesSecrets reports whether a configuration has write-only parts.
+// UsesSecrets reports whether a configuration has write-only parts. Their versions tell, since
+// ignore_changes turns a write-only value into null.
 func (m Model) UsesSecrets() bool {
-	return !m.PasswordWO.IsNull() || !m.UserDataWO.IsNull() || !m.VendorDataWO.IsNull() || !m.MetaDataWO.IsNull() || !m.NetworkConfigWO.IsNull()
+	versions := []types.Int64{m.PasswordWOVersion, m.UserDataWOVersion, m.VendorDataWOVersion, m.MetaDataWOVersion, m.NetworkConfigWOVersion}
+	return slices.ContainsFunc(versions, func(version types.Int64) bool { return !version.IsNull() })
 }
 
 // hideSecrets clears the write-only values, which must not be in a plan or state.

@@ -20,6 +20,14 @@ func exceptionFor(name, fault string) *exception {
 
 var exceptions = []exception{
 	{
+		`vm/seed\.slot/changed in PVE under ignore_changes`, `^the plan did not show`,
+		"A seed that has left its drive is put back. The plan shows that in the seed's read-only attributes.",
+	},
+	{
+		`fence_action/nics\[0\]/another is unknown, then null`, `^a refusal has changed PVE`,
+		"The plan showed the replacement and warned. The CLI undoes the old fence before it validates the final value.",
+	},
+	{
 		`seed_iso/.*`, `^the (plan did not show|value is the same, but PVE has changed): \[(\S+ "[^"]+" -> "" ?)+\]$`,
 		"A superseded image is kept until VMs have switched to the new one, so the next update deletes it.",
 	},
