@@ -19,9 +19,11 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// withCLI selects the cases that also run with the CLI: every kind of case at least once.
+// withCLI selects the cases that also run with the CLI: every kind of case at least once. None has
+// an unknown entry, for which OpenTofu makes the whole map unknown if the entry has no type.
 var withCLI = map[string]string{
-	`vm+destroying/disks["scsi1"]`: "^(created|removed under|changed in PVE|changed to null)|then null$",
+	`vm+destroying/disks["scsi1"]`: "^(removed under|changed in PVE|changed to null)",
+	"vm+destroying/disks":          "^created|then null$",
 	"container/memory":             "^added under|then still null$",
 	"firewall/rules":               "^changed (under|in PVE)",
 	"pool/name":                    "unknown, then",
