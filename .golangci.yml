@@ -200,7 +200,7 @@ linters:
         text: G304|G703
       # The framework's value conversions take a context and do not use it.
       - linters: [contextcheck]
-        text: ->valueOf`
+        text: ->(valueOf|withMembers|emptyObject)`
 
 formatters:
   enable: [gofumpt, goimports]

@@ -340,12 +340,6 @@ func (cl *cloning) newVolume(t *task, key string, d drive) (v *volume, err error
 	return v, nil
 }
 
-// imageName returns a volume ID without its storage.
-func imageName(volid string) string {
-	_, name, _ := volumeParts(volid)
-	return name
-}
-
 // copyTarget allocates the volume that a drive is copied to.
 func (l *Lab) copyTarget(node string, vmid int, d drive, storageID, format, key string) (*volume, error) {
 	src, err := l.volume(node, d.file())

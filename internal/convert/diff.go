@@ -14,7 +14,7 @@ import (
 
 const hidden = "(sensitive)"
 
-const secretWords = `(?:passw(?:or)?d|secret|token|private_key|client_key|encryption_key|hmac_key|ticket|otp|headers)(?:_wo|_hash)?`
+const secretWords = `(?:passw(?:or)?d|secret|token|private_key|client_key|encryption_key|hmac_key|ticket|otp|headers)(?:_wo|_hash)?` //nolint:gosec // These are names of attributes.
 
 var (
 	secretName = regexp.MustCompile(`(?i)` + secretWords + `$`)

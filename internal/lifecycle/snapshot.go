@@ -103,7 +103,7 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		}
 		err = runOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
 		if stale = lockLeftBy(ctx, c, guest, err); stale != nil {
-			return nil // No retry can succeed.
+			return nil //nolint:nilerr // No retry can succeed, and stale is reported below.
 		}
 		return err
 	})

@@ -44,7 +44,7 @@ type Swap struct {
 	Copies bool
 }
 
-// The record is reinstall:<source>[-again][-copies][-from-<source>]:[<slot>=]<volume>,…
+// The record is reinstall:<source>[-again][-copies][-from-<source>]:[<slot>=]<volume>, and more volumes.
 const (
 	swapPrefix   = "reinstall:"
 	againSuffix  = "-again"

@@ -275,7 +275,7 @@ func TestLockTimeoutInSuccessfulTaskLowersTheLimit(t *testing.T) {
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
 		err := c.RunHeavy(t.Context(), at, func(context.Context) error {
-			err := c.RunHeavy(t.Context(), at, func(ctx context.Context) error {
+			err := c.RunHeavy(t.Context(), at, func(ctx context.Context) error { //nolint:contextcheck // It is a second task, not a part of the first.
 				_, err := c.Tasks.Wait(ctx, upid(t, startUPID), WaitOptions{ReadLog: true})
 				return err
 			})

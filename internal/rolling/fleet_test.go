@@ -121,7 +121,7 @@ func (f *fleet) mustApply(t *testing.T, more object) {
 
 // failures counts the members whose apply failed with the words.
 func failures(plans []*protocol.Saved, words string) int {
-	return len(slices.DeleteFunc(slices.Clone(plans), func(plan *protocol.Saved) bool { return !protocol.Diagnostics(plan.Applying.Errors()).Contains(words) }))
+	return len(slices.DeleteFunc(slices.Clone(plans), func(plan *protocol.Saved) bool { return !plan.Applying.Errors().Contains(words) }))
 }
 
 func said(plans []*protocol.Saved) string {

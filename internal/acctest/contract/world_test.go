@@ -147,7 +147,8 @@ func record(t *testing.T, run func(t testing.TB) []string) (faults []string) {
 	r := &recorder{TB: t}
 	defer func() {
 		if cause := recover(); cause != nil {
-			faults = append(r.faults, fmt.Sprintf("panic: %v\n%s", cause, debug.Stack()))
+			r.faults = append(r.faults, fmt.Sprintf("panic: %v\n%s", cause, debug.Stack()))
+			faults = r.faults
 		}
 	}()
 	faults = run(r)

@@ -109,7 +109,7 @@ func TestVolumesOfAnotherDestroyAreKept(t *testing.T) {
 func TestNextApplyFinishesFailedCreation(t *testing.T) {
 	t.Parallel()
 	for name, resource := range map[string]string{"VM": "proxmox_vm", "container": "proxmox_container"} {
-		for variant, id := range map[string]any{"": nil, " with a vmid": vmid} {
+		for variant, id := range map[string]any{"": nil, "/with a vmid": vmid} {
 			t.Run(name+variant, func(t *testing.T) {
 				t.Parallel()
 				c := newCluster(t, setups[0], nil)

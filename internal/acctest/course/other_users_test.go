@@ -39,8 +39,10 @@ func TestVolumeThatAnotherGuestUsesIsKept(t *testing.T) {
 			"scsi1": {{Config: vm.With(t, "disks", nil)}, {Config: vm.With(t, `disks["scsi1"].storage`, otherStorage)}, {}},
 		}},
 		"proxmox_container": {ct, map[string][]protocol.Step{"mp0": {
-			{Config: ct.With(t, "reinstall.trigger", "2")}, {Config: ct.With(t, "mount_points", nil)},
-			{Config: ct.With(t, `mount_points["mp0"].storage`, otherStorage)}, {},
+			{Config: ct.With(t, "reinstall.trigger", "2")},
+			{Config: ct.With(t, "mount_points", nil)},
+			{Config: ct.With(t, `mount_points["mp0"].storage`, otherStorage)},
+			{},
 		}}},
 	} {
 		t.Run(resource, func(t *testing.T) {

@@ -299,7 +299,7 @@ func TestFailedShutdownKeepsSnapshots(t *testing.T) {
 	lab := newLab(t, nil)
 	r, s := withSnapshot(t, lab, object{"stop": object{"force": false}})
 	deletions := func() int {
-		return int(lab.Counters().Snapshot().Requests["DELETE /nodes/{node}/qemu/{vmid}/snapshot/{snapname}"])
+		return lab.Counters().Snapshot().Requests["DELETE /nodes/{node}/qemu/{vmid}/snapshot/{snapname}"]
 	}
 	lab.Faults().IgnoreShutdown(s.vmid, true)
 	r.Run(t, step{}).Applying.Errors().Single(t, "did not shut down")

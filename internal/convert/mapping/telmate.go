@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -185,7 +186,7 @@ func diskOfKind(kind string, row Row) Row {
 		slot, typ := s.Get("slot"), s.Get("type")
 		bus, _ := typ.Text()
 		number, _ := slot.Text()
-		old := slot == "" || strings.Contains(" ide sata scsi virtio ", " "+bus+" ") || number != "" && strings.Trim(number, "0123456789") == ""
+		old := slot == "" || slices.Contains([]string{"ide", "sata", "scsi", "virtio"}, bus) || number != "" && strings.Trim(number, "0123456789") == ""
 		switch {
 		case old || kind == "":
 			return expr.Expr(strconv.FormatBool(old && kind == ""))

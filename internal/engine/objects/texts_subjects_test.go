@@ -104,16 +104,17 @@ func guestSubjects(t *testing.T) []textSubject {
 	protocol.Must(t, os.WriteFile(iso, []byte("an image"), 0o600))
 	small := o{"name": "texts", "boot_order": []any{"scsi0", "net0"}, "power": "stopped", "disks": o{"scsi0": o{"size_gib": 1, "storage": "local-zfs"}}, "network": o{"net0": o{"bridge": "vmbr0"}}}
 	interfaces := o{"net0": o{"ipv4": o{"address": "10.0.0.5/24"}}}
+	rolling := o{"group": "texts", "ready_url": "http://127.0.0.1:1/"} // The guests are stopped, so it is never requested.
 	return []textSubject{
 		{kind: "vm", config: objecttest.With(small, o{"replication": o{"pve2": o{}}, "seed": o{"storage": "seeds", "user": "ann", "interfaces": interfaces}})},
 		{kind: "vm", config: textVM, prepare: shares},
-		{kind: "vm", config: objecttest.With(small, o{"amd_sev": o{"type": "std"}, "intel_tdx": o{"type": "tdx", "attestation": false}})},
+		{kind: "vm", config: objecttest.With(small, o{"rolling_update": rolling, "agent": o{"enabled": true}, "amd_sev": o{"type": "std"}, "intel_tdx": o{"type": "tdx", "attestation": false}})},
 		{kind: "template", config: textVM, prepare: shares, sampled: true},
 		{kind: "template", config: objecttest.With(small, o{"amd_sev": o{"type": "std"}, "intel_tdx": o{"type": "tdx", "attestation": false}}), sampled: true},
 		{kind: "container", config: o{
 			"hostname": "texts", "power": "stopped", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "root_volume": o{"storage": "local-zfs", "size_gib": 1},
 			"mount_points": o{"mp0": o{"path": "/srv/", "storage": "local-zfs", "size_gib": 1}}, "network": o{"net0": o{"bridge": "vmbr0"}},
-			"passthrough": o{"dev0": o{"path": "/dev/x"}}, "environment": []any{"A=b"}, "entrypoint": "/sbin/init ", "replication": o{"pve2": o{}},
+			"passthrough": o{"dev0": o{"path": "/dev/x"}}, "environment": []any{"A=b"}, "entrypoint": "/sbin/init ", "rolling_update": rolling, "replication": o{"pve2": o{}},
 		}},
 		{kind: "snapshot", config: o{"name": "before"}, prepare: withVM},
 		{kind: "firewall", config: o{

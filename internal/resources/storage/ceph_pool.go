@@ -104,11 +104,10 @@ var cephPool = objects.Kind{
 func codingProperties(coding attr.Value) string {
 	var properties []string
 	for _, name := range []string{"k", "m", "failure_domain", "device_class", "profile"} {
-		value, text := settings.Fields(coding)[name], ""
+		value := settings.Fields(coding)[name]
+		text := settings.TextOf(value)
 		if number, isNumber := value.(types.Int64); isNumber && settings.IsKnown(number) {
 			text = number.String()
-		} else {
-			text = settings.TextOf(value)
 		}
 		if text != "" && (name != "failure_domain" || text != "host") {
 			properties = append(properties, strings.ReplaceAll(name, "_", "-")+"="+text)

@@ -40,7 +40,7 @@ func (d *vmDraft) canCopyEFIDisk(ctx context.Context) bool {
 
 // checkStillLinked warns of the volumes that stay linked to a template, and rejects them if this run
 // destroys that template.
-func (d *vmDraft) checkStillLinked(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkStillLinked(c *guests.Checker) {
 	here, volumes := settings.At(vmsettings.ReinstallGroup.Name), d.vm.Volumes()
 	swap, _ := lifecycle.SwapOf(d.vm)
 	removed := guests.Removed("disks", d.Applied, d.Config)

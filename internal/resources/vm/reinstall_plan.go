@@ -271,7 +271,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	}
 	d.checkNewDisks(ctx, c, reject)
 	d.checkTemplateElsewhere(ctx, c, reject)
-	d.checkStillLinked(ctx, c)
+	d.checkStillLinked(c)
 	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
 	// a call to check that, not the plan that the apply repeats.
 	if _, refreshed := d.Client.View.CachedConfig(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {

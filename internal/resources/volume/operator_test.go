@@ -112,8 +112,11 @@ func TestVolumeMovedThroughItsVM(t *testing.T) {
 	lab.NextRun(t)
 	stale.Apply(t).Errors().WantContains(t, "was moved to local-lvm:vm-20001-")
 	for _, step := range []protocol.Step{
-		{Config: vmWith(volid, nil)}, {Config: vmWith(volid, object{"template": 9001})}, {Config: vmWith(volid, nil), Replace: true},
-		{Config: vmWith(volid, nil), Unknown: []string{`disks["scsi1"].volume`}}, {},
+		{Config: vmWith(volid, nil)},
+		{Config: vmWith(volid, object{"template": 9001})},
+		{Config: vmWith(volid, nil), Replace: true},
+		{Config: vmWith(volid, nil), Unknown: []string{`disks["scsi1"].volume`}},
+		{},
 	} {
 		wantVerb(t, vm, step, protocol.Refused, "the data of the proxmox_volume in scsi1 was moved")
 	}
