@@ -20,6 +20,10 @@ func exceptionFor(name, fault string) *exception {
 
 var exceptions = []exception{
 	{
+		`vm\+pending/efi_disk/.*`, `^the (plan|apply) refuses.*its volume is pending`,
+		"PVE can move only the volume that the running VM uses.",
+	},
+	{
 		`vm/seed\.slot/changed in PVE under ignore_changes`, `^the plan did not show`,
 		"A seed that has left its drive is put back. The plan shows that in the seed's read-only attributes.",
 	},

@@ -191,3 +191,20 @@ func (d *vmDraft) checkBackupDrives(backup *guestconfig.Config) {
 		}
 	}
 }
+
+// checkMovesOfPending rejects the move of a volume that is only pending on a running VM. PVE would move
+// the volume that the VM still uses in that slot instead.
+func (d *vmDraft) checkMovesOfPending(ctx context.Context, c *guests.Checker) {
+	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
+		planned, exists := d.diskInState(slot)
+		storage := settings.TextOf(volume["storage"])
+		if !exists || storage == "" || storage == planned.Storage() || !d.keepsRunning() || !slices.Contains(d.State.List("reboot_required"), slot) {
+			return
+		}
+		config, err := c.Client.VMs.Pending(ctx, d.State.Text("node"), d.State.Integer("vmid"))
+		if err == nil && codec.VolumeIn(config.Get(slot)) != planned.Volume { // On error, the check is left to PVE.
+			d.Diags.AddAttributeError(at.AtName("storage"), "Cannot move "+slot+": its volume is pending until the VM is rebooted",
+				"Reboot the VM first, or set power = \"stopped\" for this apply.")
+		}
+	})
+}

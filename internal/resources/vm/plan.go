@@ -143,6 +143,7 @@ func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) b
 	}
 	c.CheckMembership(ctx)
 	d.checkDiskRemovals(ctx, c)
+	d.checkMovesOfPending(ctx, c)
 	d.checkHostDeviceOptions(c)
 	d.checkPrerequisites(d.State.Object())
 	return true
