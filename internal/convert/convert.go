@@ -55,8 +55,9 @@ type Result struct {
 	// Converted counts the resources and data sources that were rewritten.
 	Converted int
 
-	changed []*file
-	secrets map[string]bool
+	changed       []*file
+	secrets       map[string]bool
+	quotedSecrets *strings.Replacer
 }
 
 // run is one pass over a configuration. A pass may decide that a resource stays with its provider,
@@ -99,6 +100,7 @@ func Convert(dir string, options Options) (*Result, error) {
 
 func (r *run) result() (*Result, error) {
 	result := &Result{Findings: sorted(r.findings), secrets: r.secrets()}
+	result.quotedSecrets = hidingQuoted(result.secrets)
 	for _, m := range r.modules {
 		m.finishHandover()
 		for _, res := range m.resources {

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ var (
 	secretLine = regexp.MustCompile(`(?i)(` + secretWords + `["']?\s*(?:=\s*["']|:\s+|=))([^\s"'$][^"\n]*)`)
 	userInURL  = regexp.MustCompile(`(://[^/\s:@"]+:)[^/\s@"]+@`)
 	literal    = regexp.MustCompile(`"|(^|\s)[0-9]{2}`)
-	word       = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"`)
+	longNumber = regexp.MustCompile(`\b[0-9]{4,}\b`)
 )
 
 // secrets returns the literal text of the arguments that hold secrets, and of the variables, locals
@@ -62,6 +63,10 @@ func (s secretFinder) search(m *module, f *file, node hclsyntax.Expression, secr
 				s.texts[bare(line)] = true
 			}
 		} else if secret {
+			s.texts[text] = true
+		}
+	case *hclsyntax.LiteralValueExpr:
+		if text := f.source(n.Range()); secret && longNumber.MatchString(text) {
 			s.texts[text] = true
 		}
 	case *hclsyntax.ObjectConsExpr:
@@ -105,6 +110,18 @@ func bare(line string) string { return strings.TrimSpace(strings.TrimLeft(line, 
 
 func isAlphanumeric(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
+// hidingQuoted returns a replacer of the secrets in quotes. It also finds them within another string,
+// to which a password is copied if it was read there.
+func hidingQuoted(secrets map[string]bool) *strings.Replacer {
+	var pairs []string
+	for _, text := range slices.Backward(slices.Sorted(maps.Keys(secrets))) { // A text comes before its prefixes.
+		if strings.HasPrefix(text, `"`) && strings.Trim(text, `", `) != "" {
+			pairs = append(pairs, text, hidden)
+		}
+	}
+	return strings.NewReplacer(pairs...)
+}
+
 // mask hides the secrets in a line.
 func (r *Result) mask(line string) string {
 	if text := bare(line); r.secrets[text] && strings.ContainsFunc(text, isAlphanumeric) {
@@ -113,11 +130,11 @@ func (r *Result) mask(line string) string {
 	if name := secretArgument.FindString(line); name != "" && literal.MatchString(strings.ReplaceAll(line[len(name):], `""`, "")) {
 		return name + hidden
 	}
-	line = word.ReplaceAllStringFunc(line, func(quoted string) string {
-		if r.secrets[quoted] && quoted != `""` {
+	line = longNumber.ReplaceAllStringFunc(r.quotedSecrets.Replace(line), func(digits string) string {
+		if r.secrets[digits] {
 			return hidden
 		}
-		return quoted
+		return digits
 	})
 	return userInURL.ReplaceAllString(secretLine.ReplaceAllString(line, "${1}"+hidden), "${1}"+hidden+"@")
 }

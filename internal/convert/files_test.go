@@ -120,6 +120,17 @@ provider "proxmox" {
 	expect(t, got.files["main.tf"], `token = "ann@pve!ci=hunter2"`, "hunter7")
 }
 
+func TestCopiedPasswordsAreNotPrinted(t *testing.T) {
+	t.Parallel()
+	const reads = `; provisioner "local-exec" { command = "visible ${self.password} ${upper(self.password)}" }`
+	got := run(t, tree{"main.tf": block("proxmox_lxc", "a", `password = "hunter1"`+reads) +
+		block("proxmox_lxc", "b", `password = 777777`+reads) +
+		block("proxmox_lxc", "c", `password = "${lower("hunter2")}-hunter3"`+reads),
+	}, options(""))
+	expect(t, got.diff+got.report, "!hunter", "!777777", "visible ${(sensitive)} ${upper((sensitive))}")
+	expect(t, got.files["main.tf"], `upper("hunter1")`, "upper(777777)")
+}
+
 func TestCostIsLinear(t *testing.T) {
 	cost := func(n int) float64 {
 		var text, rules strings.Builder
