@@ -3,6 +3,7 @@ package convert
 import (
 	"slices"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"terraform-provider-proxmox/internal/convert/expr"
@@ -55,7 +56,12 @@ func (t *tracer) union(env *environment, nodes ...hclsyntax.Expression) []locate
 
 func (t *tracer) trace(value located) []located {
 	switch n := expr.Unwrap(value.node).(type) {
-	case *hclsyntax.ObjectConsExpr, *hclsyntax.TupleConsExpr, *hclsyntax.ForExpr:
+	case *hclsyntax.ObjectConsExpr, *hclsyntax.TupleConsExpr:
+		return []located{{n, value.env}}
+	case *hclsyntax.ForExpr:
+		if filtersByValue(n) {
+			return t.union(value.env, n.CollExpr)
+		}
 		return []located{{n, value.env}}
 	case *hclsyntax.ConditionalExpr:
 		return t.union(value.env, n.TrueResult, n.FalseResult)
@@ -78,6 +84,17 @@ func (t *tracer) trace(value located) []located {
 		return all
 	}
 	return nil
+}
+
+// filtersByValue reports whether an expression is `{ for k, v in … : k => v }`, with no condition on k.
+func filtersByValue(n *hclsyntax.ForExpr) bool {
+	return !n.Group && n.KeyVar != "" && hcl.ExprAsKeyword(n.ValExpr) == n.ValVar &&
+		n.KeyExpr != nil && hcl.ExprAsKeyword(n.KeyExpr) == n.KeyVar && (n.CondExpr == nil || !mentions(n.CondExpr, n.KeyVar))
+}
+
+// mentions reports whether an expression uses a name.
+func mentions(node hclsyntax.Expression, name string) bool {
+	return slices.ContainsFunc(node.Variables(), func(variable hcl.Traversal) bool { return variable.RootName() == name })
 }
 
 func (t *tracer) call(n *hclsyntax.FunctionCallExpr, env *environment) []located {
@@ -146,7 +163,7 @@ func (t *tracer) reference(root string, steps []step, env *environment) ([]locat
 	var all []located
 	if typ := variable.node.Body.Attributes["type"]; typ != nil {
 		all = t.union(top, typ.Expr)
-		if calls(typ.Expr, "object") {
+		if calls(typ.Expr, "object") && !mentions(typ.Expr, "any") {
 			return all, steps[1:]
 		}
 	}
