@@ -44,6 +44,9 @@ func TestAccReleasedExamples(t *testing.T) {
 					t.Errorf("the example is an exception, want %q in its output:\n%s", exception, problem)
 				case exception == "" && problem != "":
 					t.Error(problem)
+				case exception != "":
+					acctest.MustRun(t, workspace, "apply", "tfplan")
+					acctest.EmptyPlan(t, workspace)
 				}
 			})
 		}
@@ -91,7 +94,7 @@ func checkValuesKept(t *testing.T, workspace *cli.Workspace, state []byte) {
 		switch {
 		case afterRead[path] != recorded[path]:
 			t.Errorf("reading the state changes %s from %s to %q", path, recorded[path], afterRead[path])
-		case afterRefresh[path] != recorded[path] && !volatile.MatchString(path):
+		case afterRefresh[path] != recorded[path] && !volatile.MatchString(path) && !migrated.MatchString(path):
 			t.Errorf("a refresh changes %s from %s to %q", path, recorded[path], afterRefresh[path])
 		}
 	}

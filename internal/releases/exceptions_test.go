@@ -1,11 +1,20 @@
 package releases
 
+import "regexp"
+
 // exceptions lists the examples that do not plan empty, by release and name, with part of their
 // expected output. Each is explained in the upgrading guide.
 var exceptions = map[string]string{
 	// An output of a whole resource gains the resource's new attributes.
-	"0bfcfaf configurations/whole-guests.tf": "without changing any real infrastructure",
+	"0bfcfaf configurations/whole-guests.tf":  "without changing any real infrastructure",
+	"31ca24fe configurations/whole-guests.tf": "without changing any real infrastructure",
+	// One update guards a volume's holder against bulk start and bulk migrate.
+	"31ca24fe resources/proxmox_volume/resource.tf": "0 to add, 1 to change, 0 to destroy",
+	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",
 }
+
+// migrated matches the values that a refresh changes so that the plan shows a migration.
+var migrated = regexp.MustCompile(`^proxmox_volume\.\w+\.protected$`)
 
 // harmless lists the interface changes that cannot affect a working configuration.
 var harmless = []string{
