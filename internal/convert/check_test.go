@@ -11,7 +11,8 @@ func TestCheckFollowsOpenTypesAndFilters(t *testing.T) {
 	t.Parallel()
 	o := options("")
 	o.Schema = convert.Schema{"resource.proxmox_vm": {"cpu": {Nested: convert.Object{"cores": {}}}}}
-	dir := tree{"main.tf": `variable "open" {
+	dir := tree{
+		"main.tf": `variable "open" {
   type    = map(object({ cpu = any }))
   default = { a = { cpu = { open = 1 } } }
 }
@@ -20,9 +21,9 @@ variable "closed" {
   default = { cores = 1, closed = 1 }
 }
 ` + block("proxmox_vm", "a", `cpu = var.open.a.cpu`) + block("proxmox_vm", "b", `cpu = var.closed`) +
-		block("proxmox_vm", "c", `cpu = { for k, v in { kept = 1 } : k => v if v != null }`) +
-		block("proxmox_vm", "d", `cpu = { for k, v in { filtered = 1 } : k => v if k == "cores" }`) +
-		block("proxmox_vm", "e", `cpu = { for k, v in { CORES = 1 } : lower(k) => v }`),
+			block("proxmox_vm", "c", `cpu = { for k, v in { kept = 1 } : k => v if v != null }`) +
+			block("proxmox_vm", "d", `cpu = { for k, v in { filtered = 1 } : k => v if k == "cores" }`) +
+			block("proxmox_vm", "e", `cpu = { for k, v in { CORES = 1 } : lower(k) => v }`),
 	}.write(t)
 	findings, err := convert.Check(dir, o)
 	must(t, err)

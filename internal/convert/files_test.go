@@ -123,9 +123,10 @@ provider "proxmox" {
 func TestCopiedPasswordsAreNotPrinted(t *testing.T) {
 	t.Parallel()
 	const reads = `; provisioner "local-exec" { command = "visible ${self.password} ${upper(self.password)}" }`
-	got := run(t, tree{"main.tf": block("proxmox_lxc", "a", `password = "hunter1"`+reads) +
-		block("proxmox_lxc", "b", `password = 777777`+reads) +
-		block("proxmox_lxc", "c", `password = "${lower("hunter2")}-hunter3"`+reads),
+	got := run(t, tree{
+		"main.tf": block("proxmox_lxc", "a", `password = "hunter1"`+reads) +
+			block("proxmox_lxc", "b", `password = 777777`+reads) +
+			block("proxmox_lxc", "c", `password = "${lower("hunter2")}-hunter3"`+reads),
 	}, options(""))
 	expect(t, got.diff+got.report, "!hunter", "!777777", "visible ${(sensitive)} ${upper((sensitive))}")
 	expect(t, got.files["main.tf"], `upper("hunter1")`, "upper(777777)")
