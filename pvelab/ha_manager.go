@@ -248,7 +248,8 @@ func (l *Lab) recover(sid string, s *haService) {
 	if g == nil || target == "" {
 		return
 	}
-	g.node, s.node = target, target
+	s.node = target
+	l.setNode(g, target)
 	l.setRun(g, nil)
 	if s.state = haStopped; l.ha.resources[sid].requested() == haStarted {
 		s.state = haStarted

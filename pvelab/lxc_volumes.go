@@ -226,6 +226,9 @@ func (l *Lab) copyCTVolume(node string, vmid int, from *volume, storageID string
 		return nil, err
 	}
 	to.contentID, to.unpacked = from.contentID, from.unpacked
+	if from.vmid == vmid { // A moved volume.
+		to.contents = from.contents
+	}
 	return to, nil
 }
 

@@ -195,7 +195,7 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	}
 	made := s.put(m.to, name, v.size)
 	made.contentID, made.unpacked, made.snapshots = v.contentID, v.unpacked, slices.Clone(v.snapshots)
-	made.system = v.system
+	made.system, made.contents = v.system, v.contents
 	return made, nil
 }
 
@@ -241,7 +241,7 @@ func (m *migration) finish(locals []localVolume, copies []*volume) {
 		}
 	}
 	delete(g.conf, "lock")
-	g.node = m.to
+	m.lab.setNode(g, m.to)
 	m.lab.updateReplicationSources(m.vmid)
 }
 

@@ -34,6 +34,25 @@ func (l *Lab) setRun(g *guest, run *guestProcess) {
 	g.run = run
 }
 
+// NodeChange is a migration of a guest, or its recovery by HA.
+type NodeChange struct {
+	Time     time.Time
+	VMID     int
+	From, To string
+}
+
+// NodeChanges returns the migrations and recoveries of all guests, oldest first.
+func (l *Lab) NodeChanges() (changes []NodeChange) {
+	l.locked(func() { changes = slices.Clone(l.nodeChanges) })
+	return changes
+}
+
+// setNode moves a guest to another node.
+func (l *Lab) setNode(g *guest, node string) {
+	l.nodeChanges = append(l.nodeChanges, NodeChange{Time: l.clock.Now(), VMID: g.vmid, From: g.node, To: node})
+	g.node = node
+}
+
 // BreakSystem makes the guest agent silent in every VM that has a copy of a disk, as with a broken
 // image. content is the disk's ID in [Lab.Contents]. Passing false clears the fault.
 func (f *Faults) BreakSystem(content string, broken bool) {

@@ -15,6 +15,7 @@ type qemuState struct {
 	// brokenSystems is the set of disk contents whose systems never start their agent.
 	brokenSystems map[string]bool
 	powerChanges  []PowerChange
+	nodeChanges   []NodeChange
 	// services are the states of systemd units in guests, by VMID.
 	services map[int]map[string]string
 	// blockedRPCs are the commands that a guest's agent rejects, and frozen the guests whose file

@@ -369,7 +369,7 @@ func (l *Lab) copyTarget(node string, vmid int, d guestconf.Drive, storageID, fo
 	}
 	v.contentID = src.contentID
 	if v.vmid == src.vmid { // A moved disk.
-		v.system = src.system
+		v.system, v.contents = src.system, src.contents
 	}
 	return v, nil
 }

@@ -81,11 +81,16 @@ func (s *server) start() error {
 			return errors.Join(err, s.close())
 		}
 	}
+	s.startDaemons()
+	return s.admin.start()
+}
+
+// startDaemons starts the periodic work of pvestatd, HA and replication.
+func (s *server) startDaemons() {
 	s.lab.locked(s.lab.statdRound)
 	s.wg.Go(func() { s.lab.statd(s.ctx) })
 	s.wg.Go(func() { s.lab.manageHA(s.ctx) })
 	s.wg.Go(func() { s.lab.replicate(s.ctx) })
-	return s.admin.start()
 }
 
 func (s *server) close() error {

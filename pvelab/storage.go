@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"terraform-provider-proxmox/pvelab/internal/remote"
 	"terraform-provider-proxmox/pvelab/internal/sectiontypes"
@@ -26,6 +27,8 @@ type storageState struct {
 	// storageLocks are shared with the view of a node that is cut off.
 	storageLocks *storageLocks
 	ceph         *cephCluster
+	// contentSerial is the last number in a [VolumeContents]. A node that is cut off shares it.
+	contentSerial *atomic.Int64
 }
 
 // storage is an entry of storage.cfg with its contents.
@@ -58,6 +61,7 @@ const baseUsed = 19314819072
 func (l *Lab) initStorage() {
 	l.storages, l.lastStorages, l.remote = map[string]*storage{}, map[string]*storage{}, remote.Fetch
 	l.storageLocks, l.ceph = newStorageLocks(), newCephCluster()
+	l.contentSerial = new(atomic.Int64)
 }
 
 // addStorage adds a storage to the configuration without validation.

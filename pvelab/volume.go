@@ -25,6 +25,8 @@ type volume struct {
 	// contentID identifies the data. It is preserved when a volume is renamed, converted to a base
 	// volume or fully copied.
 	contentID string
+	// contents tell this disk's data from every other's, also from that of its clones.
+	contents VolumeContents
 	// system is the operating system on a disk that a VM has booted from, otherwise nil.
 	system *guestSystem
 	// unpacked is the template that a container's root volume was created from.
@@ -225,6 +227,7 @@ func (s *storage) put(node string, name volumeName, size int64) *volume {
 	v := &volume{
 		volumeName: name, volid: s.id + ":" + name.name, storage: s,
 		size: s.rounded(name.format, size), ctime: s.lab.clock.Now().Unix(), contentID: newUUID(),
+		contents: VolumeContents{Disk: int(s.lab.contentSerial.Add(1))},
 	}
 	v.used = occupied(v.format, size)
 	if v.content != "images" {

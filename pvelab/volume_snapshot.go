@@ -8,8 +8,9 @@ import (
 
 // volumeSnapshot is a storage's record of a volume snapshot.
 type volumeSnapshot struct {
-	name string
-	size int64
+	name     string
+	size     int64
+	contents VolumeContents
 }
 
 func (v *volume) snapshotIndex(name string) int {
@@ -51,7 +52,7 @@ func (l *Lab) takeVolumeSnapshots(g *guest, name string, snap guestConfig) error
 			}
 			return err
 		}
-		v.snapshots, taken = append(v.snapshots, volumeSnapshot{name: name, size: v.size}), append(taken, v)
+		v.snapshots, taken = append(v.snapshots, volumeSnapshot{name: name, size: v.size, contents: v.contents}), append(taken, v)
 		v.logSnapshot(g.node, name)
 	}
 	return nil
@@ -87,11 +88,16 @@ func (l *Lab) checkRollback(g *guest, name string) error {
 	return nil
 }
 
-// rollBackVolumes restores the volumes' sizes. A ZFS subvolume's quota is not part of its
-// snapshots, and PVE 8.4 leaves it unchanged.
+// rollBackVolumes restores the volumes' contents and sizes. A ZFS subvolume's quota is not part of
+// its snapshots, and PVE 8.4 leaves it unchanged.
 func (l *Lab) rollBackVolumes(g *guest, name string) {
 	for _, v := range l.snapshotVolumes(g, g.snapshots[name]) {
-		if i := v.snapshotIndex(name); i >= 0 && (v.format != "subvol" || l.has(quotaRollback)) {
+		i := v.snapshotIndex(name)
+		if i < 0 {
+			continue
+		}
+		v.contents = v.snapshots[i].contents
+		if v.format != "subvol" || l.has(quotaRollback) {
 			v.size = v.snapshots[i].size
 			v.logRollback(g.node)
 		}

@@ -43,6 +43,7 @@ type backupContent struct {
 type savedVolume struct {
 	size                                 int64
 	storage, format, contentID, unpacked string
+	contents                             VolumeContents
 }
 
 func backUp(c *call) (any, error) {

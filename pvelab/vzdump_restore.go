@@ -114,6 +114,9 @@ func (cr *creation) allocate(t *task, held *backupContent, made map[string]*volu
 			return err
 		}
 		v.contentID, made[key] = data.contentID, v
+		if !d.IsCloudInit() {
+			v.contents = data.contents
+		}
 		t.logf("new volume ID is '%s'", v.volid)
 	}
 	return nil

@@ -106,7 +106,7 @@ func (cr *ctCreation) merge(held *backupContent, conf guestConfig) error {
 	cr.finish(conf)
 	for key, data := range held.volumes {
 		if v, err := l.volume(cr.c.node, guestconf.ParseMount(conf[key]).Volume()); err == nil {
-			v.contentID, v.unpacked = data.contentID, data.unpacked
+			v.contentID, v.unpacked, v.contents = data.contentID, data.unpacked, data.contents
 		}
 	}
 	l.restoreFirewall(held, cr.vmid)

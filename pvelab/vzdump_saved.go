@@ -21,7 +21,9 @@ func (l *Lab) save(g *guest) *backupContent {
 	for _, key := range g.volumeKeys(g.conf) {
 		v, err := l.volume(g.node, guestconf.ParseDrive(g.conf[key]).File())
 		if included, _ := inBackup(g.kind, key, g.conf[key]); err == nil && included {
-			held.volumes[key] = savedVolume{size: v.size, storage: v.storageID, format: v.format, contentID: v.contentID, unpacked: v.unpacked}
+			held.volumes[key] = savedVolume{
+				size: v.size, storage: v.storageID, format: v.format, contentID: v.contentID, unpacked: v.unpacked, contents: v.contents,
+			}
 		}
 	}
 	return held

@@ -1,0 +1,67 @@
+package pvelab
+
+import "slices"
+
+// VolumeContents identifies the data in a volume, whatever its name. No number is ever reused.
+type VolumeContents struct {
+	// Disk follows the data through renames, moves, migrations, backups and restores. An empty
+	// volume, a clone and an imported image each get a new one.
+	Disk int
+	// Write is the last [Lab.WriteVolume], or 0 if there was none. A rollback and a restore bring
+	// back that of the snapshot or backup.
+	Write int
+}
+
+// Volume is an image or a file on a storage.
+type Volume struct {
+	// ID is the volume id, such as local-lvm:vm-100-disk-0.
+	ID string
+	// Node is empty on a shared storage.
+	Node string
+	// Content is the content type. That of a container's volume is images too.
+	Content string
+	// VMID is the owner, or 0.
+	VMID int
+	// Size is in bytes.
+	Size     int64
+	Contents VolumeContents
+}
+
+// Volumes returns what is on all storages, whether or not the API can reach it, ordered by storage,
+// node and ID.
+func (l *Lab) Volumes() (all []Volume) {
+	l.locked(func() {
+		for _, id := range l.storageIDs() {
+			places := l.storages[id].volumes
+			for _, node := range sortedKeys(places) {
+				for _, volid := range sortedKeys(places[node]) {
+					v := places[node][volid]
+					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents})
+				}
+			}
+		}
+	})
+	return all
+}
+
+// WriteVolume changes the data in a volume on a node, as its guest would. It fails if there is no
+// such volume.
+func (l *Lab) WriteVolume(node, volid string) (err error) {
+	l.locked(func() {
+		var v *volume
+		if v, err = l.volume(node, volid); err == nil {
+			v.contents.Write = int(l.contentSerial.Add(1))
+		}
+	})
+	return err
+}
+
+// LostSince returns the volumes of an earlier [Lab.Volumes] whose contents are in no volume now,
+// because they were deleted or overwritten. Snapshots and backups do not count as having them.
+func (l *Lab) LostSince(earlier []Volume) []Volume {
+	present := map[VolumeContents]bool{}
+	for _, v := range l.Volumes() {
+		present[v.Contents] = true
+	}
+	return slices.DeleteFunc(slices.Clone(earlier), func(v Volume) bool { return present[v.Contents] })
+}
