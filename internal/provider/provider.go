@@ -5,6 +5,7 @@ package provider
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"runtime"
 	"slices"
@@ -33,6 +34,8 @@ type proxmoxProvider struct {
 	clock proxmox.Clock
 	// aliases is nil unless the CLI started this process.
 	aliases proxmox.Aliases
+	// transport is nil for the network.
+	transport http.RoundTripper
 }
 
 var (
@@ -46,6 +49,12 @@ func New(version string) func() provider.Provider {
 	return func() provider.Provider {
 		return &proxmoxProvider{version: version, env: os.LookupEnv}
 	}
+}
+
+// NewOver returns a provider for tests that sends its requests through transport instead of the
+// network. It reads no settings from the environment.
+func NewOver(version string, transport http.RoundTripper) provider.Provider {
+	return &proxmoxProvider{version: version, env: func(string) (string, bool) { return "", false }, transport: transport}
 }
 
 // Serve returns the provider's protocol server.
@@ -94,7 +103,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	settings := newSettings(config, p.env)
 	options := settings.options(&resp.Diagnostics)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
-	options.Log = tfbase.Log
+	options.Log, options.Transport = tfbase.Log, p.transport
 	options.Clock, options.Aliases, options.VMIDNotes = p.clock, p.aliases, newVMIDNotes(options.Connection, p.env)
 
 	client, err := proxmox.New(options)

@@ -70,6 +70,8 @@ type Connection struct {
 	// WrapTransport wraps the client's transport, for tests that drop, delay or abort requests. It may be
 	// nil.
 	WrapTransport func(http.RoundTripper) http.RoundTripper
+	// Transport takes the place of the network, for tests that run without sockets. It may be nil.
+	Transport http.RoundTripper
 
 	Clock Clock
 }

@@ -48,6 +48,8 @@ var (
 type transports struct {
 	pool, read, write *http.Transport
 	proxy             reverseProxy
+	// instead replaces all three, unless it is nil.
+	instead http.RoundTripper
 	// timeout is bodyTimeout, except in tests.
 	timeout time.Duration
 }
@@ -96,7 +98,11 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer cancel()
 	sent := req.WithContext(ctx)
 	w.proxy.rewrite(sent)
-	resp, err := w.forRequest(req).RoundTrip(sent)
+	next := w.instead
+	if next == nil {
+		next = w.forRequest(req)
+	}
+	resp, err := next.RoundTrip(sent)
 	if err != nil {
 		return nil, err
 	}
