@@ -36,3 +36,9 @@ func IsNoLogicalVolume(err error) bool { return matchesAny(reasons(err), textNoL
 
 // IsShrinking reports whether a resize was rejected because the volume is larger than requested.
 func IsShrinking(err error) bool { return matchesAny(reasons(err), textShrinking) }
+
+var textBrokenRBDList = regexp.MustCompile(`rbd: listing images failed: \(2\)`)
+
+// IsBrokenRBDList reports whether Ceph could not list a pool, because an image in it is half removed
+// or because the pool or namespace does not exist.
+func IsBrokenRBDList(err error) bool { return matchesAny(reasons(err), textBrokenRBDList) }

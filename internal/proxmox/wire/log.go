@@ -17,6 +17,16 @@ const redacted = "(hidden)"
 // credentials, and the "url" of a download or a webhook may too.
 var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|^url$|user-?data|^eab-`)
 
+// contentTypes matches a list of a storage's content types, whose parameter has the same name as
+// that of a file's content.
+var contentTypes = regexp.MustCompile(`^(?:(?:images|rootdir|vztmpl|iso|backup|snippets|import)(?:,|$))+$`)
+
+// isSecret reports whether a parameter's values must be hidden.
+func isSecret(name string, values []string) bool {
+	listsContentTypes := name == "content" && contentTypes.MatchString(strings.Join(values, ","))
+	return secretParam.MatchString(name) && !listsContentTypes
+}
+
 // logTransport logs each attempt. It hides parameters that may be secret, and never logs the token or a
 // response's body.
 type logTransport struct {
@@ -79,7 +89,7 @@ func hide(params url.Values) map[string]string {
 	shown := make(map[string]string, len(params))
 	for name, values := range params {
 		shown[name] = codec.HideURLSecrets(strings.Join(values, ","))
-		if secretParam.MatchString(name) {
+		if isSecret(name, values) {
 			shown[name] = redacted
 		}
 	}
@@ -89,7 +99,7 @@ func hide(params url.Values) map[string]string {
 // scrub removes the values of secret parameters from a PVE message that echoes them.
 func scrub(text string, params url.Values) string {
 	for name, values := range params {
-		if !secretParam.MatchString(name) {
+		if !isSecret(name, values) {
 			continue
 		}
 		for _, value := range values {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // leftovers explains volumes that should have been deleted.
@@ -19,6 +20,8 @@ func leftovers(err error) (explanation, bool) {
 		again = "Apply again once the storage is available: the next apply deletes them."
 	)
 	switch {
+	case errors.As(err, &left) && apierrors.IsBrokenRBDList(left):
+		return explanation{cause: cause, remedy: brokenRBDListRemedy}, true
 	case errors.As(err, &left) && left.Held:
 		return explanation{cause: cause, remedy: fmt.Sprintf("%s Until then they belong to the temporary VM %d.", again, left.VMID)}, true
 	case errors.As(err, &left) && left.Orphaned:

@@ -11,6 +11,8 @@ func storageFailure(err error) (explanation, bool) {
 			remedy: "Check it on the node with `pvesm status`, and apply again once it responds. The node may also be waiting for another " +
 				"of its storages, or be overloaded.",
 		}, true
+	case apierrors.IsBrokenRBDList(err):
+		return explanation{cause: "Ceph cannot list the storage's images", remedy: brokenRBDListRemedy}, true
 	case apierrors.IsNoLogicalVolume(err):
 		return explanation{
 			cause:  "the logical volume does not exist",
@@ -19,3 +21,7 @@ func storageFailure(err error) (explanation, bool) {
 	}
 	return explanation{}, false
 }
+
+const brokenRBDListRemedy = "One half-removed image makes every listing of its pool fail. Unless its removal is still running, finish it on a node with " +
+	"`rbd rm <pool>/<image>`, and apply again; `rbd ls -l <pool>` reports the image that it cannot open. " +
+	"The listing also fails if the storage's pool or namespace does not exist."
