@@ -71,9 +71,6 @@ func convert(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, slot st
 	return err
 }
 
-// baseImageStorages are the types of storages that have base images.
-var baseImageStorages = []string{"dir", "nfs", "cifs", "glusterfs", "btrfs", "lvmthin", proxmox.ZFS, "zfs", "rbd"}
-
 // UnconvertedSlots returns the sorted slots of a template's own disks that should be base images
 // and are not. It makes no call if all disks are.
 func UnconvertedSlots(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (slots []string, _ error) {
@@ -88,7 +85,7 @@ func UnconvertedSlots(ctx context.Context, c *proxmox.Client, config *guestconfi
 			return nil, err
 		}
 		if slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool {
-			return s.Storage == disk.Storage() && slices.Contains(baseImageStorages, s.Type)
+			return s.Storage == disk.Storage() && s.Features().BaseImages
 		}) {
 			slots = append(slots, slot)
 		}

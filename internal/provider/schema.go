@@ -172,7 +172,8 @@ func defaultsAttribute() schema.Attribute {
 			},
 			"storage": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.StorageName()},
-				MarkdownDescription: "The default storage for new disks. Environment: `PROXMOX_STORAGE`.",
+				MarkdownDescription: "The default storage for full clones, restored guests, the disks of a new VM without a template, and a container's new volumes. " +
+					"A disk that is added to a clone or to an existing VM goes to the VM's `storage`, else to the storage of its boot disk. Environment: `PROXMOX_STORAGE`.",
 			},
 			"bridge": schema.StringAttribute{
 				Optional:            true,

@@ -80,7 +80,7 @@ func (s *StorageService) withLinearSnapshots(ctx context.Context) (map[string]bo
 	err := s.c.get(ctx, at("storage"), nil, &configs)
 	linear := map[string]bool{}
 	for _, each := range configs {
-		if each.Type == ZFS || each.Type == "zfs" || each.Chain {
+		if FeaturesOf(each.Type).LinearSnapshots || bool(each.Chain) {
 			linear[each.Storage] = true
 		}
 	}

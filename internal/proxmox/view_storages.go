@@ -68,7 +68,7 @@ func (v *View) configuredStorages(ctx context.Context, node string) ([]NodeStora
 // formats returns the formats of VM disks that the storage's type supports.
 func (c StorageConfig) formats() codec.DiskFormats {
 	switch {
-	case c.Path != "" && c.Type != Btrfs:
+	case c.Path != "" && !FeaturesOf(c.Type).RawImages:
 		return codec.DiskFormats{"qcow2", "raw", "vmdk"}
 	case bool(c.VolumeChains):
 		return codec.DiskFormats{"qcow2", "raw"}

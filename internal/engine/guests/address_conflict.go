@@ -83,9 +83,9 @@ func (a *addressUsers) claim(address networkAddress, user addressUser, predecess
 	return addressUser{}, false
 }
 
-// WarnSharedAddresses warns if the plan gives two of this run's guests the same static address in the
+// warnSharedAddresses warns if the plan gives two of this run's guests the same static address in the
 // same network. It makes no API call.
-func (r *Resource) WarnSharedAddresses(d *Draft) {
+func (r *Resource) warnSharedAddresses(d *Draft) {
 	if !r.Ready() || r.Data.ForTemplates || len(d.Replaces) > 0 || d.isGone() {
 		return
 	}

@@ -29,6 +29,18 @@ type FoundAddresses struct {
 	Given map[string]Addressing
 }
 
+// OrReported returns what the guest reports to query if asks is set. Without a response it returns
+// the configured addresses in f, marked as stale.
+func (f FoundAddresses) OrReported(asks bool, query func() (FoundAddresses, error)) FoundAddresses {
+	if asks {
+		if reported, err := query(); err == nil {
+			return reported
+		}
+	}
+	f.Stale = true
+	return f
+}
+
 // Addressing describes how a network device gets its addresses.
 type Addressing struct {
 	Static []netip.Addr

@@ -36,11 +36,9 @@ type Checker struct {
 	checked []checkedNeed
 }
 
-// NewChecker returns nil if the cluster cannot be queried, or if the guest is being replaced, in
-// which case it is planned again as a new guest. objects is the privilege scope that is specific to
-// the kind. storages maps each storage that the plan creates volumes on to the attribute that names
-// it.
-func (r *Resource) NewChecker(ctx context.Context, d *Draft, objects privileges.Scope, storages map[string]path.Path) *Checker {
+// newChecker returns nil if the cluster cannot be queried, or if the guest is being replaced, in
+// which case it is planned again as a new guest.
+func (r *Resource) newChecker(ctx context.Context, d *Draft, objects privileges.Scope, storages map[string]path.Path) *Checker {
 	if d.Client == nil || len(d.Replaces) > 0 || !r.Data.RequireQuorum(ctx, d.Diags) {
 		return nil
 	}

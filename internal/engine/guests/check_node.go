@@ -18,14 +18,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// PlaceClone plans the node of a clone that has none yet, see [NodeOfClone].
-func (c *Checker) PlaceClone(source string) {
-	d := c.draft
-	if !d.needsNode() {
-		return
+// PlanNodeOfClone plans the node of a clone that has none yet, see [NodeOfClone].
+func (d *Draft) PlanNodeOfClone(source string) {
+	if d.needsNode() {
+		d.Plan.Values["node"] = types.StringValue(NodeOfClone(d.Config, source))
 	}
-	c.Node = NodeOfClone(d.Config, source)
-	d.Plan.Values["node"] = types.StringValue(c.Node)
 }
 
 // CheckNodeOfNew requires a node for a new guest that has no source to take one from. It reports
@@ -41,17 +38,21 @@ func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 	return c.Node != ""
 }
 
-// CanMigrate rejects a migration if the target node does not exist or the token lacks the
+// canMigrate rejects a migration if the target node does not exist or the token lacks the
 // privileges. It returns false while the target is unknown.
-func (c *Checker) CanMigrate(ctx context.Context) bool {
+func (c *Checker) canMigrate(ctx context.Context) bool {
 	d, target := c.draft, c.draft.Plan.Text("node")
 	return target != "" && tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), d.Diags) &&
 		c.can(ctx, tfbase.Use{Capability: d.Kind.capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", d.Kind, target)})
 }
 
-// CheckMove rejects a migration that PVE would reject, and otherwise announces it in a warning. The
-// caller supplies how the guest will migrate, or in refusal why it cannot.
-func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error) bool {
+// CheckMove rejects an impossible migration, and otherwise announces it in a warning. describe
+// returns how the guest will migrate, or in refusal why it cannot.
+func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, *Checker) (how, refusal string, err error)) bool {
+	if !c.canMigrate(ctx) {
+		return false
+	}
+	how, refusal, err := describe(ctx, c)
 	d := c.draft
 	from, target := d.State.Text("node"), d.Plan.Text("node")
 	here := settings.At("node")

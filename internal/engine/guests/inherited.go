@@ -1,10 +1,7 @@
 package guests
 
 import (
-	"context"
-
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -15,9 +12,11 @@ import (
 // Proxmox VE can report. With the provider's report_inherited_values it contains every setting.
 // Both are planned last, so that no other step of the plan mistakes them for a change.
 
-// Save completes the plan with the values that are reported without being configured, and writes
-// it to the response.
-func (d *Draft) Save(ctx context.Context, resp *resource.ModifyPlanResponse) {
+// planInherited plans the values that are reported without being configured. A template has none.
+func (d *Draft) planInherited() {
+	if d.Kind.OnlyTemplates {
+		return
+	}
 	if d.Changes() {
 		table := d.Kind.Table
 		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.Rebuilds || d.Moves()}
@@ -27,7 +26,6 @@ func (d *Draft) Save(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	if d.Creates() && d.Defaults.ReportInherited && d.Defaults.Pool != "" && settings.IsNull(d.Plan.Values["pool"]) {
 		d.Plan.Values["pool"] = types.StringValue(d.Defaults.Pool)
 	}
-	d.Record(ctx, resp)
 }
 
 // inherit sets the settings that isOpen selects to the guest's actual values.

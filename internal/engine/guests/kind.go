@@ -20,6 +20,12 @@ import (
 // Kind describes what differs between the VM and the container resource.
 type Kind struct {
 	guestconfig.Kind
+	// OnlyTemplates is set if each guest of the kind is a template, which has no status, groups or
+	// addresses. Otherwise TemplateAttribute names the flag that makes one a template, if there is one.
+	OnlyTemplates     bool
+	TemplateAttribute string
+	// RenewClones tells, for messages, how the clones of a template get its new disks.
+	RenewClones string
 	// NameAttribute is the attribute that contains the guest's name.
 	NameAttribute string
 	// FallbackIdentity describes, for messages, what identifies a guest that has no marker.
@@ -49,6 +55,11 @@ func (k *Kind) title() string {
 		return "Container"
 	}
 	return k.String()
+}
+
+// isTemplate reports whether a configuration or a state is that of a template.
+func (k *Kind) isTemplate(d settings.Document) bool {
+	return d.Exists() && (k.OnlyTemplates || settings.IsTrue(d.Values[k.TemplateAttribute]))
 }
 
 // capability returns the name of the kind's capability for an action.

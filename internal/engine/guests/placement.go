@@ -63,17 +63,17 @@ func memoryOf(values map[string]attr.Value) int64 {
 // defaultMemory is the memory of a VM or container that sets none, in bytes.
 const defaultMemory = 512 << 20
 
-// CheckNodes runs a plan's checks. For a new guest with placement it runs them once per allowed
-// node, and the apply chooses among the nodes that pass.
-func (d *Draft) CheckNodes(check func()) {
+// checkNodes runs a plan's checks. For a new guest with placement it runs them once per allowed
+// node, and returns the nodes that pass.
+func (d *Draft) checkNodes(check func()) []string {
 	if !d.Creates() || !spreads(d.Config) || d.Client == nil {
 		check()
-		return
+		return nil
 	}
 	allowed := d.Config.List("allowed_nodes")
 	if len(allowed) == 0 { // Unknown until apply.
 		d.Diags.Append(d.checkOn(types.StringUnknown(), check)...)
-		return
+		return nil
 	}
 	var fit, reasons []string
 	var failures []diag.Diagnostics
@@ -88,13 +88,20 @@ func (d *Draft) CheckNodes(check func()) {
 	}
 	if len(fit) == 0 {
 		d.Diags.Append(slices.Concat(failures...)...)
-		return
+		return nil
 	}
 	if len(reasons) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
 			fmt.Sprintf("%s\n\nThe %s is created on %s.", strings.Join(reasons, "\n"), d.Kind, strings.Join(fit, " or ")))
 	}
-	d.Decided.Nodes, d.Decided.Memory = fit, cmp.Or(memoryOf(d.PlannedSettings()), defaultMemory)
+	return fit
+}
+
+// decidePlacement lets the apply choose among the nodes that passed the checks.
+func (d *Draft) decidePlacement(fit []string) {
+	if len(fit) > 0 {
+		d.Decided.Nodes, d.Decided.Memory = fit, cmp.Or(memoryOf(d.PlannedSettings()), defaultMemory)
+	}
 }
 
 // isAboutNode reports whether a diagnostic applies only to the node that was checked.

@@ -66,16 +66,8 @@ type Draft struct {
 	offline []string
 }
 
-// BeginPlan loads the configuration and state into a Draft. The Draft is nil on error, and for a
-// destroy, which BeginPlan checks itself. The context has the read timeout, so that an unresponsive
-// cluster fails the plan instead of blocking it. The caller must call the cancel function when
-// done.
-func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) (context.Context, *Draft, context.CancelFunc) {
-	ctx, cancel := r.WithReadTimeout(ctx)
-	if req.Plan.Raw.IsNull() {
-		r.planDestroy(ctx, req, resp)
-		return ctx, nil, cancel
-	}
+// newDraft loads the configuration and state into a Draft. It returns nil on error.
+func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) *Draft {
 	d := &Draft{
 		Kind:     r.Kind,
 		Config:   settings.Load(ctx, req.Config, &resp.Diagnostics),
@@ -92,7 +84,7 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	d.Imported, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateImported, d.Diags)
 	d.ownership, _ = tfbase.GetPrivate[string](ctx, req.Private, privateOwnership, d.Diags)
 	if resp.Diagnostics.HasError() {
-		return ctx, nil, cancel
+		return nil
 	}
 	d.keepNullEntries()
 	d.forgetImported(ctx)
@@ -103,37 +95,7 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	r.trackReplacement(ctx, d, req, resp)
 	d.sameTags = sameTags(ctx, d.Client, d.Config.Values[tagsName], d.State.Values[tagsName])
 	d.findOfflineNodes(ctx)
-	return ctx, d, cancel
-}
-
-// PlanReplacement sets the attributes that force replacement, and checks that the old guest can be
-// destroyed. A guest that is gone but left something behind is replaced, so that the destroy cleans
-// that up.
-func (r *Resource) PlanReplacement(ctx context.Context, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if d.isGone() {
-		d.Plan.SetUnknown("status")
-		resp.RequiresReplace = append(resp.RequiresReplace, settings.At("status"))
-		return
-	}
-	d.WarnReplacedImages()
-	d.warnDetached()
-	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
-	if len(d.Replaces) > 0 {
-		r.planDestroy(ctx, req, resp)
-	}
-}
-
-// NeedsCheck reports whether the plan has changes to check, and rejects changes to a guest that has
-// lost its marker. The replacement for a guest that is gone is planned and checked separately.
-func (d *Draft) NeedsCheck() bool {
-	if d.isGone() || !d.Changes() {
-		return false
-	}
-	if d.ownership == proxmox.Damaged.String() && !d.writesMarker() {
-		d.rejectLostMarker()
-		return false
-	}
-	return true
+	return d
 }
 
 func (d *Draft) isGone() bool { return d.State.Text("status") == StatusGone }
@@ -171,7 +133,7 @@ func (d *Draft) PlanSettings() {
 	d.checkHAPower()
 }
 
-// LoadActual loads the guest's actual settings into Has, because the state contains only the configured
+// LoadActual loads the guest's actual settings into Actual, because the state contains only the configured
 // ones. Usually the refresh has just read them. Without a refresh, it makes an API call only for a
 // newly configured setting, which may already be in effect.
 func (d *Draft) LoadActual(ctx context.Context) {
@@ -283,10 +245,10 @@ func (d *Draft) rejectLostMarker() {
 			d.Kind, d.Kind.FallbackIdentity, marker))
 }
 
-// WarnReplacedImages warns about images that the guest refers to and that this run replaces under
+// warnReplacedImages warns about images that the guest refers to and that this run replaces under
 // the same volume ID. The guest's configuration does not change, so its plan shows no diff.
-func (d *Draft) WarnReplacedImages() {
-	if d.Client == nil || d.Creates() || d.Rebuilds || len(d.Replaces) > 0 {
+func (d *Draft) warnReplacedImages() {
+	if d.Client == nil || d.Creates() || d.Rebuilds {
 		return
 	}
 	d.warnReplacedSource(settings.At("template"), d.Config.Values["template"], d.State.Values["template"])

@@ -51,10 +51,11 @@ func hasUnknownEntry(value attr.Value) bool {
 // this run replaces by one with another VMID.
 const replacedTemplate = "replaced template"
 
-// AnnounceTemplate tells the guests that refer to a new template that its VMID, which is unknown,
+// announceTemplate tells the guests that refer to a new template that its VMID, which is unknown,
 // differs from that of every earlier template.
-func (d *Draft) AnnounceTemplate(ctx context.Context) {
-	if settings.IsKnown(d.Config.Values["vmid"]) {
+func (d *Draft) announceTemplate(ctx context.Context) {
+	createsTemplate := d.Creates() && d.Kind.isTemplate(d.Config)
+	if !createsTemplate || settings.IsKnown(d.Config.Values["vmid"]) {
 		return
 	}
 	handover.PlanOf(ctx).NewTemplate = settings.IsNull(d.Config.Values["vmid"])

@@ -37,9 +37,19 @@ type Refresh struct {
 	readErr error
 }
 
-// BeginRead inspects the guest within the resource's read timeout. The caller must call the cancel
-// function when done. The Refresh is nil on error, and if the state is to stay unchanged.
+// BeginRead is [Resource.BeginInspection], and also returns no Refresh if the state is to be kept: the
+// guest is still being created or, with a warning, is unreachable or has lost its marker.
 func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
+	ctx, f, cancel := r.BeginInspection(ctx, req, resp)
+	if f == nil || !f.canContinue(ctx) {
+		return ctx, nil, cancel
+	}
+	return ctx, f, cancel
+}
+
+// BeginInspection inspects the guest within the resource's read timeout. The caller must call the
+// cancel function when done. The Refresh is nil on error, and if the cluster cannot be read.
+func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
 	diags := &resp.Diagnostics
 	state := settings.Load(ctx, req.State, diags)
 	client := r.Client(diags)
@@ -55,42 +65,34 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
-	f := inspectGuest(ctx, client, r.Kind, state, resp)
-	if f != nil {
-		f.Inherited, f.resource = r.Data.Defaults.ReportInherited, r
+	guest, look, err := r.Kind.Inspect(ctx, client, state, resp.Private, diags)
+	if err != nil {
+		explain.AddError(diags, "read "+r.Kind.Describe(state), err)
+		return ctx, nil, cancel
 	}
-	return ctx, f, cancel
+	SaveOwnership(ctx, resp.Private, look.Ownership, diags)
+	SaveIdentity(ctx, resp.Identity, state, diags)
+	return ctx, &Refresh{
+		Client: client, Diags: diags, State: state, Guest: guest, Inspection: look, Private: resp.Private,
+		Importing: settings.IsNull(state.Values["provisioned"]), Inherited: r.Data.Defaults.ReportInherited, kind: r.Kind, resource: r, resp: resp,
+	}, cancel
 }
 
-// inspectGuest inspects the guest of a state. It returns nil if the state is to be kept: the guest is
-// still being created or, with a warning, is unreachable or has lost its marker.
-func inspectGuest(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
-	diags := &resp.Diagnostics
-	guest, look, err := k.Inspect(ctx, client, state, resp.Private, diags)
-	if err != nil {
-		explain.AddError(diags, "read "+k.Describe(state), err)
-		return nil
-	}
-	f := &Refresh{
-		Client: client, Diags: diags, State: state, Guest: guest, Inspection: look, Private: resp.Private,
-		Importing: settings.IsNull(state.Values["provisioned"]), kind: k, resp: resp,
-	}
-	SaveOwnership(ctx, f.Private, look.Ownership, diags)
-	SaveIdentity(ctx, resp.Identity, state, diags)
-	who, problem := k.Describe(state), look.Err(guest)
+// canContinue reports whether the guest can be read or is gone, and otherwise reports why not.
+func (f *Refresh) canContinue(ctx context.Context) bool {
+	state, look, diags := f.State, f.Inspection, f.Diags
+	who, problem := f.kind.Describe(state), look.Err(f.Guest)
 	switch look.Ownership {
 	case proxmox.Gone, proxmox.Unmanaged, proxmox.Ours:
-		return f
+		return true
 	case proxmox.Unfinished:
-		if !f.isBeingCreated() {
-			return f
-		}
+		return !f.isBeingCreated()
 	case proxmox.Damaged:
 		if settings.IsNull(state.Values["uid"]) {
-			return f // It is being adopted, and has no marker yet.
+			return true // It is being adopted, and has no marker yet.
 		}
 		state.Values["marked"] = types.BoolValue(false)
-		state.Save(ctx, &resp.State.Raw, diags)
+		state.Save(ctx, &f.resp.State.Raw, diags)
 		diags.AddWarning("A guest has lost its marker",
 			who+" has lost its marker. "+
 				problem.Error())
@@ -103,7 +105,7 @@ func inspectGuest(ctx context.Context, client *proxmox.Client, k *Kind, state se
 	default:
 		explain.AddError(diags, "read "+who, problem)
 	}
-	return nil
+	return false
 }
 
 // Gone reports whether the guest was deleted, or another guest has its VMID.

@@ -137,8 +137,7 @@ func (c *Checker) useOfBackup(volid string) tfbase.Use {
 	}
 }
 
-// Restore creates the guest from its backup. If no description is configured, it uses the backup's,
-// without the original guest's marker. storage is the target for the volumes; "" means their
+// Restore creates the guest from its backup. storage is the target for the volumes; "" means their
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
 	node, volid := a.Plan.Text("node"), a.Plan.Text(restoreFrom)
@@ -146,17 +145,13 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)
 	}
-	description := a.Plan.Text("description")
-	if settings.IsNull(a.Managed.Values["description"]) {
-		description = codec.SplitDescription(backup.Description())
-	}
 	if a.Kind.Kind == guestconfig.KindContainer {
 		// PVE defaults to "local", regardless of the container's original storage.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
 	return a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
-		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: description,
+		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
 		LimitKiB: a.Plan.Integer(CopyLimit.Name), UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
 	}))
 }

@@ -19,13 +19,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	if !hasDynamicAddresses(found.Given) {
 		return found
 	}
-	if asks {
-		if told, err := queryAddresses(ctx, client, config); err == nil {
-			return told
-		}
-	}
-	found.Stale = true
-	return found
+	return found.OrReported(asks, func() (guests.FoundAddresses, error) { return queryAddresses(ctx, client, config) })
 }
 
 // configuredAddresses returns the static addresses, and the names of the interfaces.

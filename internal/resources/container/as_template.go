@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
@@ -51,7 +50,7 @@ func (r *Resource) forTemplates() *Resource {
 // run creates. Its name there is the VMID.
 const expectedTemplate = "new container template"
 
-// planAsTemplate plans whether the container is a template.
+// planAsTemplate plans whether the container is a template, and announces a new one to its clones.
 func (d *containerDraft) planAsTemplate() {
 	config := d.Config.Values[asTemplate]
 	d.Plan.Values[asTemplate] = config
@@ -60,6 +59,8 @@ func (d *containerDraft) planAsTemplate() {
 		d.Diags.AddAttributeError(settings.At(asTemplate), "as_template must be known in the plan", "It decides whether the container's VMID comes from vmid_range or template_range. Set it to true or false.")
 	case d.State.Exists() && isTemplate(d.Config) != isTemplate(d.State):
 		d.Replaces.Append(settings.At(asTemplate))
+	case d.Creates() && isTemplate(d.Config) && d.Client != nil:
+		d.Client.View.Expect(expectedTemplate, strconv.Itoa(d.Config.Integer("vmid")))
 	}
 }
 
@@ -84,27 +85,6 @@ func (d *containerDraft) planTemplateVolumes() {
 		if resizes || d.changesStorage(slot) || d.Device(slot) == "" {
 			d.Replaces.Append(volumeAt(slot))
 		}
-	}
-}
-
-// planTemplateReplacement announces a new template to the clones that refer to it, and checks that the
-// template it replaces can be destroyed.
-func (r *Resource) planTemplateReplacement(ctx context.Context, d *containerDraft) {
-	if isTemplate(d.Config) && d.Creates() {
-		d.AnnounceTemplate(ctx)
-	}
-	switch {
-	case d.Client == nil:
-	case isTemplate(d.State) && len(d.Replaces) > 0:
-		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
-	case isTemplate(d.Config) && d.Creates():
-		d.Client.View.Expect(expectedTemplate, strconv.Itoa(d.Config.Integer("vmid")))
-		// With -replace, only this second plan knows about the replacement, and the CLI drops its
-		// warnings.
-		var diags diag.Diagnostics
-		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
-		d.Diags.Append(diags.Errors()...)
-		r.Data.Replacements.Defer(diags.Warnings())
 	}
 }
 
@@ -137,9 +117,6 @@ func (d *containerDraft) checkAsTemplate() {
 	}
 }
 
-// noTemplateStorageTypes lists the storage types whose volumes cannot be converted to template volumes.
-var noTemplateStorageTypes = []string{"lvm", "iscsi", "iscsidirect"}
-
 // checkTemplateStorages rejects storages on which Proxmox VE cannot create a template.
 func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guests.Checker) {
 	if !isTemplate(d.Config) || !d.Creates() {
@@ -148,7 +125,7 @@ func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guests.Ch
 	wanted := d.storages()
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 	for _, storage := range storages {
-		if at, used := wanted[storage.Storage]; used && slices.Contains(noTemplateStorageTypes, storage.Type) {
+		if at, used := wanted[storage.Storage]; used && storage.Features().Thick {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
 				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type))
 		}
@@ -166,22 +143,9 @@ func (a *containerApply) convert(ctx context.Context) error {
 	return a.Complete(ctx)
 }
 
-// planLinked plans whether a clone is linked, which matters only when it is created.
-func (d *containerDraft) planLinked() {
-	const name = "linked_clone"
-	config := d.Config.Values[name]
-	d.Plan.Values[name] = config
-	if isClone(d.State) && !guests.IsRestored(d.State) && isClone(d.Config) && !config.IsUnknown() && isLinked(d.Config) != isLinked(d.State) {
-		d.Replaces.Append(settings.At(name))
-	}
-}
-
 func isLinked(d settings.Document) bool {
 	return settings.IsTrue(d.Values["linked_clone"]) && !guests.IsRestored(d)
 }
-
-// linkable lists the storage types that support linked clones of container volumes.
-var linkable = []string{"lvmthin", proxmox.ZFS, "rbd", "btrfs"}
 
 // checkLinked rejects a linked clone that Proxmox VE cannot create on the planned node and storage.
 func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
@@ -202,7 +166,7 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
 		switch {
 		case i < 0: // checkClone reports it.
-		case !slices.Contains(linkable, storages[i].Type):
+		case storages[i].LacksLinkedClones(kind.Kind, ""):
 			refuse(fmt.Sprintf("The source's %s is on storage %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
 		case mount.IsDirectorySubvolume():
 			refuse(fmt.Sprintf("The source's %s is a subvolume on Btrfs. Create the template's volumes with a size_gib above 0", slot))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -33,24 +34,23 @@ func (a *containerApply) clone(ctx context.Context) error {
 	if a.Plan.Values["node"].IsUnknown() { // The source was created in this run.
 		a.Plan.Values["node"] = types.StringValue(guests.NodeOfClone(a.Managed, source.Node))
 	}
-	description := a.Plan.Text("description")
-	if settings.IsNull(a.Managed.Values["description"]) {
-		description = codec.SplitDescription(source.Description())
-	}
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
 		Storage: storageOfClone(a.Managed, a.Defaults), Pool: a.Pool(), LimitKiB: a.Plan.Integer(guests.CopyLimit.Name),
-		Name: cmp.Or(a.Plan.Text("hostname"), source.Name()), Description: description, UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
+		Name: cmp.Or(a.Plan.Text("hostname"), source.Name()), Description: a.DescriptionFrom(source), UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
 	}))
 }
 
 // storageOfClone returns the storage that a clone's volumes are copied to, or "" for the source's
 // storages.
 func storageOfClone(config settings.Document, defaults tfbase.Defaults) string {
-	if isLinked(config) {
-		return ""
-	}
-	return cmp.Or(settings.TextOf(settings.Fields(config.Values["root_volume"])["storage"]), defaults.Storage)
+	return defaults.StorageOfClone(settings.TextOf(settings.Fields(config.Values["root_volume"])["storage"]), isLinked(config))
+}
+
+// storageOfNew returns the storage that a volume is created on, or "" if it has none. The plan and the
+// apply both ask it.
+func storageOfNew(volume map[string]attr.Value, defaults tfbase.Defaults) string {
+	return cmp.Or(settings.TextOf(volume["storage"]), defaults.Storage)
 }
 
 // readSource finds and reads a clone source. It rejects a running container, which PVE cannot

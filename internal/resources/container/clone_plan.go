@@ -62,8 +62,8 @@ func (d *containerDraft) checkCloned() {
 	}
 }
 
-// findSource reads the container that a new one is cloned from.
-func (d *containerDraft) findSource(ctx context.Context) {
+// Resolve reads the container that a new one is cloned from, and plans the node if that follows from it.
+func (d *containerDraft) Resolve(ctx context.Context) {
 	here, config := settings.At("clone_from"), d.Config.Values["clone_from"]
 	if !d.Creates() || guests.IsRestored(d.Config) || d.Client == nil || !settings.IsKnown(config) {
 		return
@@ -84,6 +84,7 @@ func (d *containerDraft) findSource(ctx context.Context) {
 		return
 	}
 	d.source, d.Actual = source, kind.AllSettings(guests.EffectiveValues(d.Inherited(source)))
+	d.PlanNodeOfClone(source.Node)
 }
 
 // Device returns the device in a slot, in PVE's syntax. For a new container it is the source's.
@@ -148,7 +149,6 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	if d.source == nil {
 		return
 	}
-	c.PlaceClone(d.source.Node)
 	c.CheckSourceAccess(ctx, d.source, storageOfClone(d.Config, d.Defaults))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (d.source.Get("unprivileged") == "1") {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", d.source.VMID), "A clone keeps the unprivileged setting of its source. Remove the unprivileged attribute, or clone another container.")

@@ -13,15 +13,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// checkMove rejects an impossible migration, and otherwise announces it in a warning.
-func (d *containerDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
-	if !c.CanMigrate(ctx) {
-		return false
-	}
-	how, refusal, err := d.describeMigration(ctx, c)
-	return c.CheckMove(ctx, how, refusal, err)
-}
-
 // describeMigration checks the storages of the target node itself: only PVE 9 has a migration precondition
 // call for containers, and it does not cover storages.
 func (d *containerDraft) describeMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
@@ -59,10 +50,6 @@ func isSharedBind(mount codec.Mount) bool {
 	return shared && !mount.IsVolume()
 }
 
-// migratable maps the local storage types from which PVE can migrate a container's volume to
-// whether its snapshots migrate too.
-var migratable = map[string]bool{"dir": false, "lvm": false, "lvmthin": false, proxmox.ZFS: true, "btrfs": true}
-
 // unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
 // that only after it has shut the container down.
 func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
@@ -85,17 +72,17 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Check
 		if i < 0 {
 			return fmt.Sprintf("the target node has no storage %s, which a snapshot uses", name), nil
 		}
-		withSnapshots, migrates := migratable[storages[i].Type]
+		features := storages[i].Features()
 		held := slices.DeleteFunc(slices.Clone(snapshots[volid]), func(name string) bool { return name == backupSnapshot })
 		switch {
 		case bool(storages[i].Shared):
 		case codec.IsForeign(volid, vmid):
 			return fmt.Sprintf("%s belongs to VMID %d and is on a local storage; detach it first", volid, codec.VolumeOwner(volid)), nil
-		case !migrates:
+		case !features.MigratesContainers:
 			return fmt.Sprintf("Proxmox VE cannot migrate a volume on a local storage of type %s; move %s to another storage first", storages[i].Type, volid), nil
 		case linkedVolume.MatchString(volid):
 			return volid + " is a linked clone on a local storage; move it to another storage first", nil
-		case len(held) > 0 && !withSnapshots:
+		case len(held) > 0 && !features.MigratesSnapshots:
 			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(held, ", ")), nil
 		}
 	}

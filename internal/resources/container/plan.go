@@ -1,7 +1,6 @@
 package container
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,7 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// containerDraft is a container's plan under construction.
+// containerDraft is a container's plan under construction, and its [guests.Planner].
 type containerDraft struct {
 	*guests.Draft
 	// source is the configuration of the container that a new one is cloned or restored from. It is
@@ -27,41 +26,15 @@ type containerDraft struct {
 	source *guestconfig.Config
 }
 
-// ModifyPlan builds the plan, and checks everything that can be checked before the apply. A plan
-// without changes makes no API call.
+// ModifyPlan builds the plan, and checks everything that can be checked before the apply.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	r = r.resourceFor(req.State.Raw, req.Config.Raw)
-	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
-	defer cancel()
-	if begun == nil {
-		if req.Plan.Raw.IsNull() && r.Ready() && r.Data.ForTemplates {
-			r.CheckLinkedClones(ctx, settings.Load(ctx, req.State, &resp.Diagnostics).Integer("vmid"), &resp.Diagnostics)
-		}
-		return
-	}
-	d := &containerDraft{Draft: begun}
-	d.fill(ctx)
-	r.PlanReplacement(ctx, begun, req, resp)
-	r.planTemplateReplacement(ctx, d)
-	if d.NeedsCheck() {
-		d.findSource(ctx)
-		d.checkSettings()
-		d.CheckNodes(func() {
-			if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
-				d.check(ctx, c)
-			}
-		})
-	}
-	r.WarnSharedAddresses(begun)
-	if d.Creates() && d.Defaults.ReportInherited && !inherits(d.Config) && settings.IsNull(d.Plan.Values["unprivileged"]) {
-		d.Plan.Values["unprivileged"] = types.BoolValue(true)
-	}
-	r.CheckGroups(ctx, begun)
-	d.Save(ctx, resp)
+	r.resourceFor(req.State.Raw, req.Config.Raw).Plan(ctx, req, resp, func(_ context.Context, draft *guests.Draft) guests.Planner {
+		return &containerDraft{Draft: draft}
+	})
 }
 
-// fill computes the planned values.
-func (d *containerDraft) fill(ctx context.Context) {
+// Fill computes the planned values.
+func (d *containerDraft) Fill(ctx context.Context) {
 	d.PlanPlace(ctx)
 	for name := range unsupportedAttributes() {
 		d.Plan.Values[name] = d.Config.Values[name]
@@ -69,7 +42,8 @@ func (d *containerDraft) fill(ctx context.Context) {
 	d.planAsTemplate()
 	d.planPrivilege()
 	d.planClone(ctx)
-	d.planLinked()
+	staysClone := isClone(d.State) && isClone(d.Config) && !guests.IsRestored(d.State)
+	d.PlanLinked(staysClone)
 	d.PlanRestore(d.knowsSource())
 	if d.OnlyImported() {
 		return
@@ -92,15 +66,32 @@ func (d *containerDraft) fill(ctx context.Context) {
 	d.PlanApplied()
 }
 
-// check checks the plan's prerequisites against the cluster.
-func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
-	stands := d.checkOperation(ctx, c)
+// CheckRun has nothing to check: a container attaches no proxmox_volume.
+func (*containerDraft) CheckRun(context.Context) {}
+
+func (d *containerDraft) CheckSettings() { d.checkSettings() }
+
+func (d *containerDraft) Needs() (privileges.Scope, map[string]path.Path) {
+	return d.scope(), d.storages()
+}
+
+// Report plans the default of unprivileged.
+func (d *containerDraft) Report() {
+	isFromOSTemplate := d.Creates() && !inherits(d.Config)
+	if isFromOSTemplate && d.Defaults.ReportInherited && settings.IsNull(d.Plan.Values["unprivileged"]) {
+		d.Plan.Values["unprivileged"] = types.BoolValue(true)
+	}
+}
+
+// CheckCluster checks the plan's prerequisites against the cluster.
+func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
+	ok := d.checkOperation(ctx, c)
 	c.CheckValues(ctx)
 	if d.Creates() && isLinked(d.Config) && isClone(d.Config) {
 		tfbase.CheckPlannedTemplate(ctx, c.Client, kind.Kind, d.Config.Integer("clone_from"), d.Diags)
 	}
 	d.notePlanned(c)
-	if !stands || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
+	if !ok || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
 		return
 	}
 	d.checkUnlimited(ctx, c)
@@ -125,7 +116,10 @@ func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) 
 		}
 		return true
 	}
-	if d.Rebuilds && !c.CanCreate(ctx) || d.Moves() && !d.checkMove(ctx, c) {
+	if d.Rebuilds && !c.CanCreate(ctx) {
+		return false
+	}
+	if d.Moves() && !c.CheckMove(ctx, d.describeMigration) {
 		return false
 	}
 	c.CheckMembership(ctx)
@@ -161,39 +155,52 @@ func isUnprivileged(d settings.Document) bool {
 // planTemplate plans the template, and the replacement or reinstall that a change causes.
 func (d *containerDraft) planTemplate() {
 	config, state := d.Config.Values["template"], d.State.Values["template"]
-	switch {
-	case d.Creates() && settings.IsNull(config) && !inherits(d.Config):
-		d.Diags.AddAttributeError(settings.At("template"), "No template is configured", "Set template, clone_from or restore_from: a container is created from a template, cloned or restored from a backup.")
-		return
-	case d.Creates():
+	if d.Creates() {
 		d.Plan.Values["template"] = config
+		if settings.IsNull(config) && !inherits(d.Config) {
+			d.Diags.AddAttributeError(settings.At("template"), "No template is configured", "Set template, clone_from or restore_from: a container is created from a template, cloned or restored from a backup.")
+		}
 		return
-	case settings.IsNull(config):
-	case d.KeepUndecided("template", d.knowsSource() && !guests.IsRestored(d.State) && settings.IsNull(d.Config.Values["reinstall"])):
-	default:
+	}
+	inPlace := !settings.IsNull(d.Config.Values["reinstall"])
+	forces := d.knowsSource() && !guests.IsRestored(d.State) && !inPlace
+	if !settings.IsNull(config) && !d.KeepUndecided("template", forces) {
 		d.Plan.Values["template"] = config
 	}
 	changed := d.knowsSource() && settings.IsKnown(config) && !config.Equal(state)
+	mayChange := d.knowsSource() && config.IsUnknown()
 	switch {
-	case settings.IsNull(d.Config.Values["reinstall"]):
-		if changed && !guests.IsRestored(d.State) {
-			d.Replaces.Append(settings.At("template"))
-		}
-	case !d.Unfinished() && (changed || triggered(d.Plan, d.State)):
+	case inPlace:
+		d.decideReinstall(changed || triggered(d.Plan, d.State), mayChange || d.mayTrigger())
+	case changed && forces:
+		d.Replaces.Append(settings.At("template"))
+	}
+}
+
+// decideReinstall plans a reinstall that is wanted, or that an unknown value makes possible.
+func (d *containerDraft) decideReinstall(wanted, possible bool) {
+	switch {
+	case d.Unfinished():
+		d.Decided.Reinstalls = wanted && d.State.Text("template") != ""
+	case wanted:
 		d.Rebuilds, d.Decided.Reinstalls = true, true
 		d.planReinstall("is")
-		if d.HasUnknown("reinstall") || d.HasUnknown("mount_points") || slices.Contains(keptSlots(d.Plan), "") || isUnknown(d.Plan.At(settings.At("reinstall").AtName("keep"))) {
+		if !d.knowsKeptVolumes() {
 			d.Plan.SetUnknown("reinstallation")
 		}
-	case !d.Unfinished() && (d.mayTrigger() || d.knowsSource() && config.IsUnknown()):
+	case possible:
 		d.Rebuilds = true
 		d.planReinstall("may be")
 		d.Plan.SetUnknown("reinstallation")
-	case !d.Unfinished():
-		d.warnNewTrigger()
 	default:
-		d.Decided.Reinstalls = d.State.Text("template") != "" && (changed || triggered(d.Plan, d.State))
+		d.warnNewTrigger()
 	}
+}
+
+// knowsKeptVolumes reports whether the plan knows which volumes a reinstall keeps.
+func (d *containerDraft) knowsKeptVolumes() bool {
+	isKeepUnknown := isUnknown(d.Plan.At(settings.At("reinstall").AtName("keep"))) || slices.Contains(keptSlots(d.Plan), "")
+	return !isKeepUnknown && !d.HasUnknown("reinstall") && !d.HasUnknown("mount_points")
 }
 
 func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
@@ -232,7 +239,7 @@ func (d *containerDraft) planVolumes() {
 	case !d.Rebuilds:
 		storages := volumeValues(d.Config, "storage")
 		d.setVolumesUnknown(func(slot string) bool {
-			return d.changesStorage(slot) || storages[slot] != nil && storages[slot].IsUnknown()
+			return d.changesStorage(slot) || isUnknown(storages[slot])
 		})
 	}
 }
@@ -250,12 +257,11 @@ func (d *containerDraft) scope() privileges.Scope {
 func (d *containerDraft) storages() map[string]path.Path {
 	wanted := map[string]path.Path{}
 	want := func(at path.Path, slot string, volume map[string]attr.Value) {
-		exists := !d.isNewVolume(slot) && !d.Rebuilds
-		if exists && !d.changesStorage(slot) || settings.IsKnown(volume["volume"]) || volume["storage"] != nil && volume["storage"].IsUnknown() {
+		stays := !d.isNewVolume(slot) && !d.Rebuilds && !d.changesStorage(slot)
+		if stays || settings.IsKnown(volume["volume"]) || isUnknown(volume["storage"]) {
 			return
 		}
-		name := cmp.Or(settings.TextOf(volume["storage"]), d.Defaults.Storage)
-		if name != "" {
+		if name := storageOfNew(volume, d.Defaults); name != "" {
 			wanted[name] = at
 		}
 	}
@@ -280,7 +286,8 @@ func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []tfbase.U
 	case d.Rebuilds:
 		uses = d.usesOfReinstall(ctx, c)
 	}
-	if !d.Creates() && !d.Rebuilds || d.Plan.Values["unprivileged"].IsUnknown() || isUnprivileged(d.Plan) {
+	unpacks := d.Creates() || d.Rebuilds
+	if !unpacks || d.Plan.Values["unprivileged"].IsUnknown() || isUnprivileged(d.Plan) {
 		return uses
 	}
 	return append(uses, tfbase.Use{Capability: "container.privileged", Action: "create a privileged container"})

@@ -34,16 +34,18 @@ func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 
 // kind describes containers to the shared guest engine.
 var kind = &guests.Kind{
-	Kind:             guestconfig.KindContainer,
-	NameAttribute:    "hostname",
-	FallbackIdentity: fallbackIdentity,
-	Table:            table,
-	Network:          networkGroup,
-	MAC:              settings.Prop{Name: "hwaddr"}.Get,
-	Clones:           isClone,
-	Content:          "rootdir",
-	Addresses:        findAddresses,
-	Awaited:          hasAddresses, AddressSources: addressSources,
+	Kind:              guestconfig.KindContainer,
+	NameAttribute:     "hostname",
+	FallbackIdentity:  fallbackIdentity,
+	Table:             table,
+	Network:           networkGroup,
+	MAC:               settings.Prop{Name: "hwaddr"}.Get,
+	Clones:            isClone,
+	Content:           "rootdir",
+	TemplateAttribute: asTemplate,
+	RenewClones:       "replace the containers",
+	Addresses:         findAddresses,
+	Awaited:           hasAddresses, AddressSources: addressSources,
 }
 
 // fallbackIdentity describes what identifies a container that has no marker.

@@ -55,10 +55,10 @@ func sourceAttributes() map[string]schema.Attribute {
 				"own `storage`. If `node` is not the source's node, the clone is migrated before its first start. The attribute can be removed once the container exists, and is null after an import. " + guests.Recreates("container"),
 		},
 		"linked_clone": schema.BoolAttribute{
-			Optional: true,
+			Optional: true, Computed: true,
 			MarkdownDescription: "Whether the clone shares the volumes of `clone_from` instead of copying them. " +
 				"The source must be a template on LVM-thin, ZFS or Ceph; the clone stays on the template's storage, and on the template's node unless the storage is shared. " +
-				"Defaults to `false`. " + guests.Recreates("container"),
+				guests.LinkedCloneChanges("container"),
 		},
 		asTemplate: schema.BoolAttribute{
 			Optional: true,

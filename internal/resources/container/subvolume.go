@@ -16,9 +16,6 @@ import (
 // A volume with size_gib = 0 is a subvolume without a limit. Only ZFS can give it a size later, or
 // reassign it to another container.
 
-// blockStorages lists the storage types that do not support subvolumes.
-var blockStorages = []string{"lvm", "lvmthin", "rbd", "iscsi", "iscsidirect", "zfs"}
-
 func isUnlimited(mount codec.Mount) bool {
 	return mount.IsVolume() && mount.Size != nil && *mount.Size == 0
 }
@@ -58,14 +55,14 @@ func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) 
 		was := isUnlimited(codec.ParseMount(d.Device(slot))) && d.keepsVolume(slot)
 		switch sized := settings.IsKnown(want) && settings.BytesOf(want) > 0; {
 		case was && sized:
-			if found := storageType(ctx, c, first); found != "" && found != proxmox.ZFS {
+			if found := storageType(ctx, c, first); found != "" && !proxmox.FeaturesOf(found).LimitsSubvolumes {
 				d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot give %s a size: it is a subvolume without a limit", slot),
 					fmt.Sprintf("Proxmox VE can limit a subvolume only on ZFS, and %s is %s. Keep size_gib = 0, or move the volume to a ZFS storage in an earlier apply.", first, found))
 			}
 		case sized, want != nil && want.IsUnknown(), !was && !settings.IsKnown(want), configured[slot] != nil && configured[slot].IsUnknown():
 		default:
 			name := cmp.Or(settings.TextOf(configured[slot]), first, d.Defaults.Storage)
-			if found := storageType(ctx, c, name); slices.Contains(blockStorages, found) {
+			if found := storageType(ctx, c, name); proxmox.FeaturesOf(found).Block {
 				d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot put %s on %s without a size", slot, name),
 					fmt.Sprintf("size_gib = 0 is a subvolume without a limit, which needs a ZFS, Btrfs or directory storage; %s is %s. Set a size, or choose another storage.", name, found))
 			}
@@ -89,7 +86,7 @@ func (d *containerDraft) checkUnlimitedInSource(ctx context.Context, c *guests.C
 			continue
 		}
 		name := d.firstStorage(slot)
-		if found := storageType(ctx, c, name); slices.Contains(blockStorages, found) {
+		if found := storageType(ctx, c, name); proxmox.FeaturesOf(found).Block {
 			d.Diags.AddAttributeError(settings.At(attribute), fmt.Sprintf("Cannot copy the container to %s: %s has no size limit", name, slot),
 				fmt.Sprintf("Proxmox VE first copies all volumes to one storage with their original sizes, and %s is %s, where a volume needs a size. "+
 					"Set root_volume.storage to a ZFS, Btrfs or directory storage. From ZFS, a volume can move to %[1]s once it has a size_gib.", name, found))

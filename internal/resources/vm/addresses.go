@@ -29,15 +29,11 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	if !agentEnabled(values) {
 		return found
 	}
-	if asks {
+	return found.OrReported(asks, func() (guests.FoundAddresses, error) {
 		ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 		defer cancel()
-		if told, err := agentAddresses(ctx, client, config, d); err == nil {
-			return told
-		}
-	}
-	found.Stale = true
-	return found
+		return agentAddresses(ctx, client, config, d)
+	})
 }
 
 // agentAddresses returns the addresses that the guest agent reports.

@@ -12,24 +12,39 @@ import (
 	"terraform-provider-proxmox/internal/seedconfig"
 )
 
-// checkMove rejects an impossible migration, and otherwise describes the migration in the plan.
-func (d *vmDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
-	if !c.CanMigrate(ctx) {
-		return false
-	}
-	how, refusal, err := d.queryMigration(ctx, c)
-	return c.CheckMove(ctx, how, refusal, err)
+// migrationQuery is PVE's response to whether the VM can be migrated.
+type migrationQuery struct {
+	proxmox.Migration
+	err error
 }
 
-// queryMigration asks PVE whether the VM can be migrated. The VM's own seed does not prevent that, because
-// it is recreated on the target node.
-func (d *vmDraft) queryMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+// resolveMigration asks PVE about a planned migration, and plans the seed again if it cannot follow.
+func (d *vmDraft) resolveMigration(ctx context.Context) {
 	target := d.Plan.Text("node")
-	migration, err := c.Client.VMs.CheckMigration(ctx, d.State.Text("node"), d.State.Integer("vmid"), target)
-	if err != nil {
-		return "", "", err
+	if !d.Moves() || target == "" {
+		return
 	}
+	migration, err := d.Client.VMs.CheckMigration(ctx, d.State.Text("node"), d.State.Integer("vmid"), target)
 	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
+	d.migration = migrationQuery{migration, err}
+	if err == nil && slices.ContainsFunc(migration.Images(), d.isOwnSeed) {
+		d.leavesSeed = true
+		d.planSeed(ctx)
+	}
+}
+
+func (d *vmDraft) isOwnSeed(volid string) bool {
+	name, ok := seedconfig.ParseName(volid)
+	return ok && name.UID == d.State.Text("uid")
+}
+
+// describeMigration returns how the VM is migrated, or why it cannot be. The VM's own seed does not
+// prevent that, because it is recreated on the target node.
+func (d *vmDraft) describeMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+	if d.migration.err != nil {
+		return "", "", d.migration.err
+	}
+	migration, target := d.migration.Migration, d.Plan.Text("node")
 	how = "It is migrated offline."
 	if migration.Running {
 		how = "It keeps running during the migration."
@@ -37,14 +52,9 @@ func (d *vmDraft) queryMigration(ctx context.Context, c *guests.Checker) (how, r
 	if disks := migration.Copied(); len(disks) > 0 {
 		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", disks)
 	}
-	images := migration.Images()
-	foreign := slices.DeleteFunc(slices.Clone(images), func(volid string) bool {
-		name, ok := seedconfig.ParseName(volid)
-		return ok && name.UID == d.State.Text("uid")
-	})
-	if d.leavesSeed = len(foreign) < len(images); d.leavesSeed {
+	foreign := slices.DeleteFunc(migration.Images(), d.isOwnSeed)
+	if d.leavesSeed {
 		how += " Its seed is on a storage that is not shared, and is recreated on the target node."
-		d.planSeed(ctx)
 	}
 	landing := ""
 	if d.Unfinished() {
@@ -85,7 +95,7 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 	}
 	for _, disk := range migration.LocalDisks {
 		volume := codec.Disk{Volume: disk.VolID}
-		snapshots, storageType := disk.SnapshotNames(), storageIn(storages, volume.Storage()).Type
+		snapshots, storage := disk.SnapshotNames(), storageIn(storages, volume.Storage())
 		chained := slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == volume.Storage() && bool(s.VolumeChains) })
 		switch {
 		case codec.IsForeign(disk.VolID, d.State.Integer("vmid")):
@@ -93,16 +103,11 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 		case snapshots == "", volume.IsCloudInit(), bool(disk.VMState):
 		case bool(disk.CDROM):
 			return fmt.Sprintf("the local ISO image %s is in the snapshots %s, which have to be deleted first", disk.VolID, snapshots), nil
-		case chained, !copiesSnapshots(storageType, volume.VolumeFormat()):
-			return fmt.Sprintf("Proxmox VE cannot copy the snapshots of %s (%s storage), so delete %s first", disk.VolID, storageType, snapshots), nil
+		case chained, !storage.CopiesSnapshots(volume.VolumeFormat()):
+			return fmt.Sprintf("Proxmox VE cannot copy the snapshots of %s (%s storage), so delete %s first", disk.VolID, storage.Type, snapshots), nil
 		case bool(migration.Running) && (!replicated || !bool(disk.Replicate)):
 			return fmt.Sprintf("the local volume %s has snapshots and is not replicated to the target node, so stop the VM, or delete %s first", disk.VolID, snapshots), nil
 		}
 	}
 	return "", nil
-}
-
-// copiesSnapshots reports whether a migration can copy a local volume with its snapshots.
-func copiesSnapshots(storageType, format string) bool {
-	return storageType == proxmox.ZFS || storageType == "btrfs" && format == "raw" || storageType != "lvm" && format == "qcow2"
 }

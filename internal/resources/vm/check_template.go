@@ -18,22 +18,36 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
+// templateQuery is the result of reading a new clone's template.
+type templateQuery struct {
+	config *guestconfig.Config
+	err    error
+}
+
+// resolveTemplate reads a new clone's template, and plans the clone's node if that follows from it.
+func (d *vmDraft) resolveTemplate(ctx context.Context) {
+	if !d.Creates() || guests.IsRestored(d.Plan) || !settings.IsKnown(d.Config.Values["template"]) {
+		return
+	}
+	config, err := readTemplate(ctx, d.Client, d.Config.Integer("template"))
+	d.cloned = templateQuery{config, err}
+	if err == nil {
+		d.PlanNodeOfClone(config.Node)
+	}
+}
+
 // checkTemplate checks the template and the VM to be cloned from it.
 func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
-	if node := d.Plan.Values["node"]; settings.IsKnown(node) {
-		c.Node = settings.TextOf(node)
-	}
 	if isLinked(d.Config) {
 		tfbase.CheckPlannedTemplate(ctx, c.Client, kind.Kind, d.Config.Integer("template"), d.Diags)
 	}
 	if !settings.IsKnown(d.Config.Values["template"]) {
 		return
 	}
-	template, ok := d.findTemplate(ctx, c, d.Config.Integer("template"))
+	template, ok := d.usableTemplate(c, d.Config.Integer("template"))
 	if !ok {
 		return
 	}
-	c.PlaceClone(template.Node)
 	d.checkInherited(template)
 	c.CheckSourceAccess(ctx, template, d.storage())
 	d.checkLinked(template)
@@ -110,15 +124,15 @@ func origin(template *guestconfig.Config) string {
 	return fmt.Sprintf("template %d", template.VMID)
 }
 
-// findTemplate reads the template's configuration.
-func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int) (*guestconfig.Config, bool) {
+// usableTemplate returns the template's configuration, or reports why it cannot be cloned.
+func (d *vmDraft) usableTemplate(c *guests.Checker, vmid int) (*guestconfig.Config, bool) {
 	here := settings.At("template")
 	if c.Bounds.Contains(vmid) {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Template %d is inside the vmid_range", vmid),
 			fmt.Sprintf("The range %s is for guests that the provider creates and destroys. Add %d to vmid_range.except, or use a template whose VMID is outside that range.", c.Bounds, vmid))
 		return nil, false
 	}
-	config, err := readTemplate(ctx, c.Client, vmid)
+	config, err := d.cloned.config, d.cloned.err
 	if errors.Is(err, errNoGuest) && c.MayBePlannedTemplate(vmid) {
 		return nil, false // The apply finds the template, or reports that it is missing.
 	}

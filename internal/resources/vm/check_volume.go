@@ -81,25 +81,6 @@ func (d *vmDraft) notePlanned(c *guests.Checker) {
 	c.NotePlanned(volumes)
 }
 
-// storageOfNew returns the default storage for a new volume, or "" if it is not known.
-func (d *vmDraft) storageOfNew(slot string) string {
-	switch {
-	case !d.Creates():
-		return cmp.Or(d.Plan.Text("storage"), d.plannedBootStorage(d.devicesAsConfig()), d.Defaults.Storage)
-	case d.storage() != "" || d.template == nil || isUnknown(d.Plan.Values["storage"]):
-		return d.storage()
-	}
-	return cmp.Or(d.template.Disks()[slot].Storage(), d.plannedBootStorage(d.template))
-}
-
-// plannedBootStorage returns the boot disk's storage after its move, which happens before new
-// volumes are created.
-func (d *vmDraft) plannedBootStorage(config *guestconfig.Config) string {
-	boot, _ := config.BootDisk()
-	disk := settings.Entries(d.Config.Values["disks"])[boot]
-	return cmp.Or(settings.TextOf(settings.Fields(disk)["storage"]), bootStorage(config))
-}
-
 // devicesAsConfig returns the VM's cached configuration, or else as much of it as the state
 // contains.
 func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
@@ -137,8 +118,10 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Pa
 
 // keepsRunning reports whether the VM is running while the apply changes it.
 func (d *vmDraft) keepsRunning() bool {
-	stopsFirst := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"]) || d.reinstalls.wanted && !d.reinstalls.hasSwapped(d.Plan) && !d.Moves()
-	return d.State.Exists() && d.State.Text("status") != guests.PowerStopped && !stopsFirst
+	runs := d.State.Exists() && d.State.Text("status") != guests.PowerStopped
+	stops := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
+	swapsDisksFirst := d.reinstalls.wanted && !d.reinstalls.hasSwapped(d.Plan) && !d.Moves()
+	return runs && !stops && !swapsDisksFirst
 }
 
 // checkLiveMove rejects a move that Proxmox VE does only while the VM is stopped.
@@ -166,7 +149,7 @@ var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
 func (d *vmDraft) losesIOUring(ctx context.Context, c *guests.Checker, disk codec.Disk, target string) bool {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	lacks := func(name string) bool {
-		return slices.Contains([]string{"lvm", "cifs"}, storageIn(storages, name).Type)
+		return storageIn(storages, name).Features().NoIOUring
 	}
 	if err != nil || target == disk.Storage() || !lacks(target) {
 		return false

@@ -1,7 +1,6 @@
 package vm
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -22,20 +21,11 @@ func (a *vmApply) clone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	way, err := findCloneRoute(ctx, a.Client, template, a.Plan.Text("node"), a.storageOfClone())
+	way, err := findCloneRoute(ctx, a.Client, template, a.Plan.Text("node"), a.storageRule().ofClone())
 	if err != nil {
 		return err
 	}
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
-}
-
-// storageOfClone returns the storage for a new VM's disks, or "" to keep the storages of its
-// template or backup.
-func (a *vmApply) storageOfClone() string {
-	if isLinked(a.Plan) {
-		return ""
-	}
-	return cmp.Or(a.Plan.Text("storage"), a.Defaults.Storage)
 }
 
 // migrationStorage returns the target storage for volumes that a migration copies, or "" for the storage of
@@ -45,20 +35,15 @@ func (a *vmApply) migrationStorage() string {
 	if !a.First {
 		return ""
 	}
-	return a.storageOfClone()
+	return a.storageRule().ofClone()
 }
 
-// cloneSpec describes the clone. If no description is configured, it passes on the template's,
-// which the marker would otherwise replace.
+// cloneSpec describes the clone.
 func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way cloneRoute) lifecycle.CloneSpec {
-	description := a.Plan.Text("description")
-	if settings.IsNull(a.Managed.Values["description"]) {
-		description = codec.SplitDescription(template.Description())
-	}
 	return lifecycle.CloneSpec{
 		TemplateNode: template.Node, Template: template.VMID,
 		Node: way.node, Storage: way.storage, Format: way.format, Pool: a.Pool(), Linked: isLinked(a.Plan),
-		Name: a.Plan.Text("name"), Description: description,
+		Name: a.Plan.Text("name"), Description: a.DescriptionFrom(template),
 		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"),
 		LimitKiB: a.Plan.Integer(guests.CopyLimit.Name), Progress: a.Progress(ctx),
 	}
@@ -77,24 +62,11 @@ func (d *vmDraft) planStorage() {
 	d.PlanFixed("storage")
 }
 
-// planLinked plans linked_clone, which matters only at creation. It cannot be determined for an
-// imported VM.
-func (d *vmDraft) planLinked() {
-	const name = "linked_clone"
-	config := d.Config.Values[name]
-	switch {
-	case d.Creates():
-		d.Plan.Values[name] = config
-		if isLinked(d.Config) && !settings.IsNull(d.Config.Values["storage"]) {
-			d.Diags.AddAttributeError(settings.At("storage"), "storage cannot be set for a linked clone",
-				"A linked clone's disks stay on the template's storage. Remove either the storage attribute or linked_clone.")
-		}
-	case settings.IsNull(config) || d.KeepUndecided(name, knowsTemplate(d.State)):
-	default:
-		d.Plan.Values[name] = config
-		if knowsTemplate(d.State) && isLinked(d.Config) != isLinked(d.State) {
-			d.Replaces.Append(settings.At(name))
-		}
+// checkLinkedStorage rejects a storage for a new linked clone.
+func (d *vmDraft) checkLinkedStorage() {
+	if d.Creates() && isLinked(d.Config) && !settings.IsNull(d.Config.Values["storage"]) {
+		d.Diags.AddAttributeError(settings.At("storage"), "storage cannot be set for a linked clone",
+			"A linked clone's disks stay on the template's storage. Remove either the storage attribute or linked_clone.")
 	}
 }
 

@@ -57,7 +57,7 @@ func findCloneRoute(ctx context.Context, client *proxmox.Client, template *guest
 	found := cloneRoute{node: template.Node, storage: storage, local: locals[0]}
 	if storage != "" && !storageIn(here, storage).Allows(kind.Content) {
 		found.storage = ""
-		if !slices.Contains([]string{"dir", "nfs", "cifs"}, storageIn(there, storage).Type) {
+		if !storageIn(there, storage).Features().Files {
 			found.format = "raw" // PVE does not convert disks when it copies them.
 		}
 	}
@@ -109,7 +109,7 @@ func checkCopy(template *guestconfig.Config, slot string, found cloneRoute, stor
 		return nil // The general storage check reports a storage that is misspelled or missing on that node.
 	case !to.Allows(kind.Content):
 		return fmt.Errorf("the target node has no storage %s for disks, so set the VM's storage attribute to one of that node's storages", disk.Storage())
-	case (from.Type == "zfspool") != (to.Type == "zfspool"):
+	case from.Features().ZFSStreams != to.Features().ZFSStreams:
 		return fmt.Errorf("PVE copies disks from ZFS only to ZFS, and to ZFS only from ZFS, but the target storage %s is of type %s", to.Storage, to.Type)
 	}
 	return nil

@@ -51,7 +51,7 @@ func (a *vmApply) createVM(ctx context.Context) error {
 	}
 	switch {
 	case guests.IsRestored(a.Plan):
-		return a.Restore(ctx, a.storageOfClone())
+		return a.Restore(ctx, a.storageRule().ofClone())
 	case isClone(a.Plan):
 		return a.clone(ctx)
 	}

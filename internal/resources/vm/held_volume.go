@@ -58,15 +58,13 @@ func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanReque
 	}
 }
 
-// planHeld checks that the VM's volumes are where it expects them, and checks them for conflicts
+// checkHeldInRun checks that the VM's volumes are where it expects them, and checks them for conflicts
 // with the other plans of the run. It also runs for a plan without changes.
-func (d *vmDraft) planHeld(ctx context.Context, data *tfbase.ProviderData, resp *resource.ModifyPlanResponse) {
-	d.recordAttaches(ctx, resp)
+func (d *vmDraft) checkHeldInRun(ctx context.Context, data *tfbase.ProviderData) {
 	if len(d.Replaces) > 0 {
 		rejectMovedHeld(d.State, d.Defaults, d.Diags)
 		return
 	}
-	d.planMovedHeld()
 	if d.Client == nil || !settings.IsKnown(d.Plan.Values["name"]) {
 		return
 	}

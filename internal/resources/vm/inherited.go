@@ -26,8 +26,8 @@ func effectiveAttribute() schema.Attribute {
 	}
 }
 
-// planInherited plans the VM-specific attributes that are reported even if they are not configured.
-func (d *vmDraft) planInherited() {
+// Report plans the VM-specific attributes that are reported even if they are not configured.
+func (d *vmDraft) Report() {
 	if d.Unfinished() || d.State.Exists() && d.changesEffective() {
 		d.Plan.SetUnknown(effectiveName)
 	}
@@ -83,7 +83,7 @@ func importedOnly(state settings.Document) bool {
 	return true
 }
 
-// saveInherited sets the values that [vmDraft.planInherited] left unknown.
+// saveInherited sets the values that [vmDraft.Report] left unknown.
 func (a *vmApply) saveInherited(state settings.Document) {
 	if a.Latest == nil {
 		return

@@ -1,7 +1,6 @@
 package vm
 
 import (
-	"cmp"
 	"context"
 	"strconv"
 
@@ -20,6 +19,9 @@ import (
 type vmDraft struct {
 	*guests.Draft
 	seed seedNote
+	// cloned is a new clone's template, and migration an existing VM's migration, as Resolve read them.
+	cloned    templateQuery
+	migration migrationQuery
 	// leavesSeed is set if the VM migrates, or may migrate, to a node that cannot access its seed.
 	leavesSeed bool
 	// relocates is set if a new VM is cloned on its template's node and then migrated.
@@ -39,35 +41,53 @@ type vmDraft struct {
 	sourcesKnown      bool
 }
 
-// ModifyPlan computes the plan, and checks everything that can be checked before a change. A plan
-// without changes makes no API call.
+// vmPlanner is the [guests.Planner] of a VM.
+type vmPlanner struct {
+	*vmDraft
+	resource *Resource
+	req      resource.ModifyPlanRequest
+	resp     *resource.ModifyPlanResponse
+}
+
+// ModifyPlan computes the plan, and checks everything that can be checked before a change.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
-	defer cancel()
-	if begun == nil {
-		r.planRelease(ctx, req, &resp.Diagnostics)
-		return
+	r.Plan(ctx, req, resp, func(ctx context.Context, draft *guests.Draft) guests.Planner {
+		d := &vmDraft{Draft: draft, seed: loadSeedNote(ctx, req.Private, draft.Diags), reinstalls: loadReinstalls(ctx, req.Private, draft.Diags)}
+		return vmPlanner{d, r, req, resp}
+	})
+	r.planRelease(ctx, req, &resp.Diagnostics)
+}
+
+func (p vmPlanner) Fill(ctx context.Context) {
+	p.trackSystem(ctx, p.req, p.resp)
+	p.fill(ctx)
+	p.recordAttaches(ctx, p.resp)
+	if len(p.Replaces) == 0 {
+		p.planMovedHeld()
 	}
-	d := &vmDraft{Draft: begun, seed: loadSeedNote(ctx, req.Private, begun.Diags), reinstalls: loadReinstalls(ctx, req.Private, begun.Diags)}
-	d.trackSystem(ctx, req, resp)
-	d.fill(ctx)
-	r.PlanReplacement(ctx, begun, req, resp)
-	d.planHeld(ctx, r.Data, resp)
-	if d.NeedsCheck() {
-		r.NoteChanging(d.Plan.Integer("vmid"), d.Rebuilds)
-		d.checkSettings()
-		d.planImportedPassword(ctx, req.Private)
-		d.CheckNodes(func() {
-			if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
-				d.check(ctx, c)
-				d.checkHeld(ctx, c, r.Data)
-			}
-		})
+}
+
+func (p vmPlanner) Resolve(ctx context.Context) {
+	p.resource.NoteChanging(p.Plan.Integer("vmid"), p.Rebuilds)
+	p.planImportedPassword(ctx, p.req.Private)
+	if p.Client != nil && len(p.Replaces) == 0 {
+		p.resolveTemplate(ctx)
+		p.resolveMigration(ctx)
 	}
-	r.WarnSharedAddresses(begun)
-	r.CheckGroups(ctx, begun)
-	d.planInherited()
-	d.Save(ctx, resp)
+}
+
+func (p vmPlanner) CheckRun(ctx context.Context) { p.checkHeldInRun(ctx, p.resource.Data) }
+
+func (p vmPlanner) CheckSettings() {
+	p.checkLinkedStorage()
+	p.checkSettings()
+}
+
+func (d *vmDraft) Needs() (privileges.Scope, map[string]path.Path) { return d.scope(), d.storages() }
+
+func (p vmPlanner) CheckCluster(ctx context.Context, c *guests.Checker) {
+	p.check(ctx, c)
+	p.checkHeld(ctx, c, p.resource.Data)
 }
 
 // fill computes the planned values.
@@ -78,12 +98,13 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planStorage()
 	d.planSeed(ctx)
 	d.PlanRestore(knowsTemplate(d.State))
-	if d.OnlyImported() && !d.reinstalls.unfinished && !d.addsReinstall() {
+	recordsReinstall := d.reinstalls.unfinished || d.addsReinstall()
+	if d.OnlyImported() && !recordsReinstall {
 		return
 	}
 	d.PlanSettings()
 	d.planTemplate(ctx)
-	d.planLinked()
+	d.PlanLinked(knowsTemplate(d.State))
 	if d.Creates() {
 		d.Plan.SetNullAt(reinstallationName)
 		d.planNew()
@@ -107,9 +128,9 @@ func (d *vmDraft) fill(ctx context.Context) {
 // check verifies the plan's prerequisites against the cluster.
 func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.relocates = false
-	stands := d.checkSourceOrChanges(ctx, c)
+	ok := d.checkSourceOrChanges(ctx, c)
 	c.CheckValues(ctx)
-	if !stands || !c.CheckPlaced(ctx, append(d.uses(), d.usesOfCopy(ctx)...)) {
+	if !ok || !c.CheckPlaced(ctx, append(d.uses(), d.usesOfCopy(ctx)...)) {
 		return
 	}
 	d.checkReinstall(ctx, c)
@@ -139,7 +160,7 @@ func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) b
 		d.checkAddressConfigured()
 		return true
 	}
-	if d.Moves() && !d.checkMove(ctx, c) {
+	if d.Moves() && !c.CheckMove(ctx, d.describeMigration) {
 		return false
 	}
 	c.CheckMembership(ctx)
@@ -174,7 +195,8 @@ func (d *vmDraft) planTemplate(ctx context.Context) {
 // knowsTemplate reports whether a state records what the VM was created from, and that it was not a
 // backup. A template that is configured together with a backup was never used.
 func knowsTemplate(state settings.Document) bool {
-	return !guests.IsRestored(state) && (!isClone(state) || state.Integer("template") != 0)
+	isImported := isClone(state) && state.Integer("template") == 0
+	return !guests.IsRestored(state) && !isImported
 }
 
 // planBootOrder marks a boot order that came from an import as unknown when drives change: PVE
@@ -194,19 +216,6 @@ func (d *vmDraft) scope() privileges.Scope {
 	return privileges.Scope{"template": {strconv.Itoa(d.Plan.Integer("template"))}}
 }
 
-// storage returns the storage that a new VM is cloned to, which is also the default for its new
-// volumes. It returns "" if that is the template's storage or is not known.
-func (d *vmDraft) storage() string {
-	if isUnknown(d.Plan.Values["storage"]) || isLinked(d.Plan) {
-		return ""
-	}
-	storage := cmp.Or(d.Plan.Text("storage"), d.Defaults.Storage)
-	if storage == "" && !inherits(d.Plan) {
-		return firstStorage(d.Config)
-	}
-	return storage
-}
-
 // storages returns the storages that the plan creates volumes on, each with the attribute that
 // specifies it.
 func (d *vmDraft) storages() map[string]path.Path {
@@ -217,9 +226,10 @@ func (d *vmDraft) storages() map[string]path.Path {
 	}
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
 		storage := volume["storage"]
-		real, exists := d.diskInState(slot)
+		disk, exists := d.diskInState(slot)
+		isThere := exists && disk.Storage() == settings.TextOf(storage)
 		switch {
-		case settings.IsKnown(storage) && (!exists || real.Storage() != settings.TextOf(storage)):
+		case settings.IsKnown(storage) && !isThere:
 			wanted[settings.TextOf(storage)] = at.AtName("storage")
 		case settings.IsNull(storage) && d.Creates() && !inherits(d.Plan) && own != "":
 			wanted[own] = settings.At("storage")

@@ -58,12 +58,13 @@ func placeAttributes() map[string]schema.Attribute {
 				"Its disks store only the differences from the template's, so it is created quickly and uses little space. " +
 				"It stays on the template's storage (omit `storage`), and on the template's node unless that storage is shared. " +
 				"PVE does not destroy a template that has linked clones, except on LVM-thin, where the clones stay intact. " +
-				"A disk that moves to another storage or format becomes a full copy. Defaults to `false`. " + guests.Recreates("VM"),
+				"A disk that moves to another storage or format becomes a full copy. " + guests.LinkedCloneChanges("VM"),
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.StorageName()},
 			MarkdownDescription: "The storage for the clone and for new disks. " +
 				"Defaults to the provider's `defaults.storage`, else the template's storage or, without a template, the `storage` of the first disk that has this attribute. " +
+				"If omitted, a disk that is added to a clone or to an existing VM goes to the storage of the boot disk: for a linked clone, the template's. " +
 				"Changing this does not move existing disks: set a disk's own `storage` for that.",
 		},
 		"power": schema.StringAttribute{

@@ -75,43 +75,25 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Read refreshes the state, and removes a deleted template from it.
 func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	diags := &resp.Diagnostics
-	state := settings.Load(ctx, req.State, diags)
-	client := r.Client(diags)
-	if client == nil {
-		return
-	}
-	guests.SaveIdentity(ctx, resp.Identity, state, diags)
-	defer r.NoteRefreshed(ctx, state, resp.Private, diags) // With the values that are read below.
-	if r.Data.KeepsState(ctx, diags) {
-		return
-	}
-	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	ctx, f, cancel := r.BeginInspection(ctx, req, resp)
 	defer cancel()
-	guest, look, err := templateKind.Inspect(ctx, client, state, resp.Private, diags)
-	if err != nil {
-		explain.AddError(diags, "read "+templateKind.Describe(state), err)
-	}
-	if diags.HasError() {
+	if f == nil {
 		return
 	}
-
-	guests.SaveOwnership(ctx, resp.Private, look.Ownership, diags)
-	switch problem := look.Err(guest); {
-	case look.Ownership.Lost() && (templateKind.HasLeftovers(ctx, client, state, guest, look, diags) || leavesCustomizeSeed(ctx, client, state, diags)):
+	client, diags, state, guest, look := f.Client, f.Diags, f.State, f.Guest, f.Inspection
+	switch {
+	case f.Gone() && (templateKind.HasLeftovers(ctx, client, state, guest, look, diags) || leavesCustomizeSeed(ctx, client, state, diags)):
 		state.Values["provisioned"] = types.BoolValue(false)
 		state.Save(ctx, &resp.State.Raw, diags)
+		r.NoteRefreshed(ctx, state, f.Private, diags)
 		return
-	case look.Ownership.Lost():
-		diags.AddWarning("A template no longer exists",
-			templateKind.Describe(state)+" no longer exists. "+
-				problem.Error())
+	case f.Gone():
+		diags.AddWarning("A template no longer exists", templateKind.Describe(state)+" no longer exists. "+f.GoneReason())
 		resp.State.RemoveResource(ctx)
 		return
 	case !look.Ownership.Owned() && !guests.AwaitsMarker(state, look):
 		diags.AddWarning("A template cannot be read",
-			templateKind.Describe(state)+" cannot be read. "+
-				problem.Error()+"\n\nIts last known state is kept.")
+			templateKind.Describe(state)+" cannot be read. "+look.Err(guest).Error()+"\n\nIts last known state is kept.")
 		return
 	}
 	if look.Ownership == proxmox.Ours && !look.Config.Template() {
@@ -129,8 +111,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		guests.SaveIdentity(ctx, resp.Identity, state, diags)
 	}
 	state.Values["provisioned"] = types.BoolValue(look.Ownership != proxmox.Unfinished && isConverted(ctx, client, look.Config, diags))
-	state.Save(ctx, &resp.State.Raw, diags)
-	guests.SaveFallbackIdentity(ctx, resp.Private, look.Config, diags)
+	f.Save(ctx, state)
 }
 
 // isConverted reports whether a template's disks are base images, and warns if not. An earlier

@@ -2,13 +2,10 @@ package vm
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -17,59 +14,40 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
+// templatePlanner is the [guests.Planner] of a template.
+type templatePlanner struct{ *vmDraft }
+
 // ModifyPlan computes the plan. Changing an image or a disk forces replacement.
 func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
-	defer cancel()
-	if begun == nil {
-		if req.Plan.Raw.IsNull() {
-			r.CheckLinkedClones(ctx, settings.Load(ctx, req.State, &resp.Diagnostics).Integer("vmid"), &resp.Diagnostics)
-		}
-		return
-	}
-	d := &vmDraft{Draft: begun}
-	d.fillTemplate(ctx)
-	d.WarnReplacedImages()
-	r.planTemplateReplacement(ctx, d)
-	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
-	if d.Changes() && len(d.Replaces) == 0 {
-		d.CheckTexts()
-		d.checkHardware()
-		d.checkCloudInitDrive()
-		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
-			d.checkManagedTemplate(ctx, c)
-		}
-	}
-	d.Record(ctx, resp)
+	r.Plan(ctx, req, resp, func(_ context.Context, draft *guests.Draft) guests.Planner {
+		return templatePlanner{&vmDraft{Draft: draft}}
+	})
 }
+
+func (p templatePlanner) Fill(ctx context.Context) { p.fillTemplate(ctx) }
+
+// Resolve has nothing to plan: a template has no source, and never migrates.
+func (templatePlanner) Resolve(context.Context) {}
+
+// CheckRun has nothing to check: a template attaches no proxmox_volume.
+func (templatePlanner) CheckRun(context.Context) {}
+
+func (p templatePlanner) CheckSettings() {
+	p.CheckTexts()
+	p.checkHardware()
+	p.checkCloudInitDrive()
+}
+
+func (p templatePlanner) CheckCluster(ctx context.Context, c *guests.Checker) {
+	p.checkManagedTemplate(ctx, c)
+}
+
+// Report has nothing to plan: a template reports only what is configured.
+func (templatePlanner) Report() {}
 
 // fillTemplate plans the template's location and settings.
 func (d *vmDraft) fillTemplate(ctx context.Context) {
-	d.Plan = d.State.Clone()
-	if d.Creates() {
-		d.Plan.Values = d.Plan.Nulls()
-		d.Plan.SetUnknown("vmid", "uid", "node", "provisioned")
-		if d.Defaults.Node != "" {
-			d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
-		}
-	}
-	for _, name := range []string{"vmid", "node", "pool", "storage"} {
-		config, state := d.Config.Values[name], d.State.Values[name]
-		if settings.IsNull(config) && (name == "pool" || name == "storage") {
-			d.Plan.Values[name] = config // These are not computed, so the CLI accepts no prior value.
-		}
-		if settings.IsNull(config) || d.KeepUndecided(name, !settings.IsNull(state)) {
-			continue
-		}
-		d.Plan.Values[name] = config
-		if d.State.Exists() && !settings.IsNull(state) && !config.Equal(state) {
-			d.Replaces.Append(settings.At(name))
-		}
-	}
-	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
-	if d.Adopting != "" && d.State.Exists() && settings.IsNull(d.State.Values["uid"]) {
-		d.Plan.Values["uid"] = types.StringValue(d.Adopting)
-	}
+	d.planTemplatePlace()
 	d.PlanSettings()
 	d.keepUndecidedVolumes()
 	d.planCustomize(ctx)
@@ -87,6 +65,48 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 		return
 	}
 	d.LoadActual(ctx)
+	d.planTemplateVolumes()
+}
+
+// planTemplatePlace plans where the template is, and its marker.
+func (d *vmDraft) planTemplatePlace() {
+	d.Plan = d.State.Clone()
+	if d.Creates() {
+		d.Plan.Values = d.Plan.Nulls()
+		d.Plan.SetUnknown("vmid", "uid", "node", "provisioned")
+		if d.Defaults.Node != "" {
+			d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
+		}
+	}
+	for _, name := range []string{"vmid", "node", "pool", "storage"} {
+		d.planTemplateLocation(name)
+	}
+	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
+	awaitsMarker := d.State.Exists() && settings.IsNull(d.State.Values["uid"])
+	if awaitsMarker && d.Adopting != "" {
+		d.Plan.Values["uid"] = types.StringValue(d.Adopting)
+	}
+}
+
+// planTemplateLocation plans an attribute whose change forces replacement, once the state has a value.
+func (d *vmDraft) planTemplateLocation(name string) {
+	config, state := d.Config.Values[name], d.State.Values[name]
+	isRecorded, isComputed := !settings.IsNull(state), name == "vmid" || name == "node"
+	switch {
+	case settings.IsNull(config) && isComputed:
+	case settings.IsNull(config):
+		d.Plan.Values[name] = config // The CLI accepts no prior value.
+	case d.KeepUndecided(name, isRecorded):
+	default:
+		d.Plan.Values[name] = config
+		if isRecorded && !config.Equal(state) {
+			d.Replaces.Append(settings.At(name))
+		}
+	}
+}
+
+// planTemplateVolumes forces replacement of a template whose volumes would be created again.
+func (d *vmDraft) planTemplateVolumes() {
 	if !d.Imported && driveLocationIn(d.Plan).differsFrom(driveLocationIn(d.State)) {
 		d.Replaces.Append(settings.At(vmsettings.CloudInitGroup.Name))
 	}
@@ -114,19 +134,24 @@ func (d *vmDraft) recreatesVolumes(g *settings.Group) bool {
 		}
 		for _, s := range g.Settings {
 			want := settings.Fields(element)[s.Name]
-			if d.isFixed(&s) && !isUnknown(want) && !settings.IsSame(want, settings.Fields(held[slot])[s.Name]) && !settings.IsSame(want, settings.Fields(real[slot])[s.Name]) {
+			isMet := settings.IsSame(want, settings.Fields(held[slot])[s.Name]) || settings.IsSame(want, settings.Fields(real[slot])[s.Name])
+			if d.isFixed(&s) && !isUnknown(want) && !isMet {
 				return true
 			}
 		}
 	}
 	return slices.ContainsFunc(slices.Collect(maps.Keys(held)), func(slot string) bool {
-		return planned[slot] == nil && (g.Slots == nil || d.Applied.Has(settings.At(g.Name).AtMapKey(slot))) // An imported disk stays if it is not listed.
+		wasConfigured := g.Slots == nil || d.Applied.Has(settings.At(g.Name).AtMapKey(slot)) // An imported disk stays if it is not listed.
+		return wasConfigured && planned[slot] == nil
 	})
 }
 
 // isFixed reports whether a change of a volume's setting forces replacement of the template.
 func (d *vmDraft) isFixed(s *settings.Setting) bool {
-	return (s.Source != settings.Configured || s.Fixed) && (s.Name != "import_from" || !d.Imported) && (s.Name != "size_gib" || !d.Unfinished())
+	isOption := s.Source == settings.Configured && !s.Fixed
+	isUnknownImage := s.Name == "import_from" && d.Imported
+	canStillGrow := s.Name == "size_gib" && d.Unfinished()
+	return !isOption && !isUnknownImage && !canStillGrow
 }
 
 // keepUndecidedVolumes keeps an existing template's volumes while what could force its replacement
@@ -181,30 +206,5 @@ func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guests.Checker) {
 		d.checkVolumes(ctx, c)
 		d.checkImages(ctx, c)
 		d.checkImports(ctx, c)
-	}
-}
-
-// planTemplateReplacement reports how a new template affects the VMs that refer to it, and checks that the
-// replaced template can be destroyed.
-func (r *Template) planTemplateReplacement(ctx context.Context, d *vmDraft) {
-	if d.Creates() {
-		d.AnnounceTemplate(ctx)
-	}
-	switch vmid := d.Config.Values["vmid"]; {
-	case d.Client == nil:
-	case len(d.Replaces) > 0:
-		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
-		if vmid.Equal(d.State.Values["vmid"]) {
-			d.Diags.AddAttributeWarning(path.Root("vmid"), "The template will be replaced under the same VMID, so its clones keep their disks",
-				fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks. ", d.State.Integer("vmid"))+
-					"VMs are replaced or reinstalled when their template changes to another VMID. To give the clones the new disks, remove or change the template's vmid, or change reinstall.trigger of the VMs.")
-		}
-	case d.Creates():
-		// With -replace, only this second plan sees the replacement, and the CLI drops its
-		// warnings.
-		var diags diag.Diagnostics
-		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
-		d.Diags.Append(diags.Errors()...)
-		r.Data.Replacements.Defer(diags.Warnings())
 	}
 }

@@ -39,6 +39,7 @@ func configuredOnly(g *settings.Group) *settings.Group {
 // templateKind is the VM kind with fewer settings.
 var templateKind = &guests.Kind{
 	Kind: guestconfig.KindVM, NameAttribute: "name", FallbackIdentity: vmsettings.FallbackIdentity, Table: templateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
+	OnlyTemplates: true, RenewClones: "change reinstall.trigger of the VMs",
 }
 
 // Schema describes the resource.
@@ -60,7 +61,7 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.StorageName()},
 			MarkdownDescription: "The storage for disks and other volumes that do not set their own `storage`. Defaults to the " +
-				"provider's `defaults.storage`. " + guests.Recreates("template"),
+				"provider's `defaults.storage`, else the `storage` of the first disk that has this attribute. " + guests.Recreates("template"),
 		},
 		"pool": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.PoolName()},

@@ -38,17 +38,16 @@ func (d *vmDraft) uses() []tfbase.Use {
 // usesOfAddedVolumes returns the capability to add volumes without a storage attribute to an existing
 // VM. They go to the VM's storage, or else next to its boot disk.
 func (d *vmDraft) usesOfAddedVolumes() []tfbase.Use {
-	adds := false
-	d.eachVolume(func(slot string, _ path.Path, volume map[string]attr.Value) {
-		adds = adds || d.Device(slot) == "" && volume != nil && settings.IsNull(volume["storage"]) && settings.IsNull(volume["attach"])
-	})
-	if !adds || !d.State.Provisioned() || isUnknown(d.Plan.Values["storage"]) {
+	if !d.State.Provisioned() {
 		return nil
 	}
-	storage := d.Plan.Text("storage")
-	if vm, seen := d.Client.View.CachedConfig(kind.Kind, d.State.Text("node"), d.State.Integer("vmid")); seen && storage == "" {
-		storage = bootStorage(vm)
-	}
+	storage := ""
+	d.eachVolume(func(slot string, _ path.Path, volume map[string]attr.Value) {
+		isAdded := d.Device(slot) == "" && volume != nil && settings.IsNull(volume["attach"])
+		if isAdded && settings.IsNull(volume["storage"]) {
+			storage = d.storageOfNew(slot)
+		}
+	})
 	if storage == "" {
 		return nil
 	}

@@ -90,7 +90,8 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		if !bool(storage.Shared) {
 			where.Node = plan.Node.ValueString()
 		}
-		if tfbase.Get[model](ctx, req.Config, diags).Format.IsNull() && slices.Contains(needQcow2, storage.Type) {
+		// A file in PVE's default format, raw, would prevent snapshots of the VM that uses it.
+		if tfbase.Get[model](ctx, req.Config, diags).Format.IsNull() && storage.Features().Files {
 			plan.Format = types.StringValue("qcow2")
 		}
 		r.warnUnguarded(ctx, &plan, diags)
@@ -101,10 +102,6 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
 	return plan
 }
-
-// needQcow2 are the storage types on which a volume in the default format, raw, would prevent
-// snapshots of the VM that uses it.
-var needQcow2 = []string{"dir", "nfs", "cifs", "glusterfs"}
 
 // warnUnguarded warns if the token cannot keep bulk actions from a new holder.
 func (r *Resource) warnUnguarded(ctx context.Context, plan *model, diags *diag.Diagnostics) {
@@ -171,8 +168,8 @@ func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Di
 	return storage, use.Check(ctx, client, diags)
 }
 
-func (r *Resource) planUpdate(ctx context.Context, config model, state *model, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) model {
-	diags := &resp.Diagnostics
+// updated returns the planned values of an existing volume.
+func updated(config, state *model) model {
 	plan := *state
 	plan.Name, plan.Storage, plan.SizeGiB, plan.Timeouts, plan.Protected = config.Name, config.Storage, config.SizeGiB, config.Timeouts, types.BoolValue(true)
 	if !config.Node.IsNull() {
@@ -184,24 +181,38 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	if state.UID.IsNull() {
 		plan.UID = types.StringUnknown()
 	}
-	// An unknown value does not force replacement, so that data is never destroyed on a guess.
-	for name, values := range map[string][2]types.String{"storage": {plan.Storage, state.Storage}, "format": {plan.Format, state.Format}} {
-		if !values[0].IsUnknown() && !values[0].Equal(values[1]) {
-			resp.RequiresReplace.Append(path.Root(name))
-		}
+	return plan
+}
+
+// forcing returns the attributes that force replacement. An unknown value does not, so that data is
+// never destroyed on a guess.
+func forcing(plan, state *model) (paths path.Paths) {
+	if !plan.Storage.IsUnknown() && !plan.Storage.Equal(state.Storage) {
+		paths.Append(path.Root("storage"))
 	}
+	if !plan.Format.IsUnknown() && !plan.Format.Equal(state.Format) {
+		paths.Append(path.Root("format"))
+	}
+	return paths
+}
+
+func (r *Resource) planUpdate(ctx context.Context, config model, state *model, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) model {
+	diags := &resp.Diagnostics
+	plan := updated(&config, state)
+	resp.RequiresReplace.Append(forcing(&plan, state)...)
 	tfbase.SetPrivate(ctx, resp.Private, privatePlanned, state.VolumeID.ValueString(), diags)
 	if !r.Ready() {
 		return plan
 	}
 	r.claimName(&plan, tfbase.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
 	r.Data.NoteManaged(state.VolumeID.ValueString())
-	changes := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
-	if !changes && len(resp.RequiresReplace) == 0 || !r.Data.RequireQuorum(ctx, diags) {
+	updates := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
+	replaces := len(resp.RequiresReplace) > 0
+	if changes := updates || replaces; !changes || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
 	ref := state.reference(ctx, req.Private, diags)
-	if len(resp.RequiresReplace) > 0 {
+	if replaces {
 		diags.AddWarning("Replacing a volume destroys its data",
 			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data: remove the volume from the "+
 				"disks of the VM that uses it and apply; then, in Proxmox VE, move the disk of VM %d, the stopped helper VM that owns the volume, to the new "+
@@ -210,12 +221,20 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 		r.checkDelete(ctx, state, ref, diags)
 		return plan
 	}
+	r.planInPlace(ctx, &plan, state, ref, resp)
+	return plan
+}
+
+// planInPlace reads the volume. It plans the replacement of one that is missing or has only
+// leftovers, and otherwise checks the update.
+func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref reference, resp *resource.ModifyPlanResponse) {
+	diags := &resp.Diagnostics
 	v, err := locate(ctx, r.Data.Client, state, ref)
 	if errors.Is(err, errGone) {
 		if left, _ := leftovers(ctx, r.Data.Client, ref.holder); len(left) > 0 { // Otherwise err is reported.
 			plan.VolumeID = types.StringUnknown()
 			resp.RequiresReplace.Append(path.Root("volume_id"))
-			return plan
+			return
 		}
 	}
 	if err == nil {
@@ -223,7 +242,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	}
 	if err != nil {
 		explain.AddError(diags, "update "+state.String(), err)
-		return plan
+		return
 	}
 	actual, err := lifecycle.ReadVolume(ctx, r.Data.Client, v)
 	switch {
@@ -234,9 +253,8 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	case err != nil && !plan.SizeGiB.Equal(state.SizeGiB):
 		explain.AddAttributeError(diags, path.Root("size_gib"), "read the size of "+state.String(), err)
 	default:
-		r.checkUpdate(ctx, &plan, state, actual, diags)
+		r.checkUpdate(ctx, plan, state, actual, diags)
 	}
-	return plan
 }
 
 // checkUpdate checks an in-place update.

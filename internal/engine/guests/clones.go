@@ -1,0 +1,79 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+const linkedClone = "linked_clone"
+
+// LinkedCloneChanges ends the description of linked_clone.
+func LinkedCloneChanges(kind string) string {
+	return "Defaults to `false`. " + Recreates(kind) + " Removing it changes nothing."
+}
+
+// PlanLinked plans linked_clone, which matters only at creation. forces tells whether another value
+// forces replacement, which it does not if the guest's source is unknown.
+func (d *Draft) PlanLinked(forces bool) {
+	config, state := d.Config.Values[linkedClone], d.State.Values[linkedClone]
+	switch {
+	case d.Creates():
+		d.Plan.Values[linkedClone] = config
+	case settings.IsNull(config), d.KeepUndecided(linkedClone, forces):
+	default:
+		d.Plan.Values[linkedClone] = config
+		if forces && settings.IsTrue(config) != settings.IsTrue(state) {
+			d.Replaces.Append(settings.At(linkedClone))
+		}
+	}
+}
+
+// DescriptionFrom returns the description of a guest that is cloned or restored from source: the
+// configured one, or else the source's without its marker.
+func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
+	if settings.IsNull(a.Managed.Values["description"]) {
+		return codec.SplitDescription(source.Description())
+	}
+	return a.Plan.Text("description")
+}
+
+// checkTemplateDestroy checks the linked clones of a template that the plan destroys.
+func (r *Resource) checkTemplateDestroy(ctx context.Context, from tfsdk.State, diags *diag.Diagnostics) {
+	if state := settings.Load(ctx, from, diags); r.Kind.isTemplate(state) {
+		r.CheckLinkedClones(ctx, state.Integer("vmid"), diags)
+	}
+}
+
+// checkTemplateReplacement checks that a replaced template can be destroyed, and warns if its clones
+// will not follow the new one.
+func (r *Resource) checkTemplateReplacement(ctx context.Context, d *Draft) {
+	switch {
+	case d.Client == nil:
+	case d.Kind.isTemplate(d.State) && len(d.Replaces) > 0:
+		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
+		d.warnSameVMID()
+	case d.Kind.isTemplate(d.Config) && d.Creates():
+		// With -replace, only this second plan sees the replacement, and the CLI drops its
+		// warnings.
+		var diags diag.Diagnostics
+		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
+		d.Diags.Append(diags.Errors()...)
+		r.Data.Replacements.Defer(diags.Warnings())
+	}
+}
+
+func (d *Draft) warnSameVMID() {
+	if !d.Kind.isTemplate(d.Config) || !d.Config.Values["vmid"].Equal(d.State.Values["vmid"]) {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("vmid"), "The template will be replaced under the same VMID, so its clones keep their disks",
+		fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks. ", d.State.Integer("vmid"))+
+			"Clones follow their template when it changes to another VMID. To give them the new disks, remove or change the template's vmid, or "+d.Kind.RenewClones+".")
+}

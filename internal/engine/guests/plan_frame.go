@@ -1,0 +1,161 @@
+package guests
+
+import (
+	"context"
+	"reflect"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// Planner is a kind's own part of a plan. [Resource.Plan] calls its methods in this order.
+type Planner interface {
+	// Fill plans the values, and decides on replacement, reinstall and restart.
+	Fill(ctx context.Context)
+	// Resolve plans what follows from a clone's source or a migration's target. It runs only if
+	// there are changes, and leaves it to the checks to report what it cannot read.
+	Resolve(ctx context.Context)
+
+	// CheckRun checks the guest against the other plans of the run, even without changes.
+	CheckRun(ctx context.Context)
+	// CheckSettings checks the changes without an API call.
+	CheckSettings()
+	// Needs returns the kind's privilege scope, and the storages that the plan creates volumes on,
+	// each with the attribute that names it.
+	Needs() (privileges.Scope, map[string]path.Path)
+	// CheckCluster checks the changes against the cluster: with placement, once for each node.
+	CheckCluster(ctx context.Context, c *Checker)
+
+	// Report plans the values that are reported without being configured. They come last, so that
+	// no other step mistakes them for a change.
+	Report()
+}
+
+// Plan is the ModifyPlan of every guest. It fills the plan, checks it, and records it. A plan
+// without changes makes no API call.
+func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, plannerOf func(context.Context, *Draft) Planner) {
+	ctx, cancel := r.WithReadTimeout(ctx) // An unresponsive cluster fails the plan instead of blocking it.
+	defer cancel()
+	if req.Plan.Raw.IsNull() {
+		r.planDestroy(ctx, req, resp)
+		r.checkTemplateDestroy(ctx, req.State, &resp.Diagnostics)
+		return
+	}
+	d := r.newDraft(ctx, req, resp)
+	if d == nil {
+		return
+	}
+	planner := plannerOf(ctx, d)
+
+	planner.Fill(ctx)
+	d.announceTemplate(ctx)
+	resp.RequiresReplace = append(resp.RequiresReplace, d.planReplacement()...)
+	needsCheck := d.needsCheck()
+	if needsCheck {
+		planner.Resolve(ctx)
+	}
+	d.planReadiness()
+
+	var nodes []string
+	d.withoutChange(func() {
+		r.checkReplacement(ctx, d, req, resp)
+		planner.CheckRun(ctx)
+		if needsCheck {
+			nodes = r.checkChanges(ctx, d, planner)
+		} else if d.isBlockedByLostMarker() {
+			d.rejectLostMarker()
+		}
+		r.checkNeighbors(ctx, d)
+	})
+
+	d.decidePlacement(nodes)
+	planner.Report()
+	d.planInherited()
+	d.Record(ctx, resp)
+}
+
+// withoutChange runs checks, and fails the plan if they change it. They may remember what they
+// read, as in [Draft.Actual].
+func (d *Draft) withoutChange(checks func()) {
+	plan, decided, rebuilds, replaces := d.Plan.Clone(), d.Decided, d.Rebuilds, len(d.Replaces)
+	checks()
+	if !d.Plan.Equal(plan) || !reflect.DeepEqual(d.Decided, decided) || d.Rebuilds != rebuilds || len(d.Replaces) != replaces {
+		d.Diags.AddError("A check has changed the plan", "Planned values and decisions must be set before the checks run. This is a bug in the provider: please report it.")
+	}
+}
+
+// planReplacement returns the attributes that force replacement. A guest that is gone but left
+// something behind is replaced, so that the destroy cleans that up.
+func (d *Draft) planReplacement() path.Paths {
+	if d.isGone() {
+		d.Plan.SetUnknown("status")
+		return path.Paths{settings.At("status")}
+	}
+	return d.Replaces
+}
+
+// needsCheck reports whether the plan has changes to check. The successor of a guest that is gone,
+// or of a replaced template, is planned and checked separately.
+func (d *Draft) needsCheck() bool {
+	if d.Kind.OnlyTemplates {
+		return d.Changes() && len(d.Replaces) == 0
+	}
+	return !d.isGone() && d.Changes() && !d.isBlockedByLostMarker()
+}
+
+// isBlockedByLostMarker reports whether the plan changes a guest that has lost its marker, without
+// restoring it.
+func (d *Draft) isBlockedByLostMarker() bool {
+	isUnmarked := d.ownership == proxmox.Damaged.String() && !d.writesMarker()
+	return isUnmarked && !d.Kind.OnlyTemplates && !d.isGone() && d.Changes()
+}
+
+// checkReplacement reports what the plan replaces or detaches, and checks that a replaced guest can
+// be destroyed.
+func (r *Resource) checkReplacement(ctx context.Context, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	switch {
+	case d.isGone():
+	case len(d.Replaces) == 0:
+		d.warnReplacedImages()
+		if !d.Kind.OnlyTemplates {
+			d.warnDetached()
+		}
+	case !d.Kind.OnlyTemplates: // A template's destroy is checked in its successor's plan.
+		r.planDestroy(ctx, req, resp)
+	}
+	r.checkTemplateReplacement(ctx, d)
+}
+
+// checkChanges checks a plan with changes. For a new guest with placement it returns the nodes that
+// fit.
+func (r *Resource) checkChanges(ctx context.Context, d *Draft, planner Planner) []string {
+	planner.CheckSettings()
+	return d.checkNodes(func() {
+		scope, storages := planner.Needs()
+		if c := r.newChecker(ctx, d, scope, storages); c != nil {
+			planner.CheckCluster(ctx, c)
+		}
+	})
+}
+
+// checkNeighbors checks the addresses and groups of a guest that can run against those of others.
+func (r *Resource) checkNeighbors(ctx context.Context, d *Draft) {
+	if !d.Kind.OnlyTemplates {
+		r.warnSharedAddresses(d)
+		r.CheckGroups(ctx, d)
+	}
+}
+
+// planReadiness leaves it to the apply whether a stopped member that is not ready becomes ready.
+func (d *Draft) planReadiness() {
+	isMember := d.Client != nil && settings.TextOf(rollingFields(d.Config)["group"]) != ""
+	isDown := d.State.Text("status") == PowerStopped && settings.IsFalse(rollingFields(d.State)["ready"])
+	if isMember && isDown && (d.Rebuilds || d.changesPower()) {
+		setRolling(d.Plan, "ready", types.BoolUnknown())
+	}
+}

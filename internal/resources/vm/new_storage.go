@@ -1,0 +1,76 @@
+package vm
+
+import (
+	"cmp"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// storageRule tells on which storage a VM's or a template's volumes are created. The plan and the
+// apply both ask it.
+type storageRule struct {
+	// plan has the planned values, and config the configured ones.
+	plan, config settings.Document
+	defaults     tfbase.Defaults
+}
+
+func (d *vmDraft) storageRule() storageRule { return storageRule{d.Plan, d.Config, d.Defaults} }
+
+func (a *vmApply) storageRule() storageRule { return storageRule{a.Plan, a.Managed, a.Defaults} }
+
+// ofClone returns the storage that the volumes of a template or backup are copied to, or "" if they
+// keep theirs.
+func (r storageRule) ofClone() string {
+	return r.defaults.StorageOfClone(r.plan.Text("storage"), isLinked(r.plan))
+}
+
+// ofNew returns the storage of a new volume that names none: the VM's storage, or else the one on
+// which its boot disk ends up. vm has the disks that exist, and copiedTo is the storage that they are
+// yet to be copied to, or "".
+func (r storageRule) ofNew(vm *guestconfig.Config, copiedTo string) string {
+	boot := cmp.Or(settings.TextOf(r.ofBootDisk(vm)), copiedTo, bootStorage(vm))
+	return cmp.Or(r.plan.Text("storage"), boot, r.defaults.Storage, firstStorage(r.config))
+}
+
+// ofBootDisk returns the configured storage of the disk that a VM boots from.
+func (r storageRule) ofBootDisk(vm *guestconfig.Config) attr.Value {
+	boot, _ := vm.BootDisk()
+	return settings.Fields(settings.Entries(r.config.Values["disks"])[boot])["storage"]
+}
+
+// storage returns the storage that a new VM is cloned to or created on. It returns "" if that is the
+// template's storage or is not known.
+func (d *vmDraft) storage() string {
+	switch {
+	case isUnknown(d.Plan.Values["storage"]):
+		return ""
+	case inherits(d.Plan):
+		return d.storageRule().ofClone()
+	}
+	return d.storageRule().ofNew(&guestconfig.Config{Kind: guestconfig.KindVM}, "")
+}
+
+// storageOfNew returns the storage of the volume that the plan creates in a slot if the volume names
+// none, or "" if it is not known.
+func (d *vmDraft) storageOfNew(slot string) string {
+	rule, vm, copiedTo := d.storageRule(), d.template, d.storage()
+	switch {
+	case isUnknown(d.Plan.Values["storage"]):
+		return ""
+	case !d.Creates():
+		vm, copiedTo = d.devicesAsConfig(), ""
+	case vm == nil:
+		return copiedTo
+	case vm.Volumes()[slot] != "":
+		return cmp.Or(copiedTo, codec.Disk{Volume: vm.Volumes()[slot]}.Storage())
+	}
+	if isUnknown(rule.ofBootDisk(vm)) {
+		return d.Plan.Text("storage")
+	}
+	return rule.ofNew(vm, copiedTo)
+}
