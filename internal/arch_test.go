@@ -31,7 +31,7 @@ const (
 // arrows lists, for each layer, the layers that its code may import. A layer is a directory of
 // internal/. "main" is the plugin's own package, "pveconvert" the converter's and "cmd" the lab's. A layer that may
 // import the client may also import besideClient, but not wire, whose calls do not check ownership.
-// Every layer but the lab may import textfile.
+// Every layer but the lab may import textfile and runfacts.
 var arrows = map[string][]string{
 	"main":         {"provider", "statefile"},
 	"cmd":          {"pvelab"},
@@ -65,6 +65,7 @@ var arrows = map[string][]string{
 	"statefile":    {},
 	"releases":     {},
 	"textfile":     {},
+	"runfacts":     {},
 	"pvelab":       {},
 	"acctest":      {"provider", "server", "engine", "tfbase", "privileges", "proxmox", "pvelab"},
 	"bench":        {"acctest", "pvelab", "lifecycle", "proxmox"},
@@ -76,7 +77,7 @@ var arrows = map[string][]string{
 var besideClient = []string{"apierrors", "codec", "guestconfig", "limiter"}
 
 // withoutTerraform are the layers that must not depend on Terraform.
-var withoutTerraform = []string{"lifecycle", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "guestconfig", "limiter", "seed", "textfile", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
 // client, both could share a mistake.
@@ -118,7 +119,7 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 	if slices.Contains(besideClient, target) && (layer == "proxmox" || layer == "pvetest" || slices.Contains(allowed, "proxmox")) {
 		return
 	}
-	if target == "textfile" && !slices.Contains(strictInTests, layer) {
+	if (target == "textfile" || target == "runfacts") && !slices.Contains(strictInTests, layer) {
 		return
 	}
 	if target != layer && !slices.Contains(allowed, target) {
@@ -208,6 +209,25 @@ func TestPathsAreBuiltInOnePlace(t *testing.T) {
 	}
 	if len(seen) != 3 {
 		t.Errorf("found only %v, want 3 path-building patterns: update this test's patterns", seen)
+	}
+}
+
+// TestOnlyNotesUseTheTemporaryDirectory checks that the provider keeps no other facts in local files.
+// An image is unpacked into a file that is deleted with its upload.
+func TestOnlyNotesUseTheTemporaryDirectory(t *testing.T) {
+	t.Parallel()
+
+	tools := []string{"acctest", "live", "bench", "cmd", "convert"}
+	temporary := regexp.MustCompile(`os\.(TempDir|MkdirTemp|CreateTemp)\(`)
+	var users []string
+	for _, file := range goFiles(t) {
+		inPlugin := !strings.HasSuffix(file, "_test.go") && !slices.Contains(tools, layerOf(path.Dir(file)))
+		if inPlugin && temporary.Match(read(t, file)) {
+			users = append(users, file)
+		}
+	}
+	if want := []string{"internal/resources/image/imagefile/stage.go", "internal/runfacts/notes/notes.go"}; !slices.Equal(users, want) {
+		t.Errorf("%v use the temporary directory, want only %v: declare a kind of note", users, want)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // PVE 9 destroys a VM even if a storage of its volumes was deleted, and nothing then refers
@@ -22,18 +23,18 @@ func (e *MissingStorageError) Error() string {
 		"If the storage is gone for good, detach the volumes in Proxmox VE", e.Storage)
 }
 
-// deletedStorage is the kind under which the client's view records a storage that this run deletes.
-const deletedStorage = "deleted storage"
+// deletedStorage has the storages that this run deletes.
+var deletedStorage runfacts.Set[string]
 
 // NoteStorageDeleted records that this run deletes a storage, so that [Destroy] checks whether it
 // still exists.
-func NoteStorageDeleted(c *proxmox.Client, storage string) { c.View.Expect(deletedStorage, storage) }
+func NoteStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.Add(c.Facts, storage) }
 
 // CheckStorages returns a [*MissingStorageError] if a storage of the guest's volumes is missing. It
 // asks the node only about storages that the cluster does not list as available for content.
 func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, content string) error {
 	for _, storage := range ownStorages(config) {
-		if c.View.Offers(ctx, config.Node, storage, content) || c.View.Expects("storage", storage, config.Node) {
+		if c.View.Offers(ctx, config.Node, storage, content) || runfacts.Storages.Expects(c.Facts, storage, config.Node) {
 			continue
 		}
 		if _, err := c.View.Files(ctx, config.Node, storage, content); isDeletedStorage(err) {
@@ -46,7 +47,7 @@ func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 // checkDeletedStorages is like [CheckStorages], for the storages that this run deletes.
 func checkDeletedStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
 	for _, storage := range ownStorages(config) {
-		if !c.View.Expects(deletedStorage, storage, "") {
+		if !deletedStorage.Has(c.Facts, storage) {
 			continue
 		}
 		if _, err := c.Storage.Content(ctx, config.Node, storage, ""); isDeletedStorage(err) {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // PVE deletes a container's firewall and ACL entries with the container. A reinstall copies both to
@@ -17,16 +17,16 @@ import (
 // holder's own firewall and ACL, not in its notes: notes are limited in size, and anyone who can
 // edit them could make the provider grant any role.
 
-// restoredACL is the kind under which [NoteACLRestored] records a container in the client's view.
-const restoredACL = "restored ACL"
+// restoredACL has the VMIDs that were passed to [NoteACLRestored].
+var restoredACL runfacts.Set[int]
 
 // NoteACLRestored records that this run finishes an interrupted reinstall. A refresh in between may
 // have dropped the container's ACL entries from the state, although they exist again afterward.
-func NoteACLRestored(c *proxmox.Client, vmid int) { c.View.Expect(restoredACL, strconv.Itoa(vmid)) }
+func NoteACLRestored(c *proxmox.Client, vmid int) { restoredACL.Add(c.Facts, vmid) }
 
 // IsACLRestored reports whether [NoteACLRestored] was called for one of the guests.
 func IsACLRestored(c *proxmox.Client, vmids ...int) bool {
-	return slices.ContainsFunc(vmids, func(vmid int) bool { return c.View.Expects(restoredACL, strconv.Itoa(vmid), "") })
+	return slices.ContainsFunc(vmids, func(vmid int) bool { return restoredACL.Has(c.Facts, vmid) })
 }
 
 // guestAccess is a guest's firewall and ACL entries.

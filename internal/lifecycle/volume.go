@@ -68,7 +68,7 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 		return HeldVolume{}, created.Warnings, err
 	}
 	var config *guestconfig.Config
-	err = withReceipt(created.Guest.UID, func() (err error) {
+	err = withReceipt(c, created.Guest.UID, func() (err error) {
 		config, err = c.Complete(ctx, created.Guest, created.Own.Completion())
 		return err
 	})
@@ -107,7 +107,7 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 			continue
 		}
 		marker, _ := config.Marker()
-		if interrupted := takeReceipt(marker.UID); !marker.Creating && !interrupted {
+		if interrupted := takeReceipt(c, marker.UID); !marker.Creating && !interrupted {
 			warnings = append(warnings, fmt.Sprintf("%s has the same name, and was never attached. It is left alone, because it may be in another "+
 				"Terraform state. If an interrupted apply left it, import it and destroy it.", v.ID()))
 			continue
@@ -151,7 +151,7 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 		update.Set["protection"] = "1"
 		return update, err
 	}
-	err := withReceipt(uid, func() error { return changeVolume(ctx, c, v, build) })
+	err := withReceipt(c, uid, func() error { return changeVolume(ctx, c, v, build) })
 	if proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stub) {
 		return HeldVolume{}, false, nil // This run was deleting it.
 	}

@@ -130,7 +130,7 @@ func TestCreateVolumeTakesOverMatchingHolder(t *testing.T) {
 				t.Fatalf("the first run ends with %v", err)
 			}
 			if test.killed {
-				_ = withReceipt(first.Holder.UID, func() error { return errors.New("killed") })
+				_ = withReceipt(labClient(t, lab), first.Holder.UID, func() error { return errors.New("killed") })
 			}
 			lab.Clock().Skew(0)
 			data, c := lab.Contents(20000)["scsi0"], labClient(t, lab)

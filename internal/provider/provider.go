@@ -18,6 +18,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -32,8 +34,8 @@ type proxmoxProvider struct {
 	env     lookup
 	// clock is nil for the system clock.
 	clock proxmox.Clock
-	// aliases is nil unless the CLI started this process.
-	aliases proxmox.Aliases
+	// commandPID is 0 unless the CLI started this process.
+	commandPID int
 	// transport is nil for the network.
 	transport http.RoundTripper
 }
@@ -64,7 +66,7 @@ func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 
 // ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each alias.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
-	return serve(ctx, &proxmoxProvider{version: version, env: os.LookupEnv, aliases: newAliasNotes()})
+	return serve(ctx, &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid()})
 }
 
 func serve(ctx context.Context, p provider.Provider) tfprotov6.ProviderServer {
@@ -80,7 +82,7 @@ func (p *proxmoxProvider) Metadata(_ context.Context, _ provider.MetadataRequest
 // Configure builds the client and logs in, so that a rejected token is reported once rather than by
 // every resource. An unreachable node is reported by the first request that needs it.
 func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
-	data := &tfbase.ProviderData{}
+	data := &tfbase.ProviderData{Facts: &runfacts.Store{}}
 	resp.ResourceData = data
 	resp.DataSourceData = data
 	resp.ActionData = data
@@ -104,7 +106,8 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	options := settings.options(&resp.Diagnostics)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
 	options.Log, options.Transport = tfbase.Log, p.transport
-	options.Clock, options.Aliases, options.VMIDNotes = p.clock, p.aliases, newVMIDNotes(options.Connection, p.env)
+	options.Clock, options.CommandPID, options.Notes = p.clock, p.commandPID, notes.StoreOf(ctx)
+	options.VMIDNotes = newVMIDNotes(options.Connection, options.Notes)
 
 	client, err := proxmox.New(options)
 	settings.addErrors(err, &resp.Diagnostics)
@@ -121,13 +124,13 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 		explain.AddError(&resp.Diagnostics, "log in to Proxmox VE", err)
 		return
 	}
-	data.Client = client
+	data.Client, data.Facts = client, client.Facts
 	data.VMIDRange = options.VMIDRange
 	data.Defaults = settings.defaults()
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Templates = &tfbase.ProviderData{
-		Client: client.Templates(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
+		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
 	}
 }
 

@@ -21,6 +21,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/wire"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
 // Client talks to one PVE cluster. It is safe for concurrent use.
@@ -43,6 +45,8 @@ type Client struct {
 	Replication *ReplicationService
 	// View is the shared cache of cluster state.
 	View *View
+	// Facts is what the resources of this run tell each other.
+	Facts *runfacts.Store
 	// Gate grants the permissions required to change guests.
 	Gate *Gate
 	// IDs allocates VMIDs.
@@ -63,7 +67,7 @@ type Client struct {
 // returned together as joined [*OptionError] values.
 func New(o Options) (*Client, error) {
 	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
-	c := &Client{options: o, limits: limiter.New(o.Limits), quorum: &quorumCache{}}
+	c := &Client{Facts: &runfacts.Store{}, options: o, limits: limiter.New(o.Limits), quorum: &quorumCache{}}
 	var p wire.Problems
 	c.wire = wire.New(o.Connection, o.Limits.Requests, c.checkMembership, &p)
 	o.check(&p)
@@ -79,11 +83,14 @@ func New(o Options) (*Client, error) {
 // Templates returns a client that creates, changes and destroys templates in the configured
 // template range. It shares everything else with c.
 func (c *Client) Templates() *Client {
-	t := &Client{Clock: c.Clock, View: c.View, options: c.options, limits: c.limits, wire: c.wire, quorum: c.quorum, managesTemplates: true}
+	t := &Client{Clock: c.Clock, View: c.View, Facts: c.Facts, options: c.options, limits: c.limits, wire: c.wire, quorum: c.quorum, managesTemplates: true}
 	t.options.VMIDRange, t.options.ReservationPool = c.options.TemplateRange, ""
 	t.initServices()
 	return t
 }
+
+// Notes returns where the client keeps facts for other processes.
+func (c *Client) Notes() notes.Store { return c.options.Notes }
 
 // ManagesTemplates reports whether the client manages templates. Other clients never treat a template as
 // a managed guest.

@@ -6,6 +6,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/vmids"
 	"terraform-provider-proxmox/internal/proxmox/wire"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
 // Options configures a client's connection, credentials and limits.
@@ -24,8 +25,11 @@ type Options struct {
 	ReservationPool string
 	// Limits are the concurrency limits.
 	Limits limiter.Limits
-	// Aliases is nil if no other provider configuration is known.
-	Aliases Aliases
+	// Notes is where facts are kept for other processes.
+	Notes notes.Store
+	// CommandPID is the process ID of the CLI command, whose provider aliases share their planned
+	// files. It is 0 if no CLI started this process.
+	CommandPID int
 	// VMIDNotes is nil if only this process knows the configured VMIDs.
 	VMIDNotes VMIDNotes
 }

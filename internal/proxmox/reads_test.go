@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // TestHABinding checks that a rule, or before PVE 9 a group, binds a guest.
@@ -77,14 +78,14 @@ func TestPlannedObjectsCountAsExisting(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "9.2")
 	c.post(t, "/pools", byhand.Params{"poolid": "there"})
-	c.View.Expect("pool", "planned")
-	c.View.Expect("bridge", "vmbr77", "pve2")
+	runfacts.Pools.Expect(c.Facts, "planned")
+	runfacts.Bridges.Expect(c.Facts, "vmbr77", "pve2")
 	for pool, want := range map[string]bool{"there": true, "planned": true, "vmbr77": false} {
 		if exists, err := c.View.PoolExists(t.Context(), pool); err != nil || exists != want {
 			t.Errorf("pool %s exists: %t, %v", pool, exists, err)
 		}
 	}
-	if c.View.Expects("bridge", "vmbr77", "pve1") || !c.View.Expects("bridge", "vmbr77", "pve2") {
+	if runfacts.Bridges.Expects(c.Facts, "vmbr77", "pve1") || !runfacts.Bridges.Expects(c.Facts, "vmbr77", "pve2") {
 		t.Error("want the planned bridge to be expected on pve2 and not on pve1")
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
 	"terraform-provider-proxmox/internal/proxmox/wire"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // viewTTL is the default lifetime of a cache entry.
@@ -28,12 +29,6 @@ type View struct {
 	entries map[anyKey]*viewEntry
 	// swept is when expired entries were last removed.
 	swept time.Time
-	// expected contains the objects that this run will create.
-	expected map[viewID]bool
-	// planned are the files that this run has yet to create.
-	planned map[viewID]PlannedFile
-	// plannedGuests are the guests that this run creates, by VMID.
-	plannedGuests map[int]map[string]PlannedGuest
 	// slowStorages is when a node's list of storages last timed out.
 	slowStorages map[string]time.Time
 }
@@ -63,10 +58,7 @@ type viewEntry struct {
 }
 
 func newView(c *Client) *View {
-	return &View{
-		c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewID]bool{}, planned: map[viewID]PlannedFile{},
-		plannedGuests: map[int]map[string]PlannedGuest{}, slowStorages: map[string]time.Time{},
-	}
+	return &View{c: c, entries: map[anyKey]*viewEntry{}, slowStorages: map[string]time.Time{}}
 }
 
 // Guests lists the VMs and containers that the token can see.
@@ -94,31 +86,10 @@ func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 	return found.Guests[place], true, nil
 }
 
-// Expect records that this run will create a "pool", "storage", "bridge" or "HA group" on the given
-// nodes, or on all if none is given. Resources that are planned later may then refer to it.
-func (v *View) Expect(what, name string, nodes ...string) {
-	if len(nodes) == 0 {
-		nodes = []string{""}
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, node := range nodes {
-		v.expected[viewID{what: what, node: node, id: name}] = true
-	}
-}
-
-// Expects reports whether this run will create an object on a node, in which case it need not exist
-// yet.
-func (v *View) Expects(what, name, node string) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.expected[viewID{what: what, id: name}] || v.expected[viewID{what: what, node: node, id: name}]
-}
-
 // PoolExists reports whether a pool exists or is planned. Pools that the token can see are found in
 // the cached resource list.
 func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
-	if v.Expects("pool", id, "") {
+	if runfacts.Pools.Expects(v.c.Facts, id, "") {
 		return true, nil
 	}
 	found, err := v.Inventory(ctx)
@@ -325,63 +296,4 @@ func (v *View) sweep(now time.Time) {
 // fresh reports whether the entry has not expired.
 func (e *viewEntry) fresh(key anyKey, now time.Time) bool {
 	return now.Sub(e.start) < cmp.Or(key.of().ttl, viewTTL)
-}
-
-// PlannedFile is a file that this run will download or upload. Guests that are planned
-// after it may refer to it before it exists.
-type PlannedFile struct {
-	// Node is the node that gets the file, or "" for all nodes, as on shared storage.
-	Node  string
-	VolID string
-	// DiskSize is the virtual size of a disk image in bytes, or 0 if unknown.
-	DiskSize int64
-	// Replaces is set if the file replaces one with the same volume ID.
-	Replaces bool
-}
-
-// Aliases shares planned files among the provider configurations of one run, each of which is a
-// process of its own.
-type Aliases interface {
-	Plan(node, volid string)
-	Unplan(node, volid string)
-	IsPlanned(node, volid string) bool
-}
-
-func plannedPlace(node, volid string) viewID { return viewID{node: node, id: volid} }
-
-// PlanFile records that this run will create a file.
-func (v *View) PlanFile(file PlannedFile) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.planned[plannedPlace(file.Node, file.VolID)] = file
-	if aliases := v.c.options.Aliases; aliases != nil {
-		aliases.Plan(file.Node, file.VolID)
-	}
-}
-
-// PlannedFile finds the file that this run will create for a node.
-func (v *View) PlannedFile(node, volid string) (PlannedFile, bool) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	file, planned := v.planned[plannedPlace(node, volid)]
-	if !planned {
-		file, planned = v.planned[plannedPlace("", volid)]
-	}
-	if aliases := v.c.options.Aliases; !planned && aliases != nil && (aliases.IsPlanned(node, volid) || aliases.IsPlanned("", volid)) {
-		return PlannedFile{VolID: volid}, true
-	}
-	return file, planned
-}
-
-// UnplanFile undoes [View.PlanFile] once creating the file has succeeded or failed. Later lookups
-// query the storage.
-func (v *View) UnplanFile(node, volid string) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	delete(v.planned, plannedPlace(node, volid))
-	delete(v.planned, plannedPlace("", volid))
-	if aliases := v.c.options.Aliases; aliases != nil {
-		aliases.Unplan(node, volid)
-		aliases.Unplan("", volid)
-	}
 }

@@ -179,16 +179,10 @@ func TestImageLimits(t *testing.T) {
 	}
 }
 
-// TestImageStaysOffTheDisk checks that building an image leaves no temporary files. It is not
-// parallel, because TMPDIR is process-wide.
-func TestImageStaysOffTheDisk(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir)
+// TestImageNeedsNoTemporaryDirectory is not parallel, because TMPDIR is process-wide.
+func TestImageNeedsNoTemporaryDirectory(t *testing.T) {
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
 	if _, err := seed.NewImage(example); err != nil {
 		t.Fatal(err)
-	}
-	left, err := os.ReadDir(dir)
-	if err != nil || len(left) != 0 {
-		t.Errorf("left behind: %v, %v", left, err)
 	}
 }

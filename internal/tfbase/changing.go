@@ -3,6 +3,8 @@ package tfbase
 import (
 	"sync"
 	"sync/atomic"
+
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // vmChanges are the VMs that a run changes, by VMID. The CLI plans and applies a VM before what
@@ -19,7 +21,7 @@ func (b *ResourceBase) NoteChanging(vmid int, reinstalls bool) {
 	if !b.Ready() {
 		return
 	}
-	changes := PerRun[vmChanges](b.Data)
+	changes := runfacts.Of[vmChanges](b.Data.Facts)
 	changes.planned.Store(vmid, true)
 	if reinstalls {
 		changes.reinstalled.Store(vmid, true)
@@ -27,18 +29,18 @@ func (b *ResourceBase) NoteChanging(vmid int, reinstalls bool) {
 }
 
 // NoteApplying records that such a change is applied.
-func (b *ResourceBase) NoteApplying() { PerRun[vmChanges](b.Data).applying.Store(true) }
+func (b *ResourceBase) NoteApplying() { runfacts.Of[vmChanges](b.Data.Facts).applying.Store(true) }
 
 // IsChanging reports whether a plan creates or changes a VM, or runs a command in it. It is false
 // during the apply.
 func (d *ProviderData) IsChanging(vmid int) bool {
-	changes := PerRun[vmChanges](d)
+	changes := runfacts.Of[vmChanges](d.Facts)
 	_, planned := changes.planned.Load(vmid)
 	return planned && !changes.applying.Load()
 }
 
 // LosesSystem reports whether this run may replace or reinstall a VM. It makes no API call.
 func (d *ProviderData) LosesSystem(vmid int) bool {
-	_, reinstalled := PerRun[vmChanges](d).reinstalled.Load(vmid)
+	_, reinstalled := runfacts.Of[vmChanges](d.Facts).reinstalled.Load(vmid)
 	return reinstalled || d.isReplaced(vmid)
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -31,45 +31,27 @@ type ProviderData struct {
 	Defaults Defaults
 	// Timeouts apply if a resource sets none.
 	Timeouts Timeouts
-	// Fences tracks the fences that this run has read or performed.
-	Fences FenceRun
-	// Replacements tracks the guests that this run may replace.
-	Replacements Replacements
-	// Volumes tracks this run's plans for volumes and the disks that use them.
-	Volumes VolumeRun
-
-	reuse reuse
-	// claims is the set of objects that this run plans to create.
-	claims sync.Map
-	// managed is the set of objects that this run has read for its resources.
-	managed sync.Map
-	// perRun stores the values of [PerRun] by type.
-	perRun sync.Map
-	quorum quorum
+	// Facts is what the resources of this run tell each other. It is the client's store, or a branch of it.
+	Facts *runfacts.Store
 }
 
-// PerRun returns the single value of type T that all resources of a run share. It starts as the
-// zero value.
-func PerRun[T any](d *ProviderData) *T {
-	value, _ := d.perRun.LoadOrStore((*T)(nil), new(T))
-	return value.(*T)
-}
+// Fences tracks the fences that this run has read or performed.
+func (d *ProviderData) Fences() *FenceRun { return runfacts.Of[FenceRun](d.Facts) }
 
-// Claim records that a resource plans to create the object, and reports whether it is the first in
-// this run to do so.
-func (d *ProviderData) Claim(object string) bool {
-	_, taken := d.claims.LoadOrStore(object, true)
-	return !taken
-}
+// Replacements tracks the guests that this run may replace.
+func (d *ProviderData) Replacements() *Replacements { return runfacts.Of[Replacements](d.Facts) }
+
+// Volumes tracks this run's plans for volumes and the disks that use them.
+func (d *ProviderData) Volumes() *VolumeRun { return runfacts.Of[VolumeRun](d.Facts) }
+
+// managed has the objects that this run has read for its resources.
+var managed runfacts.Set[string]
 
 // NoteManaged records that a resource of this run manages the object.
-func (d *ProviderData) NoteManaged(object string) { d.managed.Store(object, true) }
+func (d *ProviderData) NoteManaged(object string) { managed.Add(d.Facts, object) }
 
 // IsManaged reports whether a resource of this run manages the object.
-func (d *ProviderData) IsManaged(object string) bool {
-	_, held := d.managed.Load(object)
-	return held
-}
+func (d *ProviderData) IsManaged(object string) bool { return managed.Has(d.Facts, object) }
 
 // Defaults are the provider's defaults. An empty string means no default.
 type Defaults struct {

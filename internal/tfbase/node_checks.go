@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -48,7 +49,7 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 	var summary, detail string
 	i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
 	switch {
-	case i < 0 && client.View.Expects("storage", name, node):
+	case i < 0 && runfacts.Storages.Expects(client.Facts, name, node):
 		return proxmox.NodeStorage{Storage: name}, true
 	case i < 0 && mayBeHidden(ctx, client, name):
 		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)

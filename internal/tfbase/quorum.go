@@ -2,16 +2,12 @@ package tfbase
 
 import (
 	"context"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
-
-// quorum limits the quorum warning to once per run.
-type quorum struct{ once sync.Once }
 
 // KeepsState reports whether a Read must leave the state unchanged because no reachable node has
 // quorum. It warns once per run.
@@ -20,7 +16,7 @@ func (d *ProviderData) KeepsState(ctx context.Context, diags *diag.Diagnostics) 
 	if err == nil {
 		return false
 	}
-	d.quorum.once.Do(func() {
+	d.Facts.WarnOnce("quorum", func() {
 		diags.AddWarning("Refresh skipped: no reachable node has quorum", explain.Sentence(err.Error())+" The last known state is kept.\n\n"+explain.QuorumRemedy)
 	})
 	return true

@@ -2,13 +2,13 @@ package tfbase
 
 import (
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 )
 
@@ -31,13 +31,12 @@ func ReapplyAttribute() schema.Attribute {
 		"The update restores what Proxmox VE deletes together with the old guest. Always null in the state.")
 }
 
-// replacedGuest is the kind under which replaced VMIDs are recorded in the client's view, which
-// templates share.
-const replacedGuest = "replaced guest"
+// replacedGuest has the VMIDs of guests that this run replaces or destroys.
+var replacedGuest runfacts.Set[int]
 
 // NoteReplaced records that this run replaces or destroys a guest.
 func (d *ProviderData) NoteReplaced(vmid int) {
-	d.Client.View.Expect(replacedGuest, strconv.Itoa(vmid))
+	replacedGuest.Add(d.Facts, vmid)
 }
 
 // IsReplaced reports whether this run replaces or destroys any of the guests. It makes no API call.
@@ -46,20 +45,25 @@ func (b *ResourceBase) IsReplaced(vmids ...int) bool {
 }
 
 func (d *ProviderData) isReplaced(vmid int) bool {
-	return d.Client.View.Expects(replacedGuest, strconv.Itoa(vmid), "")
+	return replacedGuest.Has(d.Facts, vmid)
 }
+
+type resourceID struct{ resourceType, id string }
+
+// destroyed has the resources that the plan destroys.
+var destroyed runfacts.Set[resourceID]
 
 // NoteDestroyed records that the plan destroys a resource, identified by type and import ID. The
 // CLI plans this before it plans to destroy a guest that the resource refers to.
 func (b *ResourceBase) NoteDestroyed(resourceType, id string) {
 	if b.Ready() {
-		b.Data.Client.View.Expect("destroyed "+resourceType, id)
+		destroyed.Add(b.Data.Facts, resourceID{resourceType, id})
 	}
 }
 
 // IsDestroyed reports whether the plan destroys a resource.
 func (d *ProviderData) IsDestroyed(resourceType, id string) bool {
-	return d.Client.View.Expects("destroyed "+resourceType, id, "")
+	return destroyed.Has(d.Facts, resourceID{resourceType, id})
 }
 
 // AddDeferredWarnings adds the warnings saved by [Replacements.Defer]. Call it when planning a
@@ -70,7 +74,7 @@ func (b *ResourceBase) AddDeferredWarnings(diags *diag.Diagnostics) {
 	}
 	for _, data := range []*ProviderData{b.Data, b.Data.Templates} {
 		if data != nil {
-			diags.Append(data.Replacements.takeDeferred()...)
+			diags.Append(data.Replacements().takeDeferred()...)
 		}
 	}
 }

@@ -2,15 +2,11 @@ package tfbase
 
 import (
 	"context"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/privileges"
 )
-
-// reuse limits the VMID reuse warning to once per run.
-type reuse struct{ once sync.Once }
 
 // WarnReuse warns, once per run, if the VMID of a destroyed guest may be reused. Call it when
 // planning to create a guest without an explicit VMID. If the guest sets its own pool and
@@ -22,7 +18,7 @@ func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.
 	if d.Client == nil || ownPool && d.Defaults.Pool == "" {
 		return
 	}
-	d.reuse.once.Do(func() {
+	d.Facts.WarnOnce("VMID reuse", func() {
 		if d.Defaults.Pool == "" {
 			diags.AddWarning("VMIDs of destroyed guests may be reused",
 				"Without defaults.pool, used VMIDs are not recorded: when the guest with the highest VMID is destroyed, the next guest "+

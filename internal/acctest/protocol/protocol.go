@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
+	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
 )
 
@@ -22,6 +23,8 @@ type Server struct {
 	Schemas *tfprotov6.GetProviderSchemaResponse
 	// Version is the CLI's version, as the provider is told when it is configured.
 	Version string
+	// Notes is where the provider keeps its notes, from the next time that it is configured.
+	Notes notes.Store
 
 	server tfprotov6.ProviderServer
 	// block is the provider's last valid configuration.
@@ -83,7 +86,7 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 func (s *Server) configure(t testing.TB) Diagnostics {
 	t.Helper()
 
-	configured, err := s.server.ConfigureProvider(t.Context(), &tfprotov6.ConfigureProviderRequest{TerraformVersion: s.Version, Config: s.block})
+	configured, err := s.server.ConfigureProvider(notes.WithStore(t.Context(), s.Notes), &tfprotov6.ConfigureProviderRequest{TerraformVersion: s.Version, Config: s.block})
 	Must(t, err)
 	return configured.Diagnostics
 }

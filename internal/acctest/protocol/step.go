@@ -68,6 +68,15 @@ func (s *Server) Restart(t testing.TB) {
 	}
 }
 
+// Elsewhere is [Server.Restart] on another machine, which has none of the notes of earlier runs.
+func (s *Server) Elsewhere(t testing.TB) {
+	t.Helper()
+
+	s.Notes.TempDir = t.TempDir()
+	s.Notes.DataDir = s.Notes.TempDir + "/none"
+	s.Restart(t)
+}
+
 // Run does what `terraform plan -out` and `terraform apply` do, each in a fresh provider. What the
 // CLI would call an invalid or inconsistent plan or result fails the test.
 func (r *Resource) Run(t testing.TB, step Step) *Saved {

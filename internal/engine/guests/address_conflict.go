@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // staticAddresses returns the static addresses that a plan or state configures, by slot.
@@ -93,7 +93,7 @@ func (r *Resource) warnSharedAddresses(d *Draft) {
 	if len(planned) == 0 {
 		return
 	}
-	users, held := tfbase.PerRun[addressUsers](r.Data), staticAddresses(d.State)
+	users, held := runfacts.Of[addressUsers](r.Data.Facts), staticAddresses(d.State)
 	user := addressUser{kind: d.Kind, name: d.Plan.Text(d.Kind.NameAttribute), vmid: d.Plan.Integer("vmid")}
 	for slot, addresses := range planned {
 		p, known := d.plannedPort(slot)

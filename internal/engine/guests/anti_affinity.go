@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // plannedNodes contains the existing members of each anti-affinity group that a run has planned.
@@ -32,7 +32,7 @@ func (r *Resource) checkAntiAffinity(ctx context.Context, d *Draft) {
 		}
 		return
 	}
-	run, vmid, node := tfbase.PerRun[plannedNodes](r.Data), d.State.Integer("vmid"), d.Plan.Text("node")
+	run, vmid, node := runfacts.Of[plannedNodes](r.Data.Facts), d.State.Integer("vmid"), d.Plan.Text("node")
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	if run.groups == nil {

@@ -19,6 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -119,7 +120,7 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 	if a == nil {
 		return nil
 	}
-	a.result, a.identity, a.placements = &resp.State, resp.Identity, tfbase.PerRun[placements](r.Data)
+	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placements](r.Data.Facts)
 	a.First = true
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
@@ -151,7 +152,7 @@ func (r *Resource) begin(ctx context.Context, plan tfsdk.Plan, writeOnly tfbase.
 	if diags.HasError() {
 		return nil
 	}
-	a.interrupted, a.turn.run = ctx.Done(), tfbase.PerRun[rolling.Run](r.Data)
+	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
 	return a
 }

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -185,7 +186,7 @@ func (c *Checker) checkBridges(ctx context.Context, wanted map[string]path.Path)
 		all = append(all, each.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if !slices.Contains(all, name) && !c.Client.View.Expects("bridge", name, c.Node) && c.canUseBridge(ctx, name) {
+		if !slices.Contains(all, name) && !runfacts.Bridges.Expects(c.Client.Facts, name, c.Node) && c.canUseBridge(ctx, name) {
 			d.Diags.AddAttributeError(wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
 				"The token can use these bridges on that node: "+strings.Join(all, ", ")+".")
 		}

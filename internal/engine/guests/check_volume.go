@@ -67,7 +67,7 @@ func (c *Checker) PlannedHeld(volid string) (_ proxmox.PlannedVolume, known bool
 		disk := codec.Disk{Volume: volid}
 		return proxmox.PlannedVolume{Storage: disk.Storage(), Format: disk.VolumeFormat()}, true
 	}
-	return c.data.Volumes.CreatedAlike()
+	return c.data.Volumes().CreatedAlike()
 }
 
 // ReplicationTargets returns the target nodes of all the guest's replication jobs, managed or not.

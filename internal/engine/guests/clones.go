@@ -65,7 +65,7 @@ func (r *Resource) checkTemplateReplacement(ctx context.Context, d *Draft) {
 		var diags diag.Diagnostics
 		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
 		d.Diags.Append(diags.Errors()...)
-		r.Data.Replacements.Defer(diags.Warnings())
+		r.Data.Replacements().Defer(diags.Warnings())
 	}
 }
 

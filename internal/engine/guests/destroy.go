@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -42,7 +43,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 	if d.Client == nil {
 		return ctx, nil, func() {}
 	}
-	d.groups = tfbase.PerRun[rolling.Run](r.Data)
+	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
 	r.Data.NoteReplaced(d.State.Integer("vmid"))
 	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, privateSuccessor, diags); replaced {
 		d.Client.IDs.Keep(vmid)

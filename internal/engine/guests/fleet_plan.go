@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -59,7 +60,7 @@ func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
 		setRolling(d.Plan, "ready", types.BoolUnknown())
 	}
 	d.checkReadyCommand()
-	run := tfbase.PerRun[plannedGroups](r.Data)
+	run := runfacts.Of[plannedGroups](r.Data.Facts)
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	if run.groups == nil {

@@ -13,25 +13,28 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// destroyedTemplate is the kind under which the client's view records the VMID of a template that this
-// run destroys or replaces.
-const destroyedTemplate = "destroyed template"
+// destroyedTemplate has the VMIDs of templates that this run destroys or replaces.
+var destroyedTemplate runfacts.Set[int]
+
+// checkedTemplate has the VMIDs of templates whose linked clones were reported.
+var checkedTemplate runfacts.Set[int]
 
 // DestroysTemplate reports whether a plan of this run has destroyed or replaced a template.
 func (c *Checker) DestroysTemplate(vmid int) bool {
-	return c.Client.View.Expects(destroyedTemplate, strconv.Itoa(vmid), "")
+	return destroyedTemplate.Has(c.Client.Facts, vmid)
 }
 
 // CheckLinkedClones reports, once per run, the linked clones that prevent a template from being
 // destroyed. Managed clones are only a warning, because the run can replace them first.
 func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.Diagnostics) {
-	if vmid == 0 || !r.Ready() || !r.Data.Claim("linked clones of "+strconv.Itoa(vmid)) {
+	if vmid == 0 || !r.Ready() || !checkedTemplate.Add(r.Data.Facts, vmid) {
 		return
 	}
-	r.Data.Client.View.Expect(destroyedTemplate, strconv.Itoa(vmid))
+	destroyedTemplate.Add(r.Data.Client.Facts, vmid)
 	clones, err := r.Kind.linkedClones(ctx, r.Data.Client, vmid)
 	explain.AddWarningAs(diags, "Cannot look for linked clones of the template", fmt.Sprintf("look for linked clones of template %d", vmid), err)
 	var managed, unmanaged []string

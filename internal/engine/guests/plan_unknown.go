@@ -3,12 +3,12 @@ package guests
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -47,9 +47,8 @@ func hasUnknownEntry(value attr.Value) bool {
 	return value != nil && value.IsUnknown()
 }
 
-// replacedTemplate is the kind under which the client's view records the VMIDs of templates that
-// this run replaces by one with another VMID.
-const replacedTemplate = "replaced template"
+// replacedTemplate has the VMIDs of templates that this run replaces by one with another VMID.
+var replacedTemplate runfacts.Set[int]
 
 // announceTemplate tells the guests that refer to a new template that its VMID, which is unknown,
 // differs from that of every earlier template.
@@ -60,7 +59,7 @@ func (d *Draft) announceTemplate(ctx context.Context) {
 	}
 	handover.PlanOf(ctx).NewTemplate = settings.IsNull(d.Config.Values["vmid"])
 	if d.Client != nil && d.Predecessor != 0 {
-		d.Client.View.Expect(replacedTemplate, strconv.Itoa(d.Predecessor))
+		replacedTemplate.Add(d.Client.Facts, d.Predecessor)
 	}
 }
 
@@ -74,7 +73,7 @@ func (d *Draft) FollowsTemplate(ctx context.Context, name string) bool {
 	old := d.State.Integer(name)
 	var reason string
 	switch {
-	case d.Client != nil && d.Client.View.Expects(replacedTemplate, strconv.Itoa(old), ""):
+	case d.Client != nil && replacedTemplate.Has(d.Client.Facts, old):
 		reason = fmt.Sprintf("this run replaces template %d, which the guest was cloned from", old)
 	case handover.PlanOf(ctx).IsNewTemplate(name):
 		reason = "it is the VMID of a template that this run creates"

@@ -44,7 +44,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		if !r.Data.RequireQuorum(ctx, diags) {
 			return
 		}
-		r.Data.Replacements.Take(guest.VMID)
+		r.Data.Replacements().Take(guest.VMID)
 		r.NoteDestroyed("guest", strconv.Itoa(guest.VMID))
 		if r.checkLoss(ctx, l, diags) {
 			noteUsesChecked(ctx, resp.Private, diags)

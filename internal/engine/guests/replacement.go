@@ -33,7 +33,7 @@ func (k *Kind) managed(ctx context.Context, state settings.Document, private tfb
 
 // NoteRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.
 func (r *Resource) NoteRefreshed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) {
-	r.Data.Replacements.Refreshed(r.Kind.managed(ctx, state, private, diags))
+	r.Data.Replacements().Refreshed(r.Kind.managed(ctx, state, private, diags))
 }
 
 // trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
@@ -46,7 +46,7 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 	if d.Client == nil {
 		return
 	}
-	run := &r.Data.Replacements
+	run := r.Data.Replacements()
 	if !d.Creates() {
 		run.Planned(r.Kind.managed(ctx, d.State, req.Private, d.Diags))
 		tfbase.SetPrivate(ctx, resp.Private, privatePlanned, d.State.Integer("vmid"), d.Diags)
@@ -86,7 +86,7 @@ func (d *Draft) forgetPredecessor() { d.Adopting, d.Imported, d.ownership = "", 
 // checkTainted checks the destroy of a tainted guest. The CLI refreshes it, and then plans a new
 // guest with no reference to it, so the two are matched by VMID or, if none is configured, by name.
 func (r *Resource) checkTainted(ctx context.Context, d *Draft, vmid int) {
-	name, run := d.Config.Text(r.Kind.NameAttribute), &r.Data.Replacements
+	name, run := d.Config.Text(r.Kind.NameAttribute), r.Data.Replacements()
 	for _, guest := range run.Unplanned() {
 		byName := vmid == 0 && name != "" && guest.Name == name
 		if guest.Kind != r.Kind.Kind || guest.VMID != vmid && !byName {
@@ -119,7 +119,7 @@ const (
 func (r *Resource) getsPlanned(ctx context.Context, vmid int) bool {
 	ctx, cancel := context.WithTimeout(ctx, planGrace)
 	defer cancel()
-	for r.Data.Replacements.IsUnplanned(vmid) {
+	for r.Data.Replacements().IsUnplanned(vmid) {
 		select {
 		case <-ctx.Done():
 			return false

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -139,7 +140,7 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 		return
 	}
 	i := slices.IndexFunc(groups, func(g proxmox.HAGroup) bool { return g.Name == name })
-	if i < 0 && c.Client.View.Expects("HA group", name, "") {
+	if i < 0 && runfacts.HAGroups.Expects(c.Client.Facts, name, "") {
 		return
 	}
 	if i < 0 {

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -166,6 +167,9 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 	})
 }
 
+// plannedObjects has the objects that this run plans to create.
+var plannedObjects runfacts.Set[string]
+
 // checkNew rejects a new object whose name is taken. If a resource of this run manages that name,
 // it may be this same resource: the CLI plans a tainted resource as a plain create. That gets a
 // warning, and the apply fails if the object still exists.
@@ -186,7 +190,7 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 		r.checkForcedReplacement(ctx, change)
 	}
 	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)
-	if err == nil && !r.Data.Claim(r.Kind.describe(change.Plan)) {
+	if err == nil && !plannedObjects.Add(r.Data.Facts, r.Kind.describe(change.Plan)) {
 		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources would create the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be managed by one resource only. Remove one of the two resources.")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -37,7 +38,7 @@ var pool = objects.Kind{
 // checkPool rejects a new name that PVE 9 does not accept.
 func checkPool(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("name")
-	c.Client.View.Expect("pool", name)
+	runfacts.Pools.Expect(c.Client.Facts, name)
 	leaf := name[strings.LastIndex(name, "/")+1:]
 	if leaf == "" || name == c.State.Text("name") || unicode.IsLetter(rune(leaf[0])) {
 		return

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
@@ -14,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -46,9 +46,8 @@ func (r *Resource) forTemplates() *Resource {
 	return &other
 }
 
-// expectedTemplate is the kind under which the client's view records a container template that this
-// run creates. Its name there is the VMID.
-const expectedTemplate = "new container template"
+// expectedTemplate has the VMIDs of container templates that this run creates.
+var expectedTemplate runfacts.Set[int]
 
 // planAsTemplate plans whether the container is a template, and announces a new one to its clones.
 func (d *containerDraft) planAsTemplate() {
@@ -60,7 +59,7 @@ func (d *containerDraft) planAsTemplate() {
 	case d.State.Exists() && isTemplate(d.Config) != isTemplate(d.State):
 		d.Replaces.Append(settings.At(asTemplate))
 	case d.Creates() && isTemplate(d.Config) && d.Client != nil:
-		d.Client.View.Expect(expectedTemplate, strconv.Itoa(d.Config.Integer("vmid")))
+		expectedTemplate.Add(d.Client.Facts, d.Config.Integer("vmid"))
 	}
 }
 
@@ -90,7 +89,7 @@ func (d *containerDraft) planTemplateVolumes() {
 
 // expectsTemplate reports whether this run creates a template with the VMID.
 func (d *containerDraft) expectsTemplate(vmid int) bool {
-	return d.Client != nil && d.Client.View.Expects(expectedTemplate, strconv.Itoa(vmid), "")
+	return d.Client != nil && expectedTemplate.Has(d.Client.Facts, vmid)
 }
 
 // checkAsTemplate rejects settings that a template cannot have.

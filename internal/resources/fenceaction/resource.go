@@ -106,7 +106,7 @@ func formatBefore(before fencing.Before) string {
 // refresh has just read. A fence that failed partway is tainted, and the CLI passes none of its
 // state to the replacement.
 func (r *Resource) planResumption(ctx context.Context, plan model, resp *resource.ModifyPlanResponse) {
-	if target := plan.target(); r.Data != nil && !r.Data.Fences.Recorded(target).IsEmpty() {
+	if target := plan.target(); r.Data != nil && !r.Data.Fences().Recorded(target).IsEmpty() {
 		tfbase.SetPrivate(ctx, resp.Private, privateResumed, target, &resp.Diagnostics)
 	}
 }
@@ -125,7 +125,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	before := r.perform(ctx, &plan, r.Data.Fences.Recorded(plan.target()), &resp.Diagnostics)
+	before := r.perform(ctx, &plan, r.Data.Fences().Recorded(plan.target()), &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() || !before.IsEmpty() {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -151,7 +151,7 @@ func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Bef
 		explain.AddError(diags, fenceconfig.Describe(fence), err)
 		return all
 	}
-	r.Data.Fences.Performed(plan.target())
+	r.Data.Fences().Performed(plan.target())
 	plan.setPerformed(ctx, proof, diags)
 	warn(fence, proof, diags)
 	return all
@@ -192,7 +192,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if proof.State == fencing.Lapsed || proof.State != fencing.State(state.State.ValueString()) {
 		warn(fence, proof, &resp.Diagnostics)
 	}
-	r.Data.Fences.Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
+	r.Data.Fences().Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
 	state.setProof(ctx, proof, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
@@ -223,7 +223,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	before := readBefore(ctx, state.Before, &resp.Diagnostics)
 	if resumed, _ := tfbase.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
-		r.Data.Fences.Record(state.target(), before)
+		r.Data.Fences().Record(state.target(), before)
 		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
 			"The old fence is not undone. Undoing the new fence will also restore what the old fence stopped ("+formatBefore(before)+
 				"). If the apply ends before the new fence is created, these guests and network links must be restored manually.")
@@ -232,7 +232,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if !state.UnfenceOnDestroy.ValueBool() {
 		return
 	}
-	if r.Data.Fences.WasPerformed(state.target()) {
+	if r.Data.Fences().WasPerformed(state.target()) {
 		resp.Diagnostics.AddWarning("Guests and links that the replaced fence stopped will not be restored",
 			"Because of create_before_destroy, the new fence was performed before the old one was destroyed. Undoing the new fence will restore only what it stopped, "+
 				"not what the old fence had stopped: "+formatBefore(before))

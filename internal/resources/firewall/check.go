@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -43,8 +44,8 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.privileges(ctx)
 	c.names(ctx)
 	c.inUse(ctx)
-	c.lockout(ctx, tfbase.PerRun[plannedDefinitions](data), creates)
-	c.nodeLockout(ctx, tfbase.PerRun[plannedDefinitions](data))
+	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
+	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
 	if creates {
 		c.takeover(ctx)
 	}

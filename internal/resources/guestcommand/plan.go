@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -57,7 +58,7 @@ func (r *Resource) planRefusal(ctx context.Context, plan *model, resp *resource.
 		return
 	}
 	now, err := plan.refreshInstallation(ctx, r.Data.Client)
-	if err != nil || !unknownRuns().Has(plan.runIn(now)) { // The create reports any error.
+	if err != nil || !r.Data.Client.Notes().Has(notes.Command, plan.runIn(now)) { // The create reports any error.
 		return
 	}
 	plan.addRepeatWarning(&resp.Diagnostics)
@@ -75,7 +76,9 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 		outdated = outdated || r.Data.LosesSystem(state.vmid())
 	}
 	if state.isUnknown() {
-		unknownRuns().Remove(state.lastRun())
+		if r.Ready() {
+			r.Data.Client.Notes().Take(notes.Command, state.lastRun())
+		}
 		tfbase.SetPrivate(ctx, resp.Private, privateUntainted, true, diags)
 	}
 	if outdated || state.failed() || !plan.asksTheSame(state) {

@@ -12,6 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -40,7 +42,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	now, err := plan.installation(ctx, client)
-	deleted, _ := tfbase.PerRun[deletedRuns](r.Data).Load(plan.request())
+	deleted, _ := runfacts.Of[deletedRuns](r.Data.Facts).Load(plan.request())
 	switch tainted, wasDeleted := deleted.(outcome); {
 	case wasDeleted && (err != nil || now == tainted.Installation.ValueString()):
 		plan.addRepeatError(diags)
@@ -48,14 +50,14 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	case err != nil:
 		plan.addError(err, "", diags)
 		return
-	case unknownRuns().Has(plan.runIn(now)):
+	case r.Data.Client.Notes().Has(notes.Command, plan.runIn(now)):
 		plan.addRepeatError(diags)
 		return // Without a new state, create_before_destroy keeps the tainted one.
 	case !plan.run(ctx, client, input, remedyTainted, diags):
 		return
 	}
 	if plan.isUnknown() {
-		unknownRuns().Add(plan.lastRun())
+		r.noteUnknown(plan.vmid(), plan.lastRun(), diags)
 	}
 	diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
 }
@@ -126,7 +128,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		tfbase.DropPrivate(ctx, resp.Private, privateOutdated, diags)
 	}
 	if state.isUnknown() {
-		unknownRuns().Add(state.lastRun())
+		r.noteUnknown(state.vmid(), state.lastRun(), &resp.Diagnostics)
 	}
 }
 
@@ -169,11 +171,11 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	if !untainted || destroyed {
-		tfbase.PerRun[deletedRuns](r.Data).Store(state.request(), state.outcome)
+		runfacts.Of[deletedRuns](r.Data.Facts).Store(state.request(), state.outcome)
 	}
 	if untainted || destroyed {
-		unknownRuns().Remove(state.lastRun())
+		r.Data.Client.Notes().Take(notes.Command, state.lastRun())
 	} else {
-		unknownRuns().Add(state.lastRun()) // The apply may end before the create.
+		r.noteUnknown(state.vmid(), state.lastRun(), &resp.Diagnostics) // The apply may end before the create.
 	}
 }

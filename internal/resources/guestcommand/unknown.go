@@ -3,14 +3,13 @@ package guestcommand
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/tfbase/notes"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
 // A create that fails leaves a tainted resource, which the CLI replaces without showing the old
@@ -18,9 +17,15 @@ import (
 // So whatever sees such a state notes it, the plan warns, and the create refuses. The plan never
 // fails for it, because the CLI makes a normal plan before that of a destroy.
 
-// unknownRuns returns the notes of commands with an unknown result that may be tainted. They are
-// files, because with create_before_destroy nothing shows the old state to the process that creates.
-func unknownRuns() notes.Sets { return notes.ForApply("command", os.Getenv("TF_DATA_DIR")) }
+// noteUnknown notes a run with an unknown result. The note is a file, because with
+// create_before_destroy nothing shows the old state to the process that creates.
+func (r *Resource) noteUnknown(vmid int, run string, diags *diag.Diagnostics) {
+	if err := r.Data.Client.Notes().Add(notes.Command, run); err != nil {
+		diags.AddWarning("A command with an unknown result may be sent again",
+			fmt.Sprintf("The provider cannot write the note that keeps an apply with create_before_destroy from repeating the command in VM %d: %s. "+
+				"Before you apply, set TMPDIR to a writable directory of your own.", vmid, err))
+	}
+}
 
 // deletedRuns has the outcome of each such command that this apply has deleted, by [model.request].
 // The create that refuses puts it back into the state.

@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -91,7 +92,7 @@ func decodeRule(rule proxmox.Object) {
 }
 
 func checkHAGroup(_ context.Context, c *objects.Change) {
-	c.Client.View.Expect("HA group", c.Plan.Text("name"))
+	runfacts.HAGroups.Expect(c.Client.Facts, c.Plan.Text("name"))
 	if c.Plan.Exists() && settings.IsNull(c.Plan.Values["nodes"]) {
 		c.Diags.AddAttributeError(path.Root("nodes"), "Missing nodes of the HA group", "Name at least one node, such as nodes = { pve1 = 1 }.")
 	}

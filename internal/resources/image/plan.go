@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/image/imagefile"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -263,7 +264,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 	file := d.plan.file()
 	found, there, err := client.View.File(ctx, node, file.VolID())
-	if err != nil && !client.View.Expects("storage", storage, node) {
+	if err != nil && !runfacts.Storages.Expects(client.Facts, storage, node) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
 	switch {
@@ -289,7 +290,7 @@ func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
 	}
 	file := d.plan.file()
 	planned := proxmox.PlannedFile{VolID: file.VolID(), Replaces: d.replacedVolume == file.VolID()}
-	if file.Node != "" && !client.View.Expects("storage", file.Storage, file.Node) {
+	if file.Node != "" && !runfacts.Storages.Expects(client.Facts, file.Storage, file.Node) {
 		if shared, err := client.View.IsShared(ctx, file.Node, file.Storage); err == nil && !shared {
 			planned.Node = file.Node
 		}

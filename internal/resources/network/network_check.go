@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -30,7 +31,7 @@ func checkInterface(ctx context.Context, c *objects.Change) {
 	checkOVSPort(c)
 	node := c.Plan.Text("node")
 	if !settings.IsNull(c.Plan.Values["bridge"]) || !settings.IsNull(c.Plan.Values["ovs_bridge"]) {
-		c.Client.View.Expect("bridge", c.Plan.Text("name"), node)
+		runfacts.Bridges.Expect(c.Client.Facts, c.Plan.Text("name"), node)
 	}
 	if node == "" {
 		return

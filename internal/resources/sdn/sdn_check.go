@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -98,7 +99,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without an IPAM, guests get no addresses. Set ipam = "pve", or remove dhcp.`)
 	}
 	if !c.State.Exists() || c.Deletes {
-		c.Client.View.Expect("SDN zone", name)
+		runfacts.SDNZones.Expect(c.Client.Facts, name)
 		return
 	}
 	vnets, err := vnetsOf(ctx, c.Client, "", name)
@@ -204,7 +205,7 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 		return
 	}
 	name := c.Plan.Text("name")
-	c.Client.View.Expect("bridge", name)
+	runfacts.Bridges.Expect(c.Client.Facts, name)
 	checkVNetInZone(ctx, c)
 	moves := !settings.IsSame(c.Plan.Values["zone"], c.State.Values["zone"])
 	turnsAware := settings.IsTrue(c.Plan.Values["vlan_aware"]) && !settings.IsTrue(c.State.Values["vlan_aware"])
@@ -230,7 +231,7 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("zone")
 	zones, _ := c.Client.View.List(ctx, inuse.ZonesPath, nil, nil) // PVE checks again.
 	at := slices.IndexFunc(zones, func(zone proxmox.Object) bool { return zone["zone"] == name })
-	if at < 0 || c.Client.View.Expects("SDN zone", name, "") {
+	if at < 0 || runfacts.SDNZones.Expects(c.Client.Facts, name, "") {
 		return
 	}
 	kind, tag := zones[at]["type"], c.Plan.Values["tag"]
@@ -261,7 +262,7 @@ var subnetDeletion = objects.Deletion{
 // checkSubnet rejects a new subnet on a VLAN-aware VNet that this run does not change.
 func checkSubnet(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("vnet")
-	if name == "" || c.Client.View.Expects("bridge", name, "") {
+	if name == "" || runfacts.Bridges.Expects(c.Client.Facts, name, "") {
 		return
 	}
 	aware, _ := inuse.NamesWhere(ctx, c.Client, vnetsPath, "", "vnet", func(vnet proxmox.Object) bool { return vnet["vlanaware"] == "1" }) // PVE checks again.

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -98,7 +99,7 @@ func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.D
 func expectPendingVNets(ctx context.Context, client *proxmox.Client) error {
 	all, err := client.Objects.Read(ctx, "/cluster/sdn/vnets", nil, nil)
 	for _, each := range all {
-		client.View.Expect("bridge", each["vnet"])
+		runfacts.Bridges.Expect(client.Facts, each["vnet"])
 	}
 	return err
 }

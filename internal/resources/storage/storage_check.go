@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -154,7 +155,7 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
-	c.Client.View.Expect("storage", c.Plan.Text("name"), c.Plan.List("nodes")...)
+	runfacts.Storages.Expect(c.Client.Facts, c.Plan.Text("name"), c.Plan.List("nodes")...)
 	name := storageTypeOf(c.Plan)
 	planned, isNew := settings.Fields(c.Plan.Values[name]), !c.State.Exists() || c.Deletes
 	if dir := settings.TextOf(planned["path"]); isNew && dir != "" && !directoryPath.MatchString(dir) {

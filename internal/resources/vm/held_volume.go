@@ -53,7 +53,7 @@ func importHeld(state settings.Document, vmid int) {
 func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	if r.Ready() && req.Plan.Raw.IsNull() {
 		state := settings.Load(ctx, req.State, diags)
-		r.Data.Volumes.Destroy(state.Integer("vmid"))
+		r.Data.Volumes().Destroy(state.Integer("vmid"))
 		rejectMovedHeld(state, r.Data.Defaults, diags)
 	}
 }
@@ -69,7 +69,7 @@ func (d *vmDraft) checkHeldInRun(ctx context.Context, data *tfbase.ProviderData)
 		return
 	}
 	for slot := range settings.Entries(d.State.Values["devices"]) {
-		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.Integer("vmid")) && data.Volumes.Keep(volid) {
+		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.Integer("vmid")) && data.Volumes().Keep(volid) {
 			d.Diags.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
 				fmt.Sprintf("%s has the volume in %s, and Terraform would delete the volume before it updates the VM. Detach the volume "+
 					"in a separate apply first, by removing it from the VM's disks attribute, or destroy the VM too.", kind.Describe(d.State), slot))
@@ -80,7 +80,7 @@ func (d *vmDraft) checkHeldInRun(ctx context.Context, data *tfbase.ProviderData)
 		if claim.Held && volid != "" {
 			d.checkAttachedHeld(ctx, slot, volid)
 		}
-		if other := data.Volumes.Claim(volid, claim); volid != "" && other != "" {
+		if other := data.Volumes().Claim(volid, claim); volid != "" && other != "" {
 			d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", volid, other, claim.By))
 		}
 	}
@@ -163,7 +163,7 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	first := inUse.Users[0]
 	switch replaced := d.Creates() && first.Name == d.Plan.Text("name"); {
-	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !data.Volumes.Destroys(first.Guest.VMID):
+	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !data.Volumes().Destroys(first.Guest.VMID):
 		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+freeingAdvice(inUse)+".")
 	case !replaced:
 		d.Diags.AddAttributeWarning(heldAt(slot), "A volume to be attached is still in use",
@@ -211,7 +211,7 @@ func (d *vmDraft) localConflict(c *guests.Checker, node string) string {
 // checkFutureVolume checks a volume that this run creates. Its ID is unknown, so it fails only if
 // none of the new volumes would fit. The check is repeated with the ID before the VM is changed.
 func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData, slot string) {
-	volumes, disks := data.Volumes.Await(d.diskName(slot))
+	volumes, disks := data.Volumes().Await(d.diskName(slot))
 	fits := func(v tfbase.NewVolume) bool { return v.Node == "" || d.localConflict(c, v.Node) == "" }
 	switch {
 	case len(volumes) == 0:

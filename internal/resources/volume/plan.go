@@ -59,7 +59,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 
 // claimName rejects a name that another volume in the configuration has.
 func (r *Resource) claimName(m *model, claim tfbase.VolumeClaim, diags *diag.Diagnostics) {
-	if settings.IsKnown(m.Name) && r.Data.Volumes.Claim(m.String(), claim) != "" {
+	if settings.IsKnown(m.Name) && r.Data.Volumes().Claim(m.String(), claim) != "" {
 		diags.AddAttributeError(path.Root("name"), fmt.Sprintf("Two volumes have the name %q", m.Name.ValueString()),
 			"The name identifies a volume after an interrupted apply. Give each volume its own name, for example with count.index or each.key.")
 	}
@@ -97,7 +97,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		r.warnUnguarded(ctx, &plan, diags)
 	}
 	where.Planned = proxmox.PlannedVolume{Storage: plan.Storage.ValueString(), Format: plan.Format.ValueString()}
-	r.Data.Volumes.Create(plan.Name.ValueString(), where)
+	r.Data.Volumes().Create(plan.Name.ValueString(), where)
 	r.Data.PlanVMID(ctx, 0, diags)
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
 	return plan
@@ -346,8 +346,8 @@ func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags
 		return err
 	}
 	tfbase.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
-	kept := r.Data.Volumes.Delete(v.ID())
-	users = slices.DeleteFunc(users, func(user lifecycle.VolumeUser) bool { return r.Data.Volumes.Destroys(user.Guest.VMID) })
+	kept := r.Data.Volumes().Delete(v.ID())
+	users = slices.DeleteFunc(users, func(user lifecycle.VolumeUser) bool { return r.Data.Volumes().Destroys(user.Guest.VMID) })
 	inUse := &lifecycle.VolumeInUseError{Volume: v.ID(), Users: users}
 	switch {
 	case len(users) == 0:

@@ -170,7 +170,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)
-	defer r.Data.Volumes.LockHolder(ref.holder.VMID)()
+	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
 	v, err := locate(bounded, client, &state, ref)
 	if err == nil {
 		plan.UID, err = change(bounded, client, v, &plan, &state)
@@ -231,7 +231,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)
-	defer r.Data.Volumes.LockHolder(ref.holder.VMID)()
+	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
 	wasMissing, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMissing, diags)
 	tfbase.DropPrivate(ctx, resp.Private, privateMissing, diags) // After an error, the CLI saves the private state.
 	v, err := locate(ctx, client, &state, ref)

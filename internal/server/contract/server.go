@@ -7,18 +7,14 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
+	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server/packed"
 	"terraform-provider-proxmox/internal/tfbase/handover"
-	"terraform-provider-proxmox/internal/tfbase/notes"
 )
-
-// planTTL is how long a saved plan is remembered.
-const planTTL = 7 * 24 * time.Hour
 
 // During the apply, the CLI plans each change again with all values known. If an update has then
 // become a replacement, it fails with "Provider produced inconsistent final plan". The protocol
@@ -27,7 +23,7 @@ const planTTL = 7 * 24 * time.Hour
 // way nothing is changed.
 type server struct {
 	packed.Server
-	undecided *notes.Set
+	notes notes.Store
 	// endpoint is the provider's encoded endpoint, which separates the notes of clusters.
 	endpoint atomic.Pointer[[]byte]
 	// refreshed is set once a resource was refreshed, which an apply never does.
@@ -38,7 +34,7 @@ type server struct {
 
 // Wrap returns a server that fills the context as package handover describes.
 func Wrap(inner packed.Server) packed.Server {
-	s := &server{Server: inner, undecided: notes.New("undecided", planTTL)}
+	s := &server{Server: inner}
 	s.endpoint.Store(new([]byte))
 	return s
 }
@@ -46,6 +42,7 @@ func Wrap(inner packed.Server) packed.Server {
 // ConfigureProvider starts a plan or an apply.
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	s.endpoint.Store(new(attributeOf(req.Config, "endpoint")))
+	s.notes = notes.StoreOf(ctx)
 	s.refreshed.Store(false)
 	s.openTofu.Store(mayBeOpenTofu(req.TerraformVersion))
 	return s.Server.ConfigureProvider(ctx, req)
@@ -85,7 +82,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		resp.Diagnostics = []*tfprotov6.Diagnostic{unplannedReplacement(resp.RequiresReplace)}
 	case len(resp.RequiresReplace) == 0 && hasUnknown(req.Config):
 		for _, fact := range append(plan.Notes, "") {
-			s.undecided.Add(note(fact))
+			_ = s.notes.Add(notes.Undecided, note(fact))
 		}
 	}
 	return resp, nil
@@ -94,7 +91,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 // ApplyResourceChange passes the plan's private state to the resource.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	if !isNull(req.PriorState) {
-		s.undecided.Remove(s.note(req.TypeName, req.PriorState, ""))
+		s.notes.Take(notes.Undecided, s.note(req.TypeName, req.PriorState, ""))
 	}
 	return s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, req.PlannedPrivate), req)
 }
@@ -106,9 +103,7 @@ func (s *server) note(typeName string, prior *tfprotov6.DynamicValue, fact strin
 
 // take removes a note, and reports whether it was left by the plan that this one repeats.
 func (s *server) take(note string) bool {
-	noted := s.undecided.Has(note)
-	s.undecided.Remove(note)
-	return noted && !s.refreshed.Load()
+	return s.notes.Take(notes.Undecided, note) && !s.refreshed.Load()
 }
 
 func unplannedReplacement(paths []*tftypes.AttributePath) *tfprotov6.Diagnostic {

@@ -1,0 +1,32 @@
+package notes
+
+import "time"
+
+// Kind is a kind of note.
+type Kind struct {
+	// Name starts the names of its files.
+	Name string
+	// TTL is how long a note stays valid, or 0 if it does until it is removed.
+	TTL time.Duration
+	// InDataDir also writes it into the CLI's data directory, which can be copied with a saved plan.
+	InDataDir bool
+}
+
+const day = 24 * time.Hour
+
+var (
+	// Undecided improves a message: a plan kept a resource although a value was unknown, which may
+	// force its replacement in the apply.
+	Undecided = Kind{Name: "undecided", TTL: 7 * day}
+	// PlannedFile connects the provider aliases of one command: one of them will create a file.
+	PlannedFile = Kind{Name: "planned", TTL: 12 * time.Hour}
+	// VMID avoids a collision: a plan creates a guest with this VMID, so allocation skips it.
+	VMID = Kind{Name: "vmid", TTL: 14 * day, InDataDir: true}
+	// Command guards a command whose result is unknown from being sent again.
+	Command = Kind{Name: "command", TTL: 14 * day, InDataDir: true}
+	// Receipt avoids a second volume: the creation of this one never returned.
+	Receipt = Kind{Name: "receipt"}
+)
+
+// Kinds lists every kind of note.
+var Kinds = []Kind{Undecided, PlannedFile, VMID, Command, Receipt}

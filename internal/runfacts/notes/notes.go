@@ -1,0 +1,155 @@
+// Package notes passes facts between processes of the provider on one machine, as empty files. A
+// saved plan may be applied on another machine, and a discarded one leaves its notes behind. So a
+// change must not need a note to succeed, and a plan must not fail because of one.
+package notes
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Store is where notes are kept. The zero value follows the environment.
+type Store struct {
+	// TempDir replaces the system's temporary directory, and DataDir the CLI's data directory.
+	TempDir, DataDir string
+}
+
+type storeKey struct{}
+
+// WithStore returns a context in which a provider is configured with other directories than the
+// environment's. Tests use it to imitate another machine.
+func WithStore(ctx context.Context, s Store) context.Context {
+	return context.WithValue(ctx, storeKey{}, s)
+}
+
+// StoreOf returns the store for a provider that is being configured.
+func StoreOf(ctx context.Context) Store {
+	s, _ := ctx.Value(storeKey{}).(Store)
+	return s
+}
+
+const prefix = "terraform-provider-proxmox"
+
+func (s Store) tempDir() string { return cmp.Or(s.TempDir, os.TempDir()) }
+
+// directories returns the directories for a kind of note, which need not exist.
+func (s Store) directories(kind Kind) []string {
+	all := []string{filepath.Join(s.tempDir(), fmt.Sprint(prefix, "-", os.Getuid()))}
+	if !kind.InDataDir {
+		return all
+	}
+	data := cmp.Or(s.DataDir, os.Getenv("TF_DATA_DIR"), ".terraform")
+	if _, err := os.Stat(data); err == nil {
+		all = append(all, filepath.Join(data, prefix))
+	}
+	return all
+}
+
+// file hashes the fact, which may contain secrets.
+func (k Kind) file(directory, fact string) string {
+	return filepath.Join(directory, fmt.Sprintf("%s-%x", k.Name, sha256.Sum256([]byte(fact))))
+}
+
+// Add records a fact. It returns an error if no directory has the note afterward.
+func (s Store) Add(kind Kind, fact string) error {
+	var failures []error
+	all := s.directories(kind)
+	for _, directory := range all {
+		if err := kind.write(directory, fact); err != nil {
+			failures = append(failures, err)
+		}
+	}
+	if len(failures) < len(all) {
+		return nil
+	}
+	return errors.Join(failures...)
+}
+
+func (k Kind) write(directory, fact string) error {
+	if err := os.MkdirAll(directory, 0o700); err != nil {
+		return err
+	}
+	if err := checkDirectory(directory); err != nil {
+		return err
+	}
+	k.sweep(directory)
+	return os.WriteFile(k.file(directory, fact), nil, 0o600) // This renews an existing note.
+}
+
+// Has reports whether any process has recorded a fact.
+func (s Store) Has(kind Kind, fact string) bool {
+	return slices.ContainsFunc(s.files(kind, fact), kind.isValid)
+}
+
+// Take removes a fact, and reports whether it was recorded. Of several processes only one takes it.
+func (s Store) Take(kind Kind, fact string) (taken bool) {
+	for _, file := range s.files(kind, fact) {
+		valid := kind.isValid(file)
+		if os.Remove(file) == nil && valid {
+			taken = true
+		}
+	}
+	return taken
+}
+
+// files returns the trusted places at which a note may be.
+func (s Store) files(kind Kind, fact string) []string {
+	var files []string
+	for _, directory := range s.directories(kind) {
+		if checkDirectory(directory) == nil {
+			files = append(files, kind.file(directory, fact))
+		}
+	}
+	if kind == Receipt { // Earlier releases wrote it into the temporary directory itself.
+		file := filepath.Join(s.tempDir(), prefix+"-volume-"+url.PathEscape(fact))
+		if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() && isPrivate(info) {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// checkDirectory returns an error if another user could add or remove notes in a directory.
+func checkDirectory(directory string) error {
+	info, err := os.Lstat(directory)
+	switch {
+	case err != nil:
+		return err
+	case !info.IsDir():
+		return fmt.Errorf("%s is a file or a symbolic link, not a directory", directory)
+	case !isPrivate(info):
+		return fmt.Errorf("%s belongs to another user, or others can write to it", directory)
+	}
+	return nil
+}
+
+// swept has the directories and kinds whose expired notes this process has deleted.
+var swept sync.Map
+
+// sweep deletes expired notes, once per process.
+func (k Kind) sweep(directory string) {
+	if _, done := swept.LoadOrStore(filepath.Join(directory, k.Name), true); done {
+		return
+	}
+	entries, _ := os.ReadDir(directory) // The write that follows reports a directory that is unusable.
+	for _, entry := range entries {
+		if file := filepath.Join(directory, entry.Name()); strings.HasPrefix(entry.Name(), k.Name+"-") && !k.isValid(file) {
+			_ = os.Remove(file)
+		}
+	}
+}
+
+func (k Kind) isValid(file string) bool {
+	info, err := os.Lstat(file)
+	return err == nil && (k.TTL == 0 || time.Since(info.ModTime()) < k.TTL)
+}

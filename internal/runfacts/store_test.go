@@ -1,0 +1,53 @@
+package runfacts_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+func TestKindsOfFactsAreSeparate(t *testing.T) {
+	t.Parallel()
+	var (
+		run, next   runfacts.Store
+		some, other runfacts.Set[int]
+	)
+	if !some.Add(&run, 1) || some.Add(&run, 1) {
+		t.Error("only the first Add is new")
+	}
+	if !some.Has(&run, 1) || some.Has(&run, 2) || other.Has(&run, 1) || some.Has(&next, 1) {
+		t.Error("a fact must apply only to its key, its kind and its run")
+	}
+	if some.Delete(&run, 1); some.Has(&run, 1) {
+		t.Error("a deleted fact remains")
+	}
+	runfacts.Bridges.Expect(&run, "one", "pve2")
+	runfacts.Bridges.Expect(&run, "all")
+	if bridges := &runfacts.Bridges; bridges.Expects(&run, "one", "pve1") || !bridges.Expects(&run, "one", "pve2") ||
+		!bridges.Expects(&run, "all", "pve1") || runfacts.Pools.Expects(&run, "all", "") {
+		t.Error("an object must be expected only on its nodes, and as its type")
+	}
+}
+
+func TestBranchSharesAllButTypedValues(t *testing.T) {
+	t.Parallel()
+	var (
+		run    runfacts.Store
+		owners runfacts.Map[string, int]
+	)
+	branch := run.Branch().Branch()
+	owners.Put(branch, "a", 1)
+	if first, isNew := owners.Claim(&run, "a", 2); first != 1 || isNew {
+		t.Errorf("got the owner %d, want the branch's", first)
+	}
+	if *runfacts.Of[int](branch) = 1; *runfacts.Of[int](&run) != 0 || *runfacts.Of[int](branch) != 1 {
+		t.Error("a typed value must stay in its branch")
+	}
+	warnings := 0
+	for _, store := range []*runfacts.Store{&run, branch, &run} {
+		store.WarnOnce("topic", func() { warnings++ })
+	}
+	if warnings != 1 {
+		t.Errorf("got %d warnings, want 1", warnings)
+	}
+}
