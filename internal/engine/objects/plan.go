@@ -75,7 +75,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	case held == r.Kind.id(change.Plan):
 		r.checkForcedReplacement(ctx, &change)
 	default:
-		r.checkNew(ctx, &change)
+		r.checkNew(ctx, &change, held)
 	}
 }
 
@@ -167,13 +167,21 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 	})
 }
 
-// plannedObjects has the objects that this run plans to create.
-var plannedObjects runfacts.Set[string]
+// plannedObjects has the objects that this run plans to create, each with the id of the object
+// that it replaces, or "".
+var plannedObjects runfacts.Map[string, string]
+
+// claim reports whether no other resource plans to create the object. The CLI may plan a replacement
+// twice, which the replaced object's id shows.
+func (r *Resource) claim(change *Change, replaced string) bool {
+	first, isNew := plannedObjects.Claim(r.Data.Facts, r.Kind.describe(change.Plan), replaced)
+	return isNew || replaced != "" && replaced == first
+}
 
 // checkNew rejects a new object whose name is taken. If a resource of this run manages that name,
 // it may be this same resource: the CLI plans a tainted resource as a plain create. That gets a
 // warning, and the apply fails if the object still exists.
-func (r *Resource) checkNew(ctx context.Context, change *Change) {
+func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string) {
 	if r.Kind.AlwaysExists() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
@@ -190,7 +198,7 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 		r.checkForcedReplacement(ctx, change)
 	}
 	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)
-	if err == nil && !plannedObjects.Add(r.Data.Facts, r.Kind.describe(change.Plan)) {
+	if err == nil && !r.claim(change, replaced) {
 		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources would create the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be managed by one resource only. Remove one of the two resources.")
 	}
 }
