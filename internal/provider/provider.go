@@ -104,6 +104,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	}
 	settings := newSettings(config, p.env)
 	options := settings.options(&resp.Diagnostics)
+	overlap := settings.dropOverlappingTemplateRange(&options)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
 	options.Log, options.Transport = tfbase.Log, p.transport
 	options.Clock, options.CommandPID, options.Notes = p.clock, p.commandPID, notes.StoreOf(ctx)
@@ -131,6 +132,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
+		RangeIgnored: overlap,
 	}
 }
 

@@ -27,6 +27,8 @@ type ProviderData struct {
 	// ForTemplates set.
 	Templates    *ProviderData
 	ForTemplates bool
+	// RangeIgnored says why a template range that was given is not in effect, or is "".
+	RangeIgnored string
 	// Defaults apply to attributes that a resource omits.
 	Defaults Defaults
 	// Timeouts apply if a resource sets none.
@@ -89,7 +91,7 @@ func (d *ProviderData) RequireVMIDRange(diags *diag.Diagnostics) bool {
 		return true
 	}
 	if d.ForTemplates {
-		diags.AddError("No VMID range for templates is configured", templateRangeRemedy)
+		diags.AddError("No VMID range for templates is configured", d.RangeIgnored+templateRangeRemedy)
 		return false
 	}
 	diags.AddError("No VMID range is configured", explain.RangeRemedy)
