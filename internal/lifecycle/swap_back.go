@@ -31,9 +31,10 @@ var ErrNoWayBack = errors.New("the VM no longer has all of its old disks")
 // call. The disks that they replace become unused, and [FinishSwap] deletes them. stopped is stored
 // in the swap record.
 func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
+	var returned string
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, _ := SwapOf(config)
-		if swap.From == "" && swap.Swapped(config) {
+		if returned != "" && swap.Source == returned && swap.Swapped(config) {
 			return proxmox.ConfigUpdate{}, nil // The response to an earlier attempt was lost.
 		}
 		if !swap.CanReturn(config) {
@@ -51,7 +52,8 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopp
 			}
 			swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return old == volid })
 		}
-		back := Swap{Source: swap.From, Old: swap.Old, Stopped: stopped, Copies: swap.Copies}
+		back := Swap{Source: swap.From, Old: swap.Old, Stopped: stopped, Copies: swap.Copies, Phase: SwapSwapped}
+		returned = back.Source
 		var err error
 		update.Set["description"], err = withMarker(config, back.Marker(guest))
 		return update, err

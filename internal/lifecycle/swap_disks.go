@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,123 +24,6 @@ import (
 //  3. [FinishSwap] deletes those, and the note.
 //
 // Each step finds out from the configuration what is left to do, so that a killed run is resumed.
-
-// Swap is the record of a reinstall in progress, stored in the marker.
-type Swap struct {
-	// Source identifies what the new disks are created from.
-	Source string
-	// Old are the volumes to delete at the end, if they are unused by then.
-	Old []string
-	// Stopped is set if the VM was not running before.
-	Stopped bool
-	// Again is set if this follows an unfinished reinstall that had already swapped its disks in.
-	Again bool
-	// Originals are the disks from before the reinstall, by slot, and From identifies what they
-	// were created from. Both are empty if that is not known.
-	Originals map[string]string
-	From      string
-	// Copies is set if a temporary clone of the template may exist.
-	Copies bool
-}
-
-// The record is reinstall:<source>[-again][-copies][-from-<source>]:[<slot>=]<volume>, and more volumes.
-const (
-	swapPrefix   = "reinstall:"
-	againSuffix  = "-again"
-	copiesSuffix = "-copies"
-	fromInfix    = "-from-"
-)
-
-// SwapOf reads the swap record from a VM's marker.
-func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
-	marker, _ := config.Marker()
-	note, inProgress := strings.CutPrefix(marker.Source, swapPrefix)
-	if !inProgress {
-		return Swap{}, false
-	}
-	source, old, _ := strings.Cut(note, ":")
-	source, swap.From, _ = strings.Cut(source, fromInfix)
-	source, swap.Copies = strings.CutSuffix(source, copiesSuffix)
-	swap.Source, swap.Again = strings.CutSuffix(source, againSuffix)
-	swap.Stopped = marker.Stopped
-	for _, volid := range codec.SplitAny(old, ",") {
-		if slot, original, found := strings.Cut(volid, "="); found && guestconfig.DiskSlots.Has(slot) {
-			swap.addOriginal(slot, original)
-			volid = original
-		}
-		swap.Old = append(swap.Old, volid)
-	}
-	return swap, true
-}
-
-// Encode encodes the record as the marker's source.
-func (s Swap) Encode() string {
-	source := s.Source
-	if s.Again {
-		source += againSuffix
-	}
-	if s.Copies {
-		source += copiesSuffix
-	}
-	if s.From != "" {
-		source += fromInfix + s.From
-	}
-	old := slices.Clone(s.Old)
-	for slot, volid := range s.Originals {
-		if i := slices.Index(old, volid); i >= 0 {
-			old[i] = slot + "=" + volid
-		}
-	}
-	return swapPrefix + source + ":" + strings.Join(old, ",")
-}
-
-// WasFinished reports whether a guest whose marker contains "creating" was already finished once,
-// and is now being changed or reinstalled.
-func WasFinished(marker codec.Marker) bool {
-	return marker.Source == Reopened || strings.HasPrefix(marker.Source, swapPrefix)
-}
-
-// Marker returns the VM's marker with this record.
-func (s Swap) Marker(guest proxmox.Guest) codec.Marker {
-	return codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: s.Encode(), Stopped: s.Stopped}
-}
-
-// Swapped reports whether the VM's new disks are in their final slots.
-func (s Swap) Swapped(config *guestconfig.Config) bool {
-	return s.Source != "" && !slices.ContainsFunc(slices.Collect(maps.Values(config.Disks())), func(disk codec.Disk) bool {
-		return slices.Contains(s.Old, disk.Volume) && !IsStaged(disk.Text())
-	})
-}
-
-// reinstalls counts a VM's reinstalls. An unfinished one counts while its new disks are attached.
-func reinstalls(config *guestconfig.Config) int {
-	count := codec.ReinstallsIn(config.Description())
-	swap, _ := SwapOf(config)
-	for slot, original := range swap.Originals {
-		if codec.VolumeIn(config.Get(slot)) != original {
-			return count + 1
-		}
-	}
-	return count
-}
-
-// addOld adds volumes to those that are deleted at the end.
-func (s *Swap) addOld(volids ...string) {
-	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
-}
-
-// addOriginal records a slot's disk, unless an earlier attempt has recorded one.
-func (s *Swap) addOriginal(slot, volid string) {
-	if s.Originals == nil {
-		s.Originals = map[string]string{}
-	}
-	s.Originals[slot] = cmp.Or(s.Originals[slot], volid)
-}
-
-// withMarker returns a VM's description with its marker replaced.
-func withMarker(config *guestconfig.Config, marker codec.Marker) (string, error) {
-	return codec.ReplaceMarker(config.Description(), marker)
-}
 
 // stagedSerial is the prefix of a staged disk's serial number. Its target slot follows.
 const stagedSerial = "reinstall-"
@@ -243,7 +125,10 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	if !begun {
 		swap = fresh
 	}
-	resumes := begun && swap.Source == fresh.Source
+	resumes, swapped := begun && swap.Source == fresh.Source, swap.Phase != SwapStaging
+	if swap.Phase == SwapKept {
+		swap.Stopped = fresh.Stopped
+	}
 	if begun && !resumes && swap.Swapped(config) {
 		swap.Again = true
 		if len(swap.Originals) == 0 {
@@ -255,7 +140,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		old := codec.VolumeIn(config.Get(slot))
 		switch {
-		case resumes && (staged[slot] != "" || !slices.Contains(swap.Old, old)):
+		case resumes && (staged[slot] != "" || swapped && !slices.Contains(swap.Old, old)):
 			continue
 		case len(spares) == 0:
 			return proxmox.ConfigUpdate{}, ErrNoSpareSlot
@@ -270,7 +155,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	if len(update.Set) == 0 {
 		return update, nil
 	}
-	swap.Source = fresh.Source
+	swap.Source, swap.Phase, swap.swaps = fresh.Source, SwapStaging, swap.unfinished(config)
 	var err error
 	update.Set["description"], err = withMarker(config, swap.Marker(guest))
 	return update, err
@@ -309,10 +194,11 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 			update.Set[slot] = withVolume(old, codec.VolumeIn(config.Wanted(spare)))
 			update.Delete = append(update.Delete, spare)
 		}
-		if len(update.Set) == 0 || swap.Stopped == stopped {
+		if len(update.Set) == 0 {
 			return update, nil
 		}
 		swap.Stopped = stopped
+		swap.countSwap(config)
 		var err error
 		update.Set["description"], err = withMarker(config, swap.Marker(guest))
 		return update, err

@@ -8,7 +8,31 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
+
+// OldDisks is what an apply does with the disks that a reinstall has replaced.
+type OldDisks int
+
+const (
+	// DeleteOldDisks deletes them after whatever the apply waits for, which may be nothing.
+	DeleteOldDisks OldDisks = iota
+	// DeleteOldDisksOnceReady deletes them only if the VM runs and passes all its checks.
+	DeleteOldDisksOnceReady
+	// KeepOldDisks deletes none.
+	KeepOldDisks
+)
+
+// ProveReady is [Apply.AwaitReady] also for a running member that is not tagged as not ready.
+func (a *Apply) ProveReady(ctx context.Context) error {
+	if a.turn.member != nil && !a.turn.notReady && a.Status() == PowerRunning {
+		a.turn.notReady = true
+		if err := a.retag(ctx, func(tags *codec.FleetTags) { tags.NotReady = true }); err != nil {
+			return fmt.Errorf("tag it as not ready: %w", err)
+		}
+	}
+	return a.AwaitReady(ctx)
+}
 
 // SwapDisks stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
 // the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the

@@ -37,6 +37,8 @@ type Decision struct {
 	// instead, because they are from that source.
 	Source  string
 	Returns bool
+	// OldDisks is when a VM's reinstall may be finished, which deletes its old disks.
+	OldDisks OldDisks
 	// StopsToMove is set if a running container is stopped while its volumes move.
 	StopsToMove bool
 	// KeepsPassword is set if the configured password is treated as the one that an imported VM

@@ -214,7 +214,15 @@ func (d *Draft) needsRestart() bool {
 
 func sameValue(a, b attr.Value) bool { return a != nil && b != nil && a.Equal(b) }
 
-// ChecksReadiness reports whether the plan tells a guest that works from one that only runs.
-func (d *Draft) ChecksReadiness() bool {
-	return Waits(d.Plan) || d.Plan.Values["wait_for"].IsUnknown() || d.HasUnknown(rollingName) || policyOf(d.Plan).Checks.Digest(d.Kind.Kind) != ""
+// ChecksReadiness reports whether a plan or a state tells a guest that works from one that only runs.
+func ChecksReadiness(d settings.Document) bool {
+	checks := []attr.Value{d.Values["wait_for"], d.Values[rollingName], rollingFields(d)["ready_command"], rollingFields(d)["ready_url"]}
+	undecided := slices.ContainsFunc(checks, func(check attr.Value) bool { return check != nil && check.IsUnknown() })
+	return Waits(d) || undecided || policyOf(d).Checks.Digest(guestconfig.KindVM) != ""
+}
+
+// WillRun reports whether the guest may run after the update. resumes is set if the update starts a
+// guest that an earlier one has stopped.
+func (d *Draft) WillRun(resumes bool) bool {
+	return shouldRun(d.Plan) && (resumes || d.State.Text("status") == PowerRunning || d.changesPower())
 }

@@ -39,14 +39,14 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.stage(ctx, config); err != nil {
 		return err
 	}
-	swap, err := a.SwapDisks(ctx, resumed)
+	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != lifecycle.SwapKept)
 	if err != nil {
 		return a.unstageIfHalted(ctx, err, resumed && (begun.Again || begun.Swapped(config)))
 	}
 	if err := a.serve(ctx, swap); err != nil {
 		return a.goBack(ctx, swap, err)
 	}
-	return a.finishSwap(ctx)
+	return a.settleOldDisks(ctx)
 }
 
 // serve configures and starts the VM with its new disks, and waits until it is ready.
@@ -59,6 +59,9 @@ func (a *vmApply) serve(ctx context.Context, swap lifecycle.Swap) error {
 	}
 	if err := a.wait(ctx); err != nil {
 		return err
+	}
+	if a.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
+		return a.ProveReady(ctx)
 	}
 	return a.AwaitReady(ctx)
 }

@@ -70,7 +70,7 @@ func (a *vmApply) rollBack(expired context.Context) error {
 
 // warnBlindRollback warns that nothing tells a broken system from a working one.
 func (d *vmDraft) warnBlindRollback() {
-	if rollsBack(d.Plan) && !d.ChecksReadiness() {
+	if rollsBack(d.Plan) && !guests.ChecksReadiness(d.Plan) {
 		d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
 			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", kind.Describe(d.State)))
 	}

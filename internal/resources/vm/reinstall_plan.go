@@ -55,6 +55,12 @@ type reinstallNote struct {
 	From string `json:"from,omitempty"`
 	// Copies is set if a temporary clone of the template may be left.
 	Copies bool `json:"copies,omitempty"`
+	// Detached lists the old disks that are unused.
+	Detached []string `json:"detached,omitempty"`
+	// Stopped is set if the VM was not running before.
+	Stopped bool `json:"stopped,omitempty"`
+	// Kept is set if nothing is left to do but to delete the old disks.
+	Kept bool `json:"kept,omitempty"`
 }
 
 // noteReinstall saves a [reinstallNote] for the plan, which does not read the VM again.
@@ -62,6 +68,7 @@ func noteReinstall(ctx context.Context, f *guests.Refresh) {
 	swap, inProgress := lifecycle.SwapOf(f.Inspection.Config)
 	if inProgress || lifecycle.HasStaged(f.Inspection.Config) {
 		note := reinstallNote{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
+		note.Detached, note.Stopped, note.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == lifecycle.SwapKept
 		if swap.CanReturn(f.Inspection.Config) {
 			note.From = swap.From
 		}
@@ -125,6 +132,11 @@ func (r *reinstallDecision) hasSwapped(plan settings.Document) bool {
 	return r.note.Swapped && r.note.Source == reinstallSource(plan)
 }
 
+// replacesDisks reports whether the apply may swap in other disks.
+func (r *reinstallDecision) replacesDisks(plan settings.Document) bool {
+	return r.possible || r.wanted && !r.hasSwapped(plan)
+}
+
 // inPlace reports whether a different template or image reinstalls the VM instead of replacing it.
 func (d *vmDraft) inPlace() bool {
 	return !settings.IsNull(d.Config.Values[vmsettings.ReinstallGroup.Name]) && d.State.Provisioned()
@@ -144,17 +156,17 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		d.Decided.Returns = !r.possible && r.note.From == d.Decided.Source && !r.hasSwapped(d.Plan)
 	}
 	here, vmid := settings.At(vmsettings.ReinstallGroup.Name), d.State.Integer("vmid")
-	switch {
-	case !d.Rebuilds:
+	if !d.Rebuilds {
 		return
-	case !r.wanted && !r.possible, r.hasSwapped(d.Plan) && !r.possible:
-		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be cleaned up",
-			fmt.Sprintf("An unfinished reinstall of VM %d will be cleaned up. ", vmid)+
-				"The disks in use stay as they are. The apply deletes the disks left over from the reinstall, and starts the VM if it was "+
-				"running before. With reboot = \"auto\", the apply restarts a running VM that has pending changes.")
-		if !r.wanted {
-			return
-		}
+	}
+	d.Decided.OldDisks = d.decideOldDisks()
+	if r.note.Kept && d.Decided.OldDisks == guests.KeepOldDisks && !r.wanted && !r.possible {
+		d.Rebuilds = false // This is an update like any other.
+		return
+	}
+	d.announceUnfinished()
+	if !r.wanted && !r.possible {
+		return
 	}
 	d.Plan.SetUnknown(reinstallationName)
 	if !d.findSources(ctx) {
@@ -287,7 +299,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 
 // checkNewDisks checks the replacement disks.
 func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
-	note := lifecycle.Swap{Source: reinstallSource(d.Plan), From: reinstallSource(d.State), Copies: true, Originals: d.vm.Volumes()}
+	note := lifecycle.Swap{Source: reinstallSource(d.Plan), From: reinstallSource(d.State), Copies: true, Phase: lifecycle.SwapStaging, Originals: d.vm.Volumes()}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
 		given := settings.Fields(settings.Entries(d.Config.Values["disks"])[slot])

@@ -205,6 +205,9 @@ func TestReinstallResumes(t *testing.T) {
 					t.Fatal(errors)
 				}
 				d.WantEmpty(t, reinstallable(9000, next, nil))
+				if next == "3" && (step == "resize" || step == "start") { // The second system counts too.
+					before["description"] = "terraform-proxmox-reinstalls=1\n" + before["description"]
+				}
 				if next != "1" { // Reverting brings the old disks back, also after the swap.
 					d.wantReinstalled(t, before, "running")
 					return

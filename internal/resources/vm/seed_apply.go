@@ -239,9 +239,22 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 // restoreTimeout limits reinserting a seed, which is done even after the update has timed out.
 const restoreTimeout = 20 * time.Second
 
-// moveToTarget moves the VM to its pool and node. If that fails, it reinserts a seed that was ejected for
-// the migration.
+// moveToTarget moves the VM to its pool and node, and returns its configuration. It precedes every step
+// that creates a volume, as a migration does too.
 func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
+	if !a.First && a.Moves() {
+		if _, err := a.dropOutdatedNames(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := a.relocateWithSeed(ctx); err != nil {
+		return nil, err
+	}
+	return a.dropOutdatedNames(ctx)
+}
+
+// relocateWithSeed moves the VM. If that fails, it reinserts a seed that was ejected for the migration.
+func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, error) {
 	if !a.Moves() {
 		return a.Relocate(ctx, a.migrationStorage())
 	}

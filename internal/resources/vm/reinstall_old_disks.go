@@ -1,0 +1,115 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// The disks that an unfinished reinstall has detached are the way back. They stay until an apply sees
+// the VM ready, or a plan names their loss.
+
+// oldDisks returns the volumes that an unfinished reinstall has detached, except those that the
+// configuration attaches.
+func (d *vmDraft) oldDisks() []string {
+	old := slices.Clone(d.reinstalls.note.Detached)
+	for _, disk := range d.Elements("disks") {
+		old = slices.DeleteFunc(old, func(volid string) bool { return volid == settings.TextOf(disk["attach"]) })
+	}
+	return old
+}
+
+// decideOldDisks decides when the apply may delete the old disks.
+func (d *vmDraft) decideOldDisks() guests.OldDisks {
+	r := d.reinstalls
+	if len(d.oldDisks()) == 0 || !r.note.Swapped && !r.note.Again || d.Decided.Returns {
+		return guests.DeleteOldDisks
+	}
+	runs := d.WillRun(!r.note.Stopped && !r.note.Kept)
+	// The reinstall of a stopped VM never waits, so its system has not failed.
+	neverTried := r.note.Stopped && !r.note.Again && !r.note.Kept && d.State.Text("status") == guests.PowerStopped
+	dropsChecks := (r.note.Kept || guests.ChecksReadiness(d.State)) && !r.replacesDisks(d.Plan)
+	switch {
+	case runs && guests.ChecksReadiness(d.Plan):
+		return guests.DeleteOldDisksOnceReady
+	case runs && dropsChecks, !runs && !neverTried:
+		return guests.KeepOldDisks
+	}
+	return guests.DeleteOldDisks
+}
+
+// announceUnfinished warns of what the apply does with an unfinished reinstall.
+func (d *vmDraft) announceUnfinished() {
+	if !d.reinstalls.unfinished || d.Decided.Returns {
+		return
+	}
+	old := strings.Join(d.oldDisks(), ", ")
+	summary, effect := "An unfinished reinstall will be cleaned up", "deletes no disk that the VM has used"
+	switch {
+	case d.Decided.OldDisks == guests.KeepOldDisks:
+		summary = "The old disks of an unfinished reinstall are kept"
+		effect = "cannot see the VM ready, and keeps " + old + " as unused disks. Reverting the configuration brings them back. " +
+			"They are deleted by an apply in which the VM runs and passes wait_for or the checks of rolling_update. To give them up earlier, delete them in Proxmox VE"
+	case d.Decided.OldDisks == guests.DeleteOldDisksOnceReady:
+		summary, effect = "An unfinished reinstall will be finished if the VM is ready", "deletes "+old+" once the VM is ready, and otherwise keeps its old disks"
+	case old != "":
+		summary = "The way back from a reinstall is lost"
+		effect = "deletes " + old + " without checking that the new system works. To keep the old disks until then, let the VM run, and set wait_for"
+	case d.reinstalls.replacesDisks(d.Plan):
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name), summary,
+		fmt.Sprintf("VM %d has an unfinished reinstall. The apply %s.\n\n", d.State.Integer("vmid"), effect)+
+			"If the reinstall has stopped the VM, the apply starts it, unless power says otherwise. With reboot = \"auto\", it restarts a running VM that has pending changes.")
+}
+
+// settleOldDisks deletes or keeps the old disks, as the plan decided.
+func (a *vmApply) settleOldDisks(ctx context.Context) error {
+	unseen := a.Decided.OldDisks == guests.DeleteOldDisksOnceReady && a.Status() != guests.PowerRunning
+	if a.Decided.OldDisks != guests.KeepOldDisks && !unseen {
+		return a.finishSwap(ctx)
+	}
+	err := a.rewriteSwap(ctx, func(swap *lifecycle.Swap) { swap.Phase = lifecycle.SwapKept })
+	if err != nil {
+		return fmt.Errorf("record that the old disks are kept: %w", err)
+	}
+	tfbase.DropPrivate(ctx, a.Private, privateReinstall, a.Diags)
+	return nil
+}
+
+// dropOutdatedNames writes the record of an unfinished reinstall if it names a volume that is no
+// longer an old disk, because PVE gives that name to the next volume. It returns the configuration.
+func (a *vmApply) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, error) {
+	config, err := a.Permit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if swap, _ := lifecycle.SwapOf(config); !swap.Outdated() {
+		return config, nil
+	}
+	if err := a.rewriteSwap(ctx, func(*lifecycle.Swap) {}); err != nil {
+		return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
+	}
+	return a.Permit(ctx)
+}
+
+// rewriteSwap writes the record of an unfinished reinstall with a change.
+func (a *vmApply) rewriteSwap(ctx context.Context, change func(*lifecycle.Swap)) error {
+	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		swap, inProgress := lifecycle.SwapOf(config)
+		if !inProgress {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		change(&swap)
+		return swap.Update(a.Guest, config)
+	})
+}
