@@ -66,20 +66,14 @@ func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(u.Delete, guestconfig.UnusedSlots.Has) || len(deletedBy(config, u)) > 0
+	return len(deletedBy(config, u)) > 0
 }
 
-// deletedBy returns the volumes that a change deletes: unused ones that it removes, and that of a
-// cloud-init drive that it removes or replaces.
+// deletedBy returns the volume of a cloud-init drive that a change removes or replaces, which deletes it.
 func deletedBy(config *guestconfig.Config, u proxmox.ConfigUpdate) (volids []string) {
 	for slot, drive := range config.CDROMs() {
 		if _, set := u.Set[slot]; drive.IsCloudInit() && (set || slices.Contains(u.Delete, slot)) {
 			volids = append(volids, drive.Volume)
-		}
-	}
-	for slot, disk := range config.Unused() {
-		if slices.Contains(u.Delete, slot) {
-			volids = append(volids, disk.Volume)
 		}
 	}
 	return volids
@@ -186,7 +180,7 @@ func deleteRevertedVolumes(ctx context.Context, c *proxmox.Client, guest proxmox
 	if len(volumes) == 0 {
 		return nil
 	}
-	if err := DeleteVolumes(ctx, c, guest, nil, UnusedSlotsOf(volumes...)); err != nil {
+	if err := DeleteVolumes(ctx, c, guest, nil, proxmox.AsUnused(volumes...)); err != nil {
 		return fmt.Errorf("the volumes created by the rejected change remain as unused disks (%v) because deleting them failed: %w", volumes, err)
 	}
 	return nil

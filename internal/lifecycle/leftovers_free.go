@@ -146,7 +146,7 @@ func deleteUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, v
 		case protected(own.Config()):
 			return ErrProtected
 		}
-		volumes, err := c.Gate.OwnVolumes(ctx, own, slots...)
+		volumes, err := c.Gate.PermitDeletion(ctx, own, proxmox.AsUnused(volids...), slots...)
 		if err != nil {
 			return err
 		}

@@ -92,7 +92,11 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	if err != nil {
 		return nil, err
 	}
-	return nil, DeleteVolumes(ctx, c, guest, nil, stale)
+	if own, err = c.Gate.Own(ctx, guest); err != nil {
+		return nil, err
+	}
+	// A staged disk is a copy that the reinstall has made, and that the VM has never used.
+	return nil, DeleteVolumes(ctx, c, guest, own, DeletionsIn(own.Config(), stale(own.Config())...))
 }
 
 // StageDisks creates the new disks while the VM keeps running. disks maps each slot to the property
@@ -176,6 +180,14 @@ func checkSwappable(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	return err
 }
 
+// StagedVolumes returns the IDs of the new disks that are waiting to be swapped in.
+func StagedVolumes(config *guestconfig.Config) (volids []string) {
+	for _, spare := range stagedDisks(config) {
+		volids = append(volids, codec.VolumeIn(config.Wanted(spare)))
+	}
+	return volids
+}
+
 // HasStaged reports whether new disks are waiting to be swapped in.
 func HasStaged(config *guestconfig.Config) bool { return len(stagedDisks(config)) > 0 }
 
@@ -215,8 +227,9 @@ func withVolume(disk codec.Disk, volid string) string {
 }
 
 // FinishSwap deletes the old volumes and the swap record in one call, because other volumes can
-// reuse their names afterward. completion may be nil. It returns the resulting configuration.
-func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion) (*guestconfig.Config, error) {
+// reuse their names afterward. list must have them all. completion may be nil. It returns the resulting
+// configuration.
+func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	t := newTraces(c, guest)
 	before, err := perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
@@ -229,7 +242,7 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 			return err
 		}
 		tried = proxmox.ConfigUpdate{Set: map[string]string{"description": description}, Delete: UnusedSlotsOf(swap.Old...)(own.Config())}
-		return deleteVolumes(ctx, t, own, tried)
+		return deleteVolumes(ctx, t, own, list, tried)
 	})
 	if err := t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err)); err != nil {
 		return nil, err

@@ -267,10 +267,8 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 		}
 		return err
 	}
-	err = DeleteVolumes(ctx, c, v.Holder, nil, func(config *guestconfig.Config) []string { return guestconfig.SlotsOf(config.Current, v.ID()) })
-	if err == nil && len(v.OldCopies()) > 0 {
-		err = DeleteVolumes(ctx, c, v.Holder, nil, UnusedSlotsOf(v.OldCopies()...))
-	}
+	list := append(DeletionsIn(before, guestconfig.SlotsOf(before.Current, v.ID())...), proxmox.AsUnused(v.OldCopies()...)...)
+	err = DeleteVolumes(ctx, c, v.Holder, nil, list)
 	_, again := Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		// Keep the last line: without any, the holder would look like an ordinary VM.
 		if config.Get(v.Slot) != "" || len(volumeLines(config.Description())) == 1 {

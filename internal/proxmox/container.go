@@ -85,9 +85,9 @@ func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, s
 }
 
 // DeleteUnused removes unused volumes from a container and deletes them.
-func (s *ContainerService) DeleteUnused(ctx context.Context, volumes *OwnedVolumes) error {
+func (s *ContainerService) DeleteUnused(ctx context.Context, volumes *DeletableVolumes) error {
 	own, slots := volumes.open()
-	return s.Update(ctx, own, ConfigUpdate{Delete: slots})
+	return s.update(ctx, own, ConfigUpdate{Delete: slots})
 }
 
 // ConvertToTemplate turns a stopped container into a template, and all its volumes into base volumes.

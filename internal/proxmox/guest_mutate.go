@@ -20,8 +20,16 @@ import (
 
 // Update changes the configuration synchronously. PVE rejects the change if the configuration
 // differs from the one that the gate read ([IsDigestMismatch]). A change that fails because it
-// cannot be hotplugged into a running VM is still stored as pending.
+// cannot be hotplugged into a running VM is still stored as pending. Removing an unused volume
+// needs a [*DeletableVolumes].
 func (s *GuestService) Update(ctx context.Context, own *Owned, u ConfigUpdate) error {
+	if u.deletesVolume() {
+		return ErrNoPermission
+	}
+	return s.update(ctx, own, u)
+}
+
+func (s *GuestService) update(ctx context.Context, own *Owned, u ConfigUpdate) error {
 	params, err := u.params()
 	if err != nil {
 		return err

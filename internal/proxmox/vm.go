@@ -62,9 +62,12 @@ func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, 
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindVM)), params)
 }
 
-// UpdateAsync changes the configuration in a task, which may create and remove
-// volumes.
+// UpdateAsync changes the configuration in a task, which may create volumes. It deletes none but that
+// of a cloud-init drive.
 func (s *VMService) UpdateAsync(ctx context.Context, own *Owned, u ConfigUpdate) (codec.UPID, error) {
+	if u.deletesVolume() {
+		return codec.UPID{}, ErrNoPermission
+	}
 	params, err := u.params()
 	if err != nil {
 		return codec.UPID{}, err
@@ -96,7 +99,7 @@ func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, 
 
 // DeleteVolumes removes disks, attached or unused, and deletes their volumes. The same call sets
 // the keys of set, which may be nil.
-func (s *VMService) DeleteVolumes(ctx context.Context, volumes *OwnedVolumes, set map[string]string) (codec.UPID, error) {
+func (s *VMService) DeleteVolumes(ctx context.Context, volumes *DeletableVolumes, set map[string]string) (codec.UPID, error) {
 	own, slots := volumes.open()
 	params, err := ConfigUpdate{Delete: slots, Set: set}.params()
 	if err != nil {

@@ -161,7 +161,7 @@ func TestChangesOfAGuest(t *testing.T) {
 			return err
 		}, "PUT " + vm + "/resize", "digest=" + testDigest + "&disk=scsi0&size=20G"},
 		"unlink": {func(c *Client, own *Owned) error {
-			_, err := c.VMs.DeleteVolumes(ctx, &OwnedVolumes{own, []string{"scsi1"}}, nil)
+			_, err := c.VMs.DeleteVolumes(ctx, &DeletableVolumes{&OwnedVolumes{own, []string{"scsi1"}}}, nil)
 			return err
 		}, "POST " + vm + "/config", "delete=scsi1&digest=" + testDigest + "&force=1"},
 		"delete": {func(c *Client, own *Owned) error {

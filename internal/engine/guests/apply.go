@@ -95,6 +95,10 @@ type Outcome struct {
 	// staysStopped is set if a recreated guest stays stopped because, according to its marker, it was not
 	// running before.
 	staysStopped bool
+	// staged are the new disks of a VM's reinstall, which it may delete again.
+	staged []string
+	// hadMoved is set if the guest was found on another node than planned, and left there.
+	hadMoved bool
 	// marked is set once the apply has written the marker to a guest that had none.
 	marked bool
 	// released is set if the guest was removed from HA and replication in order to be recreated.
@@ -226,12 +230,14 @@ const OnTimeoutFail = "fail"
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := a.withDeadline(ctx)
 	defer cancel()
-	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.withLeftovers(work)) })
+	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
 	var halted *rolling.HaltedError
 	var rolledBack *RolledBackError
 	var waited *WaitError
 	var unwritten *lastWriteError
 	var discarded *DiscardedError
+	var changed *ChangedError
+	var unplanned *proxmox.UnplannedDeletionError
 	begun := a.First && a.Guest.VMID != 0
 	unfinished := fmt.Sprintf("%s %d is not fully provisioned: ", a.Kind.title(), a.Guest.VMID)
 	switch {
@@ -239,6 +245,10 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		return true
 	case errors.As(err, &halted):
 		a.reportHalt(halted, err)
+	case errors.As(err, &changed):
+		changed.report(a.action, a.Diags)
+	case errors.As(err, &unplanned):
+		(&ChangedError{[]string{unplanned.Error()}}).report(a.action, a.Diags)
 	case errors.As(err, &discarded):
 		a.Diags.AddError("Cannot "+a.action+": "+discarded.Cause, discarded.Remedy)
 	case errors.As(err, &rolledBack):
@@ -344,8 +354,15 @@ func (a *Apply) mark(ctx context.Context) error {
 	return nil
 }
 
-// Moves reports whether the plan puts the guest on another node.
+// Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
+// or was planned to move. A guest that has moved since the plan stays where it is.
 func (a *Apply) Moves() bool {
+	isNew := a.First && len(a.Applied) == 0
+	return a.isElsewhere() && (isNew || a.Plan.Text("node") != a.State.Text("node"))
+}
+
+// isElsewhere reports whether the guest is on another node than planned.
+func (a *Apply) isElsewhere() bool {
 	target := a.Plan.Text("node")
 	return target != "" && a.Guest.Node != "" && target != a.Guest.Node
 }
@@ -378,6 +395,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	if err != nil {
 		return nil, err
 	}
+	a.hadMoved = a.isElsewhere()
 	marker, _ := config.Marker()
 	a.staysStopped = marker.Stopped
 	a.First = a.First && marker.Source != lifecycle.Reopened

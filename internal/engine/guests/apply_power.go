@@ -117,6 +117,7 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 
 // Power changes the guest's power state.
 func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
+	a.permission = nil // Stopping applies pending changes.
 	before, err := lifecycle.Power(ctx, a.Client, a.Guest, nil, want, a.PowerOptions(ctx))
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)

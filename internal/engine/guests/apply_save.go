@@ -157,7 +157,10 @@ func (a *Apply) AppliedPaths() settings.Applied {
 // knownDisks returns the slots of the volumes that are destroyed with the guest. For a new guest,
 // that is all of them.
 func (a *Apply) knownDisks() []string {
-	known := slices.Clone(a.Known)
+	// A later disk in the slot of a removed one is not ours.
+	known := slices.DeleteFunc(slices.Clone(a.Known), func(slot string) bool {
+		return slices.Contains(a.Decided.Touches, slot) && a.Latest != nil && AllValues(a.Latest)[slot] == ""
+	})
 	for _, g := range a.Kind.Table.Groups {
 		if g.Volume != nil {
 			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Managed.Values[g.Name])))

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -43,6 +44,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 		return lifecycle.Swap{}, err
 	}
 	swap, _ := lifecycle.SwapOf(config)
+	a.staged = lifecycle.StagedVolumes(config)
 	if !lifecycle.HasStaged(config) && !a.Decided.Returns {
 		return swap, nil
 	}
@@ -115,7 +117,7 @@ func (a *Apply) RollBack(ctx context.Context) error {
 
 // FinishSwap deletes the disks that a reinstall has replaced. It is the last call of the apply.
 func (a *Apply) FinishSwap(ctx context.Context) error {
-	config, err := lifecycle.FinishSwap(ctx, a.Client, a.Guest, a.completion)
+	config, err := lifecycle.FinishSwap(ctx, a.Client, a.Guest, a.completion, append(proxmox.AsUnused(a.staged...), a.Decided.Deletes...))
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}

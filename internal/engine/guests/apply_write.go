@@ -73,6 +73,11 @@ func (a *Apply) changesOnly() bool { return a.State.Provisioned() && !a.Decided.
 // since the plan.
 func (a *Apply) Leaves(at path.Path) bool { return a.changesOnly() && a.unchanged.Has(at) }
 
+// LeavesAttribute is [Apply.Leaves] for everything in a top-level attribute.
+func (a *Apply) LeavesAttribute(name string) bool {
+	return a.changesOnly() && a.Plan.Values[name].Equal(a.State.Values[name])
+}
+
 // Rewrite lets the apply write a configured value that PVE has changed as a side effect.
 func (a *Apply) Rewrite(at path.Path) { delete(a.unchanged, at.String()) }
 
@@ -103,6 +108,9 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
 	a.writeFleetTags(w, config)
 	update := w.Update()
+	if err := a.checkDisplaced(w.Actual, update); err != nil {
+		return proxmox.ConfigUpdate{}, err
+	}
 	if a.written.before == nil {
 		a.written.before, a.written.update = config, update
 	}

@@ -70,6 +70,7 @@ func (c *Checker) CheckNew(ctx context.Context) bool {
 // CheckValues rejects settings that require root@pam or a newer PVE version.
 func (c *Checker) CheckValues(ctx context.Context) {
 	c.checkRoot()
+	c.rejectSnapshottedRemovals(ctx)
 	c.checkSince(ctx)
 }
 

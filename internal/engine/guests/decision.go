@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -21,6 +22,15 @@ type Decision struct {
 	Applied settings.Applied
 	// Removed is the set of devices that the apply removes, and of settings that it resets.
 	Removed settings.Applied
+	// Touches lists the slots whose devices the apply compares with the prior state, because it adds,
+	// changes or removes them. NeedsUnprotected lists the drives whose change protection prevents.
+	Touches, NeedsUnprotected []string
+	// Deletes is the one list of the volumes that the apply may delete, apart from those that it creates
+	// itself. The plan's warning shows it. It follows from the prior state and private state alone, so
+	// that the plan that the apply repeats has the same.
+	Deletes proxmox.Deletions
+	// DeletedSlots are the removed devices whose volumes are in Deletes because of on_removal.
+	DeletedSlots []string
 	// Rebuilds is set if the update reinstalls the guest, or finishes an earlier reinstall.
 	// Reinstalls is set if that replaces volumes.
 	Rebuilds, Reinstalls bool
@@ -60,6 +70,9 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	d.Decided.Configured, d.Decided.Applied, d.Decided.Rebuilds = settings.ShapeOf(d.Config), d.appliedAfter(), d.Rebuilds
 	d.Decided.Removed = maps.Clone(d.Applied)
 	maps.DeleteFunc(d.Decided.Removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })
+	if d.updatesInPlace() {
+		d.Decided.Touches = d.touchedSlots()
+	}
 	tfbase.RecordDecision(ctx, resp.Private, d.Decided, d.Diags)
 }
 

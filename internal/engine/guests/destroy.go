@@ -78,9 +78,12 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		err = d.checkGone(ctx)
 	}
 	var refused refusal
+	var changed *ChangedError
 	switch {
 	case guest.Adopting && proxmox.HasOwnership(err, proxmox.Damaged):
 		d.kind.unmarked(guest).report(who, "", d.Diags)
+	case errors.As(err, &changed):
+		changed.report("destroy "+who, d.Diags)
 	case errors.As(err, &refused):
 		refused.report(who, "", d.Diags)
 	case err != nil:
@@ -104,7 +107,10 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 	// PVE checks the destroy request itself, which is too late if other changes come first.
 	unchecked := o.HA || len(o.Replicas) > 0 || o.BeforeDelete != nil
 	o.Check = func(config *guestconfig.Config) error {
-		if err := d.kind.checkVolumes(guest, config); err != nil || !unchecked {
+		if err := d.kind.checkVolumes(guest, config); err != nil {
+			return err
+		}
+		if err := d.kind.CheckShown(d.State, config); err != nil || !unchecked {
 			return err
 		}
 		unchecked, guest.Node = false, config.Node

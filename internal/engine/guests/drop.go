@@ -137,10 +137,9 @@ func (a *Apply) dropInherited(ctx context.Context) error {
 	if err := checkBootDiskStays(a.Managed, config, dropped); err != nil || len(dropped) == 0 {
 		return err
 	}
-	volumes := config.Volumes()
-	maps.DeleteFunc(volumes, func(slot, volid string) bool {
-		return !slices.Contains(dropped, slot) || !a.Kind.isVolume(slot, config.Get(slot)) || codec.IsForeign(volid, config.VMID)
-	})
+	volumes := lifecycle.DeletionsIn(config, slices.DeleteFunc(slices.Clone(dropped), func(slot string) bool {
+		return !a.Kind.isOwnVolume(config.VMID, slot, config.Get(slot))
+	})...)
 	// The source's protection would prevent removing drives.
 	protected := config.Get("protection") == "1"
 	if protected {
@@ -160,23 +159,13 @@ func (a *Apply) dropInherited(ctx context.Context) error {
 }
 
 // removeDevices removes slots, and deletes the volumes among them.
-func (a *Apply) removeDevices(ctx context.Context, slots []string, volumes map[string]string) error {
-	if a.Kind.Kind == guestconfig.KindVM && len(volumes) > 0 {
-		err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.TakePermission(), func(config *guestconfig.Config) []string {
-			return slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), func(slot string) bool { return config.Get(slot) == "" })
-		})
-		if err != nil {
+func (a *Apply) removeDevices(ctx context.Context, slots []string, volumes proxmox.Deletions) error {
+	if len(volumes) > 0 {
+		if err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.TakePermission(), volumes); err != nil {
 			return err
 		}
 	}
-	err := a.deleteKeys(ctx, func(key, _ string) bool { return slices.Contains(slots, key) })
-	if err != nil || a.Kind.Kind == guestconfig.KindVM || len(volumes) == 0 {
-		return err
-	}
-	// A container keeps a removed volume as unusedN, and deletes it with that key.
-	return a.deleteKeys(ctx, func(key, value string) bool {
-		return isDetached(key) && slices.Contains(slices.Collect(maps.Values(volumes)), codec.VolumeIn(value))
-	})
+	return a.deleteKeys(ctx, func(key, _ string) bool { return slices.Contains(slots, key) })
 }
 
 // deleteKeys deletes the matching keys of the guest's configuration.

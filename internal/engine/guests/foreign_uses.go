@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -79,7 +78,7 @@ func (r *Resource) recheckUses(ctx context.Context, d *Deletion) {
 func (c *Checker) RejectUsedElsewhere(ctx context.Context, slots []string) {
 	d := c.draft
 	var volids []string
-	for _, slot := range slices.Concat(slots, d.destroyedSlots()) {
+	for _, slot := range slices.Concat(slots, d.Decided.DeletedSlots) {
 		if volid := d.ownVolume(slot); volid != "" {
 			volids = append(volids, volid)
 		}
@@ -91,20 +90,4 @@ func (c *Checker) RejectUsedElsewhere(ctx context.Context, slots []string) {
 		d.Diags.AddError("Cannot update "+d.Kind.Describe(d.State)+": another guest uses its volumes",
 			strings.Join(users, "; ")+". This update would delete, replace or move the volume. "+detachFirst)
 	}
-}
-
-// destroyedSlots returns the slots whose volumes the plan deletes because of on_removal.
-func (d *Draft) destroyedSlots() (slots []string) {
-	for _, g := range d.Kind.Table.Groups {
-		held := d.State.Values[g.Name]
-		switch {
-		case g.Volume == nil:
-		case g.Slots != nil:
-			removed := Removed(g.Name, d.Applied, d.Config)
-			slots = append(slots, slices.DeleteFunc(removed, func(slot string) bool { return !DestroysOnRemoval(settings.Entries(held)[slot]) })...)
-		case d.Applied.Has(settings.At(g.Name)) && settings.IsNull(d.Config.Values[g.Name]) && DestroysOnRemoval(held):
-			slots = append(slots, g.Device)
-		}
-	}
-	return slots
 }

@@ -33,11 +33,13 @@ func (c *Checker) checkHAMove(ctx context.Context, target string) (how, refusal 
 	return how, refusal, err
 }
 
-// returnToNode migrates a guest that HA has started elsewhere, as ha-rebalance-on-start does, unless
+// returnToNode migrates a guest that HA has started elsewhere in this apply, as ha-rebalance-on-start does, unless
 // its configuration allows that node or an HA rule keeps it there.
 func (a *Apply) returnToNode(ctx context.Context) error {
 	allowed, target := a.Plan.List("allowed_nodes"), a.Plan.Text("node")
-	if !a.Moves() || slices.Contains(allowed, a.Guest.Node) || len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"]) {
+	movedByHA := a.isElsewhere() && !a.hadMoved && (a.Started || a.writtenServices[haGroup.Name] != nil)
+	anyNode := len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"])
+	if !movedByHA || anyNode || slices.Contains(allowed, a.Guest.Node) {
 		return nil
 	}
 	if reversal, err := (lifecycle.HAMove{}).Reversal(ctx, a.Client, a.Guest, target, true); err != nil || reversal != "" {

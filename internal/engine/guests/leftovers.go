@@ -91,8 +91,7 @@ func forgetAttachedLeftovers(state settings.Document, config *guestconfig.Config
 func (d *Draft) planLeftovers() {
 	if left := leftoversIn(d.Known); len(left) > 0 {
 		d.Plan.SetUnknown("devices", settings.AppliedName)
-		d.Diags.AddWarning("Volumes that an earlier apply left behind will be deleted",
-			fmt.Sprintf("%s: %s.", d.Kind.Describe(d.State), strings.Join(left, ", ")))
+		d.PlanUnusedDeletion("which an earlier apply left behind", left...)
 	}
 }
 

@@ -59,6 +59,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 	if needsCheck {
 		planner.Resolve(ctx)
 	}
+	d.planVolumes(ctx)
 	d.planReadiness()
 
 	var nodes []string
@@ -115,16 +116,13 @@ func (d *Draft) isBlockedByLostMarker() bool {
 	return isUnmarked && !d.Kind.OnlyTemplates && !d.isGone() && d.Changes()
 }
 
-// checkReplacement reports what the plan replaces or detaches, and checks that a replaced guest can
+// checkReplacement reports what the plan replaces, and checks that a replaced guest can
 // be destroyed.
 func (r *Resource) checkReplacement(ctx context.Context, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	switch {
 	case d.isGone():
 	case len(d.Replaces) == 0:
 		d.warnReplacedImages()
-		if !d.Kind.OnlyTemplates {
-			d.warnDetached()
-		}
 	case !d.Kind.OnlyTemplates: // A template's destroy is checked in its successor's plan.
 		r.planDestroy(ctx, req, resp)
 	}

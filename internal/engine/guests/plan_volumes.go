@@ -1,22 +1,39 @@
 package guests
 
 import (
-	"fmt"
+	"context"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // ownVolume returns the volume in a slot if it is destroyed with the guest, or "".
 func (d *Draft) ownVolume(slot string) string {
-	volid := codec.VolumeIn(d.Device(slot))
-	if !d.Kind.isVolume(slot, d.Device(slot)) || codec.IsForeign(volid, d.State.Integer("vmid")) {
+	if !d.Kind.isOwnVolume(d.State.Integer("vmid"), slot, d.Device(slot)) {
 		return ""
 	}
-	return volid
+	return codec.VolumeIn(d.Device(slot))
+}
+
+// isOwnVolume reports whether a device has a volume that PVE deletes with the guest.
+func (k *Kind) isOwnVolume(vmid int, slot, device string) bool {
+	volid := codec.VolumeIn(device)
+	return volid != "" && (slot == rootSlot || k.isVolume(slot, device)) && !codec.IsForeign(volid, vmid)
+}
+
+// rootSlot is the slot of a container's root volume.
+const rootSlot = "rootfs"
+
+// planVolumes decides which volumes an update deletes or detaches, and shows them. It follows the
+// steps of the guest's kind, which add those of a reinstall.
+func (d *Draft) planVolumes(ctx context.Context) {
+	if !d.updatesInPlace() || d.Kind.OnlyTemplates {
+		return
+	}
+	d.planRemovals()
+	d.planBlockedDrives()
+	d.warnDeletions(ctx)
 }
 
 // recordListedVolumes plans an update if the configuration newly lists a data disk of an adopted
@@ -32,40 +49,4 @@ func (d *Draft) recordListedVolumes() {
 			d.forgets = d.forgets || isNew && d.ownVolume(slot) != ""
 		}
 	}
-}
-
-// warnDetached warns that the volumes that the plan detaches will block the guest's destroy.
-func (d *Draft) warnDetached() {
-	recreates := d.Rebuilds && d.Kind.Kind == guestconfig.KindContainer
-	if d.Creates() || len(d.Replaces) > 0 || recreates || destroysUnknownDisks(d.Plan) {
-		return
-	}
-	var detached []string
-	for _, g := range d.Kind.Table.Groups {
-		for _, slot := range d.detachedSlots(g) {
-			if volid := d.ownVolume(slot); volid != "" {
-				detached = append(detached, slot+" ("+volid+")")
-			}
-		}
-	}
-	if len(detached) > 0 {
-		d.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy",
-			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. It cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
-				`on_destroy = { unknown_disks = "destroy" }. To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`,
-				d.Kind.Describe(d.State), strings.Join(detached, ", ")))
-	}
-}
-
-// detachedSlots returns the slots of a group whose volumes the plan removes without deleting them.
-func (d *Draft) detachedSlots(g *settings.Group) []string {
-	held := d.State.Values[g.Name]
-	switch {
-	case g.Volume == nil:
-		return nil
-	case g.Slots != nil:
-		return slices.DeleteFunc(Removed(g.Name, d.Applied, d.Config), func(slot string) bool { return DestroysOnRemoval(settings.Entries(held)[slot]) })
-	case d.Applied.Has(settings.At(g.Name)) && settings.IsNull(d.Config.Values[g.Name]) && settings.IsNull(d.Plan.Values[g.Name]):
-		return []string{g.Device}
-	}
-	return nil
 }

@@ -38,6 +38,7 @@ func (d *containerDraft) checkSettings() {
 	d.CheckSwapped("mount_points", fresh, `volume = "…"`)
 	d.checkSizes()
 	d.checkMoves()
+	d.CheckProtection()
 	for slot, device := range d.Elements("network") {
 		here := settings.At("network").AtMapKey(slot)
 		d.CheckAddress(here.AtName("ipv4"), device["ipv4"])

@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -34,13 +33,13 @@ func (a *containerApply) configure(ctx context.Context) error {
 	if err := a.moveVolumes(ctx, config); err != nil {
 		return err
 	}
+	if err := a.RemoveVolumes(ctx); err != nil {
+		return err
+	}
 	if err := a.BeforeWrite(ctx); err != nil {
 		return err
 	}
 	if err := a.Configure(ctx, a.compare); err != nil {
-		return err
-	}
-	if err := a.destroyVolumes(ctx); err != nil {
 		return err
 	}
 	a.Configured = true
@@ -172,32 +171,4 @@ func (a *containerApply) newInterface(slot string, planned map[string]attr.Value
 		return "", fmt.Errorf("the new interface %s needs a bridge: set it, or the provider's defaults.bridge", slot)
 	}
 	return settings.Prop{Name: "bridge"}.Put(value, a.Defaults.Bridge)
-}
-
-// destroyVolumes destroys the volumes of removed mount points that have on_removal = "destroy". PVE
-// keeps such a volume as unusedN, and destroys it when that key is deleted.
-func (a *containerApply) destroyVolumes(ctx context.Context) error {
-	held, devices := settings.Entries(a.State.Values["mount_points"]), settings.Entries(a.State.Values["devices"])
-	var gone []string
-	for _, slot := range a.Decided.Removed.Slots(settings.At("mount_points")) {
-		if volume := codec.ParseMount(settings.TextOf(devices[slot])).Volume; volume != "" && guests.DestroysOnRemoval(held[slot]) {
-			gone = append(gone, volume)
-		}
-	}
-	if len(gone) == 0 {
-		return nil
-	}
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		var update proxmox.ConfigUpdate
-		for key, unused := range config.Unused() {
-			if slices.Contains(gone, unused.Volume) {
-				update.Delete = append(update.Delete, key)
-			}
-		}
-		return update, nil
-	})
-	if err != nil {
-		return fmt.Errorf("remove volumes: %w", err)
-	}
-	return nil
 }

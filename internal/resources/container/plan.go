@@ -24,6 +24,8 @@ type containerDraft struct {
 	// source is the configuration of the container that a new one is cloned or restored from. It is
 	// nil if there is none, or it is unknown.
 	source *guestconfig.Config
+	// hasHolder is set if an unfinished reinstall has left its temporary container.
+	hasHolder bool
 }
 
 // ModifyPlan builds the plan, and checks everything that can be checked before the apply.
@@ -61,6 +63,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.PlanReported(ctx)
 	d.planVolumes()
 	d.planUndo(ctx)
+	d.planResumedDeletions(ctx)
 	d.planStop()
 	d.PlanRestart()
 	d.PlanApplied()

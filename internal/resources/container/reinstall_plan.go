@@ -44,11 +44,28 @@ func (d *containerDraft) planReinstall(verb string) {
 	}
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
 	d.setVolumesUnknown(func(string) bool { return true })
+	d.planReinstallDeletions()
 	d.Diags.AddAttributeWarning(settings.At("template"), "The container "+verb+" reinstalled",
 		fmt.Sprintf("Container %d %s reinstalled. ", d.State.Integer("vmid"), verb)+
 			"A reinstall stops, destroys and recreates the container under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
 			"entries and kept volumes. Its volumes:\n\n"+
 			strings.Join(lines, "\n"))
+}
+
+// planReinstallDeletions adds the volumes that are destroyed with the old container to the deletions.
+func (d *containerDraft) planReinstallDeletions() {
+	when := ""
+	if !d.Decided.Reinstalls && !d.Unfinished() {
+		when = "if the container is reinstalled"
+	}
+	effects := d.effects()
+	for slot := range d.volumes() {
+		if effects[slot] == volumeKept {
+			d.Decided.Touches = append(d.Decided.Touches, slot)
+		} else {
+			d.PlanDeletion(slot, when)
+		}
+	}
 }
 
 // volumes iterates over the container's mounted and detached volumes, bind mounts and devices,

@@ -25,7 +25,8 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		return
 	}
 	holders, _ := lifecycle.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
-	if len(holders) == 0 {
+	d.hasHolder = len(holders) > 0
+	if !d.hasHolder {
 		d.planReturn(ctx)
 	}
 	if len(holders) != 1 || !d.isReverted(holders[0]) {
@@ -45,6 +46,24 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be finished",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
 				"The container is created from the configured template, with its kept volumes.", guest.VMID))
+	}
+}
+
+// planResumedDeletions names the volumes of an old container that an unfinished reinstall has yet to
+// destroy.
+func (d *containerDraft) planResumedDeletions(ctx context.Context) {
+	mayResume := d.Unfinished() && d.Client != nil && len(d.Replaces) == 0 && !settings.IsNull(d.Plan.Values["reinstall"])
+	if !mayResume || d.Decided.UndoesReinstall {
+		return
+	}
+	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Text("node"), d.State.Integer("vmid"))
+	if err != nil {
+		return // It is gone, or the apply reports the error.
+	}
+	marker, _ := config.Marker()
+	isNew := marker.Creating && marker.Source == sourceOf(d.Plan)
+	if !isNew && (d.Decided.Reinstalls || d.hasHolder) {
+		d.planReinstallDeletions()
 	}
 }
 

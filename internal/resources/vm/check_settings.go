@@ -37,18 +37,7 @@ func (d *vmDraft) checkHardware() {
 	d.checkProcessors(settings.Fields(will["cpu"]))
 	d.checkMachine(settings.Fields(will["machine"]))
 	d.checkBalloon(settings.Fields(will["memory"]))
-	d.checkProtected(settings.IsTrue(will["protection"]))
-}
-
-// checkProtected rejects removing drives from a VM that stays protected.
-func (d *vmDraft) checkProtected(stays bool) {
-	if d.Creates() || !settings.IsTrue(settings.Fields(d.Actual)["protection"]) || !stays {
-		return
-	}
-	for _, slot := range removedDrives(d.Applied, d.Config, d.State) {
-		d.Diags.AddAttributeError(settings.At("protection"), slot+" cannot be removed: the VM is protected",
-			"PVE does not remove drives from a protected VM. Set protection to false, or keep the drive.")
-	}
+	d.CheckProtection()
 }
 
 // checkBus rejects settings that PVE supports only on other buses.

@@ -112,11 +112,28 @@ func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 	state.Values[vmsettings.CloudInitGroup.Name] = vmsettings.CloudInitGroup.Object(cloudInit)
 }
 
+// leavesCloudInitDrive reports whether the plan found the drive where it belongs, and changes nothing
+// that the drive carries. If someone has removed or moved it since, that stays for the next plan.
+func (a *vmApply) leavesCloudInitDrive() bool {
+	inPlace := driveInState(a.State).slot != "" && !movesCloudInitDrive(a.Managed, a.State)
+	return inPlace && a.LeavesAttribute(vmsettings.CloudInitGroup.Name)
+}
+
+// planCloudInitDrive records the slots that a move of the drive touches. PVE recreates the drive.
+func (d *vmDraft) planCloudInitDrive() {
+	if !movesCloudInitDrive(d.Config, d.State) {
+		return
+	}
+	from := driveInState(d.State).slot
+	d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, from)
+	d.Decided.Touches = append(d.Decided.Touches, from, cmp.Or(driveLocationIn(d.Config).slot, from))
+}
+
 // removeMisplacedDrive deletes a cloud-init drive that is not where it is configured, so that the
 // next write recreates it. The drive contains only what PVE generates from the configuration.
 func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
 	held := driveLocationOf(config)
-	if held.slot == "" || !driveLocationIn(a.Managed).differsFrom(held) {
+	if held.slot == "" || !driveLocationIn(a.Managed).differsFrom(held) || a.leavesCloudInitDrive() {
 		return nil
 	}
 	a.movedDrive = held
@@ -135,7 +152,7 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 // addCloudInitDrive adds the drive through which PVE passes cloud-init data, if cloud_init is
 // configured and the VM has no such drive.
 func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[string]string) (err error) {
-	if settings.IsNull(a.Managed.Values[vmsettings.CloudInitGroup.Name]) || driveLocationOf(config).slot != "" {
+	if settings.IsNull(a.Managed.Values[vmsettings.CloudInitGroup.Name]) || driveLocationOf(config).slot != "" || a.leavesCloudInitDrive() {
 		return nil
 	}
 	place, slots := driveLocationIn(a.Managed), cloudInitSlots

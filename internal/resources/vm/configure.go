@@ -40,7 +40,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.moveVolumes(ctx, config); err != nil {
 		return err
 	}
-	if err := a.destroyVolumes(ctx); err != nil {
+	if err := a.RemoveVolumes(ctx); err != nil {
 		return err
 	}
 	if err := a.removeMisplacedDrive(ctx, config); err != nil {
@@ -85,11 +85,6 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	}
 	if err := errors.Join(a.syncDiskSizes(config, w.Desired), a.attachSeed(w.Actual, w.Desired)); err != nil {
 		return proxmox.ConfigUpdate{}, err
-	}
-	for _, slot := range a.destroyedSlots() {
-		if config.Get(slot) != "" { // A drive that is only pending was never plugged in.
-			w.Desired[slot] = w.Actual[slot] // Removed with its volume, in a separate call.
-		}
 	}
 	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.First}
 	if swap, inProgress := lifecycle.SwapOf(config); inProgress {

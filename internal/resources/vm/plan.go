@@ -119,6 +119,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	if movesCloudInitDrive(d.Config, d.State) || hasUnknownDriveLocation(d.Config) {
 		d.Plan.SetUnknown("devices")
 	}
+	d.planCloudInitDrive()
 	d.planBootOrder()
 	d.PlanRestart(d.cloudInitChanges(ctx)...)
 	d.warnNewInstance()

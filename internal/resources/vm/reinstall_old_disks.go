@@ -3,6 +3,7 @@ package vm
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -45,6 +46,42 @@ func (d *vmDraft) decideOldDisks() guests.OldDisks {
 		return guests.KeepOldDisks
 	}
 	return guests.DeleteOldDisks
+}
+
+// planReplacedDisk adds a disk that the reinstall replaces, or has replaced, to the deletions.
+func (d *vmDraft) planReplacedDisk(slot string) {
+	r := d.reinstalls
+	d.Decided.Touches = append(d.Decided.Touches, slot)
+	switch {
+	case !r.replacesDisks(d.Plan) && rollsBack(d.Plan):
+		d.PlanDeletion(slot, "if the VM is rolled back")
+	case !r.replacesDisks(d.Plan), d.Decided.OldDisks == guests.KeepOldDisks:
+	case r.wanted && d.sourcesKnown:
+		d.PlanDeletion(slot, "")
+	default:
+		d.PlanDeletion(slot, "if the reinstall replaces it")
+	}
+}
+
+// planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
+// unless the VM gets them back, and new ones that it no longer needs.
+func (d *vmDraft) planUnfinishedDeletions() {
+	resumes := d.Decided.Reinstalls && d.Decided.Source == d.reinstalls.note.Source
+	for _, slot := range slices.Sorted(maps.Keys(settings.Entries(d.State.Values["devices"]))) {
+		if lifecycle.IsStaged(d.Device(slot)) && !resumes {
+			d.PlanDeletion(slot, "a copy for an unfinished reinstall")
+		}
+	}
+	if d.Decided.OldDisks == guests.KeepOldDisks {
+		return
+	}
+	returning := slices.Collect(maps.Values(d.sources))
+	old := slices.DeleteFunc(d.oldDisks(), func(volid string) bool { return slices.Contains(returning, volid) })
+	when := "which a reinstall has replaced"
+	if d.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
+		when += ", once the VM is ready"
+	}
+	d.PlanUnusedDeletion(when, old...)
 }
 
 // announceUnfinished warns of what the apply does with an unfinished reinstall.

@@ -155,7 +155,6 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		d.Decided.Source = reinstallSource(d.Plan)
 		d.Decided.Returns = !r.possible && r.note.From == d.Decided.Source && !r.hasSwapped(d.Plan)
 	}
-	here, vmid := settings.At(vmsettings.ReinstallGroup.Name), d.State.Integer("vmid")
 	if !d.Rebuilds {
 		return
 	}
@@ -165,9 +164,15 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		return
 	}
 	d.announceUnfinished()
-	if !r.wanted && !r.possible {
-		return
+	if r.wanted || r.possible {
+		d.planEffects(ctx)
 	}
+	d.planUnfinishedDeletions()
+}
+
+// planEffects plans what a reinstall does to each disk.
+func (d *vmDraft) planEffects(ctx context.Context) {
+	r, here, vmid := d.reinstalls, settings.At(vmsettings.ReinstallGroup.Name), d.State.Integer("vmid")
 	d.Plan.SetUnknown(reinstallationName)
 	if !d.findSources(ctx) {
 		return
@@ -178,9 +183,13 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 			continue
 		}
 		effect, detail := d.effectOn(slot)
+		if effect == diskReplaced {
+			d.planReplacedDisk(slot)
+		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
 	if d.Decided.CopiesEFIDisk = !d.Decided.Returns && d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
+		d.PlanDeletion(lifecycle.EFISlot, "after its data is copied")
 		effects[lifecycle.EFISlot], lines = types.StringValue(diskCopied), append(lines, "  "+lifecycle.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
 	verb := "may be"
@@ -243,6 +252,9 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
 	d.sources = diskSources(d.Config, d.Plan, d.Known, d.vm, d.reinstallFrom)
+	for _, slot := range guests.Removed("disks", d.Applied, d.Config) {
+		delete(d.sources, slot)
+	}
 	return err == nil
 }
 

@@ -1,0 +1,205 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// A slot is an address: by the apply it may contain another device than the plan showed. So an apply
+// compares what it is about to touch with the prior state, before its first change. Drift in anything
+// else stays for the next plan.
+
+// ChangedError reports that a guest is not as the plan showed it.
+type ChangedError struct{ Changes []string }
+
+func (e *ChangedError) Error() string {
+	return "it has changed since the plan: " + strings.Join(e.Changes, "; ")
+}
+
+func (e *ChangedError) report(action string, diags *diag.Diagnostics) {
+	diags.AddError("Cannot "+action+": it has changed since the plan",
+		bullets(e.Changes)+"\n\nPlan again, without -refresh=false, and check that the new plan does what you want.")
+}
+
+func changedError(changes []string) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	return &ChangedError{changes}
+}
+
+// devicesIn returns the devices of a state by slot, or nil if it has no record of them.
+func devicesIn(state settings.Document) map[string]string {
+	if !settings.IsKnown(state.Values["devices"]) {
+		return nil
+	}
+	devices := map[string]string{}
+	for slot, device := range settings.Entries(state.Values["devices"]) {
+		devices[slot] = settings.TextOf(device)
+	}
+	return devices
+}
+
+// asPlanned returns work, preceded by the comparison with the prior state.
+func (a *Apply) asPlanned(work func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := a.compareWithPlan(ctx); err != nil {
+			return err
+		}
+		return work(ctx)
+	}
+}
+
+// compareWithPlan returns a [*ChangedError] if what the update touches differs from the prior state.
+// The permission that it obtains serves the first change.
+func (a *Apply) compareWithPlan(ctx context.Context) error {
+	needsStopped := a.needsStopped()
+	if !a.State.Provisioned() || len(a.Decided.Touches) == 0 && !a.changesTags() && !needsStopped {
+		return nil
+	}
+	config, err := a.Permit(ctx)
+	var refused *proxmox.OwnershipError
+	switch {
+	case errors.As(err, &refused) && refused.Ownership == proxmox.Damaged && refused.Found != nil:
+		config = refused.Found // The update may write the marker.
+	case proxmox.HasOwnership(err, proxmox.Gone):
+		return nil // A reinstall goes on from its holder. Anything else fails at the gate.
+	case err != nil:
+		return err
+	}
+	if a.Decided.Reinstalls && a.Kind.Kind == guestconfig.KindContainer { // It is destroyed with all its volumes.
+		if err := a.Kind.CheckShown(a.State, config); err != nil {
+			return err
+		}
+	}
+	changes := slices.Concat(a.changedDevices(config), a.addedTags(config))
+	if config.Get(protectionName) == "1" && len(a.Decided.NeedsUnprotected) > 0 && !a.turnsProtectionOff() {
+		changes = append(changes, "it is protected now, which does not allow the change of "+strings.Join(a.Decided.NeedsUnprotected, ", "))
+	}
+	if needsStopped {
+		power, err := lifecycle.SteadyPower(ctx, a.Client, a.Guest, progress(ctx))
+		if err != nil {
+			return err
+		}
+		if power == lifecycle.PowerRunning {
+			changes = append(changes, "it was stopped, and is running now")
+		}
+	}
+	return changedError(changes)
+}
+
+// needsStopped reports whether the plan relies on a container being stopped. A running one would be
+// restarted for a migration, and would keep a removed volume.
+func (a *Apply) needsStopped() bool {
+	stopsIt := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped
+	wasStopped := a.Kind.Kind == guestconfig.KindContainer && a.State.Text("status") == PowerStopped
+	return wasStopped && !stopsIt && (a.Moves() || len(a.Decided.DeletedSlots) > 0)
+}
+
+// changedDevices describes the touched slots that contain another device than in the prior state. A
+// volume that is deleted must also have the same size, because PVE gives its name out again.
+func (a *Apply) changedDevices(config *guestconfig.Config) (changes []string) {
+	prior, actual := devicesIn(a.State), EffectiveValues(config)
+	if prior == nil {
+		return nil
+	}
+	for _, slot := range a.Decided.Touches {
+		was, is := prior[slot], actual[slot]
+		resized := a.Decided.Deletes.Has(codec.VolumeIn(was)) && guestconfig.SizeIn(was) != guestconfig.SizeIn(is)
+		if resized || guestconfig.Identity(slot, was) != guestconfig.Identity(slot, is) {
+			changes = append(changes, changeIn(slot, was, is))
+		}
+	}
+	return changes
+}
+
+func changeIn(slot, was, is string) string {
+	return fmt.Sprintf("%s contained %s, and now contains %s", slot, guestconfig.DescribeDevice(slot, was), guestconfig.DescribeDevice(slot, is))
+}
+
+// changesTags reports whether the update writes the list of tags.
+func (a *Apply) changesTags() bool { return !a.State.Values[tagsName].Equal(a.Plan.Values[tagsName]) }
+
+// addedTags describes the tags that the update would remove although the plan did not show them. If
+// the state has no tags because they were not managed, it only warns.
+func (a *Apply) addedTags(config *guestconfig.Config) []string {
+	if !a.changesTags() {
+		return nil
+	}
+	shown := slices.Concat(inLowerCase(a.State.Values[tagsName]), inLowerCase(a.Plan.Values[tagsName]))
+	added := slices.DeleteFunc(codec.SplitList(EffectiveValues(config)[tagsName]), func(tag string) bool { return slices.Contains(shown, strings.ToLower(tag)) })
+	switch {
+	case len(added) == 0:
+		return nil
+	case settings.IsNull(a.State.Values[tagsName]):
+		a.Diags.AddAttributeWarning(settings.At(tagsName), "Tags that were not configured are removed",
+			fmt.Sprintf("%s had the tags %s. To keep them, add them to tags.", a.Kind.Describe(a.State), strings.Join(added, ", ")))
+		return nil
+	}
+	return []string{"it has got the tags " + strings.Join(added, ", ") + ", which the update would remove"}
+}
+
+// checkDisplaced returns a [*ChangedError] if a write would take a volume out of a slot that had
+// another in the prior state. An update may wait for long after [Apply.compareWithPlan].
+func (a *Apply) checkDisplaced(actual map[string]string, update proxmox.ConfigUpdate) error {
+	prior := devicesIn(a.State)
+	if !a.changesOnly() || prior == nil {
+		return nil
+	}
+	var changes []string
+	for _, slot := range slices.Concat(slices.Sorted(maps.Keys(update.Set)), update.Delete) {
+		volid := codec.VolumeIn(actual[slot])
+		displaces := volid != "" && a.Kind.isVolume(slot, actual[slot]) && volid != codec.VolumeIn(update.Set[slot])
+		if displaces && volid != codec.VolumeIn(prior[slot]) {
+			changes = append(changes, changeIn(slot, prior[slot], actual[slot]))
+		}
+	}
+	return changedError(changes)
+}
+
+// CheckDeletions returns an error if destroying the guest would delete a volume that the plan did not name.
+func (a *Apply) CheckDeletions(config *guestconfig.Config) error {
+	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
+		if device := config.Get(slot); a.Kind.isOwnVolume(config.VMID, slot, device) && !a.Decided.Deletes.Has(codec.VolumeIn(device)) {
+			return &proxmox.UnplannedDeletionError{Slot: slot, Device: device}
+		}
+	}
+	return nil
+}
+
+// CheckShown returns a [*ChangedError] if a guest that is about to be destroyed owns a volume that the
+// prior state, and so the plan, did not have.
+func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) error {
+	prior := devicesIn(state)
+	if prior == nil || !state.Provisioned() {
+		return nil
+	}
+	sizes := map[string]codec.Size{}
+	for _, device := range prior {
+		sizes[codec.VolumeIn(device)] = guestconfig.SizeIn(device)
+	}
+	var changes []string
+	actual := EffectiveValues(config)
+	for _, slot := range slices.Sorted(maps.Keys(actual)) {
+		volid, size := codec.VolumeIn(actual[slot]), guestconfig.SizeIn(actual[slot])
+		if !k.isOwnVolume(config.VMID, slot, actual[slot]) {
+			continue
+		}
+		if was, shown := sizes[volid]; !shown || was != 0 && size != 0 && was != size {
+			changes = append(changes, changeIn(slot, prior[slot], actual[slot]))
+		}
+	}
+	return changedError(changes)
+}
