@@ -28,6 +28,9 @@ var checksums = map[string]func() hash.Hash{
 func uploadFile(c *call) (any, error) {
 	l, content := c.lab, c.params.str("content")
 	node := c.params.str("node")
+	if node == "localhost" {
+		node = c.via
+	}
 	s, err := l.storage(node, c.params.str("storage"))
 	if err != nil {
 		return nil, err
