@@ -37,7 +37,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return a.finish(ctx)
 	})
 	if finished {
-		a.dropSeeds(ctx)
+		cleanUp, cancel := a.Afterwards(ctx)
+		defer cancel()
+		a.dropSeeds(cleanUp)
 	}
 	if a.Diags.HasError() {
 		a.SaveFailed(ctx)
