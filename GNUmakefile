@@ -83,15 +83,17 @@ acc: ## Run the acceptance tests with a real CLI, on the lab or on PROXMOX_ENDPO
 acc-short: ## Run the acceptance tests without the long ones
 	$(MAKE) --no-print-directory acc TESTFLAGS='-short $(TESTFLAGS)'
 
-# CHAOS_SECONDS is the duration of the random part for each version of PVE, and
-# CHAOS_SEED reproduces a run. A failed run writes its steps and the requests of
-# its last round to a file, and prints the file's name.
+# CHAOS_SECONDS is how long histories run on each version of PVE, and CHAOS_SEED is the seed of
+# the first, or 0 for a fresh one. A failed history is shrunk, and printed as a test.
+CHAOS_SEED ?= 0
 CHAOS_SECONDS ?= 90
 
 .PHONY: chaos
-chaos: ## Run all fault and kill tests, then a mixed configuration under random faults
+chaos: ## Run all fault and kill tests, then histories from fresh seeds
 	TF_ACC=1 scripts/with-cli.sh go test -count=1 -timeout 20m -parallel 4 -run '(?i:kill|lost|interrupt|crash|broken)|Fault|_faults' $(TESTFLAGS) $(PKG)
-	TF_ACC=1 CHAOS_SECONDS=$(CHAOS_SECONDS) scripts/with-cli.sh go test -count=1 -timeout 15m -v ./internal/chaos
+	failed=0; for pve in 9.2 8.4; do \
+		go test -count=1 -timeout 60m -v ./internal/history -run TestHistories -pve=$$pve -seed=$(CHAOS_SEED) -duration=$(CHAOS_SECONDS)s || failed=1; \
+	done; exit $$failed
 
 .PHONY: qemu-test
 qemu-test: ## Customize a Debian image with real cloud-init in QEMU (needs root, debootstrap and QEMU)

@@ -38,6 +38,7 @@ var arrows = map[string][]string{
 	"pveconvert":   {"convert", "provider"},
 	"convert":      {"server"},
 	"chaos":        {"acctest", "pvelab"},
+	"history":      {},
 	"provider":     {"resources", "datasources", "actions", "server", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
 	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},

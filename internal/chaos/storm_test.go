@@ -31,7 +31,7 @@ type storm struct {
 	tally     map[string]int
 }
 
-// TestAccStorm is the part of the chaos test that can run on a real node. If commands are
+// TestAccStorm applies under faults and kills, also on a real node. If commands are
 // configured, nodes also crash, are partitioned and freeze between rounds; see nodeTroubles.
 func TestAccStorm(t *testing.T) {
 	if os.Getenv("CHAOS_SECONDS") == "" {

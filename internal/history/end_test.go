@@ -1,0 +1,136 @@
+package history
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// attempts is how many undisturbed runs may be needed.
+const attempts = 4
+
+// end converges and destroys.
+func (w *world) end() {
+	w.isEnding = true
+	w.converge("undisturbed applies do not converge")
+	if w.t.Failed() {
+		return
+	}
+	w.config = configuration{}
+	if w.converge("the destroy fails") == refused {
+		w.fail("the destroy stays refused", "")
+	}
+	if w.t.Failed() {
+		return
+	}
+	for _, g := range w.strays() {
+		if !w.forgotten[g.uid()] {
+			w.fail("the destroy leaves a guest", "%d %s: %s", g.vmid, g.name(), g.config["description"])
+		}
+	}
+	for _, v := range w.now.volumes {
+		if uid := uidPattern.FindString(v.ID); v.Content == "iso" && uid != "" && !w.forgotten[uid] {
+			w.fail("the destroy leaves a seed", "%s %s", v.Node, v.ID)
+		}
+	}
+}
+
+var (
+	uidPattern = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+	macAddress = regexp.MustCompile(`([0-9A-F]{2}:){5}[0-9A-F]{2}`)
+)
+
+// converge applies until that succeeds. A plan may refuse what operators have brought about, but
+// what it accepts, an apply must be able to do.
+func (w *world) converge(kind string) (ended outcome) {
+	var p *plan
+	for range attempts {
+		p, ended = w.take(step{})
+		if ended == succeeded || w.t.Failed() || ended == refused && !w.followAdvice(p) {
+			return ended
+		}
+	}
+	if ended == failed && !p.output().Warnings().Contains("The apply fails unless") {
+		first := p.output().Errors()[0]
+		w.fail(kind+": "+digits.ReplaceAllString(first.Summary, "N"), "%s", first.Detail)
+	}
+	return ended
+}
+
+var digits = regexp.MustCompile(`\d+`)
+
+// followAdvice does what the errors of a run ask of the user, and reports whether there was anything.
+func (w *world) followAdvice(p *plan) (followed bool) {
+	errors := p.output().Errors().String()
+	do := func(g *guest, what string, remedy func(operator) error) {
+		followed, w.stale = true, true
+		w.byHand(func() { w.note("advice: %s %d: %v", what, g.vmid, remedy(operator{world: w, guest: g})) })
+	}
+	for _, g := range w.strays() {
+		if strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") {
+			do(g, "destroy", func(o operator) error {
+				_ = o.configure(params{"protection": "0"})
+				return o.delete()
+			})
+		}
+	}
+	for _, address := range keys(w.state) {
+		g := w.now.guestOf(w.state.values(address))
+		isWanted := strings.Contains(errors, "Start the VM") || strings.Contains(errors, "it is stopped")
+		if w.isEnding && isWanted && isGuest(address) && g != nil && !g.running {
+			do(g, "start", operations["start"])
+		}
+	}
+	for _, address := range keys(w.state) {
+		change, g := p.changes[address], w.now.guestOf(w.state.values(address))
+		if change == nil {
+			continue
+		}
+		errors := change.Diagnostics().Errors().String()
+		if typeOf(address) == commandType && strings.Contains(errors, "triggers") && w.config[address] != nil {
+			followed = true
+			w.config = w.config.edited([]edit{set(address, "triggers.again", text(w.config[address], "triggers.again")+"+")})
+		}
+		if g == nil || !w.isEnding {
+			continue
+		}
+		if strings.Contains(errors, "protect") && g.config["protection"] == "1" && isGuest(address) {
+			do(g, "unprotect", func(o operator) error { return o.configure(params{"protection": "0"}) })
+		}
+		if strings.Contains(errors, "snapshot") || strings.Contains(errors, "unknown_disks") {
+			for name := range g.snapshots {
+				do(g, "delete a snapshot of", func(o operator) error { return o.do("DELETE", "/snapshot/"+name, nil) })
+			}
+		}
+		if strings.Contains(errors, "unknown_disks") {
+			for _, slot := range slices.Concat(g.unused(), g.disks()) {
+				if v := w.now.in(g, slot); v.ID != "" && names(errors, v) {
+					do(g, "delete "+slot+" of", func(o operator) error { return o.deleteDisk(slot) })
+				}
+			}
+		}
+		if id := strconv.Itoa(g.vmid) + byOperator; strings.Contains(errors, id) {
+			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+id, nil) })
+		}
+	}
+	return followed
+}
+
+// deleteDisk detaches and deletes what is in a slot.
+func (o operator) deleteDisk(slot string) error {
+	volid := volumeIn(o.guest.config[slot])
+	if o.guest.running {
+		_ = o.do("POST", "/status/stop", nil)
+		o.settle()
+	}
+	if err := o.configure(params{"delete": slot}); err != nil {
+		return err
+	}
+	for key, setting := range o.read(o.guest.path()+"/config", nil) {
+		if unusedSlot.MatchString(key) && setting == volid {
+			return o.configure(params{"delete": key})
+		}
+	}
+	return nil
+}

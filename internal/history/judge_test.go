@@ -1,0 +1,290 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// run is a plan that was applied.
+type run struct {
+	*world
+	step    step
+	plan    *plan
+	network *network
+	// before is the lab when the apply began.
+	before *truth
+	// drifted is set if the prior state was not the truth by then.
+	drifted bool
+}
+
+func (r *run) judge() {
+	r.checkUnmanaged()
+	r.checkContents()
+	for _, address := range keys(r.plan.changes) {
+		s := r.plan.said(address)
+		before := r.before.guestOf(s.Before)
+		if !isGuest(address) || before == nil || r.plan.destroys(address) {
+			continue
+		}
+		r.checkService(s, before)
+		if after := r.now.guestOf(s.Before); after != nil && after.config["lock"] == "" {
+			r.checkDevices(s, before, after)
+			r.checkSettings(s, before, after)
+		}
+	}
+	r.checkTurns()
+	r.checkGuests()
+	r.checkSeeds()
+	r.checkCommands()
+	r.checkLeftovers()
+	r.checkSecrets(r.plan)
+	if r.isSettled() && !r.plan.isEmpty() && !r.t.Failed() {
+		r.checkNextPlan()
+	}
+}
+
+// isSettled reports whether the apply claims that everything is as configured, and could know it.
+func (r *run) isSettled() bool {
+	for _, each := range r.state {
+		if each.State["provisioned"] == false && r.plan.output().Contains("not fully provisioned") {
+			return false
+		}
+	}
+	return r.plan.succeeded() && !r.drifted
+}
+
+func (r *run) checkNextPlan() {
+	next := r.world.plan(r.config, step{OtherToken: r.step.OtherToken})
+	if next.isEmpty() {
+		return
+	}
+	r.note("the next plan:")
+	r.notePlan(next)
+	for _, address := range keys(next.changes) {
+		change := next.changes[address]
+		// A volume that could not be deleted is named, and the next apply is planned to delete it.
+		if change.Verb == protocol.NoOp || change.Verb == protocol.Update && r.warnedOfLeftover(address) {
+			continue
+		}
+		r.fail(fmt.Sprintf("the next plan of a %s is not empty: %s", typeOf(address), change.Verb), "%s: %v %s",
+			address, protocol.Differences(change.Before, change.After), change.Planning.Errors())
+	}
+}
+
+func (r *run) warnedOfLeftover(address string) bool {
+	change := r.plan.changes[address]
+	return r.network.lockTimedOut && slices.ContainsFunc(r.now.volumes, func(v pvelab.Volume) bool {
+		return !r.now.isAttached(v) && names(change.Applying.Warnings().String(), v)
+	})
+}
+
+func (w *world) checkUnmanaged() {
+	for vmid, config := range w.unmanaged {
+		if now := w.now.configOf(vmid); !maps.Equal(now, config) {
+			w.fail("an unmanaged guest is changed", "%d changed from %v to %v", vmid, config, now)
+		}
+	}
+}
+
+// checkService checks the starts, stops and migrations of a guest that the plan keeps.
+func (r *run) checkService(s said, before *guest) {
+	kind := typeOf(s.address)
+	for _, change := range r.lab.PowerChanges()[r.before.powerChanges:] {
+		switch {
+		case change.VMID != before.vmid:
+		case before.running && !change.Running && !s.mayStop():
+			r.fail("a "+kind+" is stopped unannounced", "%s", s.address)
+		case !before.running && change.Running && !s.mayStart():
+			r.fail("a "+kind+" is started unannounced", "%s", s.address)
+		}
+	}
+	after := r.now.guestOf(s.Before)
+	if after != nil && !r.plan.failed[s.address] && before.running && !after.running && !s.leavesStopped() {
+		r.fail("a "+kind+" is left stopped", "%s", s.address)
+	}
+	for _, change := range r.lab.NodeChanges()[r.before.nodeChanges:] {
+		if change.VMID == before.vmid && !s.mayMove() {
+			r.fail("a "+kind+" is migrated unannounced", "%s from %s to %s", s.address, change.From, change.To)
+		}
+	}
+}
+
+// checkTurns checks that an update takes no two members of the group down at once.
+func (r *run) checkTurns() {
+	down := map[int]bool{}
+	for address, change := range r.plan.changes {
+		g, s := r.before.guestOf(change.Before), r.plan.said(address)
+		isMember := get(change.Before, "rolling_update") != nil && get(change.After, "rolling_update") != nil
+		if isMember && g != nil && g.running && change.Verb == protocol.Update && !s.leavesStopped() {
+			down[g.vmid] = false
+		}
+	}
+	for _, change := range r.lab.PowerChanges()[r.before.powerChanges:] {
+		if _, isMember := down[change.VMID]; !isMember {
+			continue
+		}
+		if !change.Running && slices.Contains(slices.Collect(maps.Values(down)), true) {
+			r.fail("two members of a group are down at once", "%d goes down while %v", change.VMID, down)
+		}
+		down[change.VMID] = !change.Running
+	}
+}
+
+// checkDevices checks that a device changes only if the plan changes its slot, and the slot still
+// has the device that the plan showed.
+func (r *run) checkDevices(s said, before, after *guest) {
+	slots := slices.Concat(keys(before.config), keys(after.config))
+	for _, slot := range slots {
+		var changed, isOther bool
+		switch setting := cmp.Or(before.config[slot], after.config[slot]); {
+		case netSlot.MatchString(slot):
+			changed = before.config[slot] != after.config[slot]
+			isOther = macAddress.FindString(before.config[slot]) != macAddress.FindString(text(s.Before, "devices."+slot))
+		case isDisk(slot, setting):
+			was, is := r.before.in(before, slot), r.now.in(after, slot)
+			changed = was.Contents != is.Contents || was.Size != is.Size || storageOf(was) != storageOf(is)
+			isOther = was.Contents.Disk != s.shown(slot).Contents.Disk
+			if s.touchesReinstall() && was.Contents.Write == 0 {
+				continue // A reinstall has slots of its own.
+			}
+		}
+		switch {
+		case !changed:
+		case isOther:
+			r.fail("a device of a "+typeOf(s.address)+" is changed that the plan did not show", "%s %s: the plan showed %q, the apply changed %q to %q",
+				s.address, slot, text(s.Before, "devices."+slot), before.config[slot], after.config[slot])
+		case !s.changes(s.attributeOf(slot)) && !s.touchesReinstall() && !s.changes("provisioned"):
+			r.fail("a device of a "+typeOf(s.address)+" is changed unannounced", "%s %s: from %q to %q", s.address, slot, before.config[slot], after.config[slot])
+		}
+	}
+}
+
+func storageOf(v pvelab.Volume) string {
+	storage, _, _ := strings.Cut(v.ID, ":")
+	return storage
+}
+
+// checkSettings checks that an apply leaves alone what its plan does not change.
+func (r *run) checkSettings(s said, before, after *guest) {
+	if r.plan.failed[s.address] || s.changes("provisioned") && !s.reinstalls() {
+		return // The work is halfway, or is that of an earlier plan.
+	}
+	for key, attribute := range map[string]string{"memory": "memory", "protection": "protection"} {
+		if before.config[key] != after.config[key] && !s.changes(attribute) && !s.changes("applied") {
+			r.fail("a setting of a "+typeOf(s.address)+" is changed unannounced", "%s %s: from %q to %q", s.address, key, before.config[key], after.config[key])
+		}
+	}
+	if get(s.Before, "tags") == nil && get(s.After, "tags") != nil {
+		return // The configuration takes the tags over.
+	}
+	for tag := range strings.SplitSeq(before.config["tags"], ";") {
+		removed := slices.Contains(list(s.Before, "tags"), any(tag)) && !slices.Contains(list(s.After, "tags"), any(tag))
+		isOwn := strings.HasPrefix(tag, "tf-") || strings.TrimSpace(tag) == ""
+		if !isOwn && !removed && !slices.Contains(strings.Split(after.config["tags"], ";"), tag) {
+			r.fail("a tag of a "+typeOf(s.address)+" is deleted unannounced", "%s: %s", s.address, tag)
+		}
+	}
+}
+
+// checkGuests checks that no managed guest is lost or doubled.
+func (r *run) checkGuests() {
+	for address, change := range r.plan.changes {
+		was, is := r.before.guestOf(change.Before), r.now.guestOf(change.Before)
+		rebuilding := typeOf(address) == containerType && r.plan.failed[address] && r.plan.said(address).touchesReinstall()
+		if isGuest(address) && was != nil && is == nil && !r.plan.destroys(address) && !rebuilding {
+			r.fail("a "+typeOf(address)+" is destroyed unannounced", "%s", address)
+		}
+	}
+	for _, g := range r.strays() {
+		if r.network.interrupted[g.vmid] && r.before.guests[g.vmid] == nil {
+			r.forgotten[g.uid()] = true
+		}
+	}
+	if !r.plan.succeeded() || r.drifted {
+		return
+	}
+	for _, g := range r.strays() {
+		if !r.plan.output().Contains(fmt.Sprint(g.vmid)) && !r.forgotten[g.uid()] {
+			r.fail("a guest is in no state", "%d %s: %s", g.vmid, g.name(), g.config["description"])
+		}
+	}
+}
+
+// strays returns the guests that the provider created and the state lacks.
+func (w *world) strays() (all []*guest) {
+	for _, vmid := range slices.Sorted(maps.Keys(w.now.guests)) {
+		g := w.now.guests[vmid]
+		_, isUnmanaged := w.unmanaged[vmid]
+		inState := slices.ContainsFunc(keys(w.state), func(address string) bool { return w.now.guestOf(w.state.values(address)) == g })
+		if !isUnmanaged && !inState {
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+// checkSeeds checks that a VM has one seed if it is configured, and no other.
+func (r *run) checkSeeds() {
+	for address, each := range r.state {
+		g := r.now.guestOf(each.State)
+		if typeOf(address) != vmType || g == nil || !r.isSettled() {
+			continue
+		}
+		var seeds []string
+		for _, slot := range keys(g.config) {
+			if strings.Contains(g.config[slot], ":iso/") && strings.Contains(g.config[slot], g.uid()) && r.now.in(g, slot).ID != "" {
+				seeds = append(seeds, slot)
+			}
+		}
+		if want := min(len(members(r.config[address], "seed")), 1); len(seeds) != want {
+			r.fail(fmt.Sprintf("a VM has %d seeds instead of %d", len(seeds), want), "%s: %v", address, seeds)
+		}
+	}
+}
+
+// checkCommands checks that a command is sent at most once in an apply, and that one which counts as
+// done was sent to the system that the VM has now.
+func (r *run) checkCommands() {
+	for _, address := range keys(r.config) {
+		if typeOf(address) != commandType {
+			continue
+		}
+		g := r.now.guestOf(r.state.values(reference.FindStringSubmatch(text(r.config[address], "vmid"))[1]))
+		if g == nil {
+			continue
+		}
+		system := r.now.in(g, "scsi0").Contents.Disk
+		if r.network.commands[address] > 0 {
+			r.ranIn[address] = append(r.ranIn[address], system)
+		}
+		if r.isSettled() && get(r.state.values(address), "exit_code") != nil && !slices.Contains(r.ranIn[address], system) {
+			r.fail("a command has not run in the new system", "%s", address)
+		}
+	}
+}
+
+// checkSecrets checks the output, the plan, the state and the log.
+func (w *world) checkSecrets(p *plan) {
+	texts := map[string]string{"the output": p.output().String(), "the log": w.log.drain()}
+	for address, change := range p.changes {
+		for where, values := range map[string]object{"the plan": change.After, "the state": w.state.values(address)} {
+			transform(values, func(s string) any {
+				texts[where] += s
+				return nil
+			})
+		}
+	}
+	for where, text := range texts {
+		for _, secret := range []string{password, w.tokens[0].secret, w.tokens[1].secret} {
+			if strings.Contains(text, secret) {
+				w.fail("a secret is in "+where, "after step %d", len(w.history.Steps))
+			}
+		}
+	}
+}

@@ -1,0 +1,218 @@
+package history
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// checkContents checks that data is lost only where a plan said so. A volume has data once it was
+// written to: see [run.useDisks].
+func (r *run) checkContents() {
+	approved := map[int]approval{}
+	for address := range r.plan.changes {
+		s := r.plan.said(address)
+		for disk, word := range s.approvals() {
+			word.wayBack = typeOf(address) == vmType && s.reinstalls() && !word.removed
+			if g := r.before.guestOf(s.Before); g != nil && g.kind == "lxc" && g.running {
+				word.removed = false // As on_removal says, a running container's volume may only be detached.
+			}
+			approved[disk] = word
+		}
+	}
+	for _, v := range r.before.volumes {
+		if r.before.isAttached(v) { // An earlier plan's word does not cover a disk that is in use again.
+			delete(r.given, v.Contents.Disk)
+		}
+	}
+	for _, v := range r.lab.LostSince(r.before.volumes) {
+		isSpareCopy := !r.before.isAttached(v) && r.now.has(v.Contents.Disk)
+		if v.Contents.Write == 0 || isSpareCopy {
+			continue
+		}
+		_, isApproved := approved[v.Contents.Disk]
+		earlier, isGiven := r.given[v.Contents.Disk]
+		switch deleted, kept := r.plan.fateOf(v.Contents.Disk); {
+		case kept:
+			r.fail("a volume is deleted that the plan said it keeps", "%s", v.ID)
+		case isApproved, deleted:
+			r.counts["volumes deleted as planned"]++
+		case !isGiven:
+			r.fail("data is lost without the plan's word", "%s", v.ID)
+		case earlier.wayBack && !r.isReady(v.VMID):
+			r.fail("the old disk is deleted before the new system was seen ready", "%s", v.ID)
+		}
+	}
+	for disk, word := range approved {
+		// Only a VM that was started with the new system can have failed to become ready.
+		word.wayBack = word.wayBack && r.step.SilentAgent && r.waitsForAgent(disk)
+		r.given[disk] = word
+	}
+}
+
+func (r *run) isReady(vmid int) bool {
+	return r.now.guests[vmid] != nil && r.now.guests[vmid].running && !r.step.SilentAgent
+}
+
+// waitsForAgent reports whether a disk's VM runs, and is ready only once its agent responds.
+func (r *run) waitsForAgent(disk int) bool {
+	for address, change := range r.plan.changes {
+		if _, has := r.plan.said(address).approvals()[disk]; has {
+			g := r.now.guestOf(change.Before)
+			return g != nil && g.running && (get(change.After, "wait_for") == "agent" || get(change.After, "rolling_update.ready_command") != nil)
+		}
+	}
+	return false
+}
+
+// The limits that templates/guides/storages.md lists, as far as histories can reach them.
+const (
+	killedInMove    = "excuses: a deletion failed in a move or creation that was killed"
+	migrationSource = "excuses: a migration could not delete its source"
+)
+
+// checkLeftovers checks that a successful apply leaves no volume that no guest refers to, and none
+// that it was to delete, unless a warning names it.
+func (r *run) checkLeftovers() {
+	output := r.plan.output()
+	left := r.now.orphans()
+	for _, g := range r.now.guests {
+		for _, slot := range g.unused() {
+			if v := r.now.in(g, slot); r.given[v.Contents.Disk].removed {
+				left = append(left, v)
+			}
+		}
+	}
+	for _, v := range left {
+		at := placeOf(v)
+		isNew := !slices.ContainsFunc(r.before.orphans(), func(old pvelab.Volume) bool { return placeOf(old) == at })
+		switch {
+		case !isNew || !r.network.lockTimedOut:
+		case r.network.interrupted[v.VMID]:
+			r.excusable[at] = killedInMove
+		case r.network.migrated[v.VMID] && r.now.guests[v.VMID] != nil && !isOn(v, r.now.guests[v.VMID].node):
+			r.excusable[at] = migrationSource
+		}
+		switch {
+		case r.accounted[at]:
+		case r.tellsItStays(output, v):
+			r.accounted[at] = true
+			r.counts["volumes left and named"]++
+		case !r.plan.succeeded() || r.drifted:
+		case r.excusable[at] != "":
+			r.accounted[at] = true
+			r.counts[r.excusable[at]]++
+		case r.now.guests[v.VMID] != nil && r.now.guests[v.VMID].refersTo(v):
+			r.fail("a volume stays as unused despite on_removal", "%s", v.ID)
+		default:
+			r.fail("a volume is orphaned", "%s %s", v.Node, v.ID)
+		}
+	}
+}
+
+// tellsItStays reports whether a warning names a volume, other than as one that the apply deletes.
+func (r *run) tellsItStays(output protocol.Diagnostics, v pvelab.Volume) bool {
+	for _, warning := range output.Warnings() {
+		if names(warning.Detail, v) && !r.plan.announces(warning.Detail, v) {
+			return true
+		}
+	}
+	return false
+}
+
+// announces reports whether a text is a warning of the plan that a volume will be deleted.
+func (p *plan) announces(detail string, v pvelab.Volume) bool {
+	deleted, _ := p.fateOf(v.Contents.Disk)
+	return deleted && slices.ContainsFunc(keys(p.changes), func(address string) bool {
+		return p.changes[address].Verb != protocol.NoOp && p.changes[address].Planning.Contains(detail)
+	})
+}
+
+// useDisks writes to the disks of the guests that the apply handed over, and to all that had data
+// before. What the provider creates on the way has no data until then, and may be deleted.
+func (r *run) useDisks() {
+	for _, g := range r.now.guests {
+		isHandedOver := slices.ContainsFunc(keys(r.state), func(address string) bool {
+			return r.now.guestOf(r.state.values(address)) == g && !r.plan.failed[address] && !r.plan.is(protocol.NoOp)(address)
+		})
+		r.write(g, func(v pvelab.Volume) bool { return isHandedOver || v.Contents.Write != 0 })
+	}
+	r.now.volumes = r.lab.Volumes()
+}
+
+func everyDisk(pvelab.Volume) bool { return true }
+
+func (w *world) write(g *guest, wanted func(pvelab.Volume) bool) {
+	for _, slot := range g.disks() {
+		if v := w.now.in(g, slot); v.ID != "" && wanted(v) {
+			protocol.Must(w.t, w.lab.WriteVolume(g.node, v.ID))
+		}
+	}
+}
+
+// snapshotKey tells a snapshot from a later one of the same name.
+type snapshotKey struct {
+	vmid       int
+	name, time string
+}
+
+func keyOf(g *guest, name string) snapshotKey {
+	return snapshotKey{g.vmid, name, g.snapshots[name]["snaptime"]}
+}
+
+// observe reads the lab after a change, and notes what new snapshots have saved.
+func (w *world) observe() {
+	w.now = w.look()
+	for _, g := range w.now.guests {
+		for name, config := range g.snapshots {
+			if _, known := w.snapshots[keyOf(g, name)]; known {
+				continue
+			}
+			for slot, setting := range config {
+				if v := find(w.now.volumes, g.node, volumeIn(setting)); isDisk(slot, setting) && v.ID != "" {
+					w.snapshots[keyOf(g, name)] = append(w.snapshots[keyOf(g, name)], v)
+				}
+			}
+		}
+	}
+	var lines []string
+	for _, vmid := range slices.Sorted(maps.Keys(w.now.guests)) {
+		lines = append(lines, w.now.describe(w.now.guests[vmid]))
+	}
+	w.note("  lab: %s; unreferenced: %v", strings.Join(lines, "; "), w.now.orphans())
+}
+
+// rollBack invokes proxmox_rollback, which may take the snapshot's volumes back to the snapshot's
+// contents, and change no others.
+func (w *world) rollBack(s step) {
+	g := w.now.guestOf(w.state.values(s.RollBack))
+	if g == nil || g.snapshots[g.config["parent"]] == nil {
+		return
+	}
+	name, before := g.config["parent"], w.now
+	_, output := w.startProvider(w.transport, s.OtherToken).InvokeAction(w.t, "proxmox_rollback", object{"vmid": g.vmid, "snapshot": name})
+	w.note("proxmox_rollback of %d to %s: %s", g.vmid, name, output)
+	w.settle()
+	w.observe()
+	w.stale = true
+	w.checkUnmanaged()
+
+	var saved []pvelab.Volume
+	if len(output.Errors()) == 0 {
+		saved = w.snapshots[keyOf(g, name)]
+		w.counts["rollbacks"]++
+	}
+	for _, v := range w.lab.LostSince(saved) {
+		w.fail("a rollback does not reach the snapshot's contents", "%s", v.ID)
+	}
+	for _, v := range w.lab.LostSince(before.volumes) {
+		inSnapshot := slices.ContainsFunc(saved, func(old pvelab.Volume) bool { return old.Contents.Disk == v.Contents.Disk })
+		_, isUnmanaged := w.unmanaged[v.VMID]
+		if v.Contents.Write != 0 && (!inSnapshot || isUnmanaged) {
+			w.fail("a rollback overwrites a volume that is not its own", "%s", v.ID)
+		}
+	}
+}

@@ -1,0 +1,229 @@
+package history
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/pvelab"
+)
+
+// operator is someone who works on a guest in PVE's interface.
+type operator struct {
+	*world
+	act
+	guest *guest
+}
+
+// operations are what operators do. One that PVE rejects is no failure of the test.
+var operations = map[string]func(operator) error{
+	"detach":        func(o operator) error { return o.configure(params{"delete": o.Slot}) },
+	"delete unused": func(o operator) error { return o.configure(params{"delete": o.Slot}) },
+	"attach unused": func(o operator) error { return o.attach(o.To, o.guest.config[o.Slot]) },
+	"add a disk":    operator.addDisk,
+	"swap":          operator.swap,
+	"move":          operator.move,
+	"lend a disk":   func(o operator) error { return o.attach(o.Slot, o.now.guests[namesake].config["scsi0"]) },
+	"add a NIC":     operator.addNIC,
+	"delete a NIC":  func(o operator) error { return o.configure(params{"delete": o.Slot}) },
+	"tag":           func(o operator) error { return o.configure(params{"tags": o.guest.config["tags"] + ";" + o.To}) },
+	"set memory":    func(o operator) error { return o.configure(params{"memory": o.To}) },
+	"protect":       func(o operator) error { return o.configure(params{"protection": "1"}) },
+	"stop":          func(o operator) error { return o.do("POST", "/status/stop", nil) },
+	"start":         func(o operator) error { return o.do("POST", "/status/start", nil) },
+	"migrate":       operator.migrate,
+	"replicate":     operator.replicate,
+	"snapshot":      func(o operator) error { return o.do("POST", "/snapshot", params{"snapname": o.To}) },
+	"roll back":     func(o operator) error { return o.do("POST", "/snapshot/"+o.guest.config["parent"]+"/rollback", nil) },
+	"back up":       operator.backUp,
+	"restore":       operator.restore,
+	"copy":          operator.copy,
+	"delete":        operator.delete,
+	"take the VMID": operator.takeVMID,
+}
+
+// operate carries acts out, and reports whether there were any.
+func (w *world) operate(acts []act) (acted bool) {
+	for _, a := range acts {
+		g := w.now.guestOf(w.state.values(a.On))
+		if g == nil {
+			continue
+		}
+		acted = true
+		w.byHand(func() { w.note("operator: %v on %d: %v", a, g.vmid, operations[a.Do](operator{w, a, g})) })
+	}
+	return acted
+}
+
+// byHand makes changes outside the provider, which is not to blame for the volumes that they leave.
+func (w *world) byHand(change func()) {
+	before := w.now.orphans()
+	change()
+	w.settle()
+	w.observe()
+	for _, v := range w.now.orphans() {
+		if !slices.Contains(before, v) {
+			w.accounted[placeOf(v)] = true
+		}
+	}
+	for vmid, config := range w.unmanaged {
+		if config == nil && w.now.guests[vmid] != nil {
+			w.unmanaged[vmid] = w.now.guests[vmid].config
+			w.write(w.now.guests[vmid], everyDisk)
+			w.observe()
+		}
+	}
+}
+
+func (o operator) call(method, path string, with params) error {
+	_, err := o.lab.Do(method, path, with)
+	return err
+}
+
+func (o operator) do(method, below string, with params) error {
+	return o.call(method, o.guest.path()+below, with)
+}
+
+func (o operator) configure(with params) error { return o.do("PUT", "/config", with) }
+
+func (o operator) isVM() bool { return o.guest.kind == "qemu" }
+
+func (o operator) attach(slot, volume string) error {
+	if volume == "" {
+		return errors.New("there is no such volume")
+	}
+	if !o.isVM() && !strings.Contains(volume, "mp=") {
+		volume += ",mp=/" + slot
+	}
+	return o.configure(params{slot: volume})
+}
+
+// addDisk adds a disk with data. What is in the slot becomes an unused disk. Each has a size of its
+// own: nothing in the API would tell it from a deleted one with its slot, name and size.
+func (o operator) addDisk() error {
+	o.added++
+	if err := o.attach(o.Slot, o.history.Storage+":"+strconv.Itoa(20+o.added)); err != nil {
+		return err
+	}
+	return o.lab.WriteVolume(o.guest.node, volumeIn(o.read(o.guest.path()+"/config", nil)[o.Slot]))
+}
+
+func (o operator) swap() error {
+	first, second := o.guest.config[o.Slot], o.guest.config[o.To]
+	if first == "" || second == "" {
+		return errors.New("a slot is empty")
+	}
+	if err := o.configure(params{"delete": o.Slot + "," + o.To}); err != nil {
+		return err
+	}
+	return errors.Join(o.attach(o.Slot, second), o.attach(o.To, first))
+}
+
+func (o operator) move() error {
+	if o.isVM() {
+		return o.do("POST", "/move_disk", params{"disk": o.Slot, "storage": o.To, "delete": "1"})
+	}
+	return o.do("POST", "/move_volume", params{"volume": o.Slot, "storage": o.To, "delete": "1"})
+}
+
+func (o operator) addNIC() error {
+	if o.isVM() {
+		return o.configure(params{o.Slot: "virtio,bridge=vmbr1"})
+	}
+	return o.configure(params{o.Slot: "name=late" + o.Slot + ",bridge=vmbr1"})
+}
+
+func (o operator) migrate() error {
+	if o.isVM() {
+		return o.do("POST", "/migrate", params{"target": o.To, "online": "1", "with-local-disks": "1"})
+	}
+	return o.do("POST", "/migrate", params{"target": o.To, "restart": "1"})
+}
+
+// byOperator is the number of the replication jobs that operators add.
+const byOperator = "-7"
+
+func (o operator) replicate() error {
+	return o.call("POST", "/cluster/replication", params{"id": strconv.Itoa(o.guest.vmid) + byOperator, "type": "local", "target": o.To})
+}
+
+func (o operator) backUp() error {
+	return o.call("POST", "/nodes/"+o.guest.node+"/vzdump", params{"vmid": strconv.Itoa(o.guest.vmid), "storage": "shared-nfs"})
+}
+
+// lastBackup returns the volume id of a guest's last backup, or "".
+func (t *truth) lastBackup(g *guest) (volid string) {
+	for _, v := range t.volumes {
+		if v.Content == "backup" && v.VMID == g.vmid && strings.Contains(v.ID, "-"+g.kind+"-") {
+			volid = v.ID
+		}
+	}
+	return volid
+}
+
+// restore replaces the guest with its last backup.
+func (o operator) restore() error {
+	archive := o.now.lastBackup(o.guest)
+	if archive == "" {
+		return errors.New("there is no backup")
+	}
+	if err := o.delete(); err != nil {
+		return err
+	}
+	with := params{"vmid": strconv.Itoa(o.guest.vmid), "archive": archive}
+	if !o.isVM() {
+		with = params{"vmid": with["vmid"], "ostemplate": archive, "restore": "1", "storage": o.history.Storage}
+	}
+	if o.history.Pool != "" {
+		with["pool"] = o.history.Pool
+	}
+	err := o.call("POST", "/nodes/"+o.guest.node+"/"+o.guest.kind, with)
+	if restored := (guest{vmid: o.guest.vmid, config: o.look().configOf(o.guest.vmid)}); err == nil && restored.uid() != o.guest.uid() {
+		o.unmanaged[o.guest.vmid] = nil // The backup is of an earlier guest with this VMID.
+	}
+	return err
+}
+
+func (t *truth) configOf(vmid int) map[string]string {
+	if g := t.guests[vmid]; g != nil {
+		return g.config
+	}
+	return nil
+}
+
+// copy clones the guest, with its marker.
+func (o operator) copy() error {
+	vmid := slices.Max(slices.Collect(maps.Keys(o.now.guests))) + 1
+	err := o.do("POST", "/clone", params{"newid": strconv.Itoa(vmid), "full": "1"})
+	if err == nil {
+		o.unmanaged[vmid] = nil
+	}
+	return err
+}
+
+func (o operator) delete() error {
+	if o.guest.running {
+		_ = o.do("POST", "/status/stop", nil) // The deletion reports a guest that still runs.
+		o.settle()
+	}
+	return o.do("DELETE", "", params{"purge": "1"})
+}
+
+// takeVMID replaces the guest with an unmanaged VM of the same name.
+func (o operator) takeVMID() error {
+	if err := o.delete(); err != nil {
+		return err
+	}
+	o.unmanaged[o.guest.vmid] = nil
+	return o.call("POST", "/nodes/"+o.guest.node+"/qemu", params{"vmid": strconv.Itoa(o.guest.vmid), "name": o.guest.name(), "scsi0": o.history.Storage + ":1"})
+}
+
+// place identifies a volume for as long as it keeps its name.
+type place struct {
+	node, id string
+	disk     int
+}
+
+func placeOf(v pvelab.Volume) place { return place{v.Node, v.ID, v.Contents.Disk} }

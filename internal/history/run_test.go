@@ -1,0 +1,83 @@
+package history
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the seed of the first history, or 0 for a fresh one")
+	histories = flag.Int("histories", 400, "the number of histories")
+	duration  = flag.Duration("duration", 0, "run histories for this long, however many they are")
+	version   = flag.String("pve", "", "the version of PVE; by default every third history has 8.4, and the others 9.2")
+	examples  = flag.Int("examples", 1, "how many failures of each kind are shrunk and printed")
+)
+
+func versionOf(seed uint64) string {
+	switch {
+	case *version != "":
+		return *version
+	case seed%3 == 0:
+		return "8.4"
+	}
+	return "9.2"
+}
+
+func TestHistories(t *testing.T) {
+	first, count, begun := *firstSeed, *histories, time.Now()
+	if first == 0 {
+		first = uint64(begun.UnixMicro())
+	}
+	if testing.Short() {
+		count /= 10
+	}
+	counted, kinds := counts{killedInMove: 0, migrationSource: 0}, counts{}
+	for seed := first; *duration == 0 && counted["histories"] < count || time.Since(begun) < *duration; seed++ {
+		h, next := generate(seed, versionOf(seed))
+		r := play(t, h, counted, next)
+		counted["histories"]++
+		if r.failure == nil {
+			continue
+		}
+		if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples {
+			t.Errorf("history %d (-seed=%d -histories=1 -pve=%s): %s", counted["histories"], seed, h.Version, shrunk(t, r))
+		}
+	}
+	for _, kind := range keys(kinds) {
+		t.Errorf("%d histories: %s", kinds[kind], kind)
+	}
+	summary := fmt.Sprintf("from seed %d:", first)
+	for _, name := range keys(counted) {
+		summary += fmt.Sprintf("\n%6d %s", counted[name], name)
+	}
+	t.Log(summary)
+}
+
+// shrunk returns the result of the shortest history that fails in the same way.
+func shrunk(t *testing.T, r result) result {
+	t.Helper()
+	shrink(r.history, func(h history) bool {
+		again := playAgain(t, h)
+		fails := again.failure != nil && again.failure.kind == r.failure.kind
+		if fails {
+			r = again
+		}
+		return fails
+	})
+	return r
+}
+
+func (r result) String() string {
+	return fmt.Sprintf("%s\n%s\n\n%s\n%s\n", r.failure.kind, r.failure.detail, r.history.source("TestName"), strings.Join(r.diary, "\n"))
+}
+
+// replay fails the test if a history breaks a rule.
+func replay(t *testing.T, h history) {
+	t.Helper()
+	if r := playAgain(t, h); r.failure != nil {
+		t.Error(r)
+	}
+}

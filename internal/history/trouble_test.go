@@ -1,0 +1,250 @@
+package history
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+type troubleKind string
+
+const (
+	killedBefore  troubleKind = "killed before a call"
+	killedAfter   troubleKind = "killed after a call"
+	lostRequest   troubleKind = "a request is lost"
+	lostResponse  troubleKind = "a response is lost"
+	proxyTimeout  troubleKind = "the proxy times out"
+	guestLocked   troubleKind = "a guest's lock times out"
+	readsFail     troubleKind = "reads fail"
+	taskFails     troubleKind = "a task fails"
+	taskHangs     troubleKind = "a task outlasts the timeout"
+	storageLocked troubleKind = "a storage's lock times out"
+	freeLocked    troubleKind = "deletions time out on the storage's lock"
+)
+
+var troubleKinds = []troubleKind{
+	killedBefore, killedAfter, killedAfter, lostRequest, lostResponse, proxyTimeout, guestLocked, readsFail,
+	taskFails, taskHangs, taskHangs, storageLocked, freeLocked, freeLocked,
+}
+
+// addressKey is the context's key for the resource that makes a call.
+type addressKey struct{}
+
+// network carries the calls of one apply, and brings its troubles about.
+type network struct {
+	*world
+	troubles []trouble
+	// alive ends with a kill.
+	alive context.Context
+	kill  context.CancelFunc
+	// watchdog ends an apply that would wait forever.
+	watchdog *time.Timer
+	// locks and holds are the lab's faults on storages and tasks.
+	locks, holds []int
+
+	mu sync.Mutex
+	// changes counts the calls that are not reads.
+	changes int
+	// making has the VMIDs in which each resource moved or created something, and interrupted those
+	// of the resources that a kill cut short.
+	making      map[string][]int
+	interrupted map[int]bool
+	// migrated has the guests whose migration was requested.
+	migrated map[int]bool
+	// commands counts the guest commands that were sent, by resource.
+	commands map[string]int
+	// lockTimedOut is known once the apply has ended.
+	lockTimedOut bool
+}
+
+func (w *world) newNetwork(troubles []trouble) *network {
+	n := &network{
+		world: w, troubles: troubles,
+		making: map[string][]int{}, interrupted: map[int]bool{}, migrated: map[int]bool{}, commands: map[string]int{},
+	}
+	n.alive, n.kill = context.WithCancel(w.t.Context())
+	faults := w.lab.Faults()
+	id := func(id int, err error) int {
+		protocol.Must(w.t, err)
+		return id
+	}
+	n.watchdog = time.AfterFunc(time.Hour, func() {
+		w.fail("an apply outlasts its timeouts", "it still runs after an hour")
+		faults.Clear()
+		n.kill()
+	})
+	for _, each := range troubles {
+		switch each.Is {
+		case taskFails:
+			id(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Exit: "No space left on device"}))
+		case taskHangs:
+			n.holds = append(n.holds, id(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Hold: true})))
+		case storageLocked:
+			n.locks = append(n.locks, id(faults.AddStorageLock(pvelab.StorageLockFault{Skip: each.After, Times: 2})))
+		case freeLocked:
+			n.locks = append(n.locks, id(faults.AddStorageLock(pvelab.StorageLockFault{Op: pvelab.StorageFree, Skip: each.After, Times: -1})))
+		default:
+		}
+	}
+	return n
+}
+
+const guestTasks = "qm.*|vz.*|move_volume|resize|img.*"
+
+// end lets the tasks that outlast the apply finish, and then ends the troubles.
+func (n *network) end() {
+	n.watchdog.Stop()
+	faults := n.lab.Faults()
+	for _, id := range n.holds {
+		faults.Remove(id)
+	}
+	n.settle()
+	for _, id := range n.locks {
+		n.lockTimedOut = n.lockTimedOut || faults.Hits(id) > 0
+	}
+	faults.Clear()
+}
+
+func (n *network) isKilled() bool { return n.alive.Err() != nil }
+
+func (n *network) cutShort(address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, vmid := range n.making[address] {
+		n.interrupted[vmid] = true
+	}
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
+	if n.isKilled() {
+		return nil, context.Canceled
+	}
+	if req.Method == http.MethodGet {
+		return n.transport.RoundTrip(req)
+	}
+	fault := pvelab.Fault{Method: req.Method, Path: regexp.QuoteMeta(strings.TrimPrefix(req.URL.Path, "/api2/json"))}
+	switch n.troubleOfNextChange() {
+	case killedBefore:
+		n.die()
+		return nil, context.Canceled
+	case killedAfter:
+		defer n.die()
+	case lostRequest:
+		fault.Drop = pvelab.DropBefore
+	case lostResponse:
+		fault.Drop = pvelab.DropAfter
+	case proxyTimeout:
+		fault.Status, fault.Text, fault.After = 596, "Connection timed out", true
+	case guestLocked:
+		fault = pvelab.LockTimeout(fault.Method, fault.Path, vmidIn(req.URL.Path))
+	case readsFail:
+		defer n.inject(pvelab.Fault{Method: http.MethodGet, Path: ".*", Status: http.StatusInternalServerError, Text: "unable to open file", Times: 3})
+	default:
+	}
+	if fault.Drop != pvelab.DropNone || fault.Status != 0 {
+		n.inject(fault)
+	}
+	n.record(req, fault.Drop != pvelab.DropBefore && (fault.Status == 0 || fault.After))
+	return n.transport.RoundTrip(req)
+}
+
+// die kills the run. Notes that the provider writes from now on are lost, as it could not write them.
+func (n *network) die() {
+	n.kill()
+	setTempDir(n.directory)
+}
+
+func (n *network) inject(fault pvelab.Fault) {
+	_, err := n.lab.Faults().Add(fault)
+	protocol.Must(n.t, err)
+}
+
+func (n *network) troubleOfNextChange() troubleKind {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.changes++
+	for _, each := range n.troubles {
+		if each.Is.hitsCalls() && each.After == n.changes-1 {
+			return each.Is
+		}
+	}
+	return ""
+}
+
+func (k troubleKind) hitsCalls() bool {
+	return k != taskFails && k != taskHangs && k != storageLocked && k != freeLocked
+}
+
+var (
+	guestInPath = regexp.MustCompile(`/(?:qemu|lxc)/(\d+)`)
+	// makesVolume matches the calls that move or create volumes, and newVolume such a setting.
+	makesVolume = regexp.MustCompile(`/(qemu|lxc|clone|move_disk|move_volume)$`)
+	newVolume   = regexp.MustCompile(`=[\w-]+:[\d.]+(,|&|$)`)
+)
+
+func vmidIn(path string) (vmid int) {
+	if m := guestInPath.FindStringSubmatch(path); m != nil {
+		vmid, _ = strconv.Atoi(m[1])
+	}
+	return vmid
+}
+
+// record notes which guests a call hits.
+func (n *network) record(req *http.Request, arrives bool) {
+	if !arrives {
+		return
+	}
+	address, _ := req.Context().Value(addressKey{}).(string)
+	path, vmid, form := req.URL.Path, vmidIn(req.URL.Path), formOf(req)
+	for _, name := range []string{"vmid", "newid"} {
+		if other, err := strconv.Atoi(form.Get(name)); err == nil {
+			vmid = other
+		}
+	}
+	settings, _ := url.QueryUnescape(form.Encode())
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case makesVolume.MatchString(path), newVolume.MatchString(settings):
+		n.making[address] = append(n.making[address], vmid)
+	case strings.HasSuffix(path, "/migrate"):
+		n.migrated[vmid] = true
+	case strings.HasSuffix(path, "/agent/exec") && typeOf(address) == commandType:
+		n.commands[address]++
+	}
+}
+
+func formOf(req *http.Request) url.Values {
+	if req.GetBody == nil || !strings.HasPrefix(req.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {
+		return nil
+	}
+	body, _ := req.GetBody()
+	encoded, _ := io.ReadAll(body)
+	form, _ := url.ParseQuery(string(encoded))
+	return form
+}
+
+// settle waits until no task runs, and until HA and pvestatd have caught up.
+func (w *world) settle() {
+	for range 60 {
+		time.Sleep(41 * time.Second)
+		busy := false
+		for _, node := range w.lab.Nodes() {
+			busy = busy || len(w.readList("/nodes/"+node+"/tasks", params{"source": "active"})) > 0
+		}
+		if !busy {
+			return
+		}
+	}
+	w.t.Fatal("the lab's tasks do not end")
+}

@@ -1,0 +1,220 @@
+package history
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// truth is the lab at one moment.
+type truth struct {
+	guests  map[int]*guest
+	volumes []pvelab.Volume
+	// replications has each replication job's guest and target.
+	replications []replication
+	// powerChanges and nodeChanges are the lengths of the lab's records.
+	powerChanges, nodeChanges int
+}
+
+type replication struct {
+	id, target string
+	vmid       int
+}
+
+// guest is a VM or a container in the lab.
+type guest struct {
+	vmid       int
+	node, kind string
+	running    bool
+	// config includes pending changes, and current does not.
+	config, current map[string]string
+	snapshots       map[string]map[string]string
+}
+
+func (g *guest) path() string { return fmt.Sprintf("/nodes/%s/%s/%d", g.node, g.kind, g.vmid) }
+
+func (g *guest) name() string { return g.config["name"] + g.config["hostname"] }
+
+var marker = regexp.MustCompile(`terraform-proxmox-uid=([0-9a-f-]{36})/(\d+)`)
+
+// uid returns the id in the guest's own marker, or "" if it has none.
+func (g *guest) uid() string {
+	if m := marker.FindStringSubmatch(g.config["description"]); m != nil && m[2] == strconv.Itoa(g.vmid) {
+		return m[1]
+	}
+	return ""
+}
+
+var (
+	diskSlot   = regexp.MustCompile(`^((scsi|virtio|sata|ide|mp|efidisk|tpmstate)\d+|rootfs)$`)
+	unusedSlot = regexp.MustCompile(`^unused\d+$`)
+	netSlot    = regexp.MustCompile(`^net\d+$`)
+)
+
+// volumeIn returns the volume id in a device's setting.
+func volumeIn(setting string) string {
+	volid, _, _ := strings.Cut(setting, ",")
+	return volid
+}
+
+func isDisk(slot, setting string) bool {
+	return diskSlot.MatchString(slot) && !strings.Contains(setting, "media=cdrom")
+}
+
+// disks returns the slots that have a disk or a mount point.
+func (g *guest) disks() []string {
+	return slices.DeleteFunc(keys(g.config), func(slot string) bool { return !isDisk(slot, g.config[slot]) })
+}
+
+func (g *guest) unused() []string {
+	return slices.DeleteFunc(keys(g.config), func(slot string) bool { return !unusedSlot.MatchString(slot) })
+}
+
+// refersTo reports whether a volume is anywhere in the guest's configuration file.
+func (g *guest) refersTo(v pvelab.Volume) bool {
+	sections := []map[string]string{g.config, g.current}
+	for _, snapshot := range g.snapshots {
+		sections = append(sections, snapshot)
+	}
+	for _, section := range sections {
+		for _, setting := range section {
+			if volumeIn(setting) == v.ID && isOn(v, g.node) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func isOn(v pvelab.Volume, node string) bool { return v.Node == "" || v.Node == node }
+
+// find returns the volume that an id means on a node, or the zero volume.
+func find(volumes []pvelab.Volume, node, volid string) pvelab.Volume {
+	if i := slices.IndexFunc(volumes, func(v pvelab.Volume) bool { return v.ID == volid && isOn(v, node) }); i >= 0 {
+		return volumes[i]
+	}
+	return pvelab.Volume{}
+}
+
+// in returns the volume in a guest's slot, or the zero volume.
+func (t *truth) in(g *guest, slot string) pvelab.Volume {
+	return find(t.volumes, g.node, volumeIn(g.config[slot]))
+}
+
+func (t *truth) isAttached(v pvelab.Volume) bool {
+	for _, g := range t.guests {
+		if slices.ContainsFunc(g.disks(), func(slot string) bool { return t.in(g, slot) == v }) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *truth) has(disk int) bool {
+	return slices.ContainsFunc(t.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk })
+}
+
+// isReplica reports whether a job keeps a volume as the copy of one on the guest's node.
+func (t *truth) isReplica(v pvelab.Volume) bool {
+	return slices.ContainsFunc(t.replications, func(r replication) bool { return r.vmid == v.VMID && r.target == v.Node })
+}
+
+// orphans returns the guests' volumes that no guest refers to.
+func (t *truth) orphans() []pvelab.Volume {
+	return slices.DeleteFunc(slices.Clone(t.volumes), func(v pvelab.Volume) bool {
+		for _, g := range t.guests {
+			if g.refersTo(v) {
+				return true
+			}
+		}
+		return v.Content != "images" || isFixture(v.VMID) || t.isReplica(v)
+	})
+}
+
+// guestOf returns the guest that a resource's values describe, or nil.
+func (t *truth) guestOf(values object) *guest {
+	g := t.guests[number(values, "vmid")+number(values, "holder_vmid")]
+	if g == nil || g.uid() == "" || g.uid() != text(values, "uid") {
+		return nil
+	}
+	return g
+}
+
+// describe returns a guest for the diary, with the contents of its disks.
+func (t *truth) describe(g *guest) string {
+	line := fmt.Sprintf("%d on %s running=%t", g.vmid, g.node, g.running)
+	for _, slot := range slices.Concat(g.disks(), g.unused()) {
+		line += fmt.Sprintf(" %s=%s%v", slot, volumeIn(g.config[slot]), t.in(g, slot).Contents)
+	}
+	return line
+}
+
+// isFixture reports whether a VMID is that of one of the lab's own templates.
+func isFixture(vmid int) bool { return vmid == 9000 || vmid == 9001 }
+
+type params = map[string]string
+
+// look reads the lab.
+func (w *world) look() *truth {
+	powerChanges := w.lab.PowerChanges()
+	t := &truth{guests: map[int]*guest{}, volumes: w.lab.Volumes(), powerChanges: len(powerChanges), nodeChanges: len(w.lab.NodeChanges())}
+	for _, each := range w.readList("/cluster/resources", params{"type": "vm"}) {
+		g := &guest{node: each["node"], kind: each["type"], snapshots: map[string]map[string]string{}}
+		if g.vmid, _ = strconv.Atoi(each["vmid"]); isFixture(g.vmid) {
+			continue
+		}
+		g.config, g.current = w.read(g.path()+"/config", nil), w.read(g.path()+"/config", params{"current": "1"})
+		for _, snapshot := range w.readList(g.path()+"/snapshot", nil) {
+			if name := snapshot["name"]; name != "current" {
+				g.snapshots[name] = w.read(g.path()+"/snapshot/"+name+"/config", nil)
+			}
+		}
+		t.guests[g.vmid] = g
+	}
+	for _, change := range powerChanges {
+		if g := t.guests[change.VMID]; g != nil {
+			g.running = change.Running
+		}
+	}
+	for _, job := range w.readList("/cluster/replication", nil) {
+		vmid, _ := strconv.Atoi(job["guest"])
+		t.replications = append(t.replications, replication{id: job["id"], target: job["target"], vmid: vmid})
+	}
+	return t
+}
+
+func (w *world) read(path string, with params) map[string]string {
+	data, err := w.lab.Do(http.MethodGet, path, with)
+	protocol.Must(w.t, err)
+	return asText(data)
+}
+
+func (w *world) readList(path string, with params) (all []map[string]string) {
+	data, err := w.lab.Do(http.MethodGet, path, with)
+	protocol.Must(w.t, err)
+	entries, _ := data.([]any)
+	for _, each := range entries {
+		all = append(all, asText(each))
+	}
+	return all
+}
+
+func asText(data any) map[string]string {
+	fields, _ := data.(map[string]any)
+	texts := make(map[string]string, len(fields))
+	for name, value := range fields {
+		switch v := value.(type) {
+		case string:
+			texts[name] = v
+		case float64:
+			texts[name] = strconv.FormatFloat(v, 'f', -1, 64)
+		}
+	}
+	return texts
+}

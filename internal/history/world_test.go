@@ -1,0 +1,321 @@
+package history
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-log/tflogtest"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+const (
+	firstVMID, lastVMID = 20000, 20999
+	// namesake is an unmanaged VM with the name of a managed one, and a copy of a marker.
+	namesake = firstVMID
+	// password is the value of every write-only attribute.
+	password = "never-print-this-password"
+)
+
+// storages has one storage of each type.
+var storages = []string{"local-lvm", "local-zfs", "shared-nfs", "local-dir", "local-btrfs", "local-thick", "ceph"}
+
+// world is a lab and a workspace, as far as a history has come.
+type world struct {
+	t       *reporter
+	history history
+	lab     *pvelab.Lab
+	// transport reaches the lab without troubles.
+	transport http.RoundTripper
+	tokens    [2]struct{ id, secret string }
+	// directory contains the temporary directories of the machines that run Terraform.
+	directory string
+	log       lockedBuffer
+	counts    counts
+
+	config configuration
+	state  state
+	// now is the lab after the last change.
+	now *truth
+	// stale is set while the state may be outdated: from an operator's act or a failed apply to the
+	// next refresh.
+	stale bool
+	// added counts the disks that operators added.
+	added int
+	// isEnding is set once the steps are over.
+	isEnding bool
+	memory
+}
+
+// memory is what the judge remembers from one run to the next.
+type memory struct {
+	// unmanaged has the configurations of the unmanaged guests.
+	unmanaged map[int]map[string]string
+	// forgotten has the uids of the guests whose creation was killed, so that no state has them.
+	forgotten map[string]bool
+	// given has the disks whose deletion a plan showed, and an apply may not have finished.
+	given map[int]approval
+	// accounted has the unreferenced volumes that operators left, a warning named, or the manual excuses.
+	accounted map[place]bool
+	// excusable has the documented limit under which a volume was left, should it stay.
+	excusable map[place]string
+	// snapshots has the contents that each snapshot saved.
+	snapshots map[snapshotKey][]pvelab.Volume
+	// ranIn has the system disks in which each command was sent.
+	ranIn map[string][]int
+}
+
+// counts has the number of events by name.
+type counts map[string]int
+
+// failure is a broken rule. Failures of one kind are the same to [shrink].
+type failure struct{ kind, detail string }
+
+// result is how a history went.
+type result struct {
+	// history has the steps up to the failure.
+	history history
+	failure *failure
+	diary   []string
+}
+
+// play runs the steps that next returns, and then converges and destroys.
+func play(t *testing.T, h history, counted counts, next func(*world) (step, bool)) (r result) {
+	t.Helper()
+	home := os.TempDir()
+	directory, err := os.MkdirTemp(home, "history")
+	protocol.Must(t, err)
+	defer func() {
+		setTempDir(home)
+		protocol.Must(t, os.RemoveAll(directory))
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		h.Steps = nil
+		w := newWorld(t, h, directory, counted)
+		for !w.t.Failed() {
+			s, more := next(w)
+			if !more {
+				w.end()
+				break
+			}
+			w.history.Steps = append(w.history.Steps, s)
+			w.take(s)
+		}
+		protocol.Must(t, w.lab.Close())
+		time.Sleep(time.Hour) // Reads that outlive their callers end.
+		r = result{w.history, w.t.first, w.t.diary}
+	})
+	return r
+}
+
+func playAgain(t *testing.T, h history) result {
+	t.Helper()
+	return play(t, h, counts{}, func(w *world) (step, bool) {
+		if taken := len(w.history.Steps); taken < len(h.Steps) {
+			return h.Steps[taken], true
+		}
+		return step{}, false
+	})
+}
+
+func newWorld(t *testing.T, h history, directory string, counted counts) *world {
+	t.Helper()
+	lab, err := pvelab.New(pvelab.Options{Version: h.Version})
+	protocol.Must(t, err)
+	w := &world{
+		t: &reporter{TB: t, ctx: t.Context(), findings: &findings{}}, history: h, lab: lab, transport: lab.StartInProcess(),
+		directory: directory, counts: counted, config: configuration{}, state: state{},
+		memory: memory{
+			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
+			accounted: map[place]bool{}, excusable: map[place]string{}, snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{},
+		},
+	}
+	if h.Log {
+		w.t.ctx = tflogtest.RootLogger(w.t.ctx, &w.log)
+	}
+	w.moveToNewMachine()
+	for _, kind := range []string{"dir", "btrfs", "lvm", "rbd"} {
+		lab.DiskStorage(kind)
+	}
+	do := func(method, path string, with params) map[string]string {
+		data, err := lab.Do(method, path, with)
+		protocol.Must(t, err)
+		return asText(data)
+	}
+	do("PUT", "/storage/shared-nfs", params{"content": "images,rootdir,iso,backup"})
+	do("POST", "/access/users", params{"userid": "other@pve"})
+	do("PUT", "/access/acl", params{"path": "/", "users": "other@pve", "roles": "Administrator"})
+	w.tokens[0].id, w.tokens[0].secret = lab.Token("full")
+	w.tokens[1].id, w.tokens[1].secret = "other@pve!ci", do("POST", "/access/users/other@pve/token/ci", params{"privsep": "0"})["value"]
+	w.now = w.look()
+	w.byHand(func() {
+		do("POST", "/nodes/pve1/qemu", params{
+			"vmid": strconv.Itoa(namesake), "name": "a", "scsi0": h.Storage + ":1",
+			"description": "terraform-proxmox-uid=5f0c1f3e-6a7b-4c8d-9e0f-112233445566/20500",
+		})
+	})
+	return w
+}
+
+// outcome is how a run ended.
+type outcome string
+
+const (
+	refused   outcome = "plans refused"
+	failed    outcome = "applies failed"
+	succeeded outcome = "applies succeeded"
+)
+
+// take runs one step and judges it. It returns the plan, unless the configuration is invalid.
+func (w *world) take(s step) (*plan, outcome) {
+	w.note("== step %d", len(w.history.Steps))
+	w.stale = w.operate(s.Before) || w.stale
+	config := w.config.edited(s.Edits)
+	if !config.isComplete() {
+		return nil, refused
+	}
+	defer w.silenceAgents(s.SilentAgent)()
+	p := w.plan(config, s)
+	if p.isRefused() {
+		w.counts[string(refused)]++
+		w.notePlan(p)
+		w.checkSecrets(p)
+		return p, refused
+	}
+	w.config, w.stale = config, w.stale && s.NoRefresh
+	w.stale = w.operate(s.Between) || w.stale
+
+	r := &run{world: w, step: s, plan: p, before: w.now, network: w.newNetwork(s.Troubles), drifted: w.stale}
+	if s.OtherMachine {
+		w.moveToNewMachine()
+	}
+	machine := os.TempDir()
+	w.apply(p, s, r.network)
+	setTempDir(machine)
+	r.network.end()
+	w.observe()
+	w.notePlan(p)
+	r.judge()
+	r.useDisks()
+
+	ended := succeeded
+	if !p.succeeded() {
+		ended, w.stale = failed, true
+		w.followAdvice(p)
+	}
+	w.counts[string(ended)]++
+	if s.RollBack != "" && !w.t.Failed() {
+		w.rollBack(s)
+	}
+	return p, ended
+}
+
+// silenceAgents mutes the agents of all guests, present and future, until undo is called.
+func (w *world) silenceAgents(silent bool) (undo func()) {
+	mute := func(muted bool) {
+		for vmid := firstVMID; silent && vmid <= lastVMID; vmid++ {
+			w.lab.Faults().MuteAgent(vmid, muted)
+		}
+	}
+	mute(true)
+	return func() { mute(false) }
+}
+
+func (w *world) notePlan(p *plan) {
+	for _, address := range keys(p.changes) {
+		change := p.changes[address]
+		if change.Verb == protocol.Update {
+			w.note("%s: update %v", address, protocol.Differences(change.Before, change.After))
+		} else {
+			w.note("%s: %s", address, change.Verb)
+		}
+		for _, each := range change.Planning {
+			w.note("  plan %s: %s: %s", each.Severity, each.Summary, each.Detail)
+		}
+		for _, each := range change.Applying {
+			if !change.Planning.Contains(each.Detail) {
+				w.note("  apply %s: %s: %s", each.Severity, each.Summary, each.Detail)
+			}
+		}
+	}
+}
+
+func (w *world) note(format string, args ...any) {
+	w.t.mu.Lock()
+	defer w.t.mu.Unlock()
+	w.t.diary = append(w.t.diary, fmt.Sprintf(format, args...))
+}
+
+// fail records that a rule is broken.
+func (w *world) fail(kind, format string, args ...any) {
+	w.t.record(kind, fmt.Sprintf(format, args...))
+}
+
+// reporter takes the place of the test, so that a failed history can be shrunk before it is reported.
+type reporter struct {
+	testing.TB
+	*findings
+	ctx context.Context
+}
+
+type findings struct {
+	mu    sync.Mutex
+	first *failure
+	diary []string
+}
+
+func (r *reporter) record(kind, detail string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.first == nil {
+		r.first = &failure{kind, detail}
+	}
+}
+
+func (r *reporter) within(ctx context.Context) *reporter { return &reporter{r.TB, r.findings, ctx} }
+
+func (r *reporter) Context() context.Context { return r.ctx }
+
+func (r *reporter) Helper() {}
+
+func (r *reporter) Failed() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.first != nil
+}
+
+// Errorf records what the CLI would reject, unless the provider was killed before it could respond.
+func (r *reporter) Errorf(format string, args ...any) {
+	if kind, _, _ := strings.Cut(format, ":"); r.ctx.Err() == nil {
+		r.record("the CLI rejects the response: "+kind, fmt.Sprintf(format, args...))
+	}
+}
+
+type lockedBuffer struct {
+	mu sync.Mutex
+	bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.Buffer.Write(p)
+}
+
+// drain returns and forgets what was written.
+func (b *lockedBuffer) drain() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.Reset()
+	return b.String()
+}
