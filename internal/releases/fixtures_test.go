@@ -69,8 +69,10 @@ func fixtureOf(t *testing.T, example string) fixture {
 	backup := post("/nodes/pve1/vzdump", "vmid=20001&storage=local")
 	backup.At = time.Now()
 	web := runningVM("pve1", "20007", "name=router")
+	bootstrapped := []string{`"terraform-images"`, `"local"`, `"terraform-seeds"`, `"seeds"`}
 	found := map[string]fixture{
 		"container-with-data": {variables: `{"hostname": "db", "template": ` + debianImage + `, "data": {"storage": "local-lvm", "size_gib": 10}}`},
+		"first-fleet":         {names: bootstrapped},
 		"from-nothing":        {variables: `{"servers": {"a": 20}}`},
 		"kubernetes-nodes":    {variables: `{"cluster": "k8s", "storage": "shared-nfs", "control_plane": 1, "workers": 1}`},
 		"least-privilege":     {variables: `{"storage": "local-lvm"}`},
@@ -113,6 +115,7 @@ func fixtureOf(t *testing.T, example string) fixture {
 			{Method: http.MethodPut, Path: "/nodes/pve1/network"},
 		}},
 		"resources/proxmox_replication_job": {requests: runningVM("pve1", "110", "name=legacy")},
+		"resources/proxmox_template":        {names: bootstrapped},
 		"resources/proxmox_vm": {requests: []request{
 			post("/nodes/pve1/storage/local/download-url", "content=iso&filename=windows-11.iso&url=https://images.example.com/windows-11.iso"),
 			post("/nodes/pve1/storage/local/download-url", "content=iso&filename=virtio-win.iso&url=https://images.example.com/virtio-win.iso"),
