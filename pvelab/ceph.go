@@ -19,6 +19,8 @@ type cephCluster struct {
 	lacking map[string]bool
 	// noManager is set while Ceph reports neither usage nor the autoscaler's status.
 	noManager bool
+	// noAutoscaler is set while the manager reports usage, but not the autoscaler's status.
+	noAutoscaler bool
 }
 
 // cephPool is a pool of the Ceph cluster. A target or minimum of 0 is not set.
@@ -31,6 +33,10 @@ type cephPool struct {
 	targetRatio float64
 	// foreignBytes were written by other clients than Proxmox VE.
 	foreignBytes int64
+	// heldGroups is the number of placement groups on the way to groups, or 0 once that is reached.
+	heldGroups int
+	// unknownGroups is the number of placement groups that no OSD has reported to the manager.
+	unknownGroups int
 }
 
 const (
@@ -49,7 +55,7 @@ func newCephCluster() *cephCluster {
 
 func (l *Lab) routeCeph() {
 	for endpoint, run := range map[string]handler{
-		"GET rules": cephRules, "GET pool": cephPoolList, "POST pool": cephPoolCreate, "PUT pool/{name}": cephPoolUpdate,
+		"GET status": cephStatus, "GET rules": cephRules, "GET pool": cephPoolList, "POST pool": cephPoolCreate, "PUT pool/{name}": cephPoolUpdate,
 		"DELETE pool/{name}": cephPoolDestroy, "GET pool/{name}/status": cephPoolStatus,
 	} {
 		method, path, _ := strings.Cut(endpoint, " ")
@@ -79,14 +85,8 @@ func (f *Faults) StopCephManager(stopped bool) {
 
 // WriteToCephPool sets how many bytes other clients than Proxmox VE, such as Kubernetes, keep in a
 // pool.
-func (f *Faults) WriteToCephPool(name string, bytes int64) (err error) {
-	f.lab.locked(func() {
-		var pool *cephPool
-		if pool, err = f.lab.ceph.pool(name); err == nil {
-			pool.foreignBytes = bytes
-		}
-	})
-	return err
+func (f *Faults) WriteToCephPool(name string, bytes int64) error {
+	return f.withCephPool(name, func(pool *cephPool) { pool.foreignBytes = bytes })
 }
 
 func cephError(command, format string, a ...any) error {
@@ -171,15 +171,18 @@ func cephPoolList(c *call) (any, error) {
 			applications[p.application] = map[string]any{}
 		}
 		out := map[string]any{
-			"pool": p.id, "pool_name": name, "type": "replicated", "size": p.size, "min_size": p.minSize, "pg_num": p.groups, "pg_autoscale_mode": p.autoscale,
+			"pool": p.id, "pool_name": name, "type": "replicated", "size": p.size, "min_size": p.minSize, "pg_num": p.currentGroups(), "pg_autoscale_mode": p.autoscale,
 			"crush_rule": slices.Index(ceph.rules, p.rule), "crush_rule_name": p.rule, "application_metadata": applications,
 		}
 		if p.profile != "" {
 			out["type"] = "erasure"
 		}
-		if _, stored := c.lab.cephUsage(p); !ceph.noManager {
+		_, stored := c.lab.reportedCephUsage(p)
+		if !ceph.noManager && !ceph.noAutoscaler {
 			p.addTargets(out)
 			out["autoscale_status"], out["pg_num_final"] = p.autoscaleStatus(stored), p.groups
+		}
+		if !ceph.noManager {
 			out["bytes_used"], out["percent_used"] = stored*int64(p.size), float64(stored*int64(p.size))/cephCapacity
 		}
 		list = append(list, out)
@@ -193,7 +196,7 @@ func cephPoolStatus(c *call) (any, error) {
 		return nil, err
 	}
 	out := map[string]any{
-		"id": p.id, "name": p.name, "size": p.size, "min_size": p.minSize, "pg_num": p.groups, "pgp_num": p.groups, "crush_rule": p.rule,
+		"id": p.id, "name": p.name, "size": p.size, "min_size": p.minSize, "pg_num": p.currentGroups(), "pgp_num": p.currentGroups(), "crush_rule": p.rule,
 		"pg_autoscale_mode": p.autoscale, "hashpspool": true, "use_gmt_hitset": true,
 	}
 	for _, flag := range words("noscrub nodeep-scrub nodelete nopgchange nosizechange write_fadvise_dontneed fast_read") {
@@ -204,12 +207,18 @@ func cephPoolStatus(c *call) (any, error) {
 		return out, nil
 	}
 	out["application_list"] = words(p.application)
-	if objects, stored := c.lab.cephUsage(p); !c.lab.ceph.noManager {
+	if objects, stored := c.lab.reportedCephUsage(p); !c.lab.ceph.noManager {
 		raw := stored * int64(p.size)
-		out["autoscale_status"] = p.autoscaleStatus(stored)
+		available := (cephCapacity - raw) / int64(p.size)
+		if p.unknownGroups >= p.currentGroups() {
+			available = 0
+		}
+		if !c.lab.ceph.noAutoscaler {
+			out["autoscale_status"] = p.autoscaleStatus(stored)
+		}
 		out["statistics"] = map[string]any{
 			"objects": objects, "stored": stored, "bytes_used": raw, "kb_used": (raw + 1023) / 1024, "percent_used": float64(raw) / cephCapacity,
-			"max_avail": (cephCapacity - raw) / int64(p.size),
+			"max_avail": available,
 		}
 	}
 	return out, nil

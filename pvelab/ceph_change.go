@@ -131,7 +131,7 @@ func (ceph *cephCluster) set(name string, settings map[string]string, log logger
 		return err
 	}
 	before := map[string]string{
-		"size": strconv.Itoa(pool.size), "min_size": strconv.Itoa(pool.minSize), "pg_num": strconv.Itoa(pool.groups),
+		"size": strconv.Itoa(pool.size), "min_size": strconv.Itoa(pool.minSize), "pg_num": strconv.Itoa(pool.currentGroups()),
 		"crush_rule": pool.rule, "pg_autoscale_mode": pool.autoscale,
 	}
 	keys := sortedKeys(settings)
@@ -252,7 +252,11 @@ func (l *Lab) destroyCephPool(pool *cephPool, withProfile bool, log logger) {
 		return
 	}
 	log("found erasure coded profile '%s', destroying its CRUSH rule", pool.profile)
-	ceph.rules[slices.Index(ceph.rules, pool.rule)] = ""
+	if slices.ContainsFunc(slices.Collect(maps.Values(ceph.pools)), func(other *cephPool) bool { return other.rule == pool.rule }) {
+		log("removing crush rule '%s' failed: it is in use", pool.rule)
+	} else {
+		ceph.rules[slices.Index(ceph.rules, pool.rule)] = ""
+	}
 	if withProfile {
 		log("destroying erasure coded profile '%s'", pool.profile)
 		delete(ceph.profiles, pool.profile)

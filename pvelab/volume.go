@@ -37,6 +37,8 @@ type volume struct {
 	data []byte
 	// saved is the content of a backup, otherwise nil.
 	saved *backupContent
+	// verification is the result of a backup's last verification by Proxmox Backup Server, if any.
+	verification map[string]string
 	// reference is the OCI image that a container template was pulled from.
 	reference string
 	// loaded holds the checksum given for the download of a file without data.
@@ -369,6 +371,9 @@ func (v *volume) describe() map[string]any {
 	}
 	if v.protected {
 		out["protected"] = 1
+	}
+	if v.verification != nil {
+		out["verification"] = v.verification
 	}
 	return out
 }
