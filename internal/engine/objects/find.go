@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -22,6 +23,9 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 	names := k.names(d)
 	if k.Calls != nil {
 		all, err := k.Calls.Read(ctx, client, names, refresh)
+		if k.IsSame != nil {
+			all = slices.DeleteFunc(all, func(each proxmox.Object) bool { return !k.IsSame(d, each) })
+		}
 		found, there = k.findIn(all, names)
 		return found, there, err
 	}
@@ -59,6 +63,21 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 	}
 	found, there = k.findIn(all, names)
 	return found, there, nil
+}
+
+// warnOfNamesake warns if another object has the name of one that is gone, and reports whether it has.
+func (k *Kind) warnOfNamesake(ctx context.Context, client *proxmox.Client, state settings.Document, diags *diag.Diagnostics) bool {
+	if k.IsSame == nil {
+		return false
+	}
+	all, _ := k.Calls.Read(ctx, client, k.names(state), true) // The plan of the creation reports an error.
+	_, taken := k.findIn(all, k.names(state))
+	if taken {
+		diags.AddWarning("The "+k.shortNoun()+" of a resource is gone, and another has its name",
+			"The "+k.describe(state)+" is not the one in the state, and is left alone. To manage it, remove the old one from the state with "+
+				"`terraform apply -refresh-only`, and then import it.")
+	}
+	return taken
 }
 
 // findIn returns the object with the given identifying keys.
@@ -100,13 +119,19 @@ func (k *Kind) decode(entry proxmox.Object) proxmox.Object {
 	return entry
 }
 
+// reconciled returns an object after [Kind.Reconcile], without changing the original.
+func (k *Kind) reconciled(known settings.Document, found proxmox.Object) proxmox.Object {
+	if k.Reconcile != nil {
+		found = maps.Clone(found)
+		k.Reconcile(known, found)
+	}
+	return found
+}
+
 // read copies an object from PVE into its document. After an import it includes the values that PVE
 // filled in itself.
 func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, diags *diag.Diagnostics) settings.Document {
-	if k.Reconcile != nil {
-		found = maps.Clone(found)
-		k.Reconcile(d, found)
-	}
+	found = k.reconciled(d, found)
 	reader := settings.Reader{Values: found, Purpose: settings.Owning, Filled: imported}
 	if k.Sections != nil {
 		reader.Purpose = settings.Refreshing

@@ -20,8 +20,8 @@ import (
 // Kind describes one type of object. Only Name, Noun, Doc, ID, Settings and the paths are
 // required; a nil function does nothing. What concerns a single key is in that key's row.
 //
-// An object is identified by its name alone. It has no marker, because PVE shows comments in its
-// lists. An existing object is taken over only by an import, and none is deleted that has changed
+// An object is identified by its name, and by IsSame. It has no marker, because PVE shows comments in
+// its lists. An existing object is taken over only by an import, and none is deleted that has changed
 // since it was last read.
 type Kind struct {
 	// Name is the resource type without the provider's prefix: "pool".
@@ -72,6 +72,11 @@ type Kind struct {
 
 	// Reading.
 
+	// IsSame reports whether an object that Calls has read under the known name is the known one. It
+	// is for objects to which PVE gives an id that it never reuses.
+	IsSame func(known settings.Document, found proxmox.Object) bool
+	// Gradual describes an attribute that reaches its value only some time after an update.
+	Gradual *Gradual
 	// Decode converts an object of a response to the keys of the Settings.
 	Decode func(proxmox.Object)
 	// Reconcile completes an incomplete or ambiguous response from the known state or plan.

@@ -132,10 +132,14 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 			"Proxmox VE does not list "+r.Kind.describe(state)+" for a token that lacks the privileges to manage it. Grant the token these privileges "+
 				"again. The last known state is kept.")
 	case !there:
+		if r.Kind.warnOfNamesake(ctx, client, state, &resp.Diagnostics) {
+			tfbase.DropPrivate(ctx, resp.Private, privateObjectID, &resp.Diagnostics) // The next plan is no replacement of it.
+		}
 		resp.State.RemoveResource(ctx)
 	default:
 		r.Data.NoteManaged(r.Kind.describe(state))
 		tfbase.DropPrivate(ctx, resp.Private, privateImported, &resp.Diagnostics)
+		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		if r.Kind.Inspect != nil {
@@ -179,6 +183,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	changed := r.Kind.resolveUnknown(ctx, client, plan, nil, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
+	r.Kind.noteProgress(ctx, client, resp.Private, state, changed, &resp.Diagnostics)
 	r.Kind.inspect(ctx, client, changed, &resp.Diagnostics)
 }
 
@@ -202,6 +207,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
+	found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 	if changed := r.Kind.changedSince(state, r.Kind.read(state, found, false, &resp.Diagnostics)); len(changed) > 0 {
 		resp.Diagnostics.AddError("Cannot "+action+": it was changed since it was last read",
 			"It was changed or recreated outside Terraform. These attributes differ: "+strings.Join(changed, ", ")+". Nothing was deleted. Run Terraform again, so that the plan uses the object's current settings.")

@@ -96,6 +96,9 @@ func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, e
 	if err != nil {
 		return err
 	}
+	if err := k.checkLateEntries(e, found); err != nil {
+		return err
+	}
 	w, err := k.write(e, found)
 	if err != nil {
 		return err

@@ -72,6 +72,12 @@ func (k *Kind) update(ctx context.Context, client *proxmox.Client, e edit) error
 		if refused != nil && !k.same(plan, before, found) {
 			return refused
 		}
+		if k.Calls != nil {
+			found = k.reconciled(e.state, found) // Calls decide from it what is left to do.
+		}
+		if err := k.checkLateEntries(e, found); err != nil {
+			return err
+		}
 		params, err := k.params(ctx, client, k.Item, found, e)
 		if err != nil || len(params) == 0 && k.Calls == nil {
 			return err

@@ -41,12 +41,15 @@ var (
 var cephPool = objects.Kind{
 	Name: "ceph_pool", Noun: "Ceph pool", ID: "{name}",
 	Doc: "Manages a pool of the cluster's own Ceph installation.\n\nGuests use it through a `proxmox_storage` of the type `rbd`. An existing pool is never " +
-		"taken over: import it. A pool is destroyed only if Ceph reports it as empty.",
+		"taken over: import it. That also applies to a pool that was recreated under the same name. A pool is destroyed only if Ceph reports it as empty, " +
+		"and knows the state of all placement groups. Proxmox VE deletes the CRUSH rule of an erasure-coded pool with the pool.",
 	List: cephPoolsPath, Item: cephPoolPath, Updates: objects.UnsetByEmpty, Tasks: []string{createPoolTask, updatePoolTask, destroyPoolTask},
 	Calls:       &objects.Calls{Read: readCephPools, Write: writeCephPool, Delete: deleteCephPool},
 	HideInQuery: func(pool proxmox.Object) bool { return strings.HasPrefix(pool["name"], ".") },
+	IsSame:      isSamePool,
+	Gradual:     &objects.Gradual{Attribute: "pg_num", IsSent: sendsGroups, Why: "Ceph merges and splits placement groups gradually."},
 	Reconcile:   reconcileCephPool, Validate: validateCephPool, Check: checkCephPool,
-	Deletion: objects.Deletion{Warn: checkPoolData, UsedBy: storagesOfPool, Breaks: "They are inactive while the pool is missing."},
+	Deletion: objects.Deletion{Warn: checkPoolDeletion, UsedBy: storagesOfPool, Breaks: "They are inactive while the pool is missing."},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: cephText, Doc: "The pool's name."},
@@ -68,7 +71,8 @@ var cephPool = objects.Kind{
 			},
 			{
 				Name: "pg_num", Key: "pg_num", Place: settings.Whole{}, Form: poolGroups, Kept: true,
-				Doc: "The number of placement groups. A new pool defaults to 128. While `pg_autoscale_mode` is `on`, the autoscaler's changes are not drift.",
+				Doc: "The number of placement groups. A new pool defaults to 128. While `pg_autoscale_mode` is `on`, the autoscaler's changes are not drift. " +
+					"Neither is a number on its way to the applied one.",
 			},
 			{
 				Name: "pg_autoscale_mode", Key: "pg_autoscale_mode", Place: settings.Whole{}, Form: settings.Choice("on", "off", "warn"), Absent: types.StringValue("warn"),
@@ -127,6 +131,13 @@ func reconcileCephPool(known settings.Document, found proxmox.Object) {
 	}
 }
 
+// sendsGroups reports whether an update sends pg_num: a new one, or the configured one again when the
+// autoscaler is turned off.
+func sendsGroups(state, plan settings.Document) bool {
+	stopsAutoscaler := state.Text("pg_autoscale_mode") == "on" && plan.Text("pg_autoscale_mode") != "on"
+	return plan.Integer("pg_num") != 0 && (plan.Integer("pg_num") != state.Integer("pg_num") || stopsAutoscaler)
+}
+
 func validateCephPool(config settings.Document, diags *diag.Diagnostics) {
 	coding := settings.Fields(config.Values["erasure_coding"])
 	if coding != nil && (settings.IsNull(coding["k"]) || settings.IsNull(coding["m"])) {
@@ -154,12 +165,12 @@ func checkCephPool(ctx context.Context, c *objects.Change) {
 	}
 	var found proxmox.Object
 	if c.State.Exists() && !c.Deletes {
-		found = pools.find(c.State.Text("name"))
+		found = pools.find(c.State)
 	}
 	checkPoolNumbers(c, found)
 	if found != nil {
 		checkCodingStays(c, found)
-	} else if name := c.Plan.Text("name"); settings.IsKnown(c.Plan.Values["erasure_coding"]) && pools.find(name) == nil {
+	} else if name := c.Plan.Text("name"); settings.IsKnown(c.Plan.Values["erasure_coding"]) && len(pools.named(name)) == 0 {
 		explain.AddAttributeError(c.Diags, path.Root("name"), "create Ceph pool "+name, pools.checkFree(name, true))
 	}
 	if rule := c.Plan.Text("crush_rule"); rule != "" && rule != found["crush_rule"] {
@@ -223,13 +234,15 @@ func checkCodingStays(c *objects.Change, found proxmox.Object) {
 	}
 }
 
-// checkPoolData rejects a plan that would delete a pool with data. The destroy of a pool that a storage
+// checkPoolDeletion rejects a plan that would delete a pool with data. The destroy of a pool that a storage
 // uses only gets a warning, because the same run may destroy its guests first. The apply checks again.
-func checkPoolData(ctx context.Context, c *objects.Change) {
+func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	pools, err := listCeph(ctx, c.Client, true)
 	if err == nil {
-		err = pools.checkEmpty(ctx, c.Client, pools.partsOf(name))
+		parts := pools.partsOf(pools.find(c.State))
+		pools.warnOfRules(parts, c.Diags)
+		err = pools.checkEmpty(ctx, c.Client, parts)
 	}
 	var used *poolDataError
 	if errors.As(err, &used) && !c.Plan.Exists() {
@@ -240,6 +253,22 @@ func checkPoolData(ctx context.Context, c *objects.Change) {
 		}
 	}
 	explain.AddError(c.Diags, "delete Ceph pool "+name, err)
+}
+
+// warnOfRules names the CRUSH rule that PVE deletes with an erasure-coded pool, unless Ceph created it for
+// the pool, whose name it then has. Ceph keeps a rule that another pool uses.
+func (p *cephPools) warnOfRules(parts []string, diags *diag.Diagnostics) {
+	for _, part := range parts {
+		rule, isShared := p.byName[part]["crush_rule_name"], false
+		for name, other := range p.byName {
+			isShared = isShared || other["crush_rule_name"] == rule && !slices.Contains(parts, name)
+		}
+		if p.byName[part]["type"] == "erasure" && rule != part && !isShared {
+			diags.AddWarning("A CRUSH rule is deleted with its Ceph pool",
+				fmt.Sprintf("Proxmox VE deletes the CRUSH rule %s with the erasure-coded pool %s, and its API cannot create it again. To keep the rule, "+
+					"delete the pool with `ceph osd pool delete` instead.", rule, part))
+		}
+	}
 }
 
 // storagesOfPool returns the storages that are built on the pool.

@@ -8,8 +8,11 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -19,6 +22,10 @@ const (
 	cephPoolPath   = "/nodes/{node}/ceph/pool/{name}"
 	cephStatusPath = "/nodes/{node}/ceph/pool/{name}/status"
 	cephRulesPath  = "/nodes/{node}/ceph/rules"
+	cephHealthPath = "/nodes/{node}/ceph/status"
+
+	// pairType is the type of the two pools that erasure coding creates, taken together.
+	pairType = "pair"
 
 	// dataSuffix and metadataSuffix end the names of the two pools that erasure coding creates.
 	dataSuffix, metadataSuffix = "-data", "-metadata"
@@ -81,16 +88,15 @@ func (p *cephPools) at(name string) map[string]string {
 	return map[string]string{"node": p.node, "name": name}
 }
 
-// isPair reports whether a name stands for the two pools that erasure coding creates.
-func (p *cephPools) isPair(name string) bool {
-	return p.byName[name] == nil && p.byName[name+dataSuffix]["type"] == "erasure"
-}
+// hasPair reports whether the pools that erasure coding creates for a name exist.
+func (p *cephPools) hasPair(name string) bool { return p.byName[name+dataSuffix]["type"] == "erasure" }
 
-// partsOf returns the existing pools that a name stands for. The data pool of a pair is last, because
+// partsOf returns the names of a pool, or of the existing pools of a pair. The data pool is last, because
 // the pair exists as long as it does.
-func (p *cephPools) partsOf(name string) []string {
+func (p *cephPools) partsOf(pool proxmox.Object) []string {
+	name := pool["name"]
 	parts := []string{name}
-	if p.isPair(name) {
+	if pool["type"] == pairType {
 		parts = []string{name + metadataSuffix, name + dataSuffix}
 	}
 	return slices.DeleteFunc(parts, func(part string) bool { return p.byName[part] == nil })
@@ -106,17 +112,43 @@ func (p *cephPools) checkFree(name string, coded bool) error {
 	return nil
 }
 
-// find returns a pool or a pair with the keys of the settings, or nil.
-func (p *cephPools) find(name string) proxmox.Object {
-	if !p.isPair(name) {
-		return decodeCephPool(p.byName[name])
+// named returns the pool and the pair of a name, with the keys of the settings. PVE allows both at once.
+func (p *cephPools) named(name string) []proxmox.Object {
+	var all []proxmox.Object
+	if p.byName[name] != nil {
+		all = append(all, decodeCephPool(p.byName[name]))
+	}
+	if !p.hasPair(name) {
+		return all
 	}
 	pair, metadata := decodeCephPool(p.byName[name+dataSuffix]), decodeCephPool(p.byName[name+metadataSuffix])
-	pair["name"], pair["type"], pair[chunksKey] = name, "pair", pair["size"]
+	pair["name"], pair["type"], pair[chunksKey] = name, pairType, pair["size"]
 	for _, key := range metadataKeys {
 		pair[key] = metadata[key]
 	}
-	return pair
+	return append(all, pair)
+}
+
+// find returns the pool or the pair of a state or plan, or nil.
+func (p *cephPools) find(known settings.Document) proxmox.Object {
+	for _, each := range p.named(known.Text("name")) {
+		if isSamePool(known, each) {
+			return each
+		}
+	}
+	return nil
+}
+
+// isSamePool tells the known pool from others of its name. Ceph never reuses a pool's id.
+func isSamePool(known settings.Document, found proxmox.Object) bool {
+	id := known.Values["pool_id"]
+	switch {
+	case rows.IsUnknown(id):
+		return true // Any pool of the name is in the way of a new one.
+	case settings.IsKnown(known.Values["erasure_coding"]) && found["type"] != pairType:
+		return false
+	}
+	return settings.IsNull(id) || strconv.Itoa(known.Integer("pool_id")) == found["pool"]
 }
 
 func decodeCephPool(entry proxmox.Object) proxmox.Object {
@@ -147,27 +179,23 @@ func readCephPools(ctx context.Context, client *proxmox.Client, names map[string
 	if err != nil {
 		return nil, err
 	}
-	wanted := []string{names["name"]}
+	all := pools.named(names["name"])
 	if names == nil {
-		wanted = pools.names()
-	}
-	var all []proxmox.Object
-	for _, name := range wanted {
-		pool := pools.find(name)
-		if pool == nil {
-			continue
+		for _, name := range pools.names() {
+			all = append(all, pools.named(name)[0])
 		}
+	}
+	for _, pool := range all {
 		if _, listed := pool["target_size"]; !listed { // The list has these settings only while the autoscaler reports.
-			parts := pools.partsOf(name)
+			parts := pools.partsOf(pool)
 			status, err := client.Objects.Read(ctx, cephStatusPath, pools.at(parts[len(parts)-1]), nil)
 			if err != nil || len(status) != 1 {
-				return nil, cmp.Or(err, fmt.Errorf("the status of Ceph pool %s is empty", name))
+				return nil, cmp.Or(err, fmt.Errorf("the status of Ceph pool %s is empty", pool["name"]))
 			}
 			for _, key := range []string{"pg_num_min", "target_size", "target_size_ratio"} {
 				pool[key] = status[0][key]
 			}
 		}
-		all = append(all, pool)
 	}
 	return all, nil
 }
@@ -177,7 +205,7 @@ func (p *cephPools) names() []string {
 	names := map[string]bool{}
 	for name := range p.byName {
 		for _, suffix := range []string{dataSuffix, metadataSuffix} {
-			if stem, cut := strings.CutSuffix(name, suffix); cut && p.isPair(stem) {
+			if stem, cut := strings.CutSuffix(name, suffix); cut && p.byName[stem] == nil && p.hasPair(stem) {
 				name = stem
 				break
 			}
@@ -199,8 +227,9 @@ func (e *poolDataError) Error() string {
 		"with `pveceph pool destroy`. To stop managing it instead, use a removed block with destroy = false"
 }
 
-// errUsageUnknown is the cause for a pool of which Ceph reports no usage.
-var errUsageUnknown = errors.New("a pool that may contain data is never destroyed. Check that a Ceph manager is running, and try again")
+// errUsageUnknown is the cause for a pool of which Ceph does not know the usage.
+var errUsageUnknown = errors.New("a pool that may contain data is never destroyed. Check with `ceph -s` that a manager and the OSDs are running, " +
+	"and try again. If you know that the pool is empty, destroy it with `pveceph pool destroy`")
 
 // checkEmpty fails unless Ceph reports that the pools are empty. PVE itself checks only the volumes of
 // the storages that are still configured.
@@ -223,6 +252,31 @@ func (p *cephPools) checkEmpty(ctx context.Context, client *proxmox.Client, name
 			// adds at least two objects and its ID.
 		default:
 			return &poolDataError{pool: name, objects: count, bytes: bytes}
+		}
+		if usage["max_avail"] == "0" {
+			return fmt.Errorf("the usage of Ceph pool %s is unknown, because no OSD reports space for it, and %w", name, errUsageUnknown)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return p.checkGroupsKnown(ctx, client)
+}
+
+// checkGroupsKnown fails if Ceph has placement groups in the state "unknown", which count as empty. It does
+// not report to which pools they belong.
+func (p *cephPools) checkGroupsKnown(ctx context.Context, client *proxmox.Client) error {
+	status, err := client.Objects.Read(ctx, cephHealthPath, p.at(""), nil)
+	if err != nil || len(status) != 1 {
+		return fmt.Errorf("cannot read the state of Ceph's placement groups: %w", cmp.Or(err, errUsageUnknown))
+	}
+	states := proxmox.NestedObjects(nested(status[0]["pgmap"])["pgs_by_state"])
+	if len(states) == 0 {
+		return fmt.Errorf("the state of Ceph's placement groups is not reported, and %w", errUsageUnknown)
+	}
+	for _, state := range states {
+		if strings.Contains(state["state_name"], "unknown") {
+			return fmt.Errorf("the usage is unknown for %s of Ceph's placement groups, and %w", state["count"], errUsageUnknown)
 		}
 	}
 	return nil

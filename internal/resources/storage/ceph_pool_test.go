@@ -76,15 +76,6 @@ func TestCephPoolIsDestroyedOnlyIfKnownToBeEmpty(t *testing.T) {
 	wantPools(t, lab, "fast")
 }
 
-func TestCephPoolThatWasRecreatedIsNotDestroyed(t *testing.T) {
-	lab, pool := newCephLab(t)
-	objecttest.Settle(t, lab, pool, protocol.Object{"name": "fast", "pg_num": 8})
-	objecttest.Call{Method: http.MethodDelete, Path: cephPools + "/fast"}.Send(t, lab)
-	objecttest.Creating(cephPools, byhand.Params{"name": "fast", "pg_num": 8}).Send(t, lab)
-	pool.Apply(t, nil).Single(t, "changed since it was last read", "pool_id")
-	wantPools(t, lab, "fast")
-}
-
 func TestCephPoolKeepsMinSizeWithAnotherSize(t *testing.T) {
 	lab, pool := newCephLab(t)
 	objecttest.Settle(t, lab, pool, protocol.Object{"name": "fast", "pg_num": 8, "size": 2})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -47,7 +46,7 @@ func writeCephPool(ctx context.Context, client *proxmox.Client, plan settings.Do
 		}
 	}
 	replicated, data := name, name
-	if pools.isPair(name) {
+	if found["type"] == pairType {
 		replicated, data = name+metadataSuffix, name+dataSuffix
 	}
 	// A new size resets min_size, which PVE then skips if the request has its previous value.
@@ -105,7 +104,9 @@ func (p *cephPools) create(ctx context.Context, client *proxmox.Client, plan set
 	var failed *apierrors.TaskError
 	switch {
 	case errors.As(err, &failed):
-		if left := deleteCephPool(ctx, client, plan); left != nil {
+		created := plan.Clone()
+		created.SetUnknownsNull()
+		if left := deleteCephPool(ctx, client, created); left != nil {
 			return fmt.Errorf("%w\n\nThe pool may be left behind; import or destroy it. Deleting it failed: %v", err, left) //nolint:errorlint // The first error is the cause.
 		}
 		return err
@@ -131,7 +132,7 @@ func (p *cephPools) create(ctx context.Context, client *proxmox.Client, plan set
 // deleteCephPool destroys a pool or a pair, if all of it is empty. It keeps an erasure code profile
 // unless PVE is known to have created that for the pool.
 func deleteCephPool(ctx context.Context, client *proxmox.Client, pool settings.Document) error {
-	name, params := pool.Text("name"), url.Values{}
+	params := url.Values{}
 	if coding := settings.Fields(pool.Values["erasure_coding"]); coding == nil || settings.IsKnown(coding["profile"]) {
 		params.Set("remove_ecprofile", "0")
 	}
@@ -139,7 +140,7 @@ func deleteCephPool(ctx context.Context, client *proxmox.Client, pool settings.D
 	if err != nil {
 		return err
 	}
-	parts, reads := pools.partsOf(name), 0
+	parts, reads := pools.partsOf(pools.find(pool)), 0
 	err = client.Retry(ctx, func() (again bool, err error) {
 		var used *poolDataError
 		err, reads = pools.checkEmpty(ctx, client, parts), reads+1
@@ -151,7 +152,7 @@ func deleteCephPool(ctx context.Context, client *proxmox.Client, pool settings.D
 	for _, part := range parts {
 		err := client.Objects.Delete(ctx, cephPoolPath, pools.at(part), params)
 		if apierrors.IsLostResponse(err) && client.Tasks.WaitAll(ctx, destroyPoolTask) == nil {
-			if now, readErr := listCeph(ctx, client, false); readErr == nil && !slices.Contains(now.partsOf(name), part) {
+			if now, readErr := listCeph(ctx, client, false); readErr == nil && now.byName[part]["pool"] != pools.byName[part]["pool"] {
 				continue
 			}
 		}

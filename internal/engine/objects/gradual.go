@@ -1,0 +1,74 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Gradual describes a whole number that moves to its new value step by step, while PVE may report only
+// the current step. A number on that way is not drift.
+type Gradual struct {
+	// Attribute is the number's name.
+	Attribute string
+	// IsSent reports whether an update sends the number.
+	IsSent func(state, plan settings.Document) bool
+	// Why is a sentence on why the change takes time.
+	Why string
+}
+
+// privateProgress is the last step that was seen, until the number has arrived.
+const privateProgress = "progress"
+
+type privateState interface {
+	tfbase.PrivateReader
+	tfbase.PrivateWriter
+}
+
+// noteProgress records after an update where the gradual number is, and warns if it has not arrived.
+func (k *Kind) noteProgress(ctx context.Context, client *proxmox.Client, private privateState, state, applied settings.Document, diags *diag.Diagnostics) {
+	if k.Gradual == nil || !k.Gradual.IsSent(state, applied) {
+		return
+	}
+	name := k.Gradual.Attribute
+	step, target := state.Integer(name), applied.Integer(name)
+	if found, there, err := k.find(ctx, client, applied, false); there && err == nil {
+		step = k.read(applied, found, false, diags).Integer(name)
+	}
+	if step == target || step == 0 {
+		tfbase.DropPrivate(ctx, private, privateProgress, diags)
+		return
+	}
+	tfbase.SetPrivate(ctx, private, privateProgress, step, diags)
+	diags.AddWarning("A change of "+k.withArticle()+" takes time",
+		fmt.Sprintf("%s of %s is on its way from %d to %d. %s Plans show no diff meanwhile.", name, k.describe(applied), step, target, k.Gradual.Why))
+}
+
+// withoutProgress returns the object with the state's gradual number, if the actual one is between that
+// and the last step that was seen. It records the new step.
+func (k *Kind) withoutProgress(ctx context.Context, private privateState, state settings.Document, found proxmox.Object, diags *diag.Diagnostics) proxmox.Object {
+	if k.Gradual == nil {
+		return found
+	}
+	last, moving := tfbase.GetPrivate[int](ctx, private, privateProgress, diags)
+	if !moving {
+		return found
+	}
+	key, target := k.setting(k.Gradual.Attribute).Key, state.Integer(k.Gradual.Attribute)
+	step, _ := strconv.Atoi(found[key])
+	if onItsWay := target < step && step <= last || last <= step && step < target; !onItsWay {
+		tfbase.DropPrivate(ctx, private, privateProgress, diags)
+		return found
+	}
+	tfbase.SetPrivate(ctx, private, privateProgress, step, diags)
+	found = maps.Clone(found)
+	found[key] = strconv.Itoa(target)
+	return found
+}
