@@ -33,6 +33,8 @@ type job struct {
 	cur current
 	// unwritten are the comments that this attempt has yet to write.
 	unwritten map[subject]string
+	// pausedRules has the disabled forms of the rules that an attempt may have left disabled; see [paused].
+	pausedRules map[proxmox.FirewallRule]bool
 	// createdGroup is set if this resource created the security group.
 	createdGroup bool
 	// warned is set once the network devices have been checked.
@@ -127,7 +129,7 @@ func (j *job) attempt(ctx context.Context) error {
 	if err := j.read(ctx); err != nil {
 		return err
 	}
-	if err := sequence(ctx, j.keepUnplanned, j.checkNames, j.ensureGroup); err != nil {
+	if err := sequence(ctx, j.keepUnplanned, j.checkLateEntries, j.checkNames, j.ensureGroup); err != nil {
 		return err
 	}
 	j.unwritten = j.commentChanges()
@@ -177,6 +179,7 @@ func (j *job) updateActive(ctx context.Context) error {
 
 	all := []work{j.setOptions(early)}
 	if len(mixed) > 0 {
+		j.notePaused(mixed)
 		all = append(all, j.syncRules(paused(j.owned(j.cur.rules.Rules), mixed), exact))
 	}
 	all = append(all, j.createNames, j.changeNames(early))

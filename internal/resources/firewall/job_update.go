@@ -5,6 +5,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // update is a planned update, without the imported values that the resource does not manage.
@@ -21,6 +23,9 @@ func (j *job) keepUnplanned(ctx context.Context) error {
 	}
 	j.want = j.update.planned.ruleset()
 	has := j.found()
+	for i, rule := range has.rules {
+		has.rules[i].Enabled = rule.Enabled || j.pausedRules[rule]
+	}
 	if has.equal(j.want) {
 		return nil
 	}
@@ -43,6 +48,17 @@ func (j *job) keepUnplanned(ctx context.Context) error {
 		return errLockout
 	}
 	return nil
+}
+
+// notePaused records the rules that the job is about to disable for a while, so that its next attempt
+// does not treat that as someone else's change.
+func (j *job) notePaused(names map[string]bool) {
+	j.pausedRules = map[proxmox.FirewallRule]bool{}
+	for i, rule := range paused(j.want.rules, names) {
+		if rule != j.want.rules[i] {
+			j.pausedRules[rule] = true
+		}
+	}
 }
 
 // keepUnchanged replaces each wanted entry that the plan does not change with the actual one, and

@@ -1,0 +1,90 @@
+package firewall
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// checkLateEntries fails if an update or a destroy would remove or overwrite an entry that is in neither
+// state nor plan, so that the plan did not show it. What an earlier attempt wrote is in the plan.
+func (j *job) checkLateEntries(context.Context) error {
+	if j.update == nil && !j.destroying {
+		return nil
+	}
+	late := slices.Concat(j.lateRules(), j.lateMembers(), j.lateAliases())
+	if len(late) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the firewall has changed since the plan, and the apply would remove or overwrite what the plan did not show: %s. "+
+		"Plan again, and add to the configuration what should stay", strings.Join(late, ", "))
+}
+
+// lateRules ignores a list that the resource only now takes over, of which the state has nothing.
+func (j *job) lateRules() []string {
+	takesOver := !j.was.managed || j.update != nil && j.update.state.marker() != j.own
+	if !j.want.managed || takesOver {
+		return nil
+	}
+	shown := map[proxmox.FirewallRule]bool{}
+	for _, rule := range slices.Concat(j.was.rules, j.want.rules) {
+		shown[rule] = true
+		rule.Enabled = false // The job disables rules while it moves them or changes their sets.
+		shown[rule] = true
+	}
+	var late []string
+	for position, rule := range j.cur.rules.Rules {
+		if j.own.has(rule) && !shown[rule] && !shown[j.asInState(rule)] {
+			late = append(late, fmt.Sprintf("rule %d (%s)", position, summaryOf(rule)))
+		}
+	}
+	return late
+}
+
+// asInState returns a rule as it is after a refresh has put it into the state.
+func (j *job) asInState(rule proxmox.FirewallRule) proxmox.FirewallRule {
+	return normalizeRule(j.own.put(ruleModelOf(ruleValue(j.own.strip(rule))).rule()))
+}
+
+func summaryOf(rule proxmox.FirewallRule) string {
+	parts := []string{rule.Type, rule.Action}
+	for _, field := range [][2]string{
+		{"macro", rule.Macro}, {"protocol", rule.Protocol}, {"from", rule.Source}, {"to", rule.Destination}, {"port", rule.DestinationPort}, {"#", rule.Comment},
+	} {
+		if field[1] != "" {
+			parts = append(parts, field[0], field[1])
+		}
+	}
+	return strings.Join(parts, " ")
+}
+
+func (j *job) lateMembers() []string {
+	var late []string
+	for name, held := range j.was.sets {
+		for cidr, member := range j.cur.sets[name] {
+			isIn := func(set members) bool {
+				except, listed := set[cidr]
+				return listed && except == bool(member.NoMatch)
+			}
+			if !isIn(held) && !isIn(j.want.sets[name]) {
+				late = append(late, member.CIDR+" in IP set "+name)
+			}
+		}
+	}
+	slices.Sort(late)
+	return late
+}
+
+func (j *job) lateAliases() []string {
+	var late []string
+	for name, held := range j.was.aliases {
+		if alias, exists := j.cur.aliases[name]; exists && alias.CIDR != held && alias.CIDR != j.want.aliases[name] {
+			late = append(late, alias.CIDR+" of alias "+name)
+		}
+	}
+	slices.Sort(late)
+	return late
+}

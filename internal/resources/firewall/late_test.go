@@ -1,0 +1,78 @@
+package firewall_test
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+func TestEntriesAddedAfterThePlanAreNotDeleted(t *testing.T) {
+	t.Parallel()
+	before := of(20000, object{
+		"rules": []any{allow(object{"macro": "HTTPS"})}, "ip_sets": object{"blocked": []any{"10.0.0.1"}}, "aliases": object{"lan": "10.0.0.0/8"},
+	})
+	for name, after := range map[string]object{
+		"update": of(20000, object{
+			"rules":   []any{allow(object{"macro": "HTTPS"}), allow(object{"macro": "SSH"})},
+			"ip_sets": object{"blocked": []any{"10.0.0.1", "10.0.0.2"}}, "aliases": object{"lan": "10.2.0.0/16"},
+		}),
+		"removal": of(20000, object{"rules": []any{}}),
+		"destroy": nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t)
+			createManagedVM(t, lab, 20000, filtered)
+			wall, step := lab.Manage(t, "proxmox_firewall"), protocol.Step{Config: after}
+			apply(t, wall, before)
+			saved := wall.Save(t, step)
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/ipset/blocked", byhand.Params{"cidr": "10.0.0.9"})
+			byHand(t, lab.Hand, http.MethodPut, at(20000)+"/aliases/lan", byhand.Params{"cidr": "10.1.0.0/16"})
+			saved.Apply(t).Single(t, "changed since the plan", "rule 0 (in DROP from 10.0.0.8)", "10.0.0.9 in IP set blocked", "10.1.0.0/16 of alias lan")
+			wantRules(t, lab.Hand, at(20000), "in DROP 10.0.0.8", "in ACCEPT HTTPS")
+
+			if next := wall.Run(t, step); len(next.Diagnostics()) != 0 {
+				t.Errorf("the next plan shows the entries, but: %s", next.Diagnostics())
+			}
+			wall.WantSettled(t, step)
+		})
+	}
+}
+
+func TestRuleAddedToAGroupAfterThePlanIsNotDeleted(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	group := lab.Manage(t, "proxmox_firewall")
+	apply(t, group, shares(object{"security_group": "web"}, object{"rules": []any{port("443", nil)}}))
+	destroy := group.Save(t, protocol.Step{})
+	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/groups/web", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
+	destroy.Apply(t).Single(t, "changed since the plan", "in DROP from 10.0.0.8")
+}
+
+// TestOwnWritesAreNoChangeSinceThePlan loses the response to each kind of write, after which the job finds
+// rules that it has added or disabled.
+func TestOwnWritesAreNoChangeSinceThePlan(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	rules := []any{port("22", object{"source": "+both"}), port("80", object{"source": "+both", "action": "DROP"})}
+	config := of(20000, object{"options": object{"enabled": true}, "rules": rules, "ip_sets": object{"both": []any{"10.0.0.1"}}})
+	wall := lab.Manage(t, "proxmox_firewall")
+	apply(t, wall, config)
+	for _, each := range []struct {
+		path, attribute string
+		value           any
+	}{
+		{".*/rules", "rules", []any{rules[0], rules[1], port("443", nil)}},
+		{".*/ipset/both", "ip_sets", object{"both": []any{"10.0.0.1", "10.0.0.2"}}},
+	} {
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: each.path, Drop: pvelab.DropAfter})
+		config = config.With(t, each.attribute, each.value)
+		apply(t, wall, config)
+		wantEmpty(t, lab, wall, config)
+	}
+}
