@@ -93,6 +93,14 @@ type Volume struct {
 	CTime     codec.Int  `json:"ctime"`
 	Notes     string     `json:"notes"`
 	Protected codec.Bool `json:"protected"`
+	// Verification is the last verification of a backup by Proxmox Backup Server.
+	Verification Verification `json:"verification"`
+}
+
+// Verification is the result of verifying a backup.
+type Verification struct {
+	// State is "ok" or "failed", or empty if the backup was never verified.
+	State string `json:"state"`
 }
 
 // Written returns when the volume was written, in RFC 3339 format.

@@ -44,14 +44,15 @@ type model struct {
 }
 
 type backup struct {
-	VolumeID  string `tfsdk:"volume_id"`
-	VMID      int64  `tfsdk:"vmid"`
-	Kind      string `tfsdk:"kind"`
-	Node      string `tfsdk:"node"`
-	Created   string `tfsdk:"created"`
-	SizeBytes int64  `tfsdk:"size_bytes"`
-	Notes     string `tfsdk:"notes"`
-	Protected bool   `tfsdk:"protected"`
+	VolumeID     string       `tfsdk:"volume_id"`
+	VMID         int64        `tfsdk:"vmid"`
+	Kind         string       `tfsdk:"kind"`
+	Node         string       `tfsdk:"node"`
+	Created      string       `tfsdk:"created"`
+	SizeBytes    int64        `tfsdk:"size_bytes"`
+	Notes        string       `tfsdk:"notes"`
+	Protected    bool         `tfsdk:"protected"`
+	Verification types.String `tfsdk:"verification"`
 }
 
 // Schema describes the data source.
@@ -67,17 +68,19 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"backups": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The backups, newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"volume_id":  computed.String("The volume's id, such as `local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst`."),
-					"vmid":       computed.Int64("The VMID of the guest that was backed up."),
-					"kind":       computed.String("The kind of guest that was backed up: `vm` or `container`."),
-					"node":       computed.String("A node that can read the backup."),
-					"created":    computed.String("The creation time (RFC 3339)."),
-					"size_bytes": computed.Int64("The backup's size on the storage, in bytes."),
-					"notes":      computed.String("The first line of the backup's notes."),
-					"protected":  computed.Bool("Whether the backup is protected from deletion."),
+					"volume_id":    computed.String("The volume's id, such as `local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst`."),
+					"vmid":         computed.Int64("The VMID of the guest that was backed up."),
+					"kind":         computed.String("The kind of guest that was backed up: `vm` or `container`."),
+					"node":         computed.String("A node that can read the backup."),
+					"created":      computed.String("The creation time (RFC 3339)."),
+					"size_bytes":   computed.Int64("The backup's size on the storage, in bytes."),
+					"notes":        computed.String("The first line of the backup's notes."),
+					"protected":    computed.Bool("Whether the backup is protected from deletion."),
+					"verification": computed.String("The result of the last verification by Proxmox Backup Server: `ok` or `failed`. Null if there was none."),
 				}},
 			},
-			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID. The value changes with every " +
+			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID, except backups that failed their verification. " +
+				"The value changes with every " +
 				"new backup. If you use it as a guest's `restore_from`, add `lifecycle { ignore_changes = [restore_from] }` to that guest, or each new backup forces its replacement."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
@@ -114,9 +117,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	}
 	m.reportInactive(found, diags)
 	slices.SortStableFunc(m.Backups, func(a, b backup) int { return strings.Compare(b.Created+b.VolumeID, a.Created+a.VolumeID) })
-	for _, each := range slices.Backward(m.Backups) { // The newest is written last.
-		m.Latest[strconv.FormatInt(each.VMID, 10)] = each.VolumeID
-	}
+	m.pickLatest(diags)
 	without, err := client.Cluster.WithoutBackupJob(ctx)
 	if apierrors.IsPermission(err) {
 		return nil
@@ -126,6 +127,25 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 		m.WithoutJob[i] = int64(vmid)
 	}
 	return err
+}
+
+// pickLatest picks each guest's newest backup that is not known to be damaged, and warns of newer ones.
+func (m *model) pickLatest(diags *diag.Diagnostics) {
+	var skipped []string
+	for _, each := range m.Backups {
+		switch vmid := strconv.FormatInt(each.VMID, 10); {
+		case m.Latest[vmid] != "":
+		case each.Verification.ValueString() == "failed":
+			skipped = append(skipped, each.VolumeID)
+		default:
+			m.Latest[vmid] = each.VolumeID
+		}
+	}
+	if len(skipped) > 0 {
+		diags.AddWarning("The newest backup of a guest failed its verification",
+			"The attribute latest omits "+strings.Join(skipped, ", ")+", so the guest's entry names an older backup, or is missing. "+
+				"Check the verification's log on the Proxmox Backup Server, and create a new backup.")
+	}
 }
 
 // storages tracks the backup storages found so far.
@@ -185,6 +205,6 @@ func newBackup(node string, v proxmox.Volume) backup {
 	kind := map[guestconfig.Kind]string{guestconfig.KindVM: "vm", guestconfig.KindContainer: "container"}[proxmox.BackupKind(v.VolID)]
 	return backup{
 		VolumeID: v.VolID, VMID: int64(v.VMID), Kind: kind, Node: node, Created: time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339),
-		SizeBytes: int64(v.Size), Notes: v.Notes, Protected: bool(v.Protected),
+		SizeBytes: int64(v.Size), Notes: v.Notes, Protected: bool(v.Protected), Verification: tfbase.TextOrNull(v.Verification.State),
 	}
 }

@@ -79,3 +79,24 @@ func TestStorageThatIsDownIsReported(t *testing.T) {
 		t.Errorf("filtered by an active storage: got %s, want no diagnostics", d)
 	}
 }
+
+func TestLatestSkipsBackupThatFailedItsVerification(t *testing.T) {
+	t.Parallel()
+
+	lab := pbsLab(t)
+	newest, _ := latestOf(t, lab, protocol.Object{})
+	protocol.Must(t, lab.Faults().VerifyBackup("pve1", newest, true))
+	if latest, d := latestOf(t, lab, protocol.Object{}); latest != newest || len(d) != 0 {
+		t.Errorf("latest is %q, want the verified %q: %s", latest, newest, d)
+	}
+	protocol.Must(t, lab.Faults().VerifyBackup("pve1", newest, false))
+	latest, d := latestOf(t, lab, protocol.Object{})
+	d.Warnings().Single(t, "failed its verification", newest)
+	if !strings.HasPrefix(latest, "local:") {
+		t.Errorf("latest is %q, want the older backup on local", latest)
+	}
+	state, _ := lab.ReadDataSource(t, "proxmox_backups", protocol.Object{})
+	all := state["backups"].([]any)
+	all[0].(protocol.Object).Want(t, protocol.Object{"volume_id": newest, "verification": "failed"})
+	all[1].(protocol.Object).Want(t, protocol.Object{"verification": nil})
+}
