@@ -207,21 +207,9 @@ func (w *interfaceChange) apply(ctx context.Context) error {
 	return fmt.Errorf("%w\n\nThe change of %s was reverted", err, w.names["iface"])
 }
 
-// reload applies the node's pending changes. It resends a request that did not arrive.
+// reload applies the node's pending changes. PVE no longer lists them as pending even if that fails.
 func (w *interfaceChange) reload(ctx context.Context) error {
-	for {
-		_, err := w.client.Objects.Change(ctx, http.MethodPut, networkPath, map[string]string{"node": w.names["node"]}, nil)
-		if !apierrors.IsLostResponse(err) {
-			return err
-		}
-		now, readErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
-		if readErr != nil {
-			return errors.Join(err, readErr)
-		}
-		if now.PendingDiff == "" {
-			return nil
-		}
-	}
+	return w.client.Objects.RunTask(ctx, proxmox.NodeTask{Method: http.MethodPut, Path: networkPath, Node: w.names["node"], Type: "srvreload", ID: "networking"})
 }
 
 // waitUntilUp waits until no changes are pending, and an interface with autostart is up.

@@ -36,7 +36,7 @@ var certificate = objects.Kind{
 		"the cluster's CA. The provider's `ca_file` and `ca_pem` replace the system's CAs, and its `tls_fingerprint` pins " +
 		"certificates. The plan warns if these settings would reject the next certificate.",
 	List: certificatesPath, Item: certificatesPath, Scopes: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
-	Calls: &objects.Calls{Read: readCertificates, Write: writeCertificate, Delete: deleteCertificate}, Check: checkCertificate, Tasks: []string{"acmenewcert"},
+	Calls: &objects.Calls{Read: readCertificates, Write: writeCertificate, Delete: deleteCertificate}, Check: checkCertificate,
 	Reconcile: reconcileCertificate, Deletion: objects.Deletion{Warn: warnOfFallback},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
@@ -179,6 +179,7 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 		if len(config) == 1 {
 			names := strings.Fields(strings.ToLower(files[i]["san"]))
 			found["account"], found["domains"] = acmeSettings(config[0], names)
+			found[certifiedNames] = strings.Join(names, " ")
 			if len(orderedDomains(config[0])) > 0 {
 				found[hasDomains] = "1"
 			}
@@ -190,8 +191,12 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 	})
 }
 
-// hasDomains is the key that marks a node with ACME domains.
-const hasDomains = "has-domains"
+const (
+	// hasDomains is the key that marks a node with ACME domains.
+	hasDomains = "has-domains"
+	// certifiedNames is the key of the names in the node's certificate.
+	certifiedNames = "certified-names"
+)
 
 // reconcileCertificate keeps the type of a known certificate. PVE does not record a certificate's
 // origin, so an import treats it as ordered if all its names are ACME domains of the node. That is
@@ -203,7 +208,42 @@ func reconcileCertificate(known settings.Document, found proxmox.Object) {
 		found["type"] = "uploaded"
 	case !settings.IsNull(known.Values["acme"]) && found[hasDomains] != "":
 		found["type"] = "acme"
+		if awaitsOrder(known, found) {
+			found["domains"] = ""
+		}
 	}
+}
+
+// awaitsOrder reports whether the node still has the known certificate although its ACME settings have
+// another account or fewer domains, as after a failed order. None of the domains then counts as ordered
+// until there is a new certificate.
+func awaitsOrder(known settings.Document, found proxmox.Object) bool {
+	if known.Text("fingerprint") != found["fingerprint"] {
+		return false
+	}
+	acme := settings.Fields(known.Values["acme"])
+	ordered, _ := acme["domains"].(types.Set)
+	if ordered.IsNull() || !isSameAccount(acme, found) {
+		return true
+	}
+	var configured []string
+	for line := range strings.SplitSeq(found["domains"], "\n") {
+		configured = append(configured, domainOf(line))
+	}
+	return slices.ContainsFunc(ordered.Elements(), func(each attr.Value) bool {
+		domain := strings.ToLower(settings.TextOf(settings.Fields(each)["domain"]))
+		return slices.Contains(strings.Fields(found[certifiedNames]), domain) && !slices.Contains(configured, domain)
+	})
+}
+
+func isSameAccount(acme map[string]attr.Value, found proxmox.Object) bool {
+	return cmp.Or(found["account"], "default") == cmp.Or(settings.TextOf(acme["account"]), "default")
+}
+
+// domainOf returns the domain of a property string, in lower case.
+func domainOf(line string) string {
+	domain, _ := settings.Prop{Name: "domain", Bare: true}.Get(line)
+	return strings.ToLower(domain)
 }
 
 // domainKeys returns the ACME keys of a node's configuration.
@@ -234,10 +274,7 @@ func orderedDomains(config proxmox.Object) []string {
 // others have yet to be ordered.
 func acmeSettings(config proxmox.Object, has []string) (account, domains string) {
 	account, _ = settings.Prop{Name: "account"}.Get(config["acme"])
-	lines := slices.DeleteFunc(orderedDomains(config), func(line string) bool {
-		domain, _ := settings.Prop{Name: "domain", Bare: true}.Get(line)
-		return !slices.Contains(has, strings.ToLower(domain))
-	})
+	lines := slices.DeleteFunc(orderedDomains(config), func(line string) bool { return !slices.Contains(has, domainOf(line)) })
 	return account, strings.Join(lines, "\n")
 }
 
@@ -251,11 +288,12 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 		if err := writeDomains(ctx, client, names, acme); err != nil {
 			return err
 		}
-		if found != nil && !params.Has("domains") && cmp.Or(found["account"], "default") == cmp.Or(settings.TextOf(acme["account"]), "default") {
+		if found != nil && !params.Has("domains") && isSameAccount(acme, found) {
 			return nil // The certificate is up to date, and authorities rate-limit orders.
 		}
-		_, err := client.Objects.Change(ctx, http.MethodPost, orderPath, names, url.Values{"force": {force}})
-		return err
+		return client.Objects.RunTask(ctx, proxmox.NodeTask{
+			Method: http.MethodPost, Path: orderPath, Node: names["node"], Params: url.Values{"force": {force}}, Type: "acmenewcert",
+		})
 	}
 	chain := canonicalChain(settings.TextOf(settings.Fields(plan.Values["uploaded"])["certificate"]))
 	upload := url.Values{"certificates": {chain}, "force": {force}, "restart": {"1"}}

@@ -62,3 +62,23 @@ func TestPendingInterfaceChangesWarn(t *testing.T) {
 	_, diagnostics := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{})
 	diagnostics.Single(t, "are applied with the SDN", "node pve1", "vmbr9")
 }
+
+// TestUnfinishedApplyIsRepeated fails an apply after PVE has marked the changes as applied.
+func TestUnfinishedApplyIsRepeated(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	networks, step := lab.Manage(t, "proxmox_sdn_apply"), protocol.Step{Config: protocol.Object{}}
+	for _, each := range []struct{ zone, task string }{{"created", "reloadnetworkall"}, {"updated", "reloadnetworkall"}, {"onenode", "srvreload"}} {
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": each.zone, "type": "simple"}, nil))
+		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: each.task, Exit: "reload failed"})
+		if failed := networks.Run(t, step); len(failed.Applying) != 1 {
+			t.Fatalf("%s: want one diagnostic, got %s", each.zone, failed.Applying)
+		}
+		before := lab.Counters().Snapshot()
+		next := networks.Run(t, step)
+		if applies := lab.Counters().Snapshot().Sub(before).Requests["PUT /cluster/sdn"]; applies != 1 || len(next.Diagnostics()) != 0 {
+			t.Errorf("%s: the next run applied %d times, want once: %s", each.zone, applies, next.Diagnostics())
+		}
+		networks.WantSettled(t, step)
+	}
+}

@@ -2,6 +2,7 @@
 package sdnapply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/computed"
@@ -46,14 +48,14 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Applies the cluster's pending SDN changes in one step, after the resources in `triggers` are created or " +
 			"updated.\n\nProxmox VE keeps changes of zones, VNets, subnets and controllers pending until they are applied. It " +
 			"applies all pending SDN changes, whoever made them, and reloads the network of every node, including pending " +
-			"interface changes. Any pending SDN change shows as a diff.\n\nIn a destroy, this resource is destroyed before " +
+			"interface changes. Any pending SDN change shows as a diff, and so does an online node that has not loaded the applied changes.\n\nIn a destroy, this resource is destroyed before " +
 			"those in `triggers`, so their deletion would stay pending. To apply the deletion too, add a second `proxmox_sdn_apply` and list it in " +
 			"`depends_on` of those resources, so that it is destroyed last.",
 		Attributes: map[string]schema.Attribute{
 			"triggers": schema.DynamicAttribute{
 				Optional: true, MarkdownDescription: "The resources to wait for; a change of any of them applies the SDN again. For example `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
 			},
-			"applied":  computed.Bool("Whether all SDN changes are applied. `false` if any are pending."),
+			"applied":  computed.Bool("Whether all SDN changes are applied. `false` if any are pending, in the cluster or on an online node."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}
@@ -120,7 +122,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
-	waiting, err := hasPendingChanges(ctx, client)
+	waiting, err := needsApply(ctx, client)
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
 		return
@@ -150,7 +152,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 func apply(ctx context.Context, client *proxmox.Client, own tfbase.TimeoutFunc, otherwise time.Duration, diags *diag.Diagnostics) bool {
 	ctx, cancel := tfbase.WithTimeout(ctx, own, otherwise, diags)
 	defer cancel()
-	waiting, err := hasPendingChanges(ctx, client)
+	waiting, err := needsApply(ctx, client)
 	if err == nil && waiting {
 		_, err = client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
 	}
@@ -161,22 +163,49 @@ func apply(ctx context.Context, client *proxmox.Client, own tfbase.TimeoutFunc, 
 	return !diags.HasError()
 }
 
-// warnOfNodes warns of nodes on which a zone is not available. PVE's task succeeds even then, and
-// nothing is pending afterwards. Offline nodes get the zones when they return.
-func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
-	nodes, err := client.View.Nodes(ctx)
-	explain.AddWarning(diags, "check the SDN status of the nodes", err)
-	var lacking []string
+// needsApply reports whether a change is pending, or has not reached a node. PVE marks the changes as
+// applied before it reloads the nodes, so only they show that this failed.
+func needsApply(ctx context.Context, client *proxmox.Client) (bool, error) {
+	if waiting, err := hasPendingChanges(ctx, client); waiting || err != nil {
+		return waiting, err
+	}
+	zones, err := unavailableZones(ctx, client)
+	if apierrors.IsUnavailable(err) || apierrors.IsPermission(err) {
+		err = nil // Such a node counts as offline.
+	}
+	return slices.ContainsFunc(zones, func(zone nodeZone) bool { return zone.status == "pending" }), err
+}
+
+// nodeZone is the status of a zone on a node.
+type nodeZone struct{ node, zone, status string }
+
+// unavailableZones returns the zones that are not available on online nodes, and the first error of a node
+// that could not be read. Offline nodes get the zones when they return.
+func unavailableZones(ctx context.Context, client *proxmox.Client) ([]nodeZone, error) {
+	nodes, unread := client.View.Nodes(ctx)
+	var unavailable []nodeZone
 	for _, node := range nodes {
 		if !node.Online() {
 			continue
 		}
-		zones, _ := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node.Node}, nil)
+		zones, err := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node.Node}, nil)
+		unread = cmp.Or(unread, err)
 		for _, zone := range zones {
 			if zone["status"] != "available" {
-				lacking = append(lacking, fmt.Sprintf("zone %s on node %s (%s)", zone["zone"], node.Node, zone["status"]))
+				unavailable = append(unavailable, nodeZone{node.Node, zone["zone"], zone["status"]})
 			}
 		}
+	}
+	return unavailable, unread
+}
+
+// warnOfNodes warns of nodes on which a zone is not available. PVE's task succeeds even then.
+func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
+	zones, err := unavailableZones(ctx, client)
+	explain.AddWarning(diags, "check the SDN status of the nodes", err)
+	var lacking []string
+	for _, each := range zones {
+		lacking = append(lacking, fmt.Sprintf("zone %s on node %s (%s)", each.zone, each.node, each.status))
 	}
 	if len(lacking) > 0 {
 		diags.AddWarning("The SDN was applied, but is not available on all nodes", "Proxmox VE reports these zones as not available: "+strings.Join(lacking, ", ")+
