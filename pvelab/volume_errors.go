@@ -134,7 +134,7 @@ func (v *volume) errSnapshotExists(name string) error {
 	case s.kind == typeZFS:
 		return fail("zfs error: cannot create snapshot '%s@%s': dataset already exists ", s.dataset(v.volumeName), name)
 	case s.kind == typeRBD:
-		return fail("rbd snapshot '%s' error: rbd: failed to create snapshot: (17) File exists ", v.file)
+		return fail("rbd snapshot '%s' error: Creating snap: 0%% complete...failed. ", v.file)
 	}
 	return nil
 }

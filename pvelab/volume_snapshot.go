@@ -46,6 +46,9 @@ func (l *Lab) takeVolumeSnapshots(g *guest, name string, snap guestConfig) error
 			continue
 		}
 		if err := v.errSnapshotExists(name); err != nil {
+			if v.storage.kind == typeRBD {
+				l.logf("Creating snap: 0%% complete...failed.")
+			}
 			l.logf("snapshot create failed: starting cleanup")
 			for _, other := range taken {
 				other.deleteSnapshot(name)

@@ -31,9 +31,8 @@ type DestroyOptions struct {
 	// Check is called right before each destroy request, with the configuration that the gate read.
 	// An error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
-	// BeforeDelete is called once, when the guest has passed the checks and is stopped. It may be
-	// nil.
-	BeforeDelete func(context.Context, proxmox.Guest)
+	// BeforeDelete may be nil.
+	BeforeDelete Preparation
 	// Progress receives the lines of the task logs. It may be nil.
 	Progress func(line string)
 }
@@ -182,7 +181,7 @@ func (d *destruction) request(ctx context.Context, own *proxmox.Owned) error {
 	if !d.released && (d.o.HA || len(d.o.Replicas) > 0) {
 		return errHAOrReplication
 	}
-	if d.o.BeforeDelete != nil {
+	if d.o.BeforeDelete != nil && d.o.BeforeDelete.IsDue(ctx, own.Config()) {
 		return errUnprepared
 	}
 	result, err := d.delete(ctx, own)
@@ -235,6 +234,8 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 		return false, err
 	case errors.As(err, &locked) && (locked.Lock == "clone" || locked.Lock == "create"):
 		return d.awaitUnlock(ctx, locked.Node, err)
+	case errors.As(err, &locked) && isSnapshotLock(locked.Lock):
+		return d.awaitSnapshot(ctx, err)
 	case errors.As(err, &locked), apierrors.CanRetryChange(err):
 		return true, err
 	case errors.Is(err, errHAOrReplication):
@@ -272,6 +273,14 @@ func (d *destruction) release(ctx context.Context) error {
 	return err
 }
 
+// Preparation is a step that some guests need before they are destroyed.
+type Preparation interface {
+	// IsDue reports whether the guest needs the step. It changes nothing.
+	IsDue(ctx context.Context, config *guestconfig.Config) bool
+	// Run is called once, when the guest has passed the checks and is stopped.
+	Run(ctx context.Context, guest proxmox.Guest)
+}
+
 // errUnprepared reports that [DestroyOptions.BeforeDelete] is still due.
 var errUnprepared = errors.New("the guest is not prepared for its deletion")
 
@@ -285,7 +294,7 @@ func (d *destruction) prepare(ctx context.Context) (again bool, _ error) {
 	case status.Running():
 		return d.stop(ctx, errUnprepared)
 	}
-	d.o.BeforeDelete(ctx, d.guest)
+	d.o.BeforeDelete.Run(ctx, d.guest)
 	d.o.BeforeDelete = nil
 	return true, errUnprepared
 }
@@ -299,6 +308,16 @@ func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error)
 	}
 	if isUnsettled(s) {
 		return false, &StaleLockError{Kind: d.guest.GuestKind(), VMID: d.guest.VMID, Node: node, Err: cause}
+	}
+	return true, cause
+}
+
+// awaitSnapshot waits for the creation or deletion of a snapshot. The next attempt handles a guest
+// that is gone or cannot be read.
+func (d *destruction) awaitSnapshot(ctx context.Context, cause error) (again bool, _ error) {
+	var locked *proxmox.LockedError
+	if _, err := awaitSnapshotLock(ctx, d.c, d.guest); errors.As(err, &locked) {
+		return false, err
 	}
 	return true, cause
 }

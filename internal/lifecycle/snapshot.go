@@ -24,10 +24,38 @@ func (e *SnapshotExistsError) Error() string {
 	return fmt.Sprintf("%s already has a snapshot named %q", e.Guest, e.Name)
 }
 
-// Snapshot creates a snapshot of a guest and returns it as read back from PVE.
-func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (proxmox.Snapshot, error) {
+// TakenSnapshot is the result of [Snapshot].
+type TakenSnapshot struct {
+	proxmox.Snapshot
+	// Unrecorded is why the holder of one of the guest's volumes has no record of the snapshot.
+	Unrecorded error
+}
+
+// Snapshot creates a snapshot of a guest and returns it as read back from PVE. Its name is recorded
+// first in the holders of the guest's volumes, so that a killed run leaves no unrecorded snapshot.
+func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (TakenSnapshot, error) {
+	own, err := awaitSnapshotLock(ctx, c, guest)
+	if err != nil {
+		return TakenSnapshot{}, err
+	}
+	config := own.Config()
+	held, unread := heldAmong(ctx, c, guest.VMID, attachedForeign(config))
+	if err := checkSnapshotName(held, config, r.Name); err != nil {
+		return TakenSnapshot{}, err
+	}
+	unrecorded := errors.Join(unread, recordSnapshotsOf(ctx, c, config, held, r.Name))
+	made, err := takeSnapshot(ctx, c, guest, own, r, progress)
+	if err != nil && ctx.Err() == nil {
+		_ = updateSnapshotRecords(ctx, c, config, attachedForeign(config)) // At worst, the name stays recorded.
+	}
+	return TakenSnapshot{Snapshot: made, Unrecorded: unrecorded}, err
+}
+
+func takeSnapshot(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, r proxmox.SnapshotRequest, progress func(string),
+) (proxmox.Snapshot, error) {
 	service := c.Guests(guest.GuestKind())
-	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
+	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), r.Name); err != nil || exists {
 			return orExists(err, guest, r.Name)
 		}
@@ -36,7 +64,7 @@ func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r pro
 	if err != nil {
 		return proxmox.Snapshot{}, freeSavedMemory(ctx, c, guest, r, err)
 	}
-	own, err := c.Gate.Own(ctx, guest)
+	own, err = c.Gate.Own(ctx, guest)
 	if err != nil {
 		return proxmox.Snapshot{}, err
 	}
@@ -92,13 +120,18 @@ func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmo
 func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
 	service := c.Guests(guest.GuestKind())
+	own, err := awaitSnapshotLock(ctx, c, guest)
+	if err != nil {
+		return same, err
+	}
 	var stale *StaleLockError
-	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
+	var foreign []string
+	config, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
 		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
 		if same = !exists || isMeant(found); err != nil || !exists || !same {
 			return err
 		}
-		if _, err := CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotDeletion); err != nil {
+		if foreign, err = CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotDeletion); err != nil {
 			return err
 		}
 		err = runOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
@@ -109,6 +142,9 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	})
 	if stale != nil {
 		return same, stale
+	}
+	if err == nil {
+		_ = updateSnapshotRecords(ctx, c, config, foreign) // At worst, the name stays recorded.
 	}
 	return same, err
 }
@@ -152,7 +188,11 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 	if err != nil {
 		return err
 	}
-	_, err = performIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, progress, func(own *proxmox.Owned) error {
+	own, err := awaitSnapshotLock(ctx, c, guest)
+	if err != nil {
+		return err
+	}
+	_, err = performIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, progress, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), name); err != nil || !exists {
 			return orMissing(err, guest, name)
 		}

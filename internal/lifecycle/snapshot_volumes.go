@@ -39,7 +39,7 @@ func CheckSnapshotVolumes(ctx context.Context, c *proxmox.Client, config *guestc
 	foreign = slices.DeleteFunc(volumes, func(volid string) bool { return !codec.IsForeign(volid, config.VMID) })
 	for _, volid := range foreign {
 		var inUse *VolumeInUseError
-		switch err := checkForeignVolume(ctx, c, config, volid, change); {
+		switch err := checkForeignVolume(ctx, c, config, volid, name, change); {
 		case errors.As(err, &inUse):
 			return nil, fmt.Errorf("the snapshot %q includes a volume of another guest: %w. Nothing was changed. Detach the volume from that guest first", name, err)
 		case err != nil:
@@ -52,12 +52,15 @@ func CheckSnapshotVolumes(ctx context.Context, c *proxmox.Client, config *guestc
 // checkForeignVolume checks a volume in a guest's snapshot that the guest does not own. A rollback
 // may reach only a held volume that the guest has attached. A deletion leaves the data as it is, so
 // either of the two suffices.
-func checkForeignVolume(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volid string, change SnapshotChange) error {
+func checkForeignVolume(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volid, name string, change SnapshotChange) error {
 	attached := slices.Contains(slices.Collect(maps.Values(config.Volumes())), volid)
 	v, err := LookUpVolume(ctx, c, volid)
 	if err == nil {
-		if err := checkUsers(ctx, c, v, config.VMID, false); err != nil || attached || change == SnapshotDeletion {
+		if err := checkUsers(ctx, c, v, config.VMID, false); err != nil || change == SnapshotDeletion {
 			return err
+		}
+		if attached {
+			return v.checkSnapshotName(config, name)
 		}
 		return errors.New("the guest no longer has that volume, and a rollback would erase what was written to it since. Attach the volume to the guest " +
 			"again first, or roll back to another snapshot")
@@ -72,7 +75,7 @@ func checkForeignVolume(ctx context.Context, c *proxmox.Client, config *guestcon
 		}
 		return err
 	}
-	if errors.Is(err, ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone) || !c.VMIDRange().Contains(codec.VolumeOwner(volid)) {
+	if isNotHeld(c, volid, err) {
 		return fmt.Errorf("it belongs to VMID %d and is not a proxmox_volume, so the provider does not change it. If that is intended, do it in Proxmox VE", codec.VolumeOwner(volid))
 	}
 	return err

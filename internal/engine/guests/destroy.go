@@ -28,7 +28,7 @@ type Deletion struct {
 	Diags  *diag.Diagnostics
 	State  settings.Document
 	// BeforeDelete is as in [lifecycle.DestroyOptions].
-	BeforeDelete func(context.Context, proxmox.Guest)
+	BeforeDelete lifecycle.Preparation
 
 	kind    *Kind
 	private PrivateState
@@ -105,15 +105,18 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 	}
 	o.ShutdownTimeout, o.ForceStop = StopOptions(d.State)
 	// PVE checks the destroy request itself, which is too late if other changes come first.
-	unchecked := o.HA || len(o.Replicas) > 0 || o.BeforeDelete != nil
+	checked := false
 	o.Check = func(config *guestconfig.Config) error {
 		if err := d.kind.checkVolumes(guest, config); err != nil {
 			return err
 		}
-		if err := d.kind.CheckShown(d.State, config); err != nil || !unchecked {
+		if err := d.kind.CheckShown(d.State, config); err != nil || checked {
 			return err
 		}
-		unchecked, guest.Node = false, config.Node
+		if changesFirst := o.HA || len(o.Replicas) > 0 || o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config); !changesFirst {
+			return nil
+		}
+		checked, guest.Node = true, config.Node
 		return checkAccepted(ctx, d.Client, guest)
 	}
 	return o

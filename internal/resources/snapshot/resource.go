@@ -75,6 +75,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if guest.Kind == guestconfig.KindContainer && plan.IncludeRAM.ValueBool() {
 		diags.AddAttributeError(path.Root("include_ram"), "Cannot include RAM in the snapshot of a container", "Remove include_ram: Proxmox VE saves the memory of VMs only.")
 	}
+	if config, err := r.Data.Client.View.GuestConfig(ctx, guest.Kind, guest.Node, vmid); err == nil && !plan.Name.IsUnknown() {
+		err = lifecycle.CheckSnapshotName(ctx, r.Data.Client, config, plan.Name.ValueString())
+		explain.AddAttributeError(diags, path.Root("name"), "create a snapshot of "+guest.String(), err)
+	}
 	able, err := r.Data.Client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, vmid)
 	if err == nil && !able {
 		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest),
@@ -146,7 +150,9 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 		explain.AddError(diags, action, err)
 		return false
 	default:
-		m.refresh(guest, made)
+		m.refresh(guest, made.Snapshot)
+		explain.AddWarningAs(diags, "A snapshot inside a proxmox_volume is not recorded",
+			fmt.Sprintf("record the snapshot %q in the notes of the volume's holder VM, which keeps a later VM from reusing its name", name), made.Unrecorded)
 	}
 	return true
 }

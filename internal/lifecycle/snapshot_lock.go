@@ -1,0 +1,50 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// isSnapshotLock reports whether a lock is that of a snapshot's creation or deletion. PVE leaves it
+// in place if the task is killed, or if a deletion fails.
+func isSnapshotLock(lock string) bool { return lock == "snapshot" || lock == "snapshot-delete" }
+
+// awaitSnapshotLock returns the permission for a guest once it has no snapshot lock. It returns a
+// [*StaleLockError] if two checks in a row find the lock and no task. A token that cannot see the
+// tasks of other users has no such proof, and waits until the context ends.
+func awaitSnapshotLock(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*proxmox.Owned, error) {
+	wasIdle := false
+	for pause := pollInterval / 4; ; pause = min(2*pause, maxIdlePollInterval) {
+		own, err := c.Gate.Own(ctx, guest)
+		if err != nil || !isSnapshotLock(own.Config().Lock()) {
+			return own, err
+		}
+		locked := &proxmox.LockedError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: own.Node(), Lock: own.Config().Lock()}
+		idle := isProvenIdle(ctx, c, own.Node(), guest.VMID)
+		if idle && wasIdle {
+			return nil, &StaleLockError{Kind: locked.Kind, VMID: locked.VMID, Node: locked.Node, Err: locked}
+		}
+		wasIdle = idle
+		if err := c.Clock.Sleep(ctx, pause); err != nil {
+			return nil, fmt.Errorf("%w: %w", err, locked)
+		}
+	}
+}
+
+// isProvenIdle reports whether the token sees all tasks of a node, and none can hold a guest's
+// snapshot lock. A backup job takes snapshots of containers, and its task names no guest.
+func isProvenIdle(ctx context.Context, c *proxmox.Client, node string, vmid int) bool {
+	if held, err := c.View.Permissions(ctx); err != nil || !held.SeesTasks(node) {
+		return false
+	}
+	running, err := c.Tasks.Running(ctx, node, "")
+	return err == nil && !slices.ContainsFunc(running, func(task codec.UPID) bool {
+		isConsole := slices.Contains([]string{"vncproxy", "spiceproxy", "termproxy"}, task.Type)
+		return task.ID == strconv.Itoa(vmid) && !isConsole || task.Type == "vzdump" && task.ID == ""
+	})
+}
