@@ -3,7 +3,7 @@ package releases
 import "regexp"
 
 // exceptions lists the examples that do not plan empty, by release and name, with part of their
-// expected output. Each is explained in the upgrading guide.
+// expected output. Each that users would see is explained in the upgrading guide.
 var exceptions = map[string]string{
 	// An output of a whole resource gains the resource's new attributes.
 	"0bfcfaf configurations/whole-guests.tf":  "without changing any real infrastructure",
@@ -11,6 +11,9 @@ var exceptions = map[string]string{
 	// One update guards a volume's holder against bulk start and bulk migrate.
 	"31ca24fe resources/proxmox_volume/resource.tf": "0 to add, 1 to change, 0 to destroy",
 	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",
+	// The outputs have SSH host keys, which each lab generates at random.
+	"41e721be first-fleet/main.tf":                            "without changing any real infrastructure",
+	"41e721be data-sources/proxmox_guest_file/data-source.tf": "without changing any real infrastructure",
 }
 
 // migrated matches the values that a refresh changes so that the plan shows a migration.

@@ -64,7 +64,15 @@ func replay(t *testing.T, target *acctest.Target, requests []request) (renamed [
 	t.Helper()
 
 	client := &http.Client{Transport: labTransport(t, target)}
+	started := map[string]bool{}
 	for _, each := range requests {
+		if guest, is := strings.CutSuffix(each.Path, "/status/start"); is {
+			started[guest] = true
+		}
+		if guest, is := strings.CutSuffix(each.Path, "/template"); is && started[guest] {
+			// A customized VM powers itself off, which is no request.
+			acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, guest+"/status/stop", nil))
+		}
 		rename := strings.NewReplacer(renamed...).Replace
 		body := append([]byte(rename(each.Form)), each.Upload...)
 		sent, err := http.NewRequestWithContext(t.Context(), each.Method, target.Direct+apiPrefix+rename(each.Path), bytes.NewReader(body))
