@@ -145,3 +145,28 @@ func TestProtectedTemplateKeepsItsVolumes(t *testing.T) {
 		})
 	}
 }
+
+func TestReinstallDeletesOnlyTheVolumesThatThePlanNames(t *testing.T) {
+	t.Parallel()
+	for kind, d := range withDrives {
+		system := map[string]string{"qemu": "scsi0", "lxc": "rootfs"}[d.api]
+		config := func(trigger string) object {
+			volumes := object{d.first: d.volume(d.first, 1, nil), d.second: d.volume(d.second, 5, nil)}
+			return with(d.having(volumes), object{"reinstall": object{"trigger": trigger, "keep": []any{d.second}}})
+		}
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t, nil)
+			r := applied(t, lab, d.resource, config("a"))
+			first, second := d.volumeIn(t, lab, d.first), d.volumeIn(t, lab, d.second)
+			saved := planned(t, lab, r, step{Config: config("b")})
+			saved.Planning.WantContains(t, system+": "+d.volumeIn(t, lab, system)+" (", d.first+": "+first+" (1 GiB)")
+			if saved.Planning.Contains(second) {
+				t.Errorf("the plan names the kept volume: %s", saved.Planning)
+			}
+			d.configure(t, lab, byhand.Params{"delete": d.first + "," + d.second})
+			d.configure(t, lab, byhand.Params{d.first: d.device(d.first, second), d.second: d.device(d.second, first)})
+			wantChangedSincePlan(t, lab, saved, "now contains "+second+" (5 GiB)")
+		})
+	}
+}

@@ -73,7 +73,7 @@ var mountGroup = &settings.Group{
 			Doc: "Whether a new volume inherits owner, group and mode from the directory that it is mounted on, if that exists. Requires PVE 9.1.",
 		},
 		guests.OnRemoval("What happens to the volume when the mount point is removed from the configuration: `detach` keeps it as an unused volume of the " +
-			"container, `destroy` deletes it with its data. Defaults to `detach`. If the removal stays pending until a running container is rebooted, the volume is only detached."),
+			"container, `destroy` deletes it with its data. Defaults to `detach`. A container that keeps running during the apply only detaches the volume, at its next start."),
 	}, volumeSettings...),
 }
 
