@@ -120,12 +120,6 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 			set:     map[string]string{},
 			remove:  []string{"scsi1"},
 		},
-		"slots whose volume is destroyed are left to the next call": {
-			config:  o{"name": "web", "disks": o{"scsi0": o{}}},
-			state:   o{"name": "web", "disks": o{"scsi0": o{}, "scsi1": o{"on_removal": "destroy"}}},
-			applied: paths("disks", `disks["scsi0"]`, `disks["scsi1"]`),
-			set:     map[string]string{},
-		},
 		"another method for an address": {
 			config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}}, "net1": o{"ipv6": o{"address": "2001:db8::5/64"}}}}},
 			set:    map[string]string{"ipconfig0": "ip=dhcp,ip6=auto", "ipconfig1": "ip6=2001:db8::5/64"},

@@ -50,7 +50,7 @@ func (d *device) apply(t *testing.T, config block) {
 	}
 	waits := func(said *tfprotov6.Diagnostic) bool {
 		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys") ||
-			strings.HasSuffix(said.Summary, "blocks the guest's destroy")
+			strings.HasSuffix(said.Summary, "blocks the guest's destroy") || said.Summary == deletesVolumes
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
@@ -343,4 +343,13 @@ func TestConfiguredDefaultsAreWritten(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/nodes/pve1/qemu/9500/template", nil, nil))
 	d.apply(t, config(block{"template": 9500, "cpu": block{"cores": 1}, "tablet": true, "on_boot": false, "disks": block{"scsi0": block{"backup": true}}}))
 	d.has(t, map[string]string{"cores": "1", "tablet": "1", "onboot": "0", "sockets": "", "scsi0": "local-lvm:vm-20000-disk-0,backup=1,size=1G"})
+}
+
+const deletesVolumes = "The update deletes volumes with their data"
+
+// besidesDeletions checks that a plan names volumes that it deletes, and returns its other diagnostics.
+func besidesDeletions(t *testing.T, diagnostics protocol.Diagnostics) protocol.Diagnostics {
+	t.Helper()
+	diagnostics.WantContains(t, deletesVolumes)
+	return slices.DeleteFunc(diagnostics, func(each *tfprotov6.Diagnostic) bool { return each.Summary == deletesVolumes })
 }

@@ -75,7 +75,7 @@ func TestForeignVolumeIsRejectedBeforeTheCall(t *testing.T) {
 			}
 			volid := unmanagedDisk(t, d, 100, "local-lvm")
 			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": volid}))
-			plan.Apply(t).Errors().WantContains(t, "a volume belongs to another guest", "belongs to VMID 100")
+			plan.Apply(t).Errors().WantContains(t, "changed since the plan", "now contains "+volid)
 			if size := d.volumeSize(t, volid); size != 1<<30 {
 				t.Errorf("the volume of VM 100 has %d bytes, want 1 GiB as before", size)
 			}

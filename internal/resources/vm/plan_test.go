@@ -56,6 +56,7 @@ func drafted(t *testing.T, config, state o, change func(*vmDraft)) (*vmDraft, di
 	}
 	d.fill(t.Context())
 	if d.Changes() {
+		d.checkLinkedStorage()
 		d.checkSettings()
 	}
 	return d, diags
