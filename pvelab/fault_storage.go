@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"time"
@@ -25,6 +26,27 @@ func (f *Faults) MissingPool(name string, missing bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.missing[name] = missing
+}
+
+// StopRemovals makes the removal of an RBD storage's images stop halfway, as if its task was stopped.
+// Such an image stays, and fails every listing of the storage. Passing false finishes the removals,
+// as "rbd rm" does. It fails if there is no such RBD storage.
+func (f *Faults) StopRemovals(id string, stop bool) (err error) {
+	f.lab.locked(func() {
+		s := f.lab.storages[id]
+		if s == nil || s.kind != typeRBD {
+			err = fmt.Errorf("there is no RBD storage %q", id)
+			return
+		}
+		if s.stopsRemovals = stop; stop {
+			return
+		}
+		for _, volid := range s.halfRemoved {
+			delete(s.at(""), volid)
+		}
+		s.halfRemoved = nil
+	})
+	return err
 }
 
 func (l *Lab) storageHangs(id string) bool {
@@ -91,9 +113,13 @@ func (s *storage) toolError() error {
 	case away:
 		return fail("rbd error: 'storage-%s'-locked command timed out - aborting", s.id)
 	case l.poolMissing(orDefault(pool, "rbd") + "/" + s.config["namespace"]):
-		return fail("rbd error: rbd: listing images failed: (2) No such file or directory")
+		return errRBDList()
 	}
 	return nil
+}
+
+func errRBDList() error {
+	return fail("rbd error: rbd: listing images failed: (2) No such file or directory")
 }
 
 // active reports whether the storage reports a size. Ceph reports that of the pool, even if the
@@ -109,6 +135,9 @@ func (s *storage) active() bool {
 func (s *storage) listable() (hasVolumes bool, err error) {
 	if s.lab.storageHangs(s.id) || s.kind == typeRBD && s.lab.storageAway(s.id) {
 		return false, errProxyTimeout()
+	}
+	if len(s.halfRemoved) > 0 {
+		return false, errRBDList()
 	}
 	if err = s.toolError(); s.isLVM() {
 		return err == nil, nil

@@ -53,6 +53,9 @@ type storage struct {
 	timeouts int
 	// badKeyring is set if the keyring of an RBD storage is malformed.
 	badKeyring bool
+	// stopsRemovals and halfRemoved, the IDs of volumes, implement [Faults.StopRemovals].
+	stopsRemovals bool
+	halfRemoved   []string
 }
 
 // baseUsed is the usage that a new storage reports before it has any volume.

@@ -32,6 +32,10 @@ func (l *Lab) freeVolume(node, volid string) error {
 	if s.timesOut() {
 		return fail("command 'zfs destroy -r %s' failed: got timeout", s.dataset(name))
 	}
+	if s.stopsRemovals {
+		s.halfRemoved = append(s.halfRemoved, volid)
+		return fail("rbd rm '%s' error: Removing image: 19%% complete...", name.name)
+	}
 	delete(s.at(node), volid)
 	v.logFree()
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"sync"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -24,6 +25,9 @@ type retryTransport struct {
 	outages *outageTracker
 	// isOffline reports whether the cluster lists a node as offline.
 	isOffline func(ctx context.Context, next http.RoundTripper, node string) bool
+	// broken has the paths whose error about another guest has proved permanent, until they respond
+	// otherwise. Later calls do not wait for that again.
+	broken sync.Map
 }
 
 func (t *retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -38,8 +42,8 @@ func (t *retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 			return nil, fmt.Errorf("%w: %w", req.Context().Err(), before.err)
 		}
 		before = before.then(err, t.clock.Now())
-		pause := t.policy.pause(attempt)
-		if err == nil || !t.retryable(req, err) || t.clock.Now().Add(pause).After(end) || before.isPermanent() || t.shouldGiveUp(req, err) {
+		pause, broken := t.policy.pause(attempt), t.isBroken(req, before)
+		if err == nil || broken || !t.retryable(req, err) || t.clock.Now().Add(pause).After(end) || before.isPermanent() || t.shouldGiveUp(req, err) {
 			return resp, err
 		}
 		if t.clock.Sleep(req.Context(), pause) != nil {
@@ -68,6 +72,22 @@ func (s streak) then(err error, now time.Time) streak {
 func (s streak) isPermanent() bool {
 	e, responded := apierrors.AsResponse(s.err)
 	return responded && (apierrors.IsAboutOtherGuest(e) || e.Status >= apierrors.StatusNoConnection) && s.last.Sub(s.since) >= outageThreshold
+}
+
+// isBroken reports whether a read keeps failing because of another guest, in this call or an earlier one.
+func (t *retryTransport) isBroken(req *http.Request, s streak) bool {
+	if !isRead(req) {
+		return false
+	}
+	path := apiPath(req)
+	switch {
+	case s.err == nil || !apierrors.IsAboutOtherGuest(s.err):
+		t.broken.Delete(path)
+	case s.isPermanent():
+		t.broken.Store(path, true)
+	}
+	_, broken := t.broken.Load(path)
+	return broken
 }
 
 // maxElapsed returns how long a call may be retried.

@@ -1,0 +1,60 @@
+package volume_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// A half-removed image fails every listing of its pool. The provider waits once for that to pass, names
+// the remedy, and finishes the destroy after it. The retries run on a fake clock.
+func TestHalfRemovedImageIsWaitedForOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		lab, err := pvelab.New(pvelab.Options{Speed: fast})
+		protocol.Must(t, err)
+		server := protocol.New(t, provider.NewOver("test", lab.StartInProcess()))
+		defer func() { protocol.Must(t, lab.Close()) }()
+		id, secret := lab.Token("full")
+		nextRun := func() {
+			block := object{"endpoint": "https://pve1:8006", "token_id": id, "token_secret": secret, "vmid_range": object{"first": 20000, "last": 20999}}
+			if diagnostics := server.Configure(t, block); len(diagnostics) != 0 {
+				t.Fatal(diagnostics)
+			}
+		}
+		ceph, volume := lab.DiskStorage("rbd"), server.Manage(t, "proxmox_volume")
+		nextRun()
+		if errors := volume.Apply(t, volumeOn(ceph, nil)).Errors(); len(errors) != 0 {
+			t.Fatal(errors)
+		}
+
+		protocol.Must(t, lab.Faults().StopRemovals(ceph, true))
+		volume.Apply(t, nil).Errors().Single(t, ceph+":vm-20000-disk-0", "listing images failed", "rbd rm")
+		retried, withHolder := 0, 0
+		for _, request := range lab.Requests() {
+			switch {
+			case request.Method == http.MethodPost && strings.HasSuffix(request.Path, "/qemu"):
+				retried, withHolder = withHolder, 0
+			case strings.HasSuffix(request.Path, "/content"):
+				withHolder++
+			}
+		}
+		if retried < 2 || withHolder != 1 {
+			t.Errorf("the pool was listed %d times before the temporary VM was created and %d times after, want retries and then one", retried, withHolder)
+		}
+
+		protocol.Must(t, lab.Faults().StopRemovals(ceph, false))
+		nextRun()
+		if errors := append(volume.Refresh(t), volume.Apply(t, nil)...).Errors(); len(errors) != 0 || volume.State != nil {
+			t.Errorf("the destroy is not finished: %s", errors)
+		}
+		if _, err := lab.Do(http.MethodGet, holderPath+"/config", nil); err == nil {
+			t.Error("the temporary VM still exists")
+		}
+	})
+}
