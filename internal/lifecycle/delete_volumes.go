@@ -22,7 +22,10 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	}
 	var detached []string
 	if len(slotsToDetach(own.Config(), list)) > 0 {
-		if detached, err = detach(ctx, c, guest, own, list); err != nil {
+		switch detached, err = detach(ctx, c, guest, own, list); {
+		case isCutOff(ctx, err) && len(detached) > 0:
+			return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: true, Err: err}
+		case err != nil:
 			return err
 		}
 		own = nil
@@ -37,7 +40,7 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	})
 	err = t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err))
 	if left := new(LeftoverError); err != nil && len(detached) > 0 && !errors.As(err, &left) {
-		return &LeftoverError{VMID: guest.VMID, Volumes: detached, Err: err}
+		return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: isCutOff(ctx, err), Err: err}
 	}
 	return err
 }

@@ -34,6 +34,8 @@ type LeftoverError struct {
 	Volumes []string
 	// Orphaned is set if their guest no longer exists. Held is then set if a holder has them.
 	Orphaned, Held bool
+	// Unchecked is set if the operation's context ended before the storage was listed.
+	Unchecked bool
 	// Err is why they were not deleted.
 	Err error
 }
@@ -42,6 +44,9 @@ func (e *LeftoverError) Error() string {
 	what := fmt.Sprintf("the volumes of VMID %d", e.VMID)
 	if len(e.Volumes) > 0 {
 		what = strings.Join(e.Volumes, ", ")
+	}
+	if e.Unchecked {
+		return fmt.Sprintf("the provider could not check that Proxmox VE has deleted %s: %v", what, e.Err)
 	}
 	return fmt.Sprintf("Proxmox VE did not delete %s, and the provider could not delete what is left over: %v", what, e.Err)
 }
@@ -161,7 +166,7 @@ func (t *traces) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOption
 }
 
 // delete starts a task that deletes volumes of the guest, and may create others, and waits for it.
-// The volumes are unwanted if the task succeeded, or may have.
+// The volumes are unwanted if the task succeeded, may have, or still may.
 func (t *traces) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
 	t.guest.Node = own.Node()
 	defer t.c.Storage.ExpectResult(own.Node(), storagesIn(volids...))()
@@ -169,7 +174,8 @@ func (t *traces) delete(ctx context.Context, own *proxmox.Owned, volids []string
 	if err == nil {
 		_, err = t.wait(ctx, upid, proxmox.WaitOptions{Progress: progress, ReadLog: len(volids) > 0})
 	}
-	if err == nil || apierrors.IsLostResponse(err) {
+	var running *apierrors.InterruptedError
+	if err == nil || apierrors.IsLostResponse(err) || errors.As(err, &running) {
 		t.expectGone(volids...)
 	}
 	return err

@@ -19,17 +19,29 @@ import (
 // volume gate. That task fails if the deletion does, and the volume stays on record.
 
 // FreeLeftovers deletes the volumes that a [*LeftoverError] named, if they still exist and the guest
-// does not have them attached.
+// does not have them attached. It first waits for a task that is still to detach or delete them.
 func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
 	t := newTraces(c, guest)
 	t.expectLeft(volids...)
+	own, err := c.Gate.Own(ctx, guest)
+	if err == nil {
+		guest.Node = own.Node()
+		err = awaitVolumeTasks(ctx, c, guest)
+	}
+	if err != nil {
+		return &LeftoverError{VMID: guest.VMID, Volumes: t.suspects(), Err: err}
+	}
 	return t.free(ctx)
 }
 
 // cleanUp deletes what the tasks of an operation on a guest left, and adds any failure to the
 // operation's error.
 func (t *traces) cleanUp(ctx context.Context, cause error) error {
-	if t.find(ctx, nil).isEmpty() {
+	found := t.find(ctx, nil)
+	if suspects := t.suspects(); found.partial && ctx.Err() != nil && len(suspects) > 0 {
+		return errors.Join(cause, &LeftoverError{VMID: t.guest.VMID, Volumes: suspects, Unchecked: true, Err: ctx.Err()})
+	}
+	if found.isEmpty() {
 		return cause
 	}
 	err := t.free(ctx)

@@ -177,5 +177,23 @@ func Leftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, owne
 	return append(left, "the temporary "+holderIn(config).String()), nil
 }
 
+// Orphans returns the volumes that storages list under the VMID of a guest that is gone. Nothing proves
+// that they are ours, so they are only named. It passes over a storage that cannot be listed.
+func Orphans(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, storages []string) (volids []string) {
+	if guest.Node == "" {
+		return nil
+	}
+	t := newTraces(c, guest)
+	t.gone = true
+	for _, storage := range slices.Compact(slices.Sorted(slices.Values(storages))) {
+		listed, _, _ := t.list(ctx, storage)
+		for _, volume := range listed {
+			volids = append(volids, volume.VolID)
+		}
+	}
+	slices.Sort(volids)
+	return volids
+}
+
 // holderNameOf returns the name of the holder of a guest's leftovers. The guest may have no name.
 func holderNameOf(name string, vmid int) string { return cmp.Or(name, "leftovers-"+strconv.Itoa(vmid)) }

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -30,21 +32,49 @@ func leftoversIn(known []string) []string {
 }
 
 // HasLeftovers reports, with a warning, whether a guest that no longer exists must stay in the
-// state because its destroy is not finished.
-func (k *Kind) HasLeftovers(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, look proxmox.Inspection, diags *diag.Diagnostics) bool {
-	left, err := lifecycle.Leftovers(ctx, client, guest, look.Ownership, look.Config)
-	explain.AddError(diags, "check for volumes left by "+k.Describe(state), err)
-	if len(left) > 0 {
-		diags.AddWarning("A destroyed guest has left volumes behind", fmt.Sprintf("%s no longer exists, but its destroy left %s. "+
-			"It stays in the state until an apply replaces or destroys it, which deletes them.", k.Describe(state), strings.Join(left, ", ")))
+// state because its destroy is not finished. If not, it names the volumes that still have its VMID.
+func (f *Refresh) HasLeftovers(ctx context.Context) bool {
+	who := f.kind.Describe(f.State)
+	left, err := lifecycle.Leftovers(ctx, f.Client, f.Guest, f.Inspection.Ownership, f.Inspection.Config)
+	explain.AddError(f.Diags, "check for volumes left by "+who, err)
+	switch {
+	case len(left) > 0:
+		f.Diags.AddWarning("A destroyed guest has left volumes behind", fmt.Sprintf("%s no longer exists, but its destroy left %s. "+
+			"It stays in the state until an apply replaces or destroys it, which deletes them.", who, strings.Join(left, ", ")))
+	case err == nil && f.Inspection.Ownership == proxmox.Gone:
+		explain.WarnOfOrphans(f.Diags, who, lifecycle.Orphans(ctx, f.Client, f.Guest, f.storagesInState()))
 	}
 	return err != nil || len(left) > 0
+}
+
+// storagesInState returns the storages of the guest's own volumes. A template's state has no devices,
+// so its storages follow from its settings.
+func (f *Refresh) storagesInState() (storages []string) {
+	_, known := settings.AppliedIn(f.State)
+	volids := leftoversIn(known)
+	for slot, device := range settings.Entries(f.State.Values["devices"]) {
+		if value := settings.TextOf(device); f.kind.isVolume(slot, value) {
+			volids = append(volids, codec.VolumeIn(value))
+		}
+	}
+	for _, volid := range volids {
+		if storage, _, err := codec.SplitVolID(volid); err == nil && !codec.IsForeign(volid, f.Guest.VMID) {
+			storages = append(storages, storage)
+		}
+	}
+	if f.kind.OnlyTemplates {
+		storages = append(storages, cmp.Or(f.State.Text("storage"), f.resource.Data.Defaults.Storage))
+		for _, disk := range settings.Entries(f.State.Values["disks"]) {
+			storages = append(storages, settings.TextOf(settings.Fields(disk)["storage"]))
+		}
+	}
+	return slices.DeleteFunc(storages, func(storage string) bool { return storage == "" })
 }
 
 // KeepForLeftovers saves a guest that no longer exists with the status "gone" if its destroy is not
 // finished, and reports whether it did.
 func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
-	if !f.kind.HasLeftovers(ctx, f.Client, f.State, f.Guest, f.Inspection, f.Diags) {
+	if !f.HasLeftovers(ctx) {
 		return false
 	}
 	f.State.Values["status"] = types.StringValue(StatusGone)
@@ -73,18 +103,26 @@ func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.R
 	return err == nil && lifecycle.HoldsLeftovers(config)
 }
 
-// forgetAttachedLeftovers drops the leftovers that someone has attached from a refreshed state.
-func forgetAttachedLeftovers(state settings.Document, config *guestconfig.Config) {
+// forgetAttachedLeftovers drops from a refreshed state the leftovers that someone has attached, or
+// whose move has failed.
+func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Document) {
 	if !isLeftover(state.Text(settings.AppliedName)) {
 		return
 	}
 	applied, known := settings.AppliedIn(state)
-	for slot, volid := range config.Volumes() {
-		if !isDetached(slot) {
-			known = slices.DeleteFunc(known, func(each string) bool { return each == volid })
+	var attached []string
+	for slot, volid := range f.Inspection.Config.Volumes() {
+		if !isDetached(slot) && slices.Contains(known, volid) {
+			attached = append(attached, volid)
 		}
 	}
-	state.Values[settings.AppliedName] = applied.Value(known)
+	if len(attached) == 0 {
+		return
+	}
+	guest := f.Guest
+	guest.Node = f.Inspection.Node
+	attached = lifecycle.Reattached(ctx, f.Client, guest, attached)
+	state.Values[settings.AppliedName] = applied.Value(slices.DeleteFunc(known, func(each string) bool { return slices.Contains(attached, each) }))
 }
 
 // planLeftovers plans an update that deletes the leftovers of an earlier apply.

@@ -133,7 +133,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		state.Values["provisioned"] = types.BoolValue(f.Inspection.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
-	forgetAttachedLeftovers(state, config)
+	f.forgetAttachedLeftovers(ctx, state)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(path.Empty(), applied, f.State.Object())))

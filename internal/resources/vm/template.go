@@ -82,7 +82,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	client, diags, state, guest, look := f.Client, f.Diags, f.State, f.Guest, f.Inspection
 	switch {
-	case f.Gone() && (templateKind.HasLeftovers(ctx, client, state, guest, look, diags) || leavesCustomizeSeed(ctx, client, state, diags)):
+	case f.Gone() && (f.HasLeftovers(ctx) || leavesCustomizeSeed(ctx, client, state, diags)):
 		state.Values["provisioned"] = types.BoolValue(false)
 		state.Save(ctx, &resp.State.Raw, diags)
 		r.NoteRefreshed(ctx, state, f.Private, diags)

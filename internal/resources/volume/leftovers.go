@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -31,6 +32,14 @@ func hasLeftovers(ctx context.Context, client *proxmox.Client, state *model, hol
 			"It stays in the state until an apply replaces or destroys it, which finishes that.", state, strings.Join(left, ", ")))
 	}
 	return err != nil || len(left) > 0
+}
+
+// warnOfOrphans names what the storage still has of a volume whose holder is gone.
+func warnOfOrphans(ctx context.Context, client *proxmox.Client, state *model, holder proxmox.Guest, cause error, diags *diag.Diagnostics) {
+	storage, _, err := codec.SplitVolID(state.VolumeID.ValueString())
+	if err == nil && proxmox.HasOwnership(cause, proxmox.Gone) {
+		explain.WarnOfOrphans(diags, "The helper VM of the "+state.String(), lifecycle.Orphans(ctx, client, holder, []string{storage}))
+	}
 }
 
 // finishDeletion deletes what the destroy of a holder has left.

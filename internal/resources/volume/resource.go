@@ -115,6 +115,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.Append(resp.State.Set(ctx, &state)...)
 	case errors.Is(err, errGone):
 		diags.AddWarning("A volume was deleted outside Terraform", "The "+state.String()+" was deleted outside Terraform: "+err.Error())
+		warnOfOrphans(ctx, client, &state, ref.holder, err, diags)
 		resp.State.RemoveResource(ctx)
 	case proxmox.HasOwnership(err, proxmox.Unreachable), proxmox.HasOwnership(err, proxmox.Stub):
 		explain.AddWarningAs(diags, explain.NotRefreshed, "read "+state.String()+"; its last known state is kept", err)
@@ -237,7 +238,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	v, err := locate(ctx, client, &state, ref)
 	switch {
 	case errors.Is(err, errGone):
-		addDeleteError(diags, &state, finishDeletion(ctx, client, ref.holder))
+		if addDeleteError(diags, &state, finishDeletion(ctx, client, ref.holder)); !diags.HasError() {
+			warnOfOrphans(ctx, client, &state, ref.holder, err, diags)
+		}
 		return
 	case err == nil && v.Holder.UID == "":
 		err = errUnmarked

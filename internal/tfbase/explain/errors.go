@@ -98,6 +98,11 @@ func lostResponse(err error) (explanation, bool) {
 	if !errors.As(err, &lost) {
 		return explanation{}, false
 	}
+	if lost.Err == context.DeadlineExceeded || lost.Err == context.Canceled { //nolint:errorlint // A connection's own timeout wraps it too.
+		e, _ := contextEnded(lost.Err)
+		e.message = fmt.Sprintf("%s %s was sent, and Proxmox VE had not responded yet: %v.", lost.Method, lost.Path, lost.Err)
+		return e, true
+	}
 	return explanation{
 		cause:   "the response from Proxmox VE was lost",
 		message: fmt.Sprintf("%s %s was sent, but the connection closed before the response arrived: %v.", lost.Method, lost.Path, lost.Err),

@@ -1,8 +1,12 @@
 package explain
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -16,12 +20,17 @@ func leftovers(err error) (explanation, bool) {
 		inTheWay *lifecycle.VolumeInTheWayError
 	)
 	const (
-		cause = "volumes are left on the storage"
-		again = "Apply again once the storage is available: the next apply deletes them."
+		cause     = "volumes are left on the storage"
+		again     = "Apply again once the storage is available: the next apply deletes them."
+		continues = "What Proxmox VE has started continues. Apply again: the next apply deletes what it leaves behind."
 	)
 	switch {
 	case errors.As(err, &left) && apierrors.IsBrokenRBDList(left):
 		return explanation{cause: cause, remedy: brokenRBDListRemedy}, true
+	case errors.As(err, &left) && left.Unchecked && errors.Is(left, context.DeadlineExceeded):
+		return explanation{cause: "timed out", remedy: continues + " To wait longer, increase the resource's timeouts."}, true
+	case errors.As(err, &left) && left.Unchecked:
+		return explanation{cause: "it was interrupted", remedy: continues}, true
 	case errors.As(err, &left) && left.Held:
 		return explanation{cause: cause, remedy: fmt.Sprintf("%s Until then they belong to the temporary VM %d.", again, left.VMID)}, true
 	case errors.As(err, &left) && left.Orphaned:
@@ -41,4 +50,14 @@ func leftovers(err error) (explanation, bool) {
 	default:
 		return explanation{}, false
 	}
+}
+
+// WarnOfOrphans names the volumes that are still listed under the VMID of a guest that is gone, if any.
+func WarnOfOrphans(diags *diag.Diagnostics, who string, volids []string) {
+	if len(volids) == 0 {
+		return
+	}
+	diags.AddWarning("Volumes of a deleted guest are still on the storage", fmt.Sprintf("%s no longer exists, but these volumes still have its VMID. "+
+		"The provider cannot prove that they are its own, and leaves them. If nothing needs their data, delete them on the node:\n  pvesm free %s",
+		who, strings.Join(volids, "\n  pvesm free ")))
 }
