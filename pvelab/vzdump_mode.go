@@ -112,8 +112,8 @@ func (b *guestBackup) lock(vmid int) error {
 // canSnapshot considers only the volumes that the backup includes.
 func (b *guestBackup) canSnapshot() bool {
 	conf := maps.Clone(b.g.conf)
-	maps.DeleteFunc(conf, func(key, value string) bool {
-		included, _ := inBackup(kindLXC, key, value)
+	maps.DeleteFunc(conf, func(key, _ string) bool {
+		included, _ := inBackup(kindLXC, key, b.g.conf)
 		return !included
 	})
 	return b.t.lab.ctHasFeature(conf, "snapshot", "")

@@ -3,6 +3,7 @@ package pvelab
 import (
 	"errors"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -77,7 +78,28 @@ func (cr *creation) unpack(t *task) error {
 		})
 		return err
 	}
-	return t.step(func() error { return cr.writeRestored(held, made) })
+	return t.step(func() error {
+		cr.writeRestored(held, made)
+		cr.rescan(t)
+		return nil
+	})
+}
+
+// rescan adds every disk with the VMID that the restored VM does not refer to as an unused one, also
+// those of an earlier guest. Saved memory is left out. A container's restore has no such step.
+func (cr *creation) rescan(t *task) {
+	g := t.lab.guests[cr.vmid]
+	t.logf("rescan volumes...")
+	referenced := g.volumes()
+	for _, v := range t.lab.volumesOf(g.node, g.vmid) {
+		isMemory := strings.Contains(v.volid, "vm-"+strconv.Itoa(g.vmid)+"-state-")
+		if isMemory || v.size == 0 || !v.storage.allows("images") || slices.Contains(referenced, v.volid) {
+			continue
+		}
+		if key, err := g.conf.addUnused(v.volid); err == nil {
+			t.logf("VM %d add unreferenced volume '%s' as '%s' to config", g.vmid, v.volid, key)
+		}
+	}
 }
 
 // allocate creates the volumes for the backup's drives, including a cloud-init drive.
@@ -123,19 +145,16 @@ func (cr *creation) allocate(t *task, held *backupContent, made map[string]*volu
 }
 
 // writeRestored writes the backup's configuration, overridden by the call's parameters. A disk that
-// the backup excluded becomes a comment, which is read back as part of the description.
-func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) error {
+// has backup=0 becomes a comment, which is read back as part of the description. Any other drive
+// without data keeps the original's volume.
+func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) {
 	conf := guestConfig{}
 	left := ""
-	var unreferenced []string
 	for _, key := range sortedKeys(held.conf) {
 		value := held.conf[key]
 		switch {
 		case guestconf.IsDriveSlot(key) && strings.ContainsAny(value, " \t"):
 			// PVE does not recognize the line as a drive, so it keeps the original's volume.
-			if made[key] != nil {
-				unreferenced = append(unreferenced, made[key].volid)
-			}
 		case made[key] != nil:
 			d := guestconf.ParseDrive(value)
 			d["file"] = made[key].volid
@@ -156,11 +175,6 @@ func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) 
 		}
 		conf.set(key, value)
 	}
-	for _, volid := range unreferenced {
-		if _, err := conf.addUnused(volid); err != nil {
-			return err
-		}
-	}
 	conf.set("description", strings.TrimPrefix(conf["description"]+left, "\n"))
 	for key, value := range cr.set {
 		conf.set(key, value)
@@ -171,7 +185,6 @@ func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) 
 	if cr.pool != "" {
 		l.addToPool(cr.pool, cr.vmid)
 	}
-	return nil
 }
 
 func (l *Lab) restoreFirewall(held *backupContent, vmid int) {

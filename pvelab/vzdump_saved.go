@@ -20,7 +20,7 @@ func (l *Lab) save(g *guest) *backupContent {
 	}
 	for _, key := range g.volumeKeys(g.conf) {
 		v, err := l.volume(g.node, guestconf.ParseDrive(g.conf[key]).File())
-		if included, _ := inBackup(g.kind, key, g.conf[key]); err == nil && included {
+		if included, _ := inBackup(g.kind, key, g.conf); err == nil && included {
 			held.volumes[key] = savedVolume{
 				size: v.size, storage: v.storageID, format: v.format, contentID: v.contentID, unpacked: v.unpacked, contents: v.contents,
 			}
@@ -39,11 +39,14 @@ func (s *backupContent) size() (size int64) {
 
 // inBackup reports whether backups include a volume, and why. By default, a VM's disks are included
 // and a container's mount points are not.
-func inBackup(kind, key, value string) (included bool, why string) {
+func inBackup(kind, key string, conf guestConfig) (included bool, why string) {
+	value := conf[key]
 	if kind == kindQemu {
 		switch d := guestconf.ParseDrive(value); {
 		case d.IsCDROM():
 			return false, ""
+		case key == "efidisk0" && conf["bios"] != "ovmf":
+			return false, "efidisk but no OVMF BIOS"
 		case d["backup"] == "0":
 			return false, "backup=no"
 		}
@@ -67,7 +70,7 @@ func (b *backup) logVolumes(t *task, g *guest, held *backupContent) {
 		}
 		for _, key := range g.conf.drives() {
 			d := guestconf.ParseDrive(g.conf[key])
-			included, why := inBackup(g.kind, key, g.conf[key])
+			included, why := inBackup(g.kind, key, g.conf)
 			switch {
 			case included:
 				t.logf("INFO: include disk '%s' '%s' %s", key, d.File(), guestconf.FormatSize(held.volumes[key].size))
@@ -80,7 +83,7 @@ func (b *backup) logVolumes(t *task, g *guest, held *backupContent) {
 	t.logf("INFO: CT Name: %s", g.ctName())
 	for _, key := range g.conf.mounts() {
 		m := guestconf.ParseMount(g.conf[key])
-		included, why := inBackup(g.kind, key, g.conf[key])
+		included, why := inBackup(g.kind, key, g.conf)
 		at := orDefault(m["mp"], "/")
 		if included {
 			t.logf("INFO: including mount point %s ('%s') in backup", key, at)

@@ -83,6 +83,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	d.checkInherited(backup)
 	c.CheckSourceAccess(ctx, backup, d.storage())
 	d.checkBackupDrives(d.template)
+	d.checkBackupEFIDisk(backup)
 	var lacking []string
 	for slot, disk := range d.Elements("disks") {
 		_, held := backup.Disks()[slot]

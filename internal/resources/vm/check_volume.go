@@ -175,6 +175,18 @@ func (d *vmDraft) checkBackupDrives(backup *guestconfig.Config) {
 	}
 }
 
+// checkBackupEFIDisk rejects a backup that names an EFI disk without containing it, which is so unless
+// the VM's BIOS was OVMF. Dropping the disk is no remedy: under the original's VMID, a restored disk
+// may have its name.
+func (d *vmDraft) checkBackupEFIDisk(backup *guestconfig.Config) {
+	if volid := codec.VolumeIn(backup.Get("efidisk0")); volid != "" && backup.Get("bios") != "ovmf" {
+		d.Diags.AddAttributeError(settings.At("restore_from"), "Cannot restore efidisk0: the backup does not contain it",
+			fmt.Sprintf("Proxmox VE backs up an EFI disk only if the BIOS is OVMF, and would attach the original VM's volume %s to the restored VM. "+
+				"Remove the EFI disk from the original, or set its BIOS to OVMF, and back it up again. Or restore the backup in Proxmox VE, "+
+				"delete the line efidisk0 from /etc/pve/qemu-server/<vmid>.conf, and import the VM with the id prefix \"adopt:\".", volid))
+	}
+}
+
 // checkMovesOfPending rejects the move of a volume that is only pending on a running VM. PVE would move
 // the volume that the VM still uses in that slot instead.
 func (d *vmDraft) checkMovesOfPending(ctx context.Context, c *guests.Checker) {
