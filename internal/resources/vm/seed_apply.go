@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -26,6 +27,8 @@ type seedWork struct {
 	note   seedNote
 	// stateSlot is the seed's drive in the state, or "".
 	stateSlot string
+	// emptied lists other drives that had one of the VM's seeds.
+	emptied []string
 	// macs are the MAC addresses that the seed assigns to network devices that do not exist yet.
 	macs map[string]string
 	// bootOrder lists the devices that the VM booted from before the apply, or is nil.
@@ -88,6 +91,9 @@ func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
 // in cdrom.
 func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	drives, images := config.CDROMs(), settings.Entries(a.Managed.Values["cdrom"])
+	if own := seedDrives(guests.EffectiveValues(config), a.Guest.UID, a.Managed); len(own) > 0 {
+		return own[0] // An apply that failed has inserted it.
+	}
 	for slot, drive := range drives {
 		if _, configured := images[slot]; drive.IsCloudInit() && !configured {
 			return slot
@@ -137,6 +143,14 @@ func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
 	if now[slot] == real[slot] && a.isOwnSeed(mediumIn(real[slot])) {
 		now[slot] = vmsettings.EmptyDrive
 	}
+	if !a.Plan.Values["seed"].Equal(a.State.Values["seed"]) {
+		for _, other := range seedDrives(now, a.Guest.UID, a.Managed) {
+			now[other], a.seed.emptied = vmsettings.EmptyDrive, append(a.seed.emptied, other)
+			if image := (seedImage{a.Guest.Node, mediumIn(real[other])}); a.isOwnSeed(image.VolID) && !slices.Contains(a.seed.note.Outdated, image) {
+				a.seed.note.Outdated = append(a.seed.note.Outdated, image)
+			}
+		}
+	}
 	if a.seed.wanted == nil {
 		return nil
 	}
@@ -147,6 +161,15 @@ func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
 	}
 	now[slot], err = vmsettings.Medium{}.Put("", volid)
 	return err
+}
+
+// seedDrives returns the drives that contain a seed of the VM with the uid, except those in a
+// document's cdrom.
+func seedDrives(values map[string]string, uid string, d settings.Document) []string {
+	return slices.DeleteFunc(vmsettings.CDROMGroup.Slots.Found(values), func(slot string) bool {
+		name, isSeed := seedconfig.ParseName(mediumIn(values[slot]))
+		return !isSeed || name.UID != uid || settings.Entries(d.Values["cdrom"])[slot] != nil
+	})
 }
 
 func mediumIn(drive string) string {

@@ -64,7 +64,7 @@ func bootDevices(config *guestconfig.Config) []string {
 // keepBootOrder takes the seed's drive out of an existing VM's boot order again, where PVE has
 // appended it. A seed does not boot, and the new order would be pending until a reboot.
 func (a *vmApply) keepBootOrder(ctx context.Context) error {
-	slots := []string{a.seed.stateSlot}
+	slots := append([]string{a.seed.stateSlot}, a.seed.emptied...)
 	if a.seed.wanted != nil {
 		slots = append(slots, a.seed.wanted.Slot.ValueString())
 	}
