@@ -187,6 +187,10 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	}
 	k.started = k.started && !s.Ownership().Lost()
 	if s.Ownership() == proxmox.Stub && apierrors.IsNoWorker(cause) {
+		if k.vmid != 0 {
+			k.responseLost, k.started = false, false // The stub is all there is.
+			return 0, errors.New(k.stubWarning(s) + ", and apply again")
+		}
 		k.warnings = append(k.warnings, k.stubWarning(s))
 	}
 	if s.Ownership() == proxmox.Gone {

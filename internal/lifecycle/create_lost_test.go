@@ -90,6 +90,21 @@ func TestCreateCloneSkipsStubOfFailedWorker(t *testing.T) {
 	}
 }
 
+// A reinstall, like a configured VMID, cannot move on to the next VMID.
+func TestStubOfFailedWorkerUnderAFixedVMIDIsTheError(t *testing.T) {
+	t.Parallel()
+
+	spec := webSpec()
+	spec.VMID = 10000
+	left := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil))
+	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "got no worker upid - start worker failed"), left, left)...)
+	created, err := CreateClone(t.Context(), c, spec)
+	var taken *proxmox.TakenError
+	if err == nil || errors.As(err, &taken) || !strings.Contains(err.Error(), `"qm unlock 10000 && qm destroy 10000" on node pve1`) || created.Guest != (proxmox.Guest{}) {
+		t.Errorf("got %+v, %v; want no guest, and the remedy as the error", created, err)
+	}
+}
+
 func TestCreateCloneLostResponseWithTakenVMID(t *testing.T) {
 	t.Parallel()
 

@@ -295,6 +295,9 @@ func (r *reinstallation) build(ctx context.Context) error {
 	r.created = created
 	r.created.Guest.VMID, r.created.Guest.UID = r.guest.VMID, r.guest.UID
 	r.created.Guest.Node = cmp.Or(r.created.Guest.Node, spec.Node) // After a failure, the next run resumes on this node.
+	if err != nil && r.holder.VMID != 0 {
+		return fmt.Errorf("%w. Its kept volumes and settings are safe in container %d, from which the next apply continues", err, r.holder.VMID)
+	}
 	if err != nil {
 		return err
 	}
@@ -309,6 +312,9 @@ func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
 
 // moveBack restores the firewall, the ACL and the kept volumes, and destroys the holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
+	if err := r.restoreTags(ctx); err != nil {
+		return err
+	}
 	if err := r.tag(ctx, r.guest); err != nil {
 		return err
 	}
@@ -332,6 +338,28 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 		if err := r.destroyHolder(ctx); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// restoreTags writes the tags, which a container in a pool is created without.
+func (r *reinstallation) restoreTags(ctx context.Context) error {
+	tags := r.spec.New.Settings["tags"]
+	if tags == "" && r.created.Own == nil { // An earlier run has created the container.
+		tags = r.savedConfig["tags"]
+	}
+	if tags == "" || r.spec.New.Pool == "" {
+		return nil
+	}
+	r.created.Own = nil
+	_, err := Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if user, fleet := codec.SplitTags(config.Get("tags")); user == "" {
+			return proxmox.ConfigUpdate{Set: map[string]string{"tags": fleet.Join(tags)}}, nil
+		}
+		return proxmox.ConfigUpdate{}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot restore the tags: %w", err)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -26,8 +27,9 @@ func (a *Apply) Start(ctx context.Context) error {
 // earlier run may be in any state.
 func (a *Apply) start(ctx context.Context) error {
 	want := lifecycle.PowerState(a.Plan.Text("power"))
+	wasStopped := a.staysStopped && (want == "" || !changesPower(a.Plan, a.State))
 	switch {
-	case want == "" && (a.staysStopped || haPower(a.Plan) == PowerStopped), want == lifecycle.PowerStopped && !a.State.Exists():
+	case wasStopped, want == "" && haPower(a.Plan) == PowerStopped, want == lifecycle.PowerStopped && !a.State.Exists():
 		a.reached = PowerStopped
 		return nil
 	case want == "":
@@ -43,6 +45,13 @@ func (a *Apply) start(ctx context.Context) error {
 	a.completion = completion
 	a.Latest, a.reached, a.Started = completion.Config(), PowerRunning, true
 	return nil
+}
+
+// RunsAfterReinstall reports whether a container is to run again, even if the reinstall finds it
+// stopped: because the plan starts it, or because HA or an earlier run may have stopped it.
+func (a *Apply) RunsAfterReinstall() bool {
+	starts := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerRunning
+	return starts || a.State.Text("status") == PowerRunning && (a.First || !settings.IsNull(a.State.Values[haGroup.Name]))
 }
 
 // ChangeStopped stops a running guest, calls change, and starts the guest again even if change

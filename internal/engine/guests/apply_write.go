@@ -59,19 +59,30 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 		return create(g, slot, settings.Fields(planned))
 	}}
 	if a.changesOnly() {
-		w.Unchanged = a.unchanged
+		w.Unchanged = maps.Clone(a.unchanged)
+		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isRebuilt(at) })
 	}
 	w.Object(a.Kind.Table, path.Empty(), "", a.Managed.Object(), a.Plan.Object())
 	return w, errors.Join(w.Problems...)
 }
 
 // changesOnly reports whether the apply leaves alone what the plan does not change. A guest that is
-// created or reinstalled gets all managed values.
-func (a *Apply) changesOnly() bool { return a.State.Provisioned() && !a.Decided.Rebuilds }
+// created gets all managed values.
+func (a *Apply) changesOnly() bool { return a.State.Provisioned() }
 
 // Leaves reports whether the apply leaves a configured value alone, even if someone has changed it
 // since the plan.
-func (a *Apply) Leaves(at path.Path) bool { return a.changesOnly() && a.unchanged.Has(at) }
+func (a *Apply) Leaves(at path.Path) bool {
+	return a.changesOnly() && a.unchanged.Has(at) && !a.isRebuilt(at.String())
+}
+
+// isRebuilt reports whether a path belongs to the volumes of a guest that is reinstalled. New volumes
+// get all their managed values.
+func (a *Apply) isRebuilt(at string) bool {
+	return a.Decided.Rebuilds && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+		return g.Volume != nil && (at == g.Name || strings.HasPrefix(at, g.Name+".") || strings.HasPrefix(at, g.Name+"["))
+	})
+}
 
 // LeavesAttribute is [Apply.Leaves] for everything in a top-level attribute.
 func (a *Apply) LeavesAttribute(name string) bool {

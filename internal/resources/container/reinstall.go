@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -45,6 +46,9 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := a.keepLateChanges(&made, had); err != nil {
+		return err
+	}
 	if listed, exists, err := a.Client.View.Guest(ctx, a.Guest.VMID); err == nil && exists {
 		made.Pool = listed.Pool
 	}
@@ -60,7 +64,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	}
 	err = a.RecordCreated(lifecycle.Reinstall(ctx, a.Client, lifecycle.ReinstallSpec{
 		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: sourceOf(a.State),
-		WasRunning:  a.State.Text("status") == guests.PowerRunning,
+		WasRunning:  a.RunsAfterReinstall(),
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
 		Tag:         a.TagSubstitute,
 		Check: func(config *guestconfig.Config) error {
@@ -71,6 +75,29 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		return err
 	}
 	return a.finish(ctx)
+}
+
+// keepLateChanges gives the new container the old one's values for the configured settings that the
+// plan does not change. They differ if someone has changed them since the plan.
+func (a *containerApply) keepLateChanges(made *lifecycle.ContainerSpec, had map[string]string) error {
+	if had == nil || a.First {
+		return nil
+	}
+	w, err := a.Writer(&guestconfig.Config{Kind: guestconfig.KindContainer, VMID: a.Guest.VMID, Current: had}, a.newDevice)
+	if err != nil {
+		return err
+	}
+	for key := range made.Settings {
+		switch isVolume := key == rootSlot || otherVolumes.Has(key); {
+		case isVolume, w.Desired[key] != w.Actual[key]:
+		case had[key] == "" && key != "unprivileged":
+			delete(made.Settings, key)
+		case had[key] != "":
+			made.Settings[key] = had[key]
+		}
+	}
+	made.Name, made.Description = cmp.Or(w.Desired["hostname"], made.Name), w.Desired["description"]
+	return nil
 }
 
 // previousConfig returns the configuration of the container before the reinstall, by key. If an interrupted

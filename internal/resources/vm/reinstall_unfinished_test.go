@@ -230,3 +230,15 @@ func TestLossOfTheWayBackIsNamedIfNothingChecksTheVM(t *testing.T) {
 	d.converge(t, awaitedVM("2", unchecked)).WantContains(t, "The way back from a reinstall is lost", firstDisk)
 	d.wantFinished(t, "1")
 }
+
+func TestReinstallKeepsWhatChangedAfterThePlan(t *testing.T) {
+	t.Parallel()
+	d, sized := newDevice(t, "9.2"), block{"memory": block{"mib": 256}}
+	d.apply(t, reinstallable(9000, "1", sized))
+	plan, _ := d.Plan(t, reinstallable(9000, "2", sized))
+	d.byHand(t, byhand.Params{"memory": 999})
+	if failed := plan.Apply(t).Errors(); len(failed) != 0 {
+		t.Fatal(failed)
+	}
+	d.has(t, map[string]string{"memory": "999"})
+}
