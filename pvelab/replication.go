@@ -31,6 +31,8 @@ type replication struct {
 	duration float64
 	busy     bool
 	log      []string
+	// replicas are the volumes that the target has copies of, by volume ID.
+	replicas map[string]*volume
 }
 
 func (l *Lab) initReplication() {

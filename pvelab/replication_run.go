@@ -3,7 +3,10 @@ package pvelab
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -94,6 +97,9 @@ func (l *Lab) source(j *replication) *node {
 	if j.conf["target"] == g.node {
 		j.conf["target"] = j.conf["source"]
 	}
+	if j.conf["source"] != g.node {
+		j.replicas = nil // The volumes on the new node are other objects.
+	}
 	j.conf["source"] = g.node
 	return l.nodes[g.node]
 }
@@ -146,6 +152,9 @@ func (l *Lab) endReplication(id string) {
 	if !reached {
 		problem = fmt.Sprintf("command '/usr/bin/ssh -o 'BatchMode=yes' root@%s -- pvesr prepare-local-job %s' failed: exit code 255", target, id)
 	}
+	if problem == "" {
+		problem = l.copyReplicas(id, j)
+	}
 	if problem != "" {
 		j.failures++
 		j.failure = problem
@@ -154,6 +163,26 @@ func (l *Lab) endReplication(id string) {
 	}
 	j.lastSync, j.failures, j.failure = j.lastTry, 0, ""
 	j.log = append(j.log, fmt.Sprintf("%s: end replication job", id))
+}
+
+// copyReplicas deletes the replicas of volumes that the guest no longer has, and copies the others.
+// It returns the run's error, or "": a replica of an earlier volume with the same name shares no
+// snapshot with the new one.
+func (l *Lab) copyReplicas(id string, j *replication) string {
+	g, wanted := l.guests[j.guest], map[string]*volume{}
+	for _, u := range g.volumeUses() {
+		if v, err := l.volume(g.node, u.volid); err == nil && !u.cdrom && u.replicate && l.owns(g, u.volid) {
+			wanted[u.volid] = v
+		}
+	}
+	maps.DeleteFunc(j.replicas, func(volid string, _ *volume) bool { return wanted[volid] == nil })
+	unrelated := slices.DeleteFunc(sortedKeys(j.replicas), func(volid string) bool { return j.replicas[volid] == wanted[volid] })
+	if len(unrelated) > 0 {
+		return fmt.Sprintf("No common base snapshot on volume(s) %s\nPlease remove the problematic volume(s) from the replication target "+
+			"or delete and re-create the whole job %s", strings.Join(unrelated, ","), id)
+	}
+	j.replicas = wanted
+	return ""
 }
 
 // showRun returns a job with its state, as its node reports it.

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -98,6 +99,52 @@ func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 		}
 	}
 	return AwaitRemoval(ctx, c, guest, marked)
+}
+
+// RunReplication runs each of a guest's jobs once, and waits for the results.
+func RunReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+	jobs, err := c.Replication.Jobs(ctx)
+	if err != nil {
+		return err
+	}
+	var problems []error
+	for _, job := range jobs {
+		if int(job.Guest) != guest.VMID || job.Removing != "" {
+			continue
+		}
+		if err := runJob(ctx, c, guest, job); err != nil {
+			problems = append(problems, fmt.Errorf("cannot run the replication job %s: %w", job.ID, err))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func runJob(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, job proxmox.ReplicationJob) error {
+	if job.Disabled {
+		return errors.New("it is disabled")
+	}
+	config, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error { return c.Replication.RunNow(ctx, own, job.Number()) })
+	if err != nil {
+		return err
+	}
+	for pause := time.Second; ; pause = min(2*pause, removalPause) {
+		runs, err := c.Replication.OnNode(ctx, config.Node, guest.VMID)
+		i := slices.IndexFunc(runs, func(run proxmox.ReplicationJob) bool { return run.ID == job.ID })
+		switch {
+		case err != nil:
+			return err
+		case i < 0:
+			return fmt.Errorf("it is no longer on %s", config.Node)
+		case runs[i].PID != 0:
+		case runs[i].FailCount > 0 && (runs[i].LastTry != 0 || runs[i].NextSync == 0): // It is not due while its target is offline.
+			return errors.New(runs[i].Error)
+		case runs[i].LastTry != 0:
+			return nil
+		}
+		if err := c.Clock.Sleep(ctx, pause); err != nil {
+			return fmt.Errorf("it has not ended yet: %w", err)
+		}
+	}
 }
 
 // AwaitRemoval waits until PVE has removed a guest's jobs and their replicas. If a target does not

@@ -38,6 +38,8 @@ type Guest struct {
 	CTime      int64
 	// MACs is the fallback identity of a container. See [guestconfig.Config.MACs].
 	MACs string
+	// Jobs are the replication jobs that were last found for its replication targets.
+	Jobs KnownJobs
 }
 
 // GuestKind returns the guest's kind, which defaults to a VM.

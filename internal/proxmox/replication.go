@@ -61,19 +61,39 @@ func (j ReplicationJob) Settings() map[string]string {
 	return settings
 }
 
-// ReplicationsTo returns the jobs that replicate a guest to the given nodes, by target. When a
-// guest migrates to a job's target, PVE reverses that job so that it replicates back to the
-// previous node. So if the guest is on one of the targets, its single job to any other node is
-// returned for that target.
+// KnownJobs maps configured targets to job IDs, as a URL query. PVE rewrites a job's target when
+// its guest migrates there, and keeps its ID.
+type KnownJobs string
+
+// JobsTo returns the IDs of the jobs that [ReplicationsTo] finds.
+func JobsTo(jobs []ReplicationJob, guest Guest, targets []string) KnownJobs {
+	ids := url.Values{}
+	for target, job := range ReplicationsTo(jobs, guest, targets) {
+		ids.Set(target, job.ID)
+	}
+	return KnownJobs(ids.Encode())
+}
+
+// ReplicationsTo returns a guest's jobs for the given targets: the known job of each, or else the one
+// that replicates to it. When a guest migrates to a job's target, PVE reverses that job. So for the
+// node that the guest is on, its single remaining job is returned.
 func ReplicationsTo(jobs []ReplicationJob, guest Guest, targets []string) map[string]ReplicationJob {
 	found := map[string]ReplicationJob{}
-	var others []ReplicationJob
+	known, _ := url.ParseQuery(string(guest.Jobs))
+	var unknown, others []ReplicationJob
 	for _, job := range jobs {
-		switch {
+		switch i := slices.IndexFunc(targets, func(target string) bool { return known.Has(target) && known.Get(target) == job.ID }); {
 		case int(job.Guest) != guest.VMID:
-		case slices.Contains(targets, job.Target):
-			found[job.Target] = job
+		case i >= 0:
+			found[targets[i]] = job
 		default:
+			unknown = append(unknown, job)
+		}
+	}
+	for _, job := range unknown {
+		if _, taken := found[job.Target]; !taken && slices.Contains(targets, job.Target) {
+			found[job.Target] = job
+		} else {
 			others = append(others, job)
 		}
 	}
@@ -174,6 +194,17 @@ func (s *ReplicationService) Change(ctx context.Context, own *Owned, number int,
 // the target and then the job.
 func (s *ReplicationService) Remove(ctx context.Context, own *Owned, number int) error {
 	return s.mutate(ctx, own, http.MethodDelete, number, url.Values{})
+}
+
+// RunNow makes a guest's job due. Its time of the last try is 0 until the next run starts.
+func (s *ReplicationService) RunNow(ctx context.Context, own *Owned, number int) error {
+	granted, err := own.spend()
+	if err != nil {
+		return err
+	}
+	params := url.Values{}
+	path := at("nodes", granted.node, "replication", fmt.Sprintf("%d-%d", granted.vmid, number), "schedule_now")
+	return s.c.call(granted.guard(ctx, params), http.MethodPost, path, params, nil)
 }
 
 func (s *ReplicationService) mutate(ctx context.Context, own *Owned, method string, number int, params url.Values) error {

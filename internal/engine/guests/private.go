@@ -32,6 +32,8 @@ const (
 	privateOwnership = "standing"
 	// privateFallbackIdentity stores the fallback identity, which identifies the guest if its marker is lost.
 	privateFallbackIdentity = "birth"
+	// privateJobs stores the IDs of the jobs that replication stands for.
+	privateJobs = "jobs"
 	// privateApplied and privateDisks are the legacy location of the applied settings and known
 	// volumes, which are now in the state.
 	privateApplied = "applied"
@@ -86,6 +88,7 @@ func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagno
 // GuestOf returns the guest as recorded in state and private state.
 func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
 	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)
+	jobs, _ := tfbase.GetPrivate[proxmox.KnownJobs](ctx, private, privateJobs, diags)
 	uid := state.Text("uid")
 	if uid == "" {
 		uid, _ = tfbase.GetPrivate[string](ctx, private, privateAdopting, diags)
@@ -95,6 +98,6 @@ func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfb
 	}
 	return proxmox.Guest{
 		Kind: k.Kind, VMID: state.Integer("vmid"), Node: state.Text("node"), UID: uid,
-		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime, MACs: born.MACs,
+		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime, MACs: born.MACs, Jobs: jobs,
 	}
 }

@@ -101,6 +101,11 @@ func (a *Apply) replicate(ctx context.Context) error {
 	if err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, removed, slices.Concat(wanted, removed)); err != nil {
 		return err
 	}
+	if a.Guest.Jobs != "" { // A new job may get the ID of one that is gone.
+		if err := a.noteJobs(ctx, wanted); err != nil {
+			return err
+		}
+	}
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
 			return a.diffService(replicationGroup, here.AtMapKey(target), has, config[target], planned[target])
@@ -109,7 +114,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return a.noteJobs(ctx, wanted)
 }
 
 // diffService returns the update for an HA resource or replication job. has is its current

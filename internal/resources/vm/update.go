@@ -36,6 +36,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		return a.finish(ctx)
 	})
+	a.DropStaleReplicas(ctx)
 	if finished {
 		cleanUp, cancel := a.Afterwards(ctx)
 		defer cancel()

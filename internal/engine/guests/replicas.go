@@ -1,0 +1,82 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// saveJobs saves which jobs a guest's replication stands for.
+func saveJobs(ctx context.Context, to tfbase.PrivateWriter, jobs proxmox.KnownJobs, diags *diag.Diagnostics) {
+	if jobs == "" {
+		tfbase.DropPrivate(ctx, to, privateJobs, diags)
+		return
+	}
+	tfbase.SetPrivate(ctx, to, privateJobs, jobs, diags)
+}
+
+// noteJobs saves the jobs that a refresh has found for a state's replication.
+func (f *Refresh) noteJobs(ctx context.Context, state settings.Document, guest proxmox.Guest) {
+	targets := replicas(state)
+	if len(targets) == 0 {
+		saveJobs(ctx, f.Private, "", f.Diags)
+	} else if jobs, err := f.Client.View.ReplicationJobs(ctx); err == nil { // readServices reports the error.
+		saveJobs(ctx, f.Private, proxmox.JobsTo(jobs, guest, targets), f.Diags)
+	}
+}
+
+// noteJobs saves the jobs that stand for the targets now.
+func (a *Apply) noteJobs(ctx context.Context, targets []string) error {
+	var jobs []proxmox.ReplicationJob
+	if len(targets) > 0 {
+		var err error
+		if jobs, err = a.Client.Replication.Jobs(ctx); err != nil {
+			return fmt.Errorf("list the replication jobs: %w", err)
+		}
+	}
+	a.Guest.Jobs = proxmox.JobsTo(jobs, a.Guest, targets)
+	saveJobs(ctx, a.Private, a.Guest.Jobs, a.Diags)
+	return nil
+}
+
+// DropStaleReplicas runs the guest's replication jobs after an update that has deleted a volume. Only
+// a run deletes its replica, and a job fails for good once another volume has that replica's name.
+func (a *Apply) DropStaleReplicas(ctx context.Context) {
+	if len(replicas(a.State)) == 0 || !a.hasDeletedVolume() || ctx.Err() != nil {
+		return
+	}
+	ctx, cancel := a.Afterwards(ctx)
+	defer cancel()
+	if err := lifecycle.RunReplication(ctx, a.Client, a.Guest); err != nil {
+		a.Diags.AddWarning("A replication target may still have the replica of a deleted disk",
+			fmt.Sprintf("%s: %s.\n\nLet the job run before you add a disk or reinstall the guest. Otherwise the new disk may get the replica's name, "+
+				"and the job fails with \"No common base snapshot\" until it is deleted and created again.", a.Kind.Describe(a.State), err))
+	}
+}
+
+// hasDeletedVolume reports whether the update may have deleted a volume under a running job.
+func (a *Apply) hasDeletedVolume() bool {
+	switch {
+	case a.released: // The jobs are new.
+		return false
+	case a.Kind.Kind == guestconfig.KindVM && a.Decided.Rebuilds && a.reached != "":
+		return true // Also after a rollback, which deletes disks that no state has.
+	case a.Latest == nil:
+		return false
+	}
+	for slot, device := range settings.Entries(a.State.Values["devices"]) {
+		volid := codec.VolumeIn(settings.TextOf(device))
+		if a.Kind.isVolume(slot, settings.TextOf(device)) && volid != "" && !codec.IsForeign(volid, a.Guest.VMID) && a.Latest.SlotOf(volid) == "" {
+			return true
+		}
+	}
+	return false
+}
