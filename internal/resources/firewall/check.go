@@ -46,7 +46,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.inUse(ctx)
 	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
 	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
-	if creates {
+	if creates || !c.state.ruleset().managed {
 		c.takeover(ctx)
 	}
 }
@@ -126,7 +126,8 @@ func (c *check) privileges(ctx context.Context) {
 	use.Check(ctx, c.client, c.diags)
 }
 
-// takeover warns about existing rules that a new resource will remove.
+// takeover names the existing rules that a resource will remove when it begins to manage the list. The
+// apply repeats the plan, and so also names those that were added since.
 func (c *check) takeover(ctx context.Context) {
 	if !c.want.managed || c.planned.marker() != "" || c.scope.IsGuest() && c.scope.Node == "" {
 		return
@@ -135,18 +136,18 @@ func (c *check) takeover(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	var foreign int
+	var foreign []string
 	wanted := positions(c.want.rules)
 	for _, rule := range has.Rules {
 		if _, stays := wanted[rule]; !stays {
-			foreign++
+			foreign = append(foreign, summaryOf(rule))
 		}
 	}
-	if foreign > 0 {
+	if len(foreign) > 0 {
 		c.diags.AddAttributeWarning(path.Root("rules"), "Existing firewall rules will be removed",
-			fmt.Sprintf("%d %s of %s will be removed. ", foreign, explain.Plural(foreign, "rule", "rules"), c.scope)+
+			fmt.Sprintf("%d %s of %s will be removed: %s. ", len(foreign), explain.Plural(len(foreign), "rule", "rules"), c.scope, strings.Join(foreign, "; "))+
 				"This resource manages the whole list of rules, and these rules are not in the configuration. To keep them, set ownership = "+
-				"\"tagged\". To see them, import the firewall into this resource and plan again.")
+				"\"tagged\". To configure them, import the firewall into this resource and plan again.")
 	}
 }
 

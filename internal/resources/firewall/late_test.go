@@ -76,3 +76,22 @@ func TestOwnWritesAreNoChangeSinceThePlan(t *testing.T) {
 		wantEmpty(t, lab, wall, config)
 	}
 }
+
+func TestTakingOverTheRulesNamesThoseAddedAfterThePlan(t *testing.T) {
+	t.Parallel()
+	for name, before := range map[string]object{"create": nil, "update": of(20000, object{"aliases": object{"lan": "10.0.0.0/8"}})} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t)
+			createManagedVM(t, lab, 20000, filtered)
+			wall := lab.Manage(t, "proxmox_firewall")
+			if before != nil {
+				apply(t, wall, before)
+			}
+			saved := wall.Save(t, protocol.Step{Config: of(20000, object{"rules": []any{port("443", nil)}})})
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
+			lab.NextRun(t)
+			saved.Apply(t).Warnings().WantContains(t, "1 rule of vm/20000 will be removed: in DROP from 10.0.0.8")
+		})
+	}
+}
