@@ -95,6 +95,16 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if g == nil || !w.isEnding {
 			continue
 		}
+		if strings.Contains(errors, "remove the guest from HA") && strings.Contains(errors, "HA manager manages it") {
+			sid := map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)
+			do(g, "take out of HA", func(o operator) error { return o.call("DELETE", "/cluster/ha/resources/"+sid, nil) })
+		}
+		if strings.Contains(errors, "stale lock") {
+			do(g, "unlock", func(o operator) error {
+				o.lab.Faults().Unlock(g.vmid)
+				return nil
+			})
+		}
 		if strings.Contains(errors, "protect") && g.config["protection"] == "1" && isGuest(address) {
 			do(g, "unprotect", func(o operator) error { return o.configure(params{"protection": "0"}) })
 		}

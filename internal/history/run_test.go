@@ -13,7 +13,7 @@ var (
 	histories = flag.Int("histories", 400, "the number of histories")
 	duration  = flag.Duration("duration", 0, "run histories for this long, however many they are")
 	version   = flag.String("pve", "", "the version of PVE; by default every third history has 8.4, and the others 9.2")
-	examples  = flag.Int("examples", 1, "how many failures of each kind are shrunk and printed")
+	examples  = flag.Int("examples", 1, "how many failures of each kind are shrunk")
 )
 
 func versionOf(seed uint64) string {
@@ -43,8 +43,11 @@ func TestHistories(t *testing.T) {
 			continue
 		}
 		if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples {
-			t.Errorf("history %d (-seed=%d -histories=1 -pve=%s): %s", counted["histories"], seed, h.Version, shrunk(t, r))
+			r = shrunk(t, r)
+		} else {
+			r.diary = nil
 		}
+		t.Errorf("history %d (-seed=%d -histories=1 -pve=%s): %s", counted["histories"], seed, h.Version, r)
 	}
 	for _, kind := range keys(kinds) {
 		t.Errorf("%d histories: %s", kinds[kind], kind)
