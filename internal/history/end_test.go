@@ -67,6 +67,11 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		followed, w.stale = true, true
 		w.byHand(func() { w.note("advice: %s %d: %v", what, g.vmid, remedy(operator{world: w, guest: g})) })
 	}
+	for _, g := range w.now.guests {
+		if g.config["lock"] != "" && strings.Contains(errors, " unlock "+strconv.Itoa(g.vmid)) {
+			do(g, "unlock", operator.unlock)
+		}
+	}
 	for _, g := range w.strays() {
 		if strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") {
 			do(g, "destroy", func(o operator) error {
@@ -99,12 +104,6 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			sid := map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)
 			do(g, "take out of HA", func(o operator) error { return o.call("DELETE", "/cluster/ha/resources/"+sid, nil) })
 		}
-		if strings.Contains(errors, "stale lock") {
-			do(g, "unlock", func(o operator) error {
-				o.lab.Faults().Unlock(g.vmid)
-				return nil
-			})
-		}
 		if strings.Contains(errors, "protect") && g.config["protection"] == "1" && isGuest(address) {
 			do(g, "unprotect", func(o operator) error { return o.configure(params{"protection": "0"}) })
 		}
@@ -125,6 +124,15 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 	}
 	return followed
+}
+
+// unlock clears a stale lock, and destroys a guest that was never complete.
+func (o operator) unlock() error {
+	o.lab.Faults().Unlock(o.guest.vmid)
+	if slices.Contains([]string{"create", "clone", "destroyed"}, o.guest.config["lock"]) {
+		return o.delete()
+	}
+	return nil
 }
 
 // deleteDisk detaches and deletes what is in a slot.

@@ -51,12 +51,13 @@ func (r *run) judge() {
 
 // isSettled reports whether the apply claims that everything is as configured, and could know it.
 func (r *run) isSettled() bool {
+	gaveUpWaiting := r.step.SilentAgent && r.plan.output().Warnings().Contains("timed out")
 	for _, each := range r.state {
 		if each.State["provisioned"] == false && r.plan.output().Contains("not fully provisioned") {
 			return false
 		}
 	}
-	return r.plan.succeeded() && !r.drifted
+	return r.plan.succeeded() && !r.drifted && !gaveUpWaiting
 }
 
 func (r *run) checkNextPlan() {
