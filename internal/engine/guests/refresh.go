@@ -147,6 +147,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	found := f.Guest
 	found.Node = f.Inspection.Node
 	f.readErr = errors.Join(r.Err(), readServices(ctx, f.Client, state, found, f.Importing))
+	f.noteJobs(ctx, state, found)
 	state.Values["node"] = types.StringValue(f.Inspection.Node)
 	status := f.power(ctx)
 	state.Values["status"] = types.StringValue(status)
