@@ -5,10 +5,8 @@ package contract
 
 import (
 	"flag"
-	"hash/fnv"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -18,17 +16,10 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-var (
-	everything = flag.Bool("all", false, "run all cases instead of a sample")
-	seed       = flag.Int("seed", 1, "the seed that selects the sample")
-)
+var everything = flag.Bool("all", false, "run all cases instead of a sample")
 
-const (
-	// The default run tests one of so many attributes.
-	oneIn = 9
-	// workers is well above the number of cores, since a case mostly waits for the provider's polls.
-	workers = 8
-)
+// workers is well above the number of cores, since a case mostly waits for the provider's polls.
+const workers = 8
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
@@ -43,6 +34,10 @@ type job struct {
 // TestContract runs the cases. A pattern such as -run 'TestContract/vm/disks' runs all that match.
 func TestContract(t *testing.T) {
 	isFiltered := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
+	seed := sampleSeed(t)
+	if !*everything && !isFiltered {
+		t.Logf("-seed=%d repeats this sample", seed)
+	}
 	todo := make(chan job)
 	results := &tally{excused: map[*exception]int{}}
 	var group sync.WaitGroup
@@ -61,7 +56,7 @@ func TestContract(t *testing.T) {
 		})
 	}
 	for _, each := range jobs(t) {
-		if *everything || isFiltered || each.always || sampled(each.name) {
+		if *everything || isFiltered || each.always || sampled(seed, each.name) {
 			todo <- each
 		}
 	}
@@ -74,13 +69,6 @@ func TestContract(t *testing.T) {
 			t.Errorf("no case needs the exception for %s", each.cases)
 		}
 	}
-}
-
-// sampled depends on nothing but the name and the seed, so a new attribute changes no other choice.
-func sampled(name string) bool {
-	hash := fnv.New64a()
-	_, _ = hash.Write([]byte(strconv.Itoa(*seed) + name))
-	return hash.Sum64()>>16%oneIn == 0
 }
 
 // jobs generates all cases. It fails the test for a resource or attribute that it cannot test.
@@ -108,7 +96,7 @@ func jobs(t *testing.T) (found []job) {
 			return s.try(t, a, a.changes(s.isOptional(t, a)))
 		}})
 	}
-	return found
+	return append(found, pairJobs(t, attributes)...)
 }
 
 // isOptional reports whether the configuration is valid without the attribute.

@@ -1,6 +1,9 @@
 package contract
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 // exception excuses one kind of fault in some cases. Their other checks still apply.
 type exception struct {
@@ -18,13 +21,44 @@ func exceptionFor(name, fault string) *exception {
 	return nil
 }
 
-var exceptions = []exception{
+// forceReplacement are the attributes of guests and images in which another value forces replacement.
+const forceReplacement = `
+	vm/vmid vm/template vm/linked_clone vm/restore_from vm/disks["scsi1"].import_from
+
+	container/vmid container/template container/clone_from container/linked_clone container/restore_from container/unprivileged
+
+	template/vmid template/node template/pool template/storage
+	template/disks["scsi1"].format template/disks["scsi1"].import_from template/disks["scsi1"].size_gib template/disks["scsi1"].storage
+	template/efi_disk.format template/efi_disk.pre_enrolled_keys template/efi_disk.storage template/efi_disk.type
+	template/tpm.storage template/tpm.version
+	template/customize template/customize.user_data template/customize.interfaces
+	template/customize.dns template/customize.dns.domain template/customize.dns.servers template/customize.dns.servers[0]
+	template/customize.interfaces["net0"].ipv4 template/customize.interfaces["net0"].ipv4.address template/customize.interfaces["net0"].ipv4.gateway
+	template/customize.interfaces["net0"].ipv6 template/customize.interfaces["net0"].ipv6.address template/customize.interfaces["net0"].ipv6.gateway
+	template/customize.interfaces["net0"].ipv6.method
+
+	image/node image/storage image/file_name image/url image/compression image+zip/compression image+tar/compression
+	image+file/source_file image+appliance/appliance image+oci/oci_reference`
+
+// replacedLater returns an exception for each attribute, so that -all reports one that needs none.
+func replacedLater(attributes string) (found []exception) {
+	for name := range strings.FieldsSeq(attributes) {
+		found = append(found, exception{
+			regexp.QuoteMeta(name) + `/unknown, then (different|added|null)`, `^the next plan replaces, as the plan warned$`,
+			"The CLI would destroy the guest or image even if the value turned out equal, so the plan keeps it and warns.",
+		})
+	}
+	return found
+}
+
+var exceptions = append(replacedLater(forceReplacement), []exception{
 	{
 		`vm\+pending/efi_disk/.*`, `^the (plan|apply) refuses.*its volume is pending`,
 		"PVE can move only the volume that the running VM uses.",
 	},
 	{
-		`vm/seed\.slot/changed in PVE under ignore_changes`, `^the plan did not show`,
+		`vm/seed\.slot/changed in PVE under ignore_changes`,
+		`^the plan did not show: \[guest/20000/config/ide0: "none,media=cdrom" -> "seeds:iso/[^"]+"\]$`,
 		"A seed that has left its drive is put back. The plan shows that in the seed's read-only attributes.",
 	},
 	{
@@ -68,12 +102,16 @@ var exceptions = []exception{
 		"The seed's old drive stays, empty, since a running VM cannot lose one. The plan shows it in devices.",
 	},
 	{
-		`(vm|template)/(efi_disk\.(type|pre_enrolled_keys)|tpm\.version)/.*`, `^the (plan|apply) refuses.*cannot be changed after the device is created`,
-		"PVE cannot change these, and recreating the device would lose its keys.",
+		`vm/seed/(removed|removed while .*|unknown, then null)`, `^the plan did not show cdrom\["ide2"\](: <nil> -> \{…\}|\.volume_id: <nil> -> none)$`,
+		"The drive of a removed seed stays too, empty. An import takes it for a CD-ROM drive.",
 	},
 	{
-		`(vm|container|template|image).*/unknown, then (different|added|null)`, `^the next plan replaces, as the plan warned$`,
-		"The CLI would destroy the guest or image even if the value turned out equal, so the plan keeps it and warns.",
+		`template/(disks\["scsi1"\]|efi_disk|tpm)/removed while protection is turned off`, `^the plan refuses: ERROR : Cannot destroy VM 9100 "golden": it is protected`,
+		"Removing a template's volume forces replacement, and a protected guest is not destroyed.",
+	},
+	{
+		`(vm|template)/(efi_disk\.(type|pre_enrolled_keys)|tpm\.version)/.*`, `^the (plan|apply) refuses.*cannot be changed after the device is created`,
+		"PVE cannot change these, and recreating the device would lose its keys.",
 	},
 	{
 		`template/customize\..*/another is unknown, then (added|null)`, `^the next plan replaces, as the plan warned$`,
@@ -111,4 +149,4 @@ var exceptions = []exception{
 		`container/as_template/.*unknown.*`, `^the plan refuses.*must be known in the plan`,
 		"It decides from which range the VMID comes, and so with which permissions the plan is checked.",
 	},
-}
+}...)
