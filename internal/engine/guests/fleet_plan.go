@@ -36,7 +36,7 @@ type plannedGroup struct {
 
 type sharedSetting struct{ value, member string }
 
-// planGroups plans rolling_update and anti_affinity, except for what [Resource.CheckGroups] adds.
+// planGroups plans rolling_update and anti_affinity, except for what [Draft.planReadiness] adds.
 func (d *Draft) planGroups() {
 	d.Plan.Values[rollingName], d.Plan.Values[antiAffinityName] = d.Config.Values[rollingName], d.Config.Values[antiAffinityName]
 	// An update waits for a member that an earlier one left not ready, unless it is stopped.
@@ -55,9 +55,6 @@ func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
 	group := settings.TextOf(rollingFields(d.Config)["group"])
 	if group == "" {
 		return
-	}
-	if d.State.Text("status") == PowerStopped && (d.Rebuilds || d.changesPower()) && settings.IsFalse(rollingFields(d.State)["ready"]) {
-		setRolling(d.Plan, "ready", types.BoolUnknown())
 	}
 	d.checkReadyCommand()
 	run := runfacts.Of[plannedGroups](r.Data.Facts)
