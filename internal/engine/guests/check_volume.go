@@ -111,7 +111,7 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 	for _, storage := range storages {
 		at, used := c.storages[storage.Storage]
 		switch {
-		case !used || storage.Type == proxmox.ZFS:
+		case !used || storage.Features().Replicates:
 		case bool(storage.Shared) && d.Creates():
 			shared++
 		case c.skipsReplication(at):

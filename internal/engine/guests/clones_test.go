@@ -107,6 +107,7 @@ func TestPlanAndApplyAgreeOnStorageOfNewVolume(t *testing.T) {
 		kind          string
 		before, after o
 		boot          o
+		image         string
 		want          string
 	}{
 		"linked clone":                {kind: "proxmox_vm", after: extended(clone, o{"linked_clone": true}), want: "shared-nfs"},
@@ -114,7 +115,10 @@ func TestPlanAndApplyAgreeOnStorageOfNewVolume(t *testing.T) {
 		"clone whose boot disk moves": {kind: "proxmox_vm", after: clone, boot: onNFS, want: "shared-nfs"},
 		"clone with its own storage":  {kind: "proxmox_vm", after: extended(clone, o{"storage": "local-zfs"}), boot: onNFS, want: "local-zfs"},
 		"VM whose boot disk moves":    {kind: "proxmox_vm", before: clone, after: clone, boot: onNFS, want: "shared-nfs"},
-		"template":                    {kind: "proxmox_template", after: o{"name": "a"}, boot: o{"storage": "shared-nfs", "size_gib": 1}, want: "local-lvm"},
+		"import while the boot disk moves": {
+			kind: "proxmox_vm", before: clone, after: clone, boot: onNFS, image: "local:import/debian-13-genericcloud-amd64.qcow2", want: "shared-nfs",
+		},
+		"template": {kind: "proxmox_template", after: o{"name": "a"}, boot: o{"storage": "shared-nfs", "size_gib": 1}, want: "local-lvm"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -125,6 +129,9 @@ func TestPlanAndApplyAgreeOnStorageOfNewVolume(t *testing.T) {
 			}
 			withDisk := func(format any) protocol.Step {
 				disks := o{"scsi0": extended(o{}, c.boot), "scsi1": o{"size_gib": 1, "format": format}}
+				if c.image != "" {
+					disks["scsi1"] = o{"import_from": c.image, "format": format}
+				}
 				return protocol.Step{Config: extended(c.after, o{"disks": disks})}
 			}
 			lab.Restart(t)

@@ -1,7 +1,6 @@
 package container
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -143,7 +142,7 @@ func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (
 	if settings.IsKnown(given) {
 		return settings.Prop{Name: "volume", Bare: true}.Put("", rawLine.Encode(settings.TextOf(given)))
 	}
-	storage := cmp.Or(settings.TextOf(planned["storage"]), a.Defaults.Storage)
+	storage := storageOfNew(planned, a.Defaults)
 	if storage == "" {
 		return "", fmt.Errorf("the new volume %s needs a storage: set it, or the provider's defaults.storage", slot)
 	}

@@ -249,7 +249,7 @@ func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, er
 // storage returns the storage for the guest's new volumes: the VM's storage, or else the one that
 // its boot disk is on or will be created on.
 func (a *vmApply) storage(config *guestconfig.Config) string {
-	return cmp.Or(a.Plan.Text("storage"), bootStorage(config), a.Defaults.Storage, firstStorage(a.Managed))
+	return a.storageRule().ofNew(config, "")
 }
 
 // firstStorage returns the storage of the first configured disk that specifies one, or "".
