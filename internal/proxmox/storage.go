@@ -44,9 +44,6 @@ type NodeStorage struct {
 	Unprobed bool `json:"-"`
 }
 
-// ZFS is the only storage type whose volumes PVE replicates.
-const ZFS = "zfspool"
-
 // NameList is a sorted list of names, such as content types. PVE's order changes from call to call.
 type NameList []string
 
