@@ -28,7 +28,8 @@ type removal struct {
 // removals returns the devices that the plan removes, or may remove.
 func (d *Draft) removals() (all []removal) {
 	add := func(slot string, configured, prior attr.Value) {
-		if undecided := configured != nil && configured.IsUnknown(); d.Device(slot) != "" && (undecided || settings.IsNull(configured)) {
+		exists := d.Device(slot) != "" || d.Kind.OnlyTemplates && !settings.IsNull(prior) // A template's state has no devices attribute.
+		if undecided := configured != nil && configured.IsUnknown(); exists && (undecided || settings.IsNull(configured)) {
 			all = append(all, removal{slot: slot, destroys: DestroysOnRemoval(prior), undecided: undecided})
 		}
 	}

@@ -28,11 +28,14 @@ const rootSlot = "rootfs"
 // planVolumes decides which volumes an update deletes or detaches, and shows them. It follows the
 // steps of the guest's kind, which add those of a reinstall.
 func (d *Draft) planVolumes(ctx context.Context) {
-	if !d.updatesInPlace() || d.Kind.OnlyTemplates {
+	if !d.updatesInPlace() {
+		return
+	}
+	d.planBlockedDrives()
+	if d.Kind.OnlyTemplates { // Removing one of its volumes forces replacement.
 		return
 	}
 	d.planRemovals()
-	d.planBlockedDrives()
 	d.warnDeletions(ctx)
 }
 

@@ -172,6 +172,9 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.TakePermission(), a.Progress(ctx)); err != nil {
 		return err
 	}
+	if err := a.RemoveVolumes(ctx); err != nil {
+		return err
+	}
 	compare := func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		w, err := a.wanted(config)
 		if err != nil {
