@@ -42,6 +42,8 @@ type Destroyed struct {
 	// Unmanaged is set if the guest was already gone and another guest had its VMID. That guest was
 	// left untouched.
 	Unmanaged *proxmox.OwnershipError
+	// WasGone is set if no guest had the VMID before any request to destroy it.
+	WasGone bool
 	// Warnings come from PVE, for example about a storage that no longer exists.
 	Warnings []string
 }

@@ -43,6 +43,7 @@ func (d *destruction) freeLeftovers(ctx context.Context) error {
 		return finishHolder(ctx, d.c, holder)
 	}
 	if d.found == nil { // The task's end was not seen.
+		d.result.WasGone = !d.requested
 		if !t.readLastDestroy(ctx) && d.requested && d.guest.GuestKind() == guestconfig.KindVM {
 			t.troubled = true
 		}

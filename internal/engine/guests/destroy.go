@@ -30,9 +30,10 @@ type Deletion struct {
 	// BeforeDelete is as in [lifecycle.DestroyOptions].
 	BeforeDelete lifecycle.Preparation
 
-	kind    *Kind
-	private PrivateState
-	groups  *rolling.Run
+	kind     *Kind
+	private  PrivateState
+	groups   *rolling.Run
+	defaults tfbase.Defaults
 }
 
 // BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
@@ -44,6 +45,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 		return ctx, nil, func() {}
 	}
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
+	d.defaults = r.Data.Defaults
 	r.Data.NoteReplaced(d.State.Integer("vmid"))
 	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, privateSuccessor, diags); replaced {
 		d.Client.IDs.Keep(vmid)
@@ -88,6 +90,8 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		refused.report(who, "", d.Diags)
 	case err != nil:
 		explain.AddError(d.Diags, "destroy "+who, err)
+	case destroyed.WasGone:
+		explain.WarnOfOrphans(d.Diags, who, lifecycle.Orphans(ctx, d.Client, guest.Guest, d.kind.storagesIn(d.State, d.defaults)))
 	case destroyed.Unmanaged != nil:
 		d.Diags.AddWarning("A guest was already deleted",
 			who+" was already deleted. "+
@@ -142,13 +146,17 @@ func destroysUnknownDisks(d settings.Document) bool {
 	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == unknownDestroy
 }
 
-// checkVolumes rejects destroying unknown volumes. An unfinished guest is exempt, because all its
-// volumes come from its own creation.
+// checkVolumes rejects destroying unknown volumes. The attached volumes of an unfinished guest come
+// from its own creation. Its unused ones may not: a restore adds all older volumes with the VMID.
 func (k *Kind) checkVolumes(guest tfbase.ManagedGuest, config *guestconfig.Config) error {
-	if marker, _ := config.Marker(); guest.AnyDisks || guest.Unfinished && marker.Source != lifecycle.Reopened {
+	if guest.AnyDisks {
 		return nil
 	}
-	return k.checkKnown(guest.VMID, AllValues(config), guest.Known)
+	values, known := AllValues(config), guest.Known
+	if marker, _ := config.Marker(); guest.Unfinished && marker.Source != lifecycle.Reopened {
+		known = slices.Concat(known, k.Attached(values))
+	}
+	return k.checkKnown(guest.VMID, values, known)
 }
 
 // CheckUnknown returns an error if values has a volume outside the known slots, unless on_destroy
@@ -216,7 +224,7 @@ func (e *UnknownDisksError) Error() string {
 		detached bool
 		what     string
 	}{
-		{true, "volumes that were detached, by a change of the configuration or manually, and that it still owns"},
+		{true, "volumes that were detached, by a change of the configuration or manually, or that a restore found under its VMID, and that it still owns"},
 		{false, "disks that come from neither the template nor the configuration"},
 	} {
 		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool {

@@ -42,29 +42,29 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 		f.Diags.AddWarning("A destroyed guest has left volumes behind", fmt.Sprintf("%s no longer exists, but its destroy left %s. "+
 			"It stays in the state until an apply replaces or destroys it, which deletes them.", who, strings.Join(left, ", ")))
 	case err == nil && f.Inspection.Ownership == proxmox.Gone:
-		explain.WarnOfOrphans(f.Diags, who, lifecycle.Orphans(ctx, f.Client, f.Guest, f.storagesInState()))
+		explain.WarnOfOrphans(f.Diags, who, lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults)))
 	}
 	return err != nil || len(left) > 0
 }
 
-// storagesInState returns the storages of the guest's own volumes. A template's state has no devices,
+// storagesIn returns the storages of a guest's own volumes. A template's state has no devices,
 // so its storages follow from its settings.
-func (f *Refresh) storagesInState() (storages []string) {
-	_, known := settings.AppliedIn(f.State)
+func (k *Kind) storagesIn(state settings.Document, defaults tfbase.Defaults) (storages []string) {
+	_, known := settings.AppliedIn(state)
 	volids := leftoversIn(known)
-	for slot, device := range settings.Entries(f.State.Values["devices"]) {
-		if value := settings.TextOf(device); f.kind.isVolume(slot, value) {
+	for slot, device := range settings.Entries(state.Values["devices"]) {
+		if value := settings.TextOf(device); k.isVolume(slot, value) {
 			volids = append(volids, codec.VolumeIn(value))
 		}
 	}
 	for _, volid := range volids {
-		if storage, _, err := codec.SplitVolID(volid); err == nil && !codec.IsForeign(volid, f.Guest.VMID) {
+		if storage, _, err := codec.SplitVolID(volid); err == nil && !codec.IsForeign(volid, state.Integer("vmid")) {
 			storages = append(storages, storage)
 		}
 	}
-	if f.kind.OnlyTemplates {
-		storages = append(storages, cmp.Or(f.State.Text("storage"), f.resource.Data.Defaults.Storage))
-		for _, disk := range settings.Entries(f.State.Values["disks"]) {
+	if k.OnlyTemplates {
+		storages = append(storages, cmp.Or(state.Text("storage"), defaults.Storage))
+		for _, disk := range settings.Entries(state.Values["disks"]) {
 			storages = append(storages, settings.TextOf(settings.Fields(disk)["storage"]))
 		}
 	}

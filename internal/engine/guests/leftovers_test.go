@@ -189,7 +189,8 @@ func TestTimeoutDuringARequestIsNoLostResponse(t *testing.T) {
 func TestVolumesOfAGoneGuestAreNamed(t *testing.T) {
 	t.Parallel()
 	for _, resource := range []string{"proxmox_vm", "proxmox_template", "proxmox_volume"} {
-		for name, stays := range map[string]bool{"left": true, "deleted": false} {
+		for name, test := range map[string]struct{ stays, refreshes bool }{"left": {true, true}, "deleted": {false, true}, "not refreshed": {true, false}} {
+			stays := test.stays
 			t.Run(resource+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				lab := leftoversLab(t, resource)
@@ -202,9 +203,13 @@ func TestVolumesOfAGoneGuestAreNamed(t *testing.T) {
 				protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"protection": 0}))
 				protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/qemu/20000", nil))
 				lab.LoginAsRoot(t)
-				said := r.Refresh(t)
+				notice := r.DestroyUnplanned
+				if test.refreshes {
+					notice = r.Refresh
+				}
+				said := notice(t)
 				if named := said.Warnings().Contains("pvesm free " + volid); named != stays || len(said.Errors()) != 0 || r.State != nil {
-					t.Errorf("the refresh names %s: %t, want %t and no state: %s", volid, named, stays, said)
+					t.Errorf("the run names %s: %t, want %t and no state: %s", volid, named, stays, said)
 				}
 				if left := volumesIn(t, lab, "local-lvm"); slices.Contains(left, volid) != stays {
 					t.Errorf("the storage has %v", left)

@@ -6,7 +6,39 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
+
+// A restore adds the older volumes with its VMID as unused disks. They are not the VM's own, even
+// while it is unfinished.
+func TestUnfinishedRestoreDoesNotDestroyOlderVolumes(t *testing.T) {
+	t.Parallel()
+	const older = "local-lvm:vm-20000-disk-0"
+	d := newDevice(t, "9.2")
+	unmanagedDisk(t, d, 100, "local-lvm")
+	restored := block{"name": "db", "node": "pve1", "vmid": 20000, "restore_from": d.backUp(t, 100)}
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/storage/local-lvm/content",
+		byhand.Params{"vmid": 20000, "filename": "vm-20000-disk-0", "size": "1G"}, nil))
+	_, err := d.lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstart", Exit: "start failed: QEMU exited with code 1"})
+	protocol.Must(t, err)
+	d.try(t, restored).Errors().WantContains(t, "start failed")
+	d.State.Want(t, block{"provisioned": false})
+	d.has(t, map[string]string{"unused0": older})
+
+	d.lab.NextRun(t)
+	d.wantPlanError(t, nil, "it has disks that are not configured", "unused0="+older)
+	d.DestroyUnplanned(t).Errors().WantContains(t, "unused0="+older)
+	if d.volumeSize(t, older) == 0 {
+		t.Fatalf("%s was deleted", older)
+	}
+
+	// The restored disk is its own.
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"delete": "unused0"}))
+	d.lab.NextRun(t)
+	if errors := d.try(t, nil).Errors(); len(errors) != 0 {
+		t.Error(errors)
+	}
+}
 
 func TestBackupWithoutItsEFIDiskIsRejected(t *testing.T) {
 	t.Parallel()
