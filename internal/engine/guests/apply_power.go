@@ -20,7 +20,12 @@ func (a *Apply) Start(ctx context.Context) error {
 	if err := a.applyServices(ctx); err != nil {
 		return err
 	}
-	return a.returnToNode(ctx)
+	if err := a.returnToNode(ctx); err != nil || !a.First || !a.Decided.Restarts {
+		return err
+	}
+	a.completion = nil // An earlier run has started the guest, and a reboot outdates what was read.
+	_, err := a.rebootIfPending(ctx)
+	return err
 }
 
 // start sets a new guest's initial power state. A newly created guest is stopped; one left by an
@@ -104,6 +109,10 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	if err := a.returnToNode(ctx); err != nil {
 		return false, err
 	}
+	return a.rebootIfPending(ctx)
+}
+
+func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error) {
 	if err := a.read(ctx); err != nil {
 		return false, err
 	}

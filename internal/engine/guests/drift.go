@@ -52,6 +52,28 @@ func devicesIn(state settings.Document) map[string]string {
 	return devices
 }
 
+// WithPriorDrives returns a configuration in which each slot has the drive of the prior state. The plan
+// that the apply repeats then decides as the approved one did, and the apply reports the difference.
+func (d *Draft) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config {
+	prior, actual := devicesIn(d.State), EffectiveValues(config)
+	if prior == nil {
+		return config
+	}
+	shown := *config
+	shown.Current, shown.Pending = maps.Clone(config.Current), maps.Clone(config.Pending)
+	for _, slot := range slices.AppendSeq(slices.Collect(maps.Keys(prior)), maps.Keys(actual)) {
+		if !guestconfig.IsDrive(slot) || guestconfig.Identity(slot, prior[slot]) == guestconfig.Identity(slot, actual[slot]) {
+			continue
+		}
+		delete(shown.Pending, slot)
+		delete(shown.Current, slot)
+		if prior[slot] != "" {
+			shown.Current[slot] = prior[slot]
+		}
+	}
+	return &shown
+}
+
 // asPlanned returns work, preceded by the comparison with the prior state.
 func (a *Apply) asPlanned(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {

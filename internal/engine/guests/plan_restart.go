@@ -15,7 +15,7 @@ import (
 // Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
 	stops := plan.Text("power") == PowerStopped && changesPower(plan, state)
-	if plan.Text("reboot") != rebootAuto && !rebootsForCloudInit(plan) || state.Text("status") != PowerRunning || !state.Provisioned() || stops {
+	if plan.Text("reboot") != rebootAuto && !rebootsForCloudInit(plan) || state.Text("status") != PowerRunning || stops {
 		return false
 	}
 	return len(k.rebootsFor(plan, state.List("reboot_required"))) > 0 || len(k.changesToRebootFor(plan, state)) > 0
@@ -65,7 +65,7 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(append(state.List("reboot_required"), d.AddsDrive)))
 	}
 	d.Decided.Restarts = d.Kind.Restarts(d.Plan, state)
-	if d.Unfinished() || d.Rebuilds || len(d.Replaces) > 0 {
+	if d.Unfinished() && !d.Decided.Restarts || d.Rebuilds || len(d.Replaces) > 0 {
 		return
 	}
 	if !d.Decided.Restarts {

@@ -46,6 +46,21 @@ func (d *Draft) planBlockedDrives() {
 	d.Decided.NeedsUnprotected = slices.Compact(blocked)
 }
 
+// deviceIn returns what a document has for the device in a slot, or nil.
+func (k *Kind) deviceIn(d settings.Document, slot string) attr.Value {
+	for _, g := range k.Table.Groups {
+		value := d.Values[g.Name]
+		switch {
+		case !g.Has(slot) || settings.IsNull(value):
+		case g.Slots == nil || value.IsUnknown():
+			return value
+		case settings.Entries(value)[slot] != nil:
+			return settings.Entries(value)[slot]
+		}
+	}
+	return nil
+}
+
 // slotAt returns the slot of the device that an attribute belongs to, or "".
 func (k *Kind) slotAt(at path.Path) string {
 	steps := at.Steps()

@@ -93,6 +93,7 @@ func (c *Checker) checkServices(ctx context.Context) {
 	}
 	if c.draft.serviceChanged(replicationGroup) {
 		c.checkReplication(ctx)
+		c.checkReplicatedVolumes(ctx)
 	}
 	if len(c.storages) > 0 && (len(replicas(c.draft.Config)) > 0 || c.staysReplicated(ctx)) {
 		c.checkReplicable(ctx)

@@ -68,7 +68,10 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
 		Tag:         a.TagSubstitute,
 		Check: func(config *guestconfig.Config) error {
-			return kind.CheckUnknown(a.Plan, guests.AllValues(config), withConfigured(a.Known, a.Managed, a.Plan))
+			if err := kind.CheckUnknown(a.Plan, guests.AllValues(config), withConfigured(a.Known, a.Managed, a.Plan)); err != nil {
+				return err
+			}
+			return a.CheckDeletions(config)
 		},
 	}))
 	if err != nil {

@@ -234,12 +234,20 @@ func (d *vmDraft) storages() map[string]path.Path {
 			wanted[settings.TextOf(storage)] = at.AtName("storage")
 		case settings.IsNull(storage) && d.Creates() && !inherits(d.Plan) && own != "":
 			wanted[own] = settings.At("storage")
+		case settings.IsNull(storage) && d.addsVolume(slot, volume) && d.storageOfNew(slot) != "":
+			wanted[d.storageOfNew(slot)] = at.AtName("storage")
 		}
 	})
 	if place := driveLocationIn(d.Config); place.storage != "" && place.storage != driveInState(d.State).storage {
 		wanted[place.storage] = settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveStorageName)
 	}
 	return wanted
+}
+
+// addsVolume reports whether the plan creates a volume in a slot of an existing VM.
+func (d *vmDraft) addsVolume(slot string, volume map[string]attr.Value) bool {
+	wasRead := !d.Creates() && !settings.IsNull(d.State.Values["devices"])
+	return wasRead && d.Device(slot) == "" && settings.IsNull(volume["attach"])
 }
 
 // eachVolume visits the configured volumes, with the attributes of each.

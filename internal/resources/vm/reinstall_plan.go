@@ -238,6 +238,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 			return false
 		}
 	}
+	d.vm = d.WithPriorDrives(d.vm)
 	if swap, _ := lifecycle.SwapOf(d.vm); d.Decided.Returns {
 		d.sources, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.sources, func(slot, volid string) bool { return d.vm.Volumes()[slot] == volid })

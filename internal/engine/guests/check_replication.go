@@ -1,0 +1,73 @@
+package guests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// checkReplicatedVolumes rejects a new replication job for an existing guest with the volumes that it
+// keeps, as PVE would: one volume that cannot be replicated fails the job, and so does having none.
+func (c *Checker) checkReplicatedVolumes(ctx context.Context) {
+	d, here := c.draft, settings.At(replicationGroup.Name)
+	prior := settings.Entries(d.State.Values[replicationGroup.Name])
+	addsJob := slices.ContainsFunc(replicas(d.Config), func(target string) bool { return prior[target] == nil })
+	if !addsJob || !d.updatesInPlace() || d.recreates() || devicesIn(d.State) == nil {
+		return
+	}
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if err != nil {
+		return // The check is left to PVE.
+	}
+	replicates := slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool {
+		_, isUsed := c.storages[s.Storage]
+		return isUsed && s.Features().Replicates
+	})
+	for _, slot := range slices.Sorted(maps.Keys(devicesIn(d.State))) {
+		name, isKnown := d.replicatedOn(slot)
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+		switch {
+		case isKnown && name == "":
+		case i < 0, storages[i].Features().Replicates:
+			replicates = true // Or that is not known.
+		case !bool(storages[i].Shared):
+			d.Diags.AddAttributeError(here, fmt.Sprintf("Volumes on %s cannot be replicated", name),
+				fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is on a storage of type %s: the whole replication job would fail. "+
+					"Move it to a ZFS storage, or set replicate = false for it.", slot, storages[i].Type))
+			return
+		}
+	}
+	if !replicates && d.Config.IsFullyKnown() {
+		d.Diags.AddAttributeError(here, "Cannot replicate the guest: there is nothing to replicate",
+			"Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. Remove the replication attribute.")
+	}
+}
+
+// replicatedOn returns the storage on which the volume in a slot ends up, or "" if replication skips it.
+func (d *Draft) replicatedOn(slot string) (storage string, isKnown bool) {
+	volid := d.ownVolume(slot)
+	if volid == "" || slices.Contains(d.Decided.DeletedSlots, slot) {
+		return "", true
+	}
+	configured := d.Kind.deviceIn(d.Config, slot)
+	if configured != nil && configured.IsUnknown() {
+		return "", false
+	}
+	wanted := settings.Fields(configured)
+	for _, name := range []string{"storage", "replicate"} {
+		if wanted[name] != nil && wanted[name].IsUnknown() {
+			return "", false
+		}
+	}
+	flag, _ := settings.Prop{Name: "replicate"}.Get(d.Device(slot))
+	if settings.IsFalse(wanted["replicate"]) || flag == "0" && !settings.IsTrue(wanted["replicate"]) {
+		return "", true
+	}
+	return cmp.Or(settings.TextOf(wanted["storage"]), codec.Disk{Volume: volid}.Storage()), true
+}
