@@ -223,6 +223,19 @@ func (s *Swap) countSwap(config *guestconfig.Config) {
 	s.swaps = s.unfinished(config) + 1
 }
 
+// Rename gives the recorded volumes the IDs that they have after a migration, and reports whether any
+// differs.
+func (s *Swap) Rename(now func(volid string) string) bool {
+	before := slices.Clone(s.Old)
+	for i, volid := range s.Old {
+		s.Old[i] = now(volid)
+	}
+	for slot, volid := range s.Originals {
+		s.Originals[slot] = now(volid)
+	}
+	return !slices.Equal(before, s.Old)
+}
+
 // addOld adds volumes to those that are deleted at the end.
 func (s *Swap) addOld(volids ...string) {
 	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))

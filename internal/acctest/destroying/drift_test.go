@@ -260,7 +260,9 @@ func TestApplyDoesNotRestartAContainerThatWasStartedSinceThePlan(t *testing.T) {
 	t.Parallel()
 	d := withDrives["container"]
 	before := with(d.having(object{d.first: d.volume(d.first, 1, destroyed)}), object{"node": "pve1"})
-	for name, after := range map[string]object{"migration": with(before, object{"node": "pve2"}), "removal": d.config} {
+	for name, after := range map[string]object{
+		"migration": with(before, object{"node": "pve2"}), "removal": d.config, "move": before.With(t, `mount_points["mp1"].storage`, "local-lvm"),
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t, nil)
@@ -268,5 +270,70 @@ func TestApplyDoesNotRestartAContainerThatWasStartedSinceThePlan(t *testing.T) {
 			protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, d.path("/status/start"), nil))
 			wantChangedSincePlan(t, lab, saved, "is running now")
 		})
+	}
+}
+
+func TestApplyDoesNotStartAContainerThatWasStoppedSinceThePlan(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, nil)
+	config := with(container.config, object{"power": "running", "reboot": "auto"})
+	r := applied(t, lab, container.resource, config)
+	saved := planned(t, lab, r, step{Config: with(config, object{"root_volume": object{"storage": "local-lvm"}})})
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, container.path("/status/stop"), nil))
+	wantChangedSincePlan(t, lab, saved, "is stopped now")
+}
+
+func TestPlannedMigrationOfAGuestThatHasMovedIsRefused(t *testing.T) {
+	t.Parallel()
+	for kind, d := range withDrives {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t, nil)
+			saved := planned(t, lab, applied(t, lab, d.resource, d.config), step{Config: with(d.config, object{"node": "pve2"})})
+			protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, d.path("/migrate"), byhand.Params{"target": "pve3"}))
+			wantChangedSincePlan(t, lab, saved, "no longer on pve1")
+		})
+	}
+}
+
+// The target has a volume of the name of the unused one, which so gets the name of the removed one.
+func TestRemovalFollowsItsVolumeThroughTheMigration(t *testing.T) {
+	t.Parallel()
+	for kind, d := range withDrives {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t, object{"storage": "local-lvm"})
+			lvm := object{"storage": "local-lvm"}
+			removed := object{d.second: d.volume(d.second, 2, with(lvm, destroyed))}
+			r := applied(t, lab, d.resource, d.having(with(removed, object{d.first: d.volume(d.first, 7, lvm)})))
+			kept := lab.Contents(d.vmid)[d.first]
+			run(t, r, step{Config: d.having(removed)})
+			taken := byhand.Params{"vmid": d.vmid, "filename": "vm-20000-disk-1", "size": "1G"}
+			protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve2/storage/local-lvm/content", taken, nil))
+
+			moved := step{Config: with(d.config, object{"node": "pve2"})}
+			run(t, r, moved)
+			if now := lab.Contents(d.vmid); now["unused0"] != kept || now[d.second] != "" || now["unused1"] != "" {
+				t.Errorf("the guest has %v, want only the unused %s beside its system", now, kept)
+			}
+			r.WantSettled(t, moved)
+		})
+	}
+}
+
+func TestDiskThatTookTheSeedsSlotStays(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, nil)
+	config := with(vm.config, object{"seed": object{"storage": "seeds", "user_data": "#cloud-config\n"}})
+	r := applied(t, lab, vm.resource, config)
+	slot := r.State.At(t, "seed")["slot"].(string)
+	vm.configure(t, lab, byhand.Params{slot: "local-zfs:1"})
+	disk := vm.volumeIn(t, lab, slot)
+
+	changed := config.With(t, "seed.user_data", "#cloud-config\nhostname: new\n")
+	wantChangedSincePlan(t, lab, planned(t, lab, r, step{Config: changed, NoRefresh: true}), "now contains "+disk)
+	run(t, r, step{Config: with(config, object{"description": "other"}), NoRefresh: true})
+	if now := vm.volumeIn(t, lab, slot); now != disk {
+		t.Errorf("%s has %s, want %s", slot, now, disk)
 	}
 }

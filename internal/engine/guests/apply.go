@@ -97,6 +97,8 @@ type Outcome struct {
 	staysStopped bool
 	// staged are the new disks of a VM's reinstall, which it may delete again.
 	staged []string
+	// renamed maps the IDs of the guest's volumes before its migration to those after it.
+	renamed map[string]string
 	// hadMoved is set if the guest was found on another node than planned, and left there.
 	hadMoved bool
 	// marked is set once the apply has written the marker to a guest that had none.
@@ -380,16 +382,10 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 			return nil, fmt.Errorf("move it to the pool %s: %w", pool, err)
 		}
 	}
-	if target := a.Plan.Text("node"); a.Moves() {
-		if a.restartsToMigrate() {
-			if err := a.TakeTurn(ctx); err != nil {
-				return nil, err
-			}
-		}
-		if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.TakePermission(), target, storage, a.PowerOptions(ctx)); err != nil {
+	if a.Moves() {
+		if err := a.migrate(ctx, storage); err != nil {
 			return nil, err
 		}
-		a.Guest.Node = target
 	}
 	config, err := a.Permit(ctx)
 	if err != nil {

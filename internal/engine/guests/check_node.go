@@ -68,6 +68,9 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 			fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply. ", d.Kind.title(), d.State.Integer("vmid"), target)+
 				"A task is running on it, perhaps a migration to that node: "+err.Error())
 		return true
+	case apierrors.IsNotFound(err) && c.hasLeft(ctx, from):
+		changed := &ChangedError{[]string{"it is no longer on " + from}}
+		changed.report("migrate "+d.Kind.Describe(d.State), d.Diags)
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", d.Kind, from, target), err)
 	case refusal != "":
@@ -80,6 +83,12 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 		return true
 	}
 	return false
+}
+
+// hasLeft reports whether a node says that it does not have the guest.
+func (c *Checker) hasLeft(ctx context.Context, node string) bool {
+	_, err := c.Client.Pending(ctx, c.draft.Kind.Kind, node, c.draft.State.Integer("vmid"))
+	return apierrors.IsNotFound(err)
 }
 
 // ExplainNode reports a failed query of the node, with the node's own problem as the cause if it

@@ -87,8 +87,8 @@ func (a *Apply) asPlanned(work func(context.Context) error) func(context.Context
 // compareWithPlan returns a [*ChangedError] if what the update touches differs from the prior state.
 // The permission that it obtains serves the first change.
 func (a *Apply) compareWithPlan(ctx context.Context) error {
-	needsStopped := a.needsStopped()
-	if !a.State.Provisioned() || len(a.Decided.Touches) == 0 && !a.changesTags() && !needsStopped {
+	needed := a.neededPower()
+	if !a.State.Provisioned() || len(a.Decided.Touches) == 0 && !a.changesTags() && needed == "" {
 		return nil
 	}
 	config, err := a.Permit(ctx)
@@ -110,24 +110,42 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 	if config.Get(protectionName) == "1" && len(a.Decided.NeedsUnprotected) > 0 && !a.turnsProtectionOff() {
 		changes = append(changes, "it is protected now, which does not allow the change of "+strings.Join(a.Decided.NeedsUnprotected, ", "))
 	}
-	if needsStopped {
+	if needed != "" {
 		power, err := lifecycle.SteadyPower(ctx, a.Client, a.Guest, progress(ctx))
 		if err != nil {
 			return err
 		}
-		if power == lifecycle.PowerRunning {
-			changes = append(changes, "it was stopped, and is running now")
+		if string(power) != needed {
+			changes = append(changes, fmt.Sprintf("it was %s, and is %s now", needed, power))
 		}
 	}
 	return changedError(changes)
 }
 
-// needsStopped reports whether the plan relies on a container being stopped. A running one would be
-// restarted for a migration, and would keep a removed volume.
-func (a *Apply) needsStopped() bool {
+// neededPower returns the power state of a container that the plan relies on, or "". A running one
+// would be restarted for a migration, and can neither move nor give up a volume. A stopped one would be
+// started after the move of a volume.
+func (a *Apply) neededPower() string {
 	stopsIt := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped
-	wasStopped := a.Kind.Kind == guestconfig.KindContainer && a.State.Text("status") == PowerStopped
-	return wasStopped && !stopsIt && (a.Moves() || len(a.Decided.DeletedSlots) > 0)
+	switch {
+	case a.Kind.Kind != guestconfig.KindContainer, stopsIt:
+		return ""
+	case a.Decided.StopsToMove:
+		return PowerRunning
+	case a.State.Text("status") == PowerStopped && (a.Moves() || len(a.Decided.DeletedSlots) > 0 || a.movesVolume()):
+		return PowerStopped
+	}
+	return ""
+}
+
+// movesVolume reports whether the plan puts an existing volume on another storage.
+func (a *Apply) movesVolume() bool {
+	prior := devicesIn(a.State)
+	return !a.Decided.Reinstalls && slices.ContainsFunc(a.Decided.Touches, func(slot string) bool {
+		from := codec.Disk{Volume: codec.VolumeIn(prior[slot])}.Storage()
+		to := settings.TextOf(settings.Fields(a.Kind.deviceIn(a.Plan, slot))["storage"])
+		return from != "" && to != "" && from != to
+	})
 }
 
 // changedDevices describes the touched slots that contain another device than in the prior state. A
@@ -184,7 +202,7 @@ func (a *Apply) checkDisplaced(actual map[string]string, update proxmox.ConfigUp
 	for _, slot := range slices.Concat(slices.Sorted(maps.Keys(update.Set)), update.Delete) {
 		volid := codec.VolumeIn(actual[slot])
 		displaces := volid != "" && a.Kind.isVolume(slot, actual[slot]) && volid != codec.VolumeIn(update.Set[slot])
-		if displaces && volid != codec.VolumeIn(prior[slot]) {
+		if displaces && volid != a.VolumeNow(codec.VolumeIn(prior[slot])) {
 			changes = append(changes, changeIn(slot, prior[slot], actual[slot]))
 		}
 	}

@@ -82,6 +82,11 @@ func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 			d.Decided.Deletes = append(d.Decided.Deletes, proxmox.Deletion{Volume: volid, When: when})
 		}
 	}
+	for slot, device := range devicesIn(d.State) {
+		if isDetached(slot) && slices.Contains(volids, codec.VolumeIn(device)) {
+			d.Decided.Touches = append(d.Decided.Touches, slot) // A migration may give its name to another one.
+		}
+	}
 }
 
 // planRemovals decides what happens to the volumes of removed devices, and warns of those that stay.

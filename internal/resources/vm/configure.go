@@ -203,7 +203,7 @@ func newSerial(planned map[string]attr.Value) string {
 // size in GiB.
 func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[string]attr.Value) (string, error) {
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
-		return volume, checkUnused(config, slot, volume)
+		return a.VolumeNow(volume), checkUnused(config, slot, a.VolumeNow(volume))
 	}
 	if existing := cmp.Or(heldVolumes(a.Managed)[slot], settings.TextOf(planned["host_device"])); existing != "" {
 		return existing, nil

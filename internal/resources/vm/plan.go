@@ -120,6 +120,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		d.Plan.SetUnknown("devices")
 	}
 	d.planCloudInitDrive()
+	d.touchSeedDrive()
 	d.planBootOrder()
 	d.PlanRestart(d.cloudInitChanges(ctx)...)
 	d.warnNewInstance()

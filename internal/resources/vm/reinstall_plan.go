@@ -179,7 +179,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	}
 	effects, lines := map[string]attr.Value{}, []string{}
 	for _, slot := range slices.Sorted(maps.Keys(d.vm.Disks())) {
-		if lifecycle.IsStaged(d.vm.Get(slot)) {
+		if lifecycle.IsStaged(d.vm.Get(slot)) || slices.Contains(guests.Removed("disks", d.Applied, d.Config), slot) {
 			continue
 		}
 		effect, detail := d.effectOn(slot)

@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -139,6 +140,9 @@ func newMAC() string {
 // attachSeed inserts the seed into its drive, and ejects one that is no longer wanted. real
 // contains the current values, and now the desired ones.
 func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
+	if a.LeavesAttribute("seed") {
+		return nil
+	}
 	slot := a.seed.stateSlot
 	if now[slot] == real[slot] && a.isOwnSeed(mediumIn(real[slot])) {
 		now[slot] = vmsettings.EmptyDrive
@@ -265,13 +269,21 @@ const restoreTimeout = 20 * time.Second
 // moveToTarget moves the VM to its pool and node, and returns its configuration. It precedes every step
 // that creates a volume, as a migration does too.
 func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
+	var swap lifecycle.Swap
 	if !a.First && a.Moves() {
-		if _, err := a.dropOutdatedNames(ctx); err != nil {
+		config, err := a.dropOutdatedNames(ctx)
+		if err != nil {
 			return nil, err
 		}
+		swap, _ = lifecycle.SwapOf(config)
 	}
 	if _, err := a.relocateWithSeed(ctx); err != nil {
 		return nil, err
+	}
+	if swap.Rename(a.VolumeNow) {
+		if err := a.rewriteSwap(ctx, func(record *lifecycle.Swap) { *record = swap }); err != nil {
+			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
+		}
 	}
 	return a.dropOutdatedNames(ctx)
 }

@@ -92,3 +92,12 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 		}
 	}
 }
+
+// touchSeedDrive records the slots that a change of the seed touches.
+func (d *vmDraft) touchSeedDrive() {
+	for _, document := range []settings.Document{d.State, d.Plan} {
+		if slot := settings.TextOf(settings.Fields(document.Values["seed"])["slot"]); slot != "" && d.Differs("seed") {
+			d.Decided.Touches = append(d.Decided.Touches, slot)
+		}
+	}
+}
