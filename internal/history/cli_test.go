@@ -239,7 +239,8 @@ func (a *walk) visit(n node, delay time.Duration) {
 		return
 	}
 
-	change, ok := a.plan.changes[n.address], false
+	var ok bool
+	change := a.plan.changes[n.address]
 	printed := len(change.Applying)
 	t := a.t.within(context.WithValue(a.network.alive, addressKey{}, n.address))
 	if n.destroy {

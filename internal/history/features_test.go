@@ -300,8 +300,10 @@ func rollingGroup(e *editor) (edits []edit) {
 // ownTemplate clones the guest from a template of the configuration, or changes that template.
 func ownTemplate(e *editor) []edit {
 	address, attribute := templateType+".t", "template"
-	block := object{"name": "t", "disks": object{"scsi0": object{"import_from": "local:import/debian-13-genericcloud-amd64.qcow2"}},
-		"agent": object{"enabled": true}, "network": object{"net0": object{"bridge": "vmbr0"}}}
+	block := object{
+		"name": "t", "disks": object{"scsi0": object{"import_from": "local:import/debian-13-genericcloud-amd64.qcow2"}},
+		"agent": object{"enabled": true}, "network": object{"net0": object{"bridge": "vmbr0"}},
+	}
 	grow := set(address, "disks.scsi0.size_gib", 4+len(e.history.Steps))
 	if !e.isVM() {
 		address, attribute = containerType+".t", "clone_from"

@@ -160,7 +160,7 @@ func (r *run) checkDevices(s said, before, after *guest) {
 		case isOther:
 			r.fail("a device of a "+typeOf(s.address)+" is changed that the plan did not show", "%s %s: the plan showed %q, the apply changed %q to %q",
 				s.address, slot, text(s.Before, "devices."+slot), before.config[slot], after.config[slot])
-		case !s.changes(s.attributeOf(slot)) && !s.touchesReinstall() && !s.changes("provisioned"):
+		case !s.changes(s.attributeOf(slot)) && !s.touchesReinstall() && !s.changes("provisioned") && !s.warnsOfDetaching(slot):
 			r.fail("a device of a "+typeOf(s.address)+" is changed unannounced", "%s %s: from %q to %q", s.address, slot, before.config[slot], after.config[slot])
 		}
 	}

@@ -45,3 +45,35 @@ func TestUnprovisionedVMIsRebootedForAPendingChange(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "memory.mib", Value: "1024"}}},
 	}})
 }
+
+func TestReinstallThatEndsProtectedIsRefused(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reinstall":{"trigger":"first"}}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "protection", Value: "true"}, {Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"second"`}}},
+	}})
+}
+
+func TestSeedForAProtectedRunningVMIsRefused(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"protection":true,"disks":{"scsi2":{"size_gib":2,"backup":false}}}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\n"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}, Between: []act{{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused0", To: "scsi2"}}},
+	}})
+}
+
+func TestContainerThatWasStartedByHandRunsAfterItsReinstall(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","power":"stopped","reinstall":{"trigger":"first"},` + containerTemplate + `}`}}},
+		{Before: []act{{Do: "start", On: "proxmox_container.c"}}, Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"second"`}}},
+	}})
+}
+
+func TestPendingVolumeOfAContainerIsNotResized(t *testing.T) {
+	const mount = `"mount_points":{"mp1":{"backup":true,"path":"/mp1","size_gib":2}}`
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","reboot":"auto",` + mount + `,` + containerTemplate + `}`}}},
+		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}}},
+	}})
+}
+
+const containerTemplate = `"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"`

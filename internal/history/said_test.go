@@ -41,6 +41,11 @@ var (
 	aboutRestart   = regexp.MustCompile(`(?i)reboot|restart|is stopped|shut down|power state`)
 )
 
+// warnsOfDetaching reports whether a warning of the plan says that a slot's volume becomes unused.
+func (s said) warnsOfDetaching(slot string) bool {
+	return s.Planning.Warnings().Contains(slot + " (" + s.shown(slot).ID + ") as an unused disk")
+}
+
 // reinstalls reports whether the plan begins a reinstall.
 func (s said) reinstalls() bool {
 	triggered := s.changes("template") || s.changes("reinstall.trigger") && get(s.Before, "reinstall") != nil

@@ -8,7 +8,13 @@ type Created struct{ places Set[place] }
 type place struct{ name, node string }
 
 // The types of objects that are referred to by name. Bridges include VNets.
-var Pools, Storages, Bridges, HAGroups, SDNZones Created
+var (
+	Pools    Created
+	Storages Created
+	Bridges  Created
+	HAGroups Created
+	SDNZones Created
+)
 
 // Expect records that the run creates an object on the given nodes, or on all if none is given.
 func (c *Created) Expect(s *Store, name string, nodes ...string) {

@@ -37,7 +37,7 @@ func (a *Apply) start(ctx context.Context) error {
 	case wasStopped, want == "" && haPower(a.Plan) == PowerStopped, want == lifecycle.PowerStopped && !a.State.Exists():
 		a.reached = PowerStopped
 		return nil
-	case want == "":
+	case want == "", a.Decided.Reinstalls && a.State.Provisioned() && !changesPower(a.Plan, a.State): // It was running.
 		want = lifecycle.PowerRunning
 	}
 	if want != lifecycle.PowerRunning {

@@ -22,20 +22,36 @@ func TestEntryAddedAfterThePlanIsNotDeleted(t *testing.T) {
 		want               string
 	}{
 		"proxmox_role": {
-			"", "privileges", o{"name": "ops", "privileges": []any{"VM.Audit"}}, []any{"VM.Audit", "VM.Console"},
-			"/access/roles/ops", byhand.Params{"privs": "VM.Audit,VM.Backup"}, "VM.Backup in privileges",
+			"", "privileges",
+			o{"name": "ops", "privileges": []any{"VM.Audit"}},
+			[]any{"VM.Audit", "VM.Console"},
+			"/access/roles/ops",
+			byhand.Params{"privs": "VM.Audit,VM.Backup"},
+			"VM.Backup in privileges",
 		},
 		"proxmox_backup_job": {
-			"", "guests", o{"id": "nightly", "schedule": "02:30", "storage": "local", "guests": []any{9000}}, []any{9000, 9001},
-			"/cluster/backup/nightly", byhand.Params{"vmid": "110,9000"}, "110 in guests",
+			"", "guests",
+			o{"id": "nightly", "schedule": "02:30", "storage": "local", "guests": []any{9000}},
+			[]any{9000, 9001},
+			"/cluster/backup/nightly",
+			byhand.Params{"vmid": "110,9000"},
+			"110 in guests",
 		},
 		"proxmox_ha_group": {
-			"8.4", "nodes", o{"name": "near", "nodes": o{"pve1": 2}}, o{"pve1": 2, "pve2": 1},
-			"/cluster/ha/groups/near", byhand.Params{"nodes": "pve1:2,pve3:1"}, "pve3 in nodes",
+			"8.4", "nodes",
+			o{"name": "near", "nodes": o{"pve1": 2}},
+			o{"pve1": 2, "pve2": 1},
+			"/cluster/ha/groups/near",
+			byhand.Params{"nodes": "pve1:2,pve3:1"},
+			"pve3 in nodes",
 		},
 		"proxmox_node_settings": {
-			"", "dns.servers", o{"node": "pve1", "dns": o{"servers": []any{"192.0.2.1"}, "search_domain": "example.com"}}, []any{"192.0.2.1", "192.0.2.2"},
-			"/nodes/pve1/dns", byhand.Params{"search": "example.com", "dns1": "192.0.2.1", "dns2": "192.0.2.9"}, "192.0.2.9 in dns.servers",
+			"", "dns.servers",
+			o{"node": "pve1", "dns": o{"servers": []any{"192.0.2.1"}, "search_domain": "example.com"}},
+			[]any{"192.0.2.1", "192.0.2.2"},
+			"/nodes/pve1/dns",
+			byhand.Params{"search": "example.com", "dns1": "192.0.2.1", "dns2": "192.0.2.9"},
+			"192.0.2.9 in dns.servers",
 		},
 	} {
 		t.Run(kind, func(t *testing.T) {

@@ -84,6 +84,16 @@ func (d *vmDraft) planUnfinishedDeletions() {
 	d.PlanUnusedDeletion(when, old...)
 }
 
+// checkOldDisksDeletable rejects a reinstall that ends on a protected VM. Its last call deletes the old
+// disks, which PVE does not allow then.
+func (d *vmDraft) checkOldDisksDeletable() {
+	isRejected := d.vm != nil && !d.Decided.Returns && d.vm.Get("protection") == "1" // By checkReinstall.
+	if d.Rebuilds && len(d.Decided.Deletes) > 0 && !isRejected && settings.IsTrue(d.PlannedSettings()["protection"]) {
+		d.Diags.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", d.State.Integer("vmid")),
+			"The old disks are deleted last, which Proxmox VE does not allow for a protected VM. Set protection = false, and turn it on in a later apply.")
+	}
+}
+
 // announceUnfinished warns of what the apply does with an unfinished reinstall.
 func (d *vmDraft) announceUnfinished() {
 	if !d.reinstalls.unfinished || d.Decided.Returns {

@@ -267,6 +267,7 @@ func (d *vmDraft) replacesDisk(slot string) bool {
 
 // checkReinstall rejects a reinstall that could not be finished, before anything is changed.
 func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
+	d.checkOldDisksDeletable()
 	if d.vm == nil || d.Decided.Returns {
 		return
 	}

@@ -93,8 +93,14 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// touchSeedDrive records the slots that a change of the seed touches.
+// touchSeedDrive records the slots that a change of the seed touches. If a new seed takes the cloud-init
+// drive of a running VM, PVE leaves that drive's volume, which is then deleted as an unused disk.
 func (d *vmDraft) touchSeedDrive() {
+	drive, slot := driveInState(d.State).slot, settings.TextOf(settings.Fields(d.Plan.Values["seed"])["slot"])
+	addsSeed := settings.IsNull(d.State.Values["seed"]) && settings.IsKnown(d.Plan.Values["seed"])
+	if addsSeed && drive != "" && (slot == "" || slot == drive) && d.keepsRunning() {
+		d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, drive)
+	}
 	for _, document := range []settings.Document{d.State, d.Plan} {
 		if slot := settings.TextOf(settings.Fields(document.Values["seed"])["slot"]); slot != "" && d.Differs("seed") {
 			d.Decided.Touches = append(d.Decided.Touches, slot)

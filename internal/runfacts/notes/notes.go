@@ -49,7 +49,7 @@ func (s Store) directories(kind Kind) []string {
 		return all
 	}
 	data := cmp.Or(s.DataDir, os.Getenv("TF_DATA_DIR"), ".terraform")
-	if _, err := os.Stat(data); err == nil {
+	if _, err := os.Stat(data); err == nil { //nolint:gosec // The user chooses the CLI's data directory.
 		all = append(all, filepath.Join(data, prefix))
 	}
 	return all
