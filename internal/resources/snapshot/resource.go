@@ -44,8 +44,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	if !req.State.Raw.IsNull() {
+		state := tfbase.Get[model](ctx, req.State, diags)
+		r.Data.NoteManaged(state.managedName()) // -refresh=false skips Read.
 		if req.Plan.Raw.IsNull() {
-			r.checkDeletion(ctx, tfbase.Get[model](ctx, req.State, diags), diags)
+			r.checkDeletion(ctx, state, diags)
 		}
 		return
 	}
@@ -75,9 +77,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if guest.Kind == guestconfig.KindContainer && plan.IncludeRAM.ValueBool() {
 		diags.AddAttributeError(path.Root("include_ram"), "Cannot include RAM in the snapshot of a container", "Remove include_ram: Proxmox VE saves the memory of VMs only.")
 	}
-	if config, err := r.Data.Client.View.GuestConfig(ctx, guest.Kind, guest.Node, vmid); err == nil && !plan.Name.IsUnknown() {
-		err = lifecycle.CheckSnapshotName(ctx, r.Data.Client, config, plan.Name.ValueString())
-		explain.AddAttributeError(diags, path.Root("name"), "create a snapshot of "+guest.String(), err)
+	if !plan.Name.IsUnknown() {
+		r.checkName(ctx, guest, plan, diags)
 	}
 	able, err := r.Data.Client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, vmid)
 	if err == nil && !able {
@@ -140,7 +141,7 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 	var taken *lifecycle.SnapshotExistsError
 	switch {
 	case errors.As(err, &taken):
-		explain.AddError(diags, action, err, fmt.Sprintf("An existing snapshot is not adopted. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name))
+		explain.AddError(diags, action, err, notAdopted(vmid, name))
 		return false
 	case err != nil && ctx.Err() != nil:
 		// PVE may still create it. The next apply finds it, or takes it again.
@@ -198,6 +199,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	default:
 		state.refresh(guest, found)
 		diags.Append(resp.State.Set(ctx, &state)...)
+	}
+	if !resp.State.Raw.IsNull() {
+		r.Data.NoteManaged(state.managedName())
 	}
 }
 

@@ -65,7 +65,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 					stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must begin with a letter, have at least two characters, and contain only letters, digits, hyphens and underscores"),
 					stringvalidator.LengthAtMost(maxNameLength), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
-				MarkdownDescription: "The snapshot's name, unique within the guest. Changing this forces replacement.",
+				MarkdownDescription: "The snapshot's name, unique within the guest: the plan rejects a name that is taken. Changing this forces replacement.",
 			},
 			"description": schema.StringAttribute{
 				Optional: true, MarkdownDescription: "The snapshot's description, in any number of lines. Leading and trailing whitespace causes no diff. Proxmox VE cannot store `\"0\"`.",

@@ -1,0 +1,52 @@
+package snapshot
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// managedName identifies a snapshot among the objects that the resources of a run manage.
+func (m *model) managedName() string {
+	return fmt.Sprintf("snapshot %d/%s", m.VMID.ValueInt64(), m.Name.ValueString())
+}
+
+// checkName rejects a new snapshot whose name is taken. One that a resource of this run manages
+// only gets a warning, because the CLI plans a replacement, also of a tainted resource, as a plain create.
+func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan model, diags *diag.Diagnostics) {
+	client, name, at := r.Data.Client, plan.Name.ValueString(), path.Root("name")
+	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
+	if err != nil {
+		return // The apply checks the name.
+	}
+	action := "create a snapshot of " + guest.String()
+	taken := &lifecycle.SnapshotExistsError{Guest: guest, Name: name}
+	switch {
+	case !hasSnapshot(ctx, client, config, name):
+		explain.AddAttributeError(diags, at, action, lifecycle.CheckSnapshotName(ctx, client, config, name))
+	case r.Data.IsManaged(plan.managedName()):
+		diags.AddAttributeWarning(at, "An existing snapshot is planned to be created again",
+			taken.Error()+", which is in the Terraform state. If this resource is tainted, the snapshot is deleted and taken again; `terraform untaint` "+
+				"prevents that. If you renamed or moved the resource, add a moved block.")
+	default:
+		diags.AddAttributeError(at, "Cannot "+action, taken.Error()+". "+notAdopted(guest.VMID, name)+
+			"\n\nIf it belongs to this resource, which is tainted, plan without -refresh=false.")
+	}
+}
+
+// hasSnapshot reports whether a guest is known to have a snapshot of that name.
+func hasSnapshot(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, name string) bool {
+	_, exists, _ := lifecycle.FindSnapshot(ctx, client, config, name)
+	return exists
+}
+
+func notAdopted(vmid int, name string) string {
+	return fmt.Sprintf("An existing snapshot is not adopted. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name)
+}

@@ -1,0 +1,38 @@
+package snapshot_test
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// TestTakenNameIsRejectedInPlan checks new and renamed snapshots of both kinds of guests.
+func TestTakenNameIsRejectedInPlan(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	for vmid, snapshots := range map[int]string{20000: path, 20001: "/nodes/pve1/lxc/20001/snapshot"} {
+		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, snapshots, byhand.Params{"snapname": "before"}))
+		renamed := lab.Manage(t, kind)
+		apply(t, lab, renamed, named(protocol.Object{"vmid": vmid, "name": "mine"}))
+		for _, snapshot := range []*protocol.Resource{lab.Manage(t, kind), renamed} {
+			saved := snapshot.Run(t, protocol.Step{Config: named(protocol.Object{"vmid": vmid})})
+			saved.Planning.Errors().WantContains(t, `already has a snapshot named "before"`, "terraform import")
+		}
+	}
+}
+
+// TestReplacementKeepsItsName checks that a snapshot's name is free for its own successor.
+func TestReplacementKeepsItsName(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	snapshot := lab.Manage(t, kind)
+	apply(t, lab, snapshot, named(nil))
+	for name, step := range map[string]protocol.Step{"tainted": {}, "-replace": {Replace: true}, "-refresh=false": {Replace: true, NoRefresh: true}} {
+		step.Config, snapshot.Tainted = named(nil), !step.Replace
+		if saved := snapshot.Run(t, step); saved.Verb != protocol.Replace || len(saved.Diagnostics().Errors()) != 0 {
+			t.Errorf("%s: want a replacement, got %s: %s", name, saved.Verb, saved.Diagnostics())
+		}
+	}
+}
