@@ -135,13 +135,26 @@ func (w *world) plan(config configuration, s step) *plan {
 		each := p.prior[address]
 		each.HandTo(server)
 		block := config.evaluate(address, func(other string) object { return p.changes[other].After })
-		p.changes[address] = each.Save(w.t, protocol.Step{Config: block, Replace: s.Replace == address, NoRefresh: s.NoRefresh})
+		p.changes[address] = each.Save(w.t, protocol.Step{Config: block, Refined: w.refined(p, address), Replace: s.Replace == address, NoRefresh: s.NoRefresh})
 		if !s.NoRefresh {
 			each.seen = p.seen
 		}
 		p.prior[address] = each
 	}
 	return p
+}
+
+// refined returns the unknown values that a resource's top-level attributes refer to. By their bounds
+// a guest recognizes the VMID of a new template.
+func (w *world) refined(p *plan, address string) map[string]protocol.Refined {
+	all := map[string]protocol.Refined{}
+	for name, value := range p.config[address] {
+		expression, _ := value.(string)
+		if m := reference.FindStringSubmatch(expression); m != nil && p.changes[m[1]].After[m[2]] == protocol.Unknown {
+			all[name] = p.changes[m[1]].Refined(w.t, m[2])
+		}
+	}
+	return all
 }
 
 // node is one half of a resource's change in the graph of an apply.

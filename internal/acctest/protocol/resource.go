@@ -29,6 +29,8 @@ type Resource struct {
 	findings  Diagnostics
 	// identity is kept with the state.
 	identity *tfprotov6.ResourceIdentityData
+	// refined is [Step.Refined] while that step is planned.
+	refined map[string]Refined
 }
 
 // Plan is a plan that can be applied.
@@ -40,6 +42,7 @@ type Plan struct {
 
 	resource        *Resource
 	config, planned tftypes.Value
+	encoded         *tfprotov6.DynamicValue
 	replace         []*tftypes.AttributePath
 	private         []byte
 	identity        *tfprotov6.ResourceIdentityData
@@ -117,7 +120,7 @@ func (r *Resource) request(t testing.TB, given tftypes.Value) (*Plan, Diagnostic
 
 	proposed := propose(t, r.schema.Block.Attributes, given, r.state)
 	planned, err := r.server.server.PlanResourceChange(t.Context(), &tfprotov6.PlanResourceChangeRequest{
-		TypeName: r.name, Config: dynamic(t, given), PriorState: dynamic(t, r.state), ProposedNewState: dynamic(t, proposed),
+		TypeName: r.name, Config: refine(t, dynamic(t, given), r.refined), PriorState: dynamic(t, r.state), ProposedNewState: dynamic(t, proposed),
 		PriorPrivate: r.private, PriorIdentity: r.identity,
 	})
 	Must(t, err)
@@ -126,7 +129,7 @@ func (r *Resource) request(t testing.TB, given tftypes.Value) (*Plan, Diagnostic
 	}
 	plan := &Plan{
 		resource: r, config: given, planned: r.decode(t, planned.PlannedState), private: planned.PlannedPrivate, identity: planned.PlannedIdentity,
-		replace: planned.RequiresReplace,
+		replace: planned.RequiresReplace, encoded: planned.PlannedState,
 	}
 	r.checkHidden(t, "plan", plan.planned)
 	plan.After = objectOf(t, plan.planned)

@@ -17,6 +17,8 @@ type Step struct {
 	Early Object
 	// Unknown lists the paths whose values are unknown during the plan.
 	Unknown []string
+	// Refined has the top-level attributes that refer to an unknown value of another resource.
+	Refined map[string]Refined
 	// Ignore is ignore_changes. The single element "all" ignores everything.
 	Ignore []string
 	// Replace is -replace or replace_triggered_by, and CreateFirst is create_before_destroy.
@@ -113,7 +115,9 @@ func (r *Resource) Save(t testing.TB, step Step) *Saved {
 	}
 	if len(saved.Planning.Errors()) == 0 {
 		saved.Before, r.Tainted = r.State, r.Tainted && !r.state.IsNull()
+		r.refined = step.Refined
 		saved.Planning = append(saved.Planning, saved.decide(t, r, r.early(t, step))...)
+		r.refined = nil
 	}
 	if saved.plan == nil {
 		saved.Verb, *r = Refused, stored
@@ -194,7 +198,7 @@ func (s *Saved) decide(t testing.TB, r *Resource, config tftypes.Value) Diagnost
 // absent returns a resource of the same type that does not exist.
 func (r *Resource) absent(private []byte, identity *tfprotov6.ResourceIdentityData) *Resource {
 	none := tftypes.NewValue(r.state.Type(), nil)
-	return &Resource{server: r.server, name: r.name, schema: r.schema, state: none, private: private, identity: identity}
+	return &Resource{server: r.server, name: r.name, schema: r.schema, state: none, private: private, identity: identity, refined: r.refined}
 }
 
 // Apply applies the saved plan in the resource's provider as it is, and returns [Saved.Applying].

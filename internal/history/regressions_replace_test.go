@@ -1,0 +1,46 @@
+package history
+
+import "testing"
+
+func TestTakenSnapshotNameIsRejectedInThePlan(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Edits: []edit{{Of: "proxmox_snapshot.a", Value: `{"name":"before","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}}, Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}},
+	}})
+}
+
+func TestTakenSnapshotNameIsRejectedWithoutUID(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`}}},
+		{Edits: []edit{{Of: "proxmox_snapshot.a", Value: `{"name":"other","vmid":"${proxmox_vm.a.vmid}"}`}}, Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "other"}}},
+	}})
+}
+
+func TestRenamingASnapshotToATakenNameIsRejectedInThePlan(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`}}},
+		{Edits: []edit{{Of: "proxmox_snapshot.a", Value: `{"name":"other","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}}, Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}},
+		{Edits: []edit{{Of: "proxmox_snapshot.a", Path: "name", Value: `"before"`}}},
+	}})
+}
+
+func TestContainerFollowsANewTemplate(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "template"}, {Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`}, {Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, OtherMachine: true},
+	}})
+}
+
+func TestVMAndItsSnapshotFollowANewTemplate(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_snapshot.a", Value: `{"name":"other","vmid":"${proxmox_vm.a.vmid}"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`}, {Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`}}},
+	}})
+}
+
+func TestVMFollowsTheSuccessorOfAnotherTemplate(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`}, {Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`}, {Of: "proxmox_template.t", Path: "disks.scsi0.size_gib", Value: "8"}}},
+	}})
+}
