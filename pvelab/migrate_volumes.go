@@ -200,8 +200,13 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 }
 
 // freeSources removes the volumes that were copied. The guest migrates even if that fails.
+// PVE keeps a replicated volume as the replica, which the lab does not store.
 func (m *migration) freeSources(t *task, locals []localVolume) {
 	for _, v := range locals {
+		if v.replicated {
+			delete(v.storage.at(m.from), v.volid)
+			continue
+		}
 		if err := v.storage.lock(m.from, StorageFree); err != nil {
 			m.logf(t, "ERROR: removing local copy of '%s' failed - %s", v.volid, err)
 			m.problems = true

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -58,7 +59,10 @@ func (w *world) converge(kind string) (ended outcome) {
 	return ended
 }
 
-var digits = regexp.MustCompile(`\d+`)
+var (
+	digits     = regexp.MustCompile(`\d+`)
+	volumeName = regexp.MustCompile(`\w+-\d+-(disk-\d+|cloudinit|state-\w+)`)
+)
 
 // followAdvice does what the errors of a run ask of the user, and reports whether there was anything.
 func (w *world) followAdvice(p *plan) (followed bool) {
@@ -77,6 +81,16 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			do(g, "destroy", func(o operator) error {
 				_ = o.configure(params{"protection": "0"})
 				return o.delete()
+			})
+		}
+	}
+	for _, v := range w.now.orphans() {
+		// The task's error has a path or a name, and not the volume's ID.
+		isInTheWay := strings.Contains(errors, "pvesm free") && strings.Contains(errors, volumeName.FindString(v.ID))
+		if limit := w.excusable[placeOf(v)]; isInTheWay && limit != "" {
+			w.counts[limit]++
+			do(&guest{vmid: v.VMID}, "free "+v.ID+" of", func(o operator) error {
+				return o.call("DELETE", "/nodes/"+cmp.Or(v.Node, w.lab.Nodes()[0])+"/storage/"+storageOf(v)+"/content/"+v.ID, nil)
 			})
 		}
 	}

@@ -16,15 +16,8 @@ import (
 type truth struct {
 	guests  map[int]*guest
 	volumes []pvelab.Volume
-	// replications has each replication job's guest and target.
-	replications []replication
 	// powerChanges and nodeChanges are the lengths of the lab's records.
 	powerChanges, nodeChanges int
-}
-
-type replication struct {
-	id, target string
-	vmid       int
 }
 
 // guest is a VM or a container in the lab.
@@ -120,12 +113,7 @@ func (t *truth) has(disk int) bool {
 	return slices.ContainsFunc(t.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk })
 }
 
-// isReplica reports whether a job keeps a volume as the copy of one on the guest's node.
-func (t *truth) isReplica(v pvelab.Volume) bool {
-	return slices.ContainsFunc(t.replications, func(r replication) bool { return r.vmid == v.VMID && r.target == v.Node })
-}
-
-// orphans returns the guests' volumes that no guest refers to.
+// orphans returns the guests' volumes that no guest refers to. The lab stores no replicas.
 func (t *truth) orphans() []pvelab.Volume {
 	return slices.DeleteFunc(slices.Clone(t.volumes), func(v pvelab.Volume) bool {
 		for _, g := range t.guests {
@@ -133,7 +121,7 @@ func (t *truth) orphans() []pvelab.Volume {
 				return true
 			}
 		}
-		return v.Content != "images" || isFixture(v.VMID) || t.isReplica(v)
+		return v.Content != "images" || isFixture(v.VMID)
 	})
 }
 
@@ -181,10 +169,6 @@ func (w *world) look() *truth {
 		if g := t.guests[change.VMID]; g != nil {
 			g.running = change.Running
 		}
-	}
-	for _, job := range w.readList("/cluster/replication", nil) {
-		vmid, _ := strconv.Atoi(job["guest"])
-		t.replications = append(t.replications, replication{id: job["id"], target: job["target"], vmid: vmid})
 	}
 	return t
 }
