@@ -43,6 +43,7 @@ func (r *run) judge() {
 	r.checkSeeds()
 	r.checkCommands()
 	r.checkLeftovers()
+	r.checkMissing()
 	r.checkSecrets(r.plan)
 	if r.isSettled() && !r.plan.isEmpty() && !r.t.Failed() {
 		r.checkNextPlan()
@@ -285,6 +286,19 @@ func (w *world) checkSecrets(p *plan) {
 		for _, secret := range []string{password, w.tokens[0].secret, w.tokens[1].secret} {
 			if strings.Contains(text, secret) {
 				w.fail("a secret is in "+where, "after step %d", len(w.history.Steps))
+			}
+		}
+	}
+}
+
+// checkMissing checks that no apply is refused for the lack of a volume that exists.
+func (r *run) checkMissing() {
+	for _, change := range r.plan.changes {
+		for _, each := range change.Applying.Errors() {
+			for _, v := range r.before.volumes {
+				if strings.Contains(each.Detail, "the storage does not have") && names(each.Detail, v) && r.before.isAttached(v) {
+					r.fail("a volume is reported missing that exists", "%s", v.ID)
+				}
 			}
 		}
 	}

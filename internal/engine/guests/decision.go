@@ -31,6 +31,9 @@ type Decision struct {
 	Deletes proxmox.Deletions
 	// DeletedSlots are the removed devices whose volumes are in Deletes because of on_removal.
 	DeletedSlots []string
+	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume
+	// could get the name of one. The update then fails before its first change.
+	Missing []string
 	// Rebuilds is set if the update reinstalls the guest, or finishes an earlier reinstall.
 	// Reinstalls is set if that replaces volumes.
 	Rebuilds, Reinstalls bool

@@ -77,6 +77,9 @@ func (d *Draft) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config 
 // asPlanned returns work, preceded by the comparison with the prior state.
 func (a *Apply) asPlanned(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
+		if len(a.Decided.Missing) > 0 {
+			return fmt.Errorf("%s. Nothing was changed. First %s", describeMissing(a.Decided.Missing), missingRemedy)
+		}
 		if err := a.compareWithPlan(ctx); err != nil {
 			return err
 		}

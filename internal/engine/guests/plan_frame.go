@@ -58,6 +58,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 	needsCheck := d.needsCheck()
 	if needsCheck {
 		planner.Resolve(ctx)
+		d.planMissingVolumes(ctx, planner)
 	}
 	d.planVolumes(ctx)
 	d.planReadiness()

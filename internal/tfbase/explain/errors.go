@@ -215,11 +215,17 @@ const PrivilegeSeparationHint = "A token with privilege separation does not inhe
 // conflict explains a conflict with another operation or an existing object.
 func conflict(err error) (explanation, bool) {
 	var locked *proxmox.LockedError
+	var failed *apierrors.TaskError
 	switch {
 	case apierrors.IsDigestMismatch(err):
 		return explanation{
 			cause:  "it was changed concurrently",
 			remedy: "Nothing was written. Apply again: the new plan includes the other change.",
+		}, true
+	case apierrors.IsLockTimeout(err) && errors.As(err, &failed):
+		return explanation{
+			cause:  "timed out waiting for another operation's lock",
+			remedy: "The task may have done a part of its work. Apply again; if it happens often, set limits.tasks_per_storage or lower -parallelism.",
 		}, true
 	case apierrors.IsLockTimeout(err):
 		return explanation{

@@ -1,0 +1,31 @@
+package history
+
+import "testing"
+
+func TestMigrationDeletesNoReplicatedVolume(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve2":{}}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve2"`}}, Troubles: []trouble{{Is: storageLocked}}},
+	}})
+}
+
+func TestMigrationOfAReplicatedVMLeavesItsCloudInitDrive(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve1"`}}, Troubles: []trouble{{Is: storageLocked}}},
+	}})
+}
+
+func TestSourceOfAMigrationIsInTheWayOfAFixedVMID(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.b", Value: `{"name":"b","template":9000}`}, {Of: "proxmox_vm.b", Path: "vmid", Value: "20110"}, {Of: "proxmox_vm.b", Path: "node", Value: `"pve2"`}}, Troubles: []trouble{{Is: freeLocked}}},
+	}})
+}
+
+func TestNewVolumeAfterADestroyThatFailedHalfway(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}, Replace: "proxmox_container.c", Troubles: []trouble{{Is: freeLocked, After: 1}}},
+	}})
+}
