@@ -95,6 +95,8 @@ func TestMoveThatOutlastsTheUpdateLeavesNoSource(t *testing.T) {
 			lab.NextRun(t)
 			r.Refresh(t)
 			lab.Faults().Release(held)
+			// A move that ended between the next plan and its apply would outdate that plan.
+			protocol.Must(t, lab.Hand.Wait(t.Context(), regexp.MustCompile(`UPID:\S+:`).FindString(said.String())))
 			applyAnew(t, lab, r, moved)
 			if left, copies := volumesIn(t, lab, "local-lvm"), volumesIn(t, lab, "local-zfs"); len(left) != 0 || len(copies) != 1 {
 				t.Errorf("the source's storage has %v and the target %v, want only one copy", left, copies)
