@@ -3,6 +3,7 @@ package guests
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -38,6 +39,12 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 				a.renamed[codec.VolumeIn(device)] = codec.VolumeIn(values[1][slot])
 			}
 		}
+	}
+	newNames := slices.Collect(maps.Values(a.renamed))
+	// A leftover that the guest does not refer to stays behind, and its name may now be another volume's.
+	a.Known = slices.DeleteFunc(a.Known, func(known string) bool { return a.renamed[known] == "" && slices.Contains(newNames, known) })
+	for i, known := range a.Known {
+		a.Known[i] = a.VolumeNow(known)
 	}
 	a.Decided.Deletes = slices.Clone(a.Decided.Deletes)
 	for i, deletion := range a.Decided.Deletes {
