@@ -43,7 +43,8 @@ func cloneCT(c *call) (any, error) {
 	g.conf = maps.Clone(cl.conf)
 	c.lab.guests[cl.newid] = g
 	c.lab.copyFirewall(cl.vmid, cl.newid)
-	return c.lab.startTask(c, c.node, "vzclone", strconv.Itoa(cl.vmid), func(t *task) error { return cl.work(t, source) }), nil
+	return c.lab.startPreparedTask(c, c.node, "vzclone", strconv.Itoa(cl.vmid),
+		func(t *task) error { return cl.work(t, source) }, func(t *task) { cl.undo(t, source) }), nil
 }
 
 func (cl *ctCloning) begin() (*guest, error) {

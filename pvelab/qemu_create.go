@@ -48,7 +48,7 @@ func createVM(c *call) (any, error) {
 	if cr.archive != nil {
 		return c.lab.startTask(c, c.node, "qmrestore", strconv.Itoa(cr.vmid), cr.restore), nil
 	}
-	return c.lab.startTask(c, c.node, "qmcreate", strconv.Itoa(cr.vmid), cr.work), nil
+	return c.lab.startPreparedTask(c, c.node, "qmcreate", strconv.Itoa(cr.vmid), cr.work, cr.undo), nil
 }
 
 func (cr *creation) check(archive string) error {
@@ -141,6 +141,9 @@ func (cr *creation) reserve() error {
 	return nil
 }
 
+// undo releases the VMID.
+func (cr *creation) undo(t *task) { t.lab.locked(func() { delete(t.lab.guests, cr.vmid) }) }
+
 // createTimeout is how long create and clone wait for a lock file.
 const createTimeout = time.Second
 
@@ -155,7 +158,7 @@ func (cr *creation) work(t *task) error {
 		return err
 	}
 	if err != nil {
-		t.lab.locked(func() { delete(t.lab.guests, cr.vmid) })
+		cr.undo(t)
 		return fmt.Errorf("unable to create VM %d - %w", cr.vmid, err)
 	}
 	if cr.start {

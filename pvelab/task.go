@@ -65,6 +65,12 @@ type task struct {
 // status, and "TASK ERROR: …" in the log. The caller must hold the lab's lock. If c is nil, the
 // task belongs to root.
 func (l *Lab) startTask(c *call, node, typ, id string, run func(t *task) error) string {
+	return l.startPreparedTask(c, node, typ, id, run, func(*task) {})
+}
+
+// startPreparedTask is startTask for a call that has already changed something. undo takes that back
+// if a fault fails the task before its work, as the worker's own cleanup would.
+func (l *Lab) startPreparedTask(c *call, node, typ, id string, run func(t *task) error, undo func(t *task)) string {
 	user, instant := rootUser, false
 	if c != nil {
 		user, instant = c.auth.id(), c.instant
@@ -74,7 +80,7 @@ func (l *Lab) startTask(c *call, node, typ, id string, run func(t *task) error) 
 		start: l.clock.Now(), done: make(chan struct{}), instant: instant,
 	})
 	t.plan = l.faults.matchTask(t)
-	l.tasks.workers.Go(func() { t.work(run) })
+	l.tasks.workers.Go(func() { t.work(run, undo) })
 	return t.upid
 }
 
@@ -93,7 +99,7 @@ func (s *taskStore) add(t *task) *task {
 }
 
 // work runs the worker and records its exit status.
-func (t *task) work(run func(t *task) error) {
+func (t *task) work(run func(t *task) error, undo func(t *task)) {
 	defer t.cancel(nil)
 	err := t.plan.begin(t)
 	if err == nil {
@@ -101,6 +107,8 @@ func (t *task) work(run func(t *task) error) {
 		if err == nil {
 			err = t.plan.finish(t)
 		}
+	} else if !t.isLost() {
+		undo(t)
 	}
 	if t.isLost() {
 		err = errTaskLost

@@ -77,13 +77,16 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 	}
 	for _, g := range w.strays() {
-		if strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") {
+		// Only a killed run may leave a guest that is in the way of its own resource.
+		isLost := isInUse(errors, g.vmid) && !w.forgotten[g.uid()]
+		if strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") && !isLost {
 			do(g, "destroy", func(o operator) error {
 				_ = o.configure(params{"protection": "0"})
 				return o.delete()
 			})
 		}
 	}
+	followed = w.omitTakenVMIDs(errors) || followed
 	for _, v := range w.now.orphans() {
 		// The task's error has a path or a name, and not the volume's ID.
 		isInTheWay := strings.Contains(errors, "pvesm free") && strings.Contains(errors, volumeName.FindString(v.ID))
@@ -138,6 +141,23 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 	}
 	return followed
+}
+
+// omitTakenVMIDs lets new guests get a free VMID if an operator's guest has the configured one.
+func (w *world) omitTakenVMIDs(errors string) (omitted bool) {
+	for vmid := range w.unmanaged {
+		for _, address := range keys(w.config) {
+			if _, exists := w.state[address]; w.isEnding && isInUse(errors, vmid) && isGuest(address) && !exists {
+				omitted, w.config = true, w.config.edited([]edit{{Of: address, Path: "vmid"}})
+			}
+		}
+	}
+	return omitted
+}
+
+// isInUse reports whether the errors say that a creation failed because a guest has the VMID.
+func isInUse(errors string, vmid int) bool {
+	return strings.Contains(errors, "VMID "+strconv.Itoa(vmid)+" is already in use")
 }
 
 // unlock clears a stale lock, and destroys a guest that was never complete.

@@ -204,7 +204,9 @@ func (r *run) checkGuests() {
 		}
 	}
 	for _, g := range r.strays() {
-		if r.network.interrupted[g.vmid] && r.before.guests[g.vmid] == nil {
+		was := r.before.guests[g.vmid]
+		isNew := was == nil || was.uid() != g.uid() // A replacement may have the same VMID.
+		if r.network.interrupted[g.vmid] && isNew {
 			r.forgotten[g.uid()] = true
 		}
 	}

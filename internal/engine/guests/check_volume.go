@@ -107,13 +107,11 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 	if err != nil {
 		return // checkStorages reports it.
 	}
-	shared := 0
 	for _, storage := range storages {
 		at, used := c.storages[storage.Storage]
 		switch {
 		case !used || storage.Features().Replicates:
-		case bool(storage.Shared) && d.Creates():
-			shared++
+		case bool(storage.Shared) && d.Creates(): // See RejectAllShared.
 		case c.skipsReplication(at):
 		case bool(storage.Shared):
 			d.Diags.AddAttributeWarning(at, "Volumes on a shared storage are not replicated",
@@ -124,7 +122,20 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 					"Choose another storage, or set replicate = false for the volume.", storage.Storage, storage.Type))
 		}
 	}
-	if d.Creates() && shared == len(c.storages) && c.knowsStorages() {
+}
+
+// RejectAllShared rejects the replication of a new guest whose volumes are all on shared storage.
+// names has every storage that they may be on, and is empty if that is not known.
+func (c *Checker) RejectAllShared(ctx context.Context, names []string) {
+	d := c.draft
+	if !d.Creates() || len(names) == 0 || len(replicas(d.Config)) == 0 {
+		return
+	}
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // checkStorages reports an error.
+	for _, s := range storages {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == s.Storage && bool(s.Shared) && !s.Features().Replicates })
+	}
+	if len(names) == 0 {
 		d.Diags.AddAttributeError(settings.At(replicationGroup.Name), "Cannot replicate the guest: there is nothing to replicate",
 			"All its volumes are on shared storage, which HA can reach from every node. Remove the replication attribute.")
 	}

@@ -182,17 +182,6 @@ func (c *Checker) checkReplication(ctx context.Context) {
 	}
 }
 
-// knowsStorages reports whether c.storages covers all volumes of a new guest. It does not for a
-// clone without a storage, which uses those of its source.
-func (c *Checker) knowsStorages() bool {
-	for _, at := range c.storages {
-		if at.Equal(settings.At("storage")) || at.Equal(settings.At("root_volume")) {
-			return true
-		}
-	}
-	return false
-}
-
 // skipsReplication reports whether the volume whose storage attribute is at the path has replicate =
 // false.
 func (c *Checker) skipsReplication(at path.Path) bool {

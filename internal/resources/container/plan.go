@@ -98,6 +98,7 @@ func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.checkUnlimited(ctx, c)
+	c.RejectAllShared(ctx, d.storagesOfNewContainer())
 	d.checkReplicatedBinds(ctx, c)
 	d.checkTemplateStorages(ctx, c)
 }

@@ -135,6 +135,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	if !ok || !c.CheckPlaced(ctx, append(d.uses(), d.usesOfCopy(ctx)...)) {
 		return
 	}
+	c.RejectAllShared(ctx, d.storagesOfNewVM())
 	d.checkReinstall(ctx, c)
 	d.checkVolumes(ctx, c)
 	d.checkImages(ctx, c)

@@ -62,7 +62,8 @@ func creation(err error) (explanation, bool) {
 			cause:   "the VMID is already in use",
 			message: Sentence(taken.Error()),
 			remedy: "Choose another vmid, or omit it to get a free one. If the VMID belongs to the guest that this one replaces, remove " +
-				"create_before_destroy from this resource and from those that depend on it, which pass it on: two guests cannot have the same VMID.",
+				"create_before_destroy from this resource and from those that depend on it, which pass it on: two guests cannot have the same VMID. " +
+				"If it is this resource's own guest, left by a killed run or restored from an older backup, import it or destroy it in Proxmox VE.",
 		}, true
 	case errors.As(err, &exhausted) && exhausted.Pool != "":
 		return explanation{

@@ -1,0 +1,44 @@
+package history
+
+import "testing"
+
+func TestReplicationOfALinkedCloneOnSharedStorage(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "linked_clone", Value: "true"}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve3":{}}`}}},
+	}})
+}
+
+func TestReplicationOfAContainerWithMountPointsOnSharedStorage(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve2":{}}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}},
+	}})
+}
+
+func TestFailedCreationOfAVolumeLeavesNoHolder(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"ceph"}`}}, Troubles: []trouble{{Is: "a task fails"}}},
+	}})
+}
+
+func TestFailedCloneLeavesTheContainerTemplateUnlocked(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "template"}, {Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`}, {Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}},
+		{Before: []act{{Do: "take the VMID", On: "proxmox_container.c"}}, Troubles: []trouble{{Is: "a task fails"}}},
+	}})
+}
+
+func TestBackupOfAnEarlierContainerTakesAFixedVMID(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}, {Of: "proxmox_container.c", Path: "vmid", Value: "20100"}}},
+		{Between: []act{{Do: "back up", On: "proxmox_container.c"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-lxc-20100-2000_01_01-00_01_24.tar"`}}},
+		{Before: []act{{Do: "restore", On: "proxmox_container.c"}}},
+	}})
+}
+
+func TestKilledReplacementTakesAFixedVMID(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "vmid", Value: "20100"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}, Replace: "proxmox_container.c", Troubles: []trouble{{Is: "killed after a call", After: 4}}},
+	}})
+}
