@@ -136,7 +136,7 @@ func (w *world) plan(config configuration, s step) *plan {
 		each.HandTo(server)
 		block := config.evaluate(address, func(other string) object { return p.changes[other].After })
 		p.changes[address] = each.Save(w.t, protocol.Step{Config: block, Refined: w.refined(p, address), Replace: s.Replace == address, NoRefresh: s.NoRefresh})
-		if !s.NoRefresh {
+		if neverRead := isGuest(address) && get(each.State, "devices") == nil; !s.NoRefresh || neverRead {
 			each.seen = p.seen
 		}
 		p.prior[address] = each

@@ -150,7 +150,7 @@ func (r *run) checkDevices(s said, before, after *guest) {
 			isOther = macAddress.FindString(before.config[slot]) != macAddress.FindString(text(s.Before, "devices."+slot))
 		case isDisk(slot, setting):
 			was, is := r.before.in(before, slot), r.now.in(after, slot)
-			changed = was.Contents != is.Contents || was.Size != is.Size || storageOf(was) != storageOf(is)
+			changed = was.Contents != is.Contents || was.Size != is.Size && !r.plan.grows(was) || storageOf(was) != storageOf(is)
 			isOther = was.Contents.Disk != s.shown(slot).Contents.Disk
 			if s.touchesReinstall() && was.Contents.Write == 0 {
 				continue // A reinstall has slots of its own.

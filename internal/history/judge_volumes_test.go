@@ -49,8 +49,14 @@ func (r *run) checkContents() {
 	for disk, word := range approved {
 		// Only a VM that was started with the new system can have failed to become ready.
 		word.wayBack = word.wayBack && r.step.SilentAgent && r.waitsForAgent(disk)
+		// Only a disk that this apply has detached is one that it was to delete.
+		word.removed = word.removed && hasAttached(r.before, disk) && !hasAttached(r.now, disk)
 		r.given[disk] = word
 	}
+}
+
+func hasAttached(t *truth, disk int) bool {
+	return slices.ContainsFunc(t.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk && t.isAttached(v) })
 }
 
 func (r *run) isReady(vmid int) bool {

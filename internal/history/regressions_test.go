@@ -77,3 +77,25 @@ func TestPendingVolumeOfAContainerIsNotResized(t *testing.T) {
 }
 
 const containerTemplate = `"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"`
+
+func TestDiskOfAnUnprovisionedVMIsNotCreatedAgain(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi2":{"size_gib":2}}}`}}, Troubles: []trouble{{Is: taskHangs, After: 2}}},
+		{Between: []act{{Do: "detach", On: "proxmox_vm.a", Slot: "scsi2"}}},
+	}})
+}
+
+func TestVolumeOfAContainerThatWasStartedByHandIsNotMoved(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","power":"stopped",` + containerTemplate + `}`}}},
+		{Before: []act{{Do: "start", On: "proxmox_container.c"}}, Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-thick"`}}},
+	}})
+}
+
+func TestVolumeThatAKilledApplyHasDetachedIsNamed(t *testing.T) {
+	const mount = `"mount_points":{"mp0":{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}}`
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","power":"stopped",` + mount + `,` + containerTemplate + `}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: killedAfter}}},
+	}})
+}

@@ -38,12 +38,20 @@ func (s said) warns(about *regexp.Regexp) bool {
 
 var (
 	aboutReinstall = regexp.MustCompile(`(?i)reinstall|rebuilt`)
-	aboutRestart   = regexp.MustCompile(`(?i)reboot|restart|is stopped|shut down|power state`)
+	aboutRestart   = regexp.MustCompile(`(?i)reboot|restart|(is|be) stopped|shut down|power state`)
 )
 
 // warnsOfDetaching reports whether a warning of the plan says that a slot's volume becomes unused.
 func (s said) warnsOfDetaching(slot string) bool {
 	return s.Planning.Warnings().Contains(slot + " (" + s.shown(slot).ID + ") as an unused disk")
+}
+
+// grows reports whether the plan changes the size of a proxmox_volume.
+func (p *plan) grows(v pvelab.Volume) bool {
+	return slices.ContainsFunc(keys(p.changes), func(address string) bool {
+		s := p.said(address)
+		return typeOf(address) == volumeType && text(s.Before, "volume_id") == v.ID && s.changes("size_gib")
+	})
 }
 
 // reinstalls reports whether the plan begins a reinstall.
@@ -120,6 +128,9 @@ func (s said) showsAsItsOwn(v pvelab.Volume) bool {
 		return v.ID == text(s.Before, "volume_id")
 	case templateType:
 		return true
+	}
+	if isGuest(s.address) && get(s.Before, "devices") == nil {
+		return true // The guest was never read, so its destroy is about all that it has.
 	}
 	return isGuest(s.address) && slices.ContainsFunc(keys(members(s.Before, "devices")), func(slot string) bool { return s.shown(slot) == v })
 }

@@ -170,3 +170,15 @@ func TestReinstallDeletesOnlyTheVolumesThatThePlanNames(t *testing.T) {
 		})
 	}
 }
+
+func TestDestroyAcceptsTheVolumeThatItsOwnStopDetaches(t *testing.T) {
+	t.Parallel()
+	lab, d := newLab(t, nil), withDrives["container"]
+	running := object{"power": "running", "on_destroy": object{"unknown_disks": "destroy"}}
+	r := applied(t, lab, d.resource, with(d.having(object{d.first: d.volume(d.first, 1, nil)}), running))
+	volid := d.volumeIn(t, lab, d.first)
+	run(t, r, step{Config: with(d.config, running)})
+	if run(t, r, step{}); exists(t, lab, volid) {
+		t.Errorf("%s still exists", volid)
+	}
+}

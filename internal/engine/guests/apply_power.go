@@ -81,14 +81,14 @@ func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) 
 	return errors.Join(err, a.Complete(ctx))
 }
 
-// Prepare readies a provisioned guest for an update. It writes a missing marker. If the plan stops
+// Prepare readies an existing guest for an update. It writes a missing marker. If the plan stops
 // the guest, it does so first, so that no change stays pending and a container's volumes can be
 // moved.
 func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
 	}
-	if changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped {
+	if (a.First || changesPower(a.Plan, a.State)) && a.Plan.Text("power") == PowerStopped {
 		return a.Power(ctx, lifecycle.PowerStopped)
 	}
 	return nil

@@ -140,9 +140,12 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
 		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.knownDisks())
-	} else {
-		a.saveLeftovers(state)
+		return
 	}
+	if a.State.Exists() {
+		state.Values[settings.AppliedName] = a.State.Values[settings.AppliedName]
+	}
+	a.saveLeftovers(state)
 }
 
 // AppliedPaths returns the paths to record as applied: those of the plan, and secrets that it did

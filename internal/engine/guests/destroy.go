@@ -110,13 +110,15 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 	o.ShutdownTimeout, o.ForceStop = StopOptions(d.State)
 	// PVE checks the destroy request itself, which is too late if other changes come first.
 	checked := false
+	shown := d.State
 	o.Check = func(config *guestconfig.Config) error {
 		if err := d.kind.checkVolumes(guest, config); err != nil {
 			return err
 		}
-		if err := d.kind.CheckShown(d.State, config); err != nil || checked {
+		if err := d.kind.CheckShown(shown, config); err != nil || checked {
 			return err
 		}
+		shown = settings.Document{} // Stopping the guest applies pending changes, which may add unused volumes.
 		if changesFirst := o.HA || len(o.Replicas) > 0 || o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config); !changesFirst {
 			return nil
 		}
@@ -147,13 +149,16 @@ func destroysUnknownDisks(d settings.Document) bool {
 }
 
 // checkVolumes rejects destroying unknown volumes. The attached volumes of an unfinished guest come
-// from its own creation. Its unused ones may not: a restore adds all older volumes with the VMID.
+// from its own creation. A VM's unused ones may not: its restore adds all older volumes with the VMID.
 func (k *Kind) checkVolumes(guest tfbase.ManagedGuest, config *guestconfig.Config) error {
 	if guest.AnyDisks {
 		return nil
 	}
 	values, known := AllValues(config), guest.Known
 	if marker, _ := config.Marker(); guest.Unfinished && marker.Source != lifecycle.Reopened {
+		if k.Kind == guestconfig.KindContainer {
+			return nil
+		}
 		known = slices.Concat(known, k.Attached(values))
 	}
 	return k.checkKnown(guest.VMID, values, known)

@@ -91,7 +91,9 @@ func (a *Apply) asPlanned(work func(context.Context) error) func(context.Context
 // The permission that it obtains serves the first change.
 func (a *Apply) compareWithPlan(ctx context.Context) error {
 	needed := a.neededPower()
-	if !a.State.Provisioned() || len(a.Decided.Touches) == 0 && !a.changesTags() && needed == "" {
+	// The devices of a guest that is being created or recreated still change by themselves.
+	isSettled := a.State.Provisioned() || len(a.Applied) > 0 && settings.IsNull(a.Plan.Values["reinstall"])
+	if !isSettled || len(a.Decided.Touches) == 0 && !a.changesTags() && needed == "" {
 		return nil
 	}
 	config, err := a.Permit(ctx)
@@ -131,7 +133,7 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 func (a *Apply) neededPower() string {
 	stopsIt := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped
 	switch {
-	case a.Kind.Kind != guestconfig.KindContainer, stopsIt:
+	case a.Kind.Kind != guestconfig.KindContainer, stopsIt, a.First:
 		return ""
 	case a.Decided.StopsToMove:
 		return PowerRunning

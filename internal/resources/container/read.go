@@ -2,6 +2,9 @@ package container
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -10,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -36,7 +40,22 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if f.Inspection.Ownership == proxmox.Unfinished || isHeld(ctx, f) {
 		state.Values["provisioned"] = types.BoolValue(false)
 	}
+	warnUndeleted(f)
 	f.Save(ctx, state)
+}
+
+// warnUndeleted names a volume with on_removal = "destroy" that has become unused since the last read.
+// An apply that is killed between detaching and deleting it cannot be told from an operator's detach.
+func warnUndeleted(f *guests.Refresh) {
+	mounts := settings.Entries(f.State.Values["mount_points"])
+	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
+		volid := codec.VolumeIn(settings.TextOf(settings.Entries(f.State.Values["devices"])[slot]))
+		if unused := lifecycle.UnusedSlotsOf(volid)(f.Inspection.Config); len(unused) > 0 && guests.DestroysOnRemoval(mounts[slot]) {
+			f.Diags.AddWarning("A detached volume is kept despite on_removal",
+				fmt.Sprintf("%s has %s as %s: it was detached from %s in Proxmox VE, or by an apply that was killed. If you do not need it, remove it in Proxmox VE.",
+					kind.Describe(f.State), volid, unused[0], slot))
+		}
+	}
 }
 
 // isHeld reports whether a holder appears to have volumes of this container, so that its reinstall

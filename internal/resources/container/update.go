@@ -51,6 +51,9 @@ func (a *containerApply) resume(ctx context.Context) error {
 	if err := a.Resume(ctx); err != nil {
 		return err
 	}
+	if err := a.Prepare(ctx); err != nil {
+		return err
+	}
 	if a.Decided.StopsToMove {
 		return a.changeStopped(ctx)
 	}

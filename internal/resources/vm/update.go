@@ -34,6 +34,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		if err := a.Resume(ctx); err != nil {
 			return err
 		}
+		if err := a.Prepare(ctx); err != nil {
+			return err
+		}
 		return a.finish(ctx)
 	})
 	a.DropStaleReplicas(ctx)
