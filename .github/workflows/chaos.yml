@@ -1,7 +1,7 @@
 name: chaos
 
-# Too slow to run for each change: all fault and kill tests, then a mixed
-# configuration under random faults. A failure prints the seed that reproduces it.
+# Too slow to run for each change: all fault and kill tests, then histories
+# from fresh seeds. A failure prints the seed that reproduces it.
 # Also every case of the contract test, of which a change runs only a sample.
 on:
   schedule:

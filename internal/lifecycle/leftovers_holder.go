@@ -54,6 +54,8 @@ func (t *traces) freeOrphans(ctx context.Context, f findings, name, pool string)
 		// Nothing is known to be left. Volumes that were deleted may have given their names to those of the new guest.
 		t.settle(findings{unproven: f.unproven, unseen: f.unseen})
 		return nil
+	case ctx.Err() != nil:
+		err = fmt.Errorf("%w. It may still appear as VM %d: destroy it in Proxmox VE if you remove the guest from the configuration", err, t.guest.VMID)
 	}
 	return &LeftoverError{VMID: t.guest.VMID, Volumes: f.left, Orphaned: true, Err: fmt.Errorf("cannot create a temporary VM to own them: %w", err)}
 }
