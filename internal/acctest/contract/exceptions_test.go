@@ -58,8 +58,9 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 	},
 	{
 		`vm/seed\.slot/changed in PVE under ignore_changes`,
-		`^the plan did not show: \[(\S+\.iso/ctime: "\d+" -> "\d+" )?guest/20000/config/ide0: "none,media=cdrom" -> "seeds:iso/[^"]+"\]$`,
-		"A seed that has left its drive is written again and put back. The plan shows that in the seed's read-only attributes.",
+		`^the plan did not show: \[(\S+\.iso/ctime: "\d+" -> "\d+" )?guest/20000/config/ide0: "none,media=cdrom" -> "seeds:iso/[^"]+" ` +
+			`guest/20000/config/ide1: "seeds:iso/[^"]+" -> "none,media=cdrom"\]$`,
+		"A seed that has left its drive is written again and put back, and the other drive is emptied. The plan shows that in the seed's read-only attributes.",
 	},
 	{
 		`fence_action/nics\[0\]/another is unknown, then null`, `^a refusal has changed PVE`,

@@ -194,11 +194,23 @@ func (r *round) judgeIgnored(a *attribute) (faults []string) {
 	return faults
 }
 
+// listIndex matches the end of a changed fact's path if that is an element of a list.
+var listIndex = regexp.MustCompile(`/\d+$`)
+
+// countKeys counts the changed facts, the elements of one list as one.
+func countKeys(changed []difference) int {
+	keys := map[string]bool{}
+	for _, fact := range changed {
+		keys[listIndex.ReplaceAllString(fact.key, "")] = true
+	}
+	return len(keys)
+}
+
 // judgeUnshown checks that an update changed only what its plan showed.
 func (r *round) judgeUnshown(a *attribute) (faults []string) {
 	shown := differing(r.before, r.planned)
 	if r.seenBefore == nil || r.seenAfter == nil {
-		if allowed := a.subject.factsPerSetting * len(shown); allowed != 0 && len(r.changed) > allowed {
+		if allowed := a.subject.factsPerSetting * len(shown); allowed != 0 && countKeys(r.changed) > allowed {
 			faults = append(faults, fmt.Sprintf("the plan showed %v, but more has changed: %v", shown, r.changed))
 		}
 		return faults

@@ -4,11 +4,15 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 func managedContainer(vmid int) setup {
@@ -72,7 +76,7 @@ func otherSamples(f files) map[string]sample {
 		"fence_action.nics":                     of("net0", "net1"),
 		"fence_action.uid":                      of(knownUID).and(o{"vmid": 20009, "foreign": nil}).after(knownVM),
 		"fence_action.timeout guest_timeout":    of("2m", "4m"),
-		"fence_action.precondition.replication": {prepare: all(post("/cluster/replication", "id=110-0", "type=local", "target=pve2"))},
+		"fence_action.precondition.replication": {prepare: all(post("/cluster/replication", "id=110-0", "type=local", "target=pve2"), awaitFirstSync)},
 		"replication.job":                       of("110-0"),
 		"replication.max_lag":                   of("1h", "2h"),
 		"triggers":                              of("one", "two"),
@@ -180,5 +184,22 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"graphite.path api_path_prefix bucket organization": of("one", "two"),
 		"match_calendars": of("mon..fri 8-17", "sat 8-12"), "match_fields": of("exact:type=vzdump", "regex:hostname=^web"), "targets": of("mail-to-root"),
 		"match_severities": of("error", "warning"), "to_users": of("root@pam"), "webhook.body webhook.headers secrets_wo": of("one", "two"),
+	}
+}
+
+// awaitFirstSync waits until the replication job 110-0 has run.
+func awaitFirstSync(t testing.TB, lab *protocol.Lab) {
+	for begun := time.Now(); ; time.Sleep(byhand.Pause(begun)) {
+		var runs []struct {
+			LastSync int64  `json:"last_sync"`
+			Error    string `json:"error"`
+		}
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/replication", byhand.Params{"guest": 110}, &runs))
+		if len(runs) != 1 || runs[0].Error != "" {
+			t.Fatalf("the job does not run: %v", runs)
+		}
+		if runs[0].LastSync != 0 {
+			return
+		}
 	}
 }
