@@ -93,7 +93,7 @@ func (r *Resource) warnSharedAddresses(d *Draft) {
 	if len(planned) == 0 {
 		return
 	}
-	users, held := runfacts.Of[addressUsers](r.Data.Facts), staticAddresses(d.State)
+	users, prior := runfacts.Of[addressUsers](r.Data.Facts), staticAddresses(d.State)
 	user := addressUser{kind: d.Kind, name: d.Plan.Text(d.Kind.NameAttribute), vmid: d.Plan.Integer("vmid")}
 	for slot, addresses := range planned {
 		p, known := d.plannedPort(slot)
@@ -105,7 +105,7 @@ func (r *Resource) warnSharedAddresses(d *Draft) {
 			network += ", VLAN " + p.vlan
 		}
 		for _, address := range addresses {
-			user.isNew = p != before || !slices.Contains(held[slot], address)
+			user.isNew = p != before || !slices.Contains(prior[slot], address)
 			other, shared := users.claim(networkAddress{p.bridge, p.vlan, address}, user, d.Predecessor)
 			if shared && (user.isNew || other.isNew) {
 				d.Diags.AddWarning("Two guests have the same IP address",

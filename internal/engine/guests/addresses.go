@@ -206,9 +206,9 @@ func (k *Kind) reportAddresses(state settings.Document, config *guestconfig.Conf
 
 // settleAddresses fills in the unknown values of the planned devices. It adds no devices, because
 // the CLI would reject them.
-func settleAddresses(planned, real map[string]attr.Value) map[string]attr.Value {
+func settleAddresses(planned, actual map[string]attr.Value) map[string]attr.Value {
 	for slot, device := range planned {
-		fields, found := settings.Fields(device), settings.Fields(real[slot])
+		fields, found := settings.Fields(device), settings.Fields(actual[slot])
 		for name, value := range fields {
 			switch {
 			case !value.IsUnknown():

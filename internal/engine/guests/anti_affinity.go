@@ -112,8 +112,8 @@ func (p *placements) members(ctx context.Context, client *proxmox.Client, group 
 	return counts, err
 }
 
-// noteCreated records the VMID of a guest that is counted in created.
-func (p *placements) noteCreated(vmid int) {
+// recordCreated records the VMID of a guest that is counted in created.
+func (p *placements) recordCreated(vmid int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.vmids == nil {

@@ -64,9 +64,9 @@ type Approved struct {
 // Outcome is what has happened so far in an apply.
 type Outcome struct {
 	Guest proxmox.Guest
-	// First is set until the guest has been fully provisioned once, so its first start is still
+	// Unprovisioned is set until the guest has been fully provisioned once, so its first start is still
 	// due.
-	First bool
+	Unprovisioned bool
 	// Known lists the slots of the volumes that are destroyed with the guest.
 	Known []string
 	// Grown contains the sizes that volumes were grown to, by slot.
@@ -127,7 +127,7 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 		return nil
 	}
 	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placements](r.Data.Facts)
-	a.First = true
+	a.Unprovisioned = true
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
@@ -146,7 +146,7 @@ func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, 
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
 	a.cloudInit = loadCloudInit(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
-	if a.First = !a.State.Provisioned(); a.First {
+	if a.Unprovisioned = !a.State.Provisioned(); a.Unprovisioned {
 		a.task = loadTask(ctx, req.Private, diags)
 	}
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
@@ -240,7 +240,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	var discarded *DiscardedError
 	var changed *ChangedError
 	var unplanned *proxmox.UnplannedDeletionError
-	begun := a.First && a.Guest.VMID != 0
+	begun := a.Unprovisioned && a.Guest.VMID != 0
 	unfinished := fmt.Sprintf("%s %d is not fully provisioned: ", a.Kind.title(), a.Guest.VMID)
 	switch {
 	case err == nil:
@@ -263,7 +263,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	case errors.As(err, &unwritten):
 		a.Diags.AddWarning("The guest is not fully provisioned: its marker could not be updated",
 			unfinished+"its marker could not be updated. The guest is in the state with provisioned = false; the next apply writes the marker, the provider's ownership line in the guest's notes.\n\n"+unwritten.err.Error())
-	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail && !a.First:
+	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail && !a.Unprovisioned:
 		a.Diags.AddWarning("The guest was started, but the provider "+waited.outcome(),
 			fmt.Sprintf("%s %d was started, but the provider %s. ", a.Kind.title(), a.Guest.VMID, waited.outcome())+
 				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
@@ -300,7 +300,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	}
 	a.permission = created.Own
 	if a.placements != nil {
-		a.placements.noteCreated(a.Guest.VMID)
+		a.placements.recordCreated(a.Guest.VMID)
 	}
 	var interrupted *apierrors.InterruptedError
 	switch {
@@ -359,7 +359,7 @@ func (a *Apply) mark(ctx context.Context) error {
 // Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
 // or was planned to move. A guest that has moved since the plan stays where it is.
 func (a *Apply) Moves() bool {
-	isNew := a.First && len(a.Applied) == 0
+	isNew := a.Unprovisioned && len(a.Applied) == 0
 	return a.isElsewhere() && (isNew || a.Plan.Text("node") != a.State.Text("node"))
 }
 
@@ -394,7 +394,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	a.hadMoved = a.isElsewhere()
 	marker, _ := config.Marker()
 	a.staysStopped = marker.Stopped
-	a.First = a.First && marker.Source != lifecycle.Reopened
+	a.Unprovisioned = a.Unprovisioned && marker.Source != lifecycle.Reopened
 	return config, a.checkRestored(config)
 }
 

@@ -20,7 +20,7 @@ func (a *Apply) Start(ctx context.Context) error {
 	if err := a.applyServices(ctx); err != nil {
 		return err
 	}
-	if err := a.returnToNode(ctx); err != nil || !a.First || !a.Decided.Restarts {
+	if err := a.returnToNode(ctx); err != nil || !a.Unprovisioned || !a.Decided.Restarts {
 		return err
 	}
 	a.completion = nil // An earlier run has started the guest, and a reboot outdates what was read.
@@ -37,7 +37,7 @@ func (a *Apply) start(ctx context.Context) error {
 	case wasStopped, want == "" && haPower(a.Plan) == PowerStopped, want == lifecycle.PowerStopped && !a.State.Exists():
 		a.reached = PowerStopped
 		return nil
-	case want == "", a.Decided.Reinstalls && a.State.Provisioned() && !changesPower(a.Plan, a.State): // It was running.
+	case want == "", a.Decided.ReplacesVolumes && a.State.Provisioned() && !changesPower(a.Plan, a.State): // It was running.
 		want = lifecycle.PowerRunning
 	}
 	if want != lifecycle.PowerRunning {
@@ -56,7 +56,7 @@ func (a *Apply) start(ctx context.Context) error {
 // stopped: because the plan starts it, or because HA or an earlier run may have stopped it.
 func (a *Apply) RunsAfterReinstall() bool {
 	starts := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerRunning
-	return starts || a.State.Text("status") == PowerRunning && (a.First || !settings.IsNull(a.State.Values[haGroup.Name]))
+	return starts || a.State.Text("status") == PowerRunning && (a.Unprovisioned || !settings.IsNull(a.State.Values[haGroup.Name]))
 }
 
 // ChangeStopped stops a running guest, calls change, and starts the guest again even if change
@@ -88,7 +88,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
 	}
-	if (a.First || changesPower(a.Plan, a.State)) && a.Plan.Text("power") == PowerStopped {
+	if (a.Unprovisioned || changesPower(a.Plan, a.State)) && a.Plan.Text("power") == PowerStopped {
 		return a.Power(ctx, lifecycle.PowerStopped)
 	}
 	return nil

@@ -169,7 +169,7 @@ func (a *Apply) knownDisks() []string {
 			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Managed.Values[g.Name])))
 		}
 	}
-	if a.First && a.Latest != nil {
+	if a.Unprovisioned && a.Latest != nil {
 		known = append(known, a.Kind.volumeSlots(AllValues(a.Latest))...)
 	}
 	slices.Sort(known)
@@ -183,13 +183,13 @@ func SaveIdentity(ctx context.Context, identity *tfsdk.ResourceIdentity, state s
 
 // settleDevices fills in the devices that were unknown in the plan. The CLI accepts only planned
 // devices, so concurrent outside changes show up at the next refresh.
-func settleDevices(planned, real map[string]attr.Value) map[string]attr.Value {
+func settleDevices(planned, actual map[string]attr.Value) map[string]attr.Value {
 	for slot, device := range planned {
 		if !device.IsUnknown() {
 			continue
 		}
 		planned[slot] = types.StringValue("")
-		if now, exists := real[slot]; exists {
+		if now, exists := actual[slot]; exists {
 			planned[slot] = now
 		}
 	}

@@ -45,7 +45,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 	}
 	swap, _ := lifecycle.SwapOf(config)
 	a.staged = lifecycle.StagedVolumes(config)
-	if !lifecycle.HasStaged(config) && !a.Decided.Returns {
+	if !lifecycle.HasStaged(config) && !a.Decided.RestoresOldDisks {
 		return swap, nil
 	}
 	if err := a.TakeTurn(ctx); err != nil {
@@ -58,7 +58,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	swap.Stopped, a.reached = !wasUp && (swap.Stopped || !resumed), PowerStopped
-	if a.Decided.Returns {
+	if a.Decided.RestoresOldDisks {
 		if err := lifecycle.SwapBack(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
 		}

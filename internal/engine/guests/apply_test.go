@@ -57,7 +57,7 @@ func TestApplyOutcomes(t *testing.T) {
 			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
 			a := &Apply{
 				Kind: &Kind{Kind: guestconfig.KindVM}, Diags: &diags,
-				Approved: Approved{Plan: plan, action: "create it", timeout: time.Minute}, Outcome: Outcome{Guest: test.guest, First: test.first},
+				Approved: Approved{Plan: plan, action: "create it", timeout: time.Minute}, Outcome: Outcome{Guest: test.guest, Unprovisioned: test.first},
 			}
 			finished := a.Run(ctx, func(context.Context) error {
 				if test.cancelled {

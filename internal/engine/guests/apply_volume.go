@@ -40,12 +40,12 @@ func (a *Apply) Grow(ctx context.Context, config *guestconfig.Config, sizes map[
 func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string, error) {
 	var slots []string
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
-		real, exists := config.SizeOf(slot)
+		actual, exists := config.SizeOf(slot)
 		size := settings.BytesOf(sizes[slot])
 		switch {
-		case !settings.IsKnown(sizes[slot]) || !exists || real == nil || real.Satisfies(size):
-		case size < *real:
-			return nil, fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink", slot, *real, size)
+		case !settings.IsKnown(sizes[slot]) || !exists || actual == nil || actual.Satisfies(size):
+		case size < *actual:
+			return nil, fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink", slot, *actual, size)
 		default:
 			slots = append(slots, slot)
 		}
@@ -59,13 +59,13 @@ func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot 
 	if err != nil {
 		return err
 	}
-	real, _ := config.SizeOf(slot)
+	actual, _ := config.SizeOf(slot)
 	// Resizing a volume to its current size succeeds, but leaves a stale size= unchanged. The next
 	// write to the slot corrects it.
-	if stale := config.Get(slot) == before.Get(slot); stale || real == nil || real.Satisfies(size) {
+	if stale := config.Get(slot) == before.Get(slot); stale || actual == nil || actual.Satisfies(size) {
 		return nil
 	}
-	return fmt.Errorf("the resize succeeded, but the volume's size is %s instead of %s: set size_gib = %v", *real, size, settings.InGiB(*real))
+	return fmt.Errorf("the resize succeeded, but the volume's size is %s instead of %s: set size_gib = %v", *actual, size, settings.InGiB(*actual))
 }
 
 // Move moves a volume to another storage or converts it to another format, and checks the

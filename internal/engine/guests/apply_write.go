@@ -54,8 +54,8 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 // Writer compares the managed values with the guest's. It calls create for the initial value of a
 // slot that the guest lacks.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
-	real := EffectiveValues(config)
-	w := &settings.Writer{Applied: a.applied(), Actual: real, Desired: maps.Clone(real), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+	actual := EffectiveValues(config)
+	w := &settings.Writer{Applied: a.applied(), Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		return create(g, slot, settings.Fields(planned))
 	}}
 	if a.changesOnly() {
@@ -79,7 +79,7 @@ func (a *Apply) Leaves(at path.Path) bool {
 // isRebuilt reports whether a path belongs to the volumes of a guest that is reinstalled. New volumes
 // get all their managed values.
 func (a *Apply) isRebuilt(at string) bool {
-	return a.Decided.Rebuilds && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+	return a.Decided.RunsReinstall && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
 		return g.Volume != nil && (at == g.Name || strings.HasPrefix(at, g.Name+".") || strings.HasPrefix(at, g.Name+"["))
 	})
 }
@@ -113,7 +113,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	if a.State.Exists() && !a.First && a.State.Values[tagsName].Equal(a.Plan.Values[tagsName]) {
+	if a.State.Exists() && !a.Unprovisioned && a.State.Values[tagsName].Equal(a.Plan.Values[tagsName]) {
 		w.Desired[tagsName] = w.Actual[tagsName] // PVE may have lowercased them.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")

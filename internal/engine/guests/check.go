@@ -132,8 +132,8 @@ func (c *Checker) CheckMembership(ctx context.Context) {
 	if !c.can(ctx, tfbase.Use{Capability: "pool.join", Action: "move the " + d.Kind.String() + " to another pool", Scope: privileges.Scope{"pool": pools}}) {
 		return
 	}
-	held, err := c.Client.View.Permissions(ctx)
-	if err == nil && !held.Holds("/pool/"+pool, "VM.Audit") && !held.Below("/vms", "VM.Audit") {
+	granted, err := c.Client.View.Permissions(ctx)
+	if err == nil && !granted.Holds("/pool/"+pool, "VM.Audit") && !granted.Below("/vms", "VM.Audit") {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the %s to that pool: the token would lose access to it", d.Kind),
 			fmt.Sprintf("The token lacks VM.Audit on /pool/%s, so it could not manage the %s there. Grant it, or choose another pool.", pool, d.Kind))
 	}
@@ -215,9 +215,9 @@ func (c *Checker) checkRoot() {
 				"Log in that way, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged.")
 	}
 	c.draft.eachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
-	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, held attr.Value) {
-		if !s.Form.Same(s.None(), held) { // A value equal to PVE's default is most likely not stored.
-			refuse("remove", s, at, held)
+	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, granted attr.Value) {
+		if !s.Form.Same(s.None(), granted) { // A value equal to PVE's default is most likely not stored.
+			refuse("remove", s, at, granted)
 		}
 	})
 }

@@ -74,13 +74,13 @@ func (c *Checker) checkInheritedAccess(ctx context.Context) {
 	for slot, given := range d.configuredVolumes() {
 		disk, want := codec.ParseMount(d.Device(slot)), given["size_gib"]
 		grows := settings.IsKnown(want) && disk.Size != nil && settings.BytesOf(want) > *disk.Size && !disk.Size.Satisfies(settings.BytesOf(want))
-		if grows && !d.Rebuilds {
+		if grows && !d.RunsReinstall {
 			needs = append(needs, needSpace(disk.Storage(), "grow "+slot))
 		}
 	}
 	for slot, effect := range settings.Entries(d.Plan.Values["reinstallation"]) {
 		recreated := slices.Contains([]string{"replaced", "rebuilt"}, settings.TextOf(effect))
-		if d.Rebuilds && recreated && settings.IsNull(d.configuredVolumes()[slot]["storage"]) {
+		if d.RunsReinstall && recreated && settings.IsNull(d.configuredVolumes()[slot]["storage"]) {
 			needs = append(needs, needSpace(codec.Disk{Volume: codec.VolumeIn(d.Device(slot))}.Storage(), "recreate "+slot))
 		}
 	}
@@ -129,17 +129,17 @@ func (c *Checker) require(ctx context.Context, action string, needs []privileges
 	if len(needs) == 0 && len(ports) == 0 {
 		return
 	}
-	held, err := c.Client.View.Permissions(ctx)
+	granted, err := c.Client.View.Permissions(ctx)
 	if err != nil {
 		explain.AddError(c.draft.Diags, "read the API token's privileges", err)
 		return
 	}
 	for _, each := range ports {
-		if lacking := each.forbiddenPath(held); lacking != "" {
+		if lacking := each.forbiddenPath(granted); lacking != "" {
 			needs = append(needs, privileges.Need{Path: lacking, Privilege: useNetwork, Why: "attach a guest to the bridge"})
 		}
 	}
 	slices.SortFunc(needs, func(a, b privileges.Need) int { return strings.Compare(a.Path+" "+a.Why, b.Path+" "+b.Why) })
-	_, lacks := privileges.CheckNeeds(held, slices.Compact(needs), nil, proxmox.Version{})
-	explain.AddMissingPrivileges(c.draft.Diags, action, held, lacks)
+	_, lacks := privileges.CheckNeeds(granted, slices.Compact(needs), nil, proxmox.Version{})
+	explain.AddMissingPrivileges(c.draft.Diags, action, granted, lacks)
 }

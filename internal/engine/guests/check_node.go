@@ -20,9 +20,9 @@ import (
 )
 
 // PlanNodeOfClone plans the node of a clone that has none yet, see [NodeOfClone].
-func (d *Draft) PlanNodeOfClone(source string) {
+func (d *Draft) PlanNodeOfClone(sourceNode string) {
 	if d.needsNode() {
-		d.Plan.Values["node"] = types.StringValue(NodeOfClone(d.Config, source))
+		d.Plan.Values["node"] = types.StringValue(NodeOfClone(d.Config, sourceNode))
 	}
 }
 
@@ -136,17 +136,17 @@ func (c *Checker) canUseBridge(ctx context.Context, bridge string) bool {
 func (c *Checker) newBridges() map[string]path.Path {
 	d := c.draft
 	wanted := map[string]path.Path{}
-	held := settings.Entries(d.State.Values["network"])
+	prior := settings.Entries(d.State.Values["network"])
 	inherited, seen := settings.Entries(settings.Fields(d.Actual)["network"]), !d.Creates() || d.Actual != nil || !d.Kind.Clones(d.Config)
 	if !d.Creates() && d.Actual != nil {
-		held = inherited
+		prior = inherited
 	}
 	for slot, device := range d.Elements("network") {
 		bridge, here := device["bridge"], settings.At("network").AtMapKey(slot).AtName("bridge")
 		_, given := inherited[slot]
 		isNew := seen && !given && d.Device(slot) == "" && !d.Unfinished()
 		switch {
-		case settings.IsKnown(bridge) && !bridge.Equal(settings.Fields(held[slot])["bridge"]):
+		case settings.IsKnown(bridge) && !bridge.Equal(settings.Fields(prior[slot])["bridge"]):
 			wanted[settings.TextOf(bridge)] = here
 		case !isNew || !settings.IsNull(bridge):
 		case d.Defaults.Bridge != "":

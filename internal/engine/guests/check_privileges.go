@@ -19,8 +19,8 @@ import (
 // only until the guest is provisioned.
 func (d *Draft) uses() []tfbase.Use {
 	var uses []tfbase.Use
-	visit := func(s *settings.Setting, at path.Path, planned, held attr.Value) {
-		if isOwn := s.Source == settings.Local; isOwn && d.State.Provisioned() || !isOwn && !changes(s, planned, held) {
+	visit := func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		if isOwn := s.Source == settings.Local; isOwn && d.State.Provisioned() || !isOwn && !changes(s, planned, prior) {
 			return
 		}
 		wanted, device := d.Kind.Table.UsesOf(s, at, d.Plan.Values)

@@ -17,16 +17,16 @@ import (
 // EachChange visits the configured settings that are known and differ from the guest's current
 // values or, for a new guest, its inherited ones.
 func (d *Draft) EachChange(visit settings.Visitor) {
-	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.current(), func(s *settings.Setting, at path.Path, planned, held attr.Value) {
-		if changes(s, planned, held) {
-			visit(s, at, planned, held)
+	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.current(), func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		if changes(s, planned, prior) {
+			visit(s, at, planned, prior)
 		}
 	})
 }
 
 // changes reports whether a setting is known to change.
-func changes(s *settings.Setting, planned, held attr.Value) bool {
-	return settings.IsKnown(planned) && (!settings.IsKnown(held) || !s.Form.Same(planned, held))
+func changes(s *settings.Setting, planned, prior attr.Value) bool {
+	return settings.IsKnown(planned) && (!settings.IsKnown(prior) || !s.Form.Same(planned, prior))
 }
 
 // current returns the guest's current settings, as far as they are known.
@@ -40,9 +40,9 @@ func (d *Draft) current() attr.Value {
 // eachWritten is like [Draft.EachChange], but skips defaults that are already in effect. Those are
 // not written if PVE could reject them.
 func (d *Draft) eachWritten(visit settings.Visitor) {
-	d.EachChange(func(s *settings.Setting, at path.Path, planned, held attr.Value) {
-		if !settings.IsNull(held) || !s.IsAbsent(planned) {
-			visit(s, at, planned, held)
+	d.EachChange(func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		if !settings.IsNull(prior) || !s.IsAbsent(planned) {
+			visit(s, at, planned, prior)
 		}
 	})
 }
@@ -57,12 +57,12 @@ func (d *Draft) eachRemoval(visit settings.Visitor) {
 		value := d.Config.Values[string(whole)]
 		return d.Applied.Has(at) && !configured.Has(at) && (value == nil || !value.IsUnknown())
 	}
-	d.Kind.Table.EachIn(path.Empty(), d.State.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, at path.Path, planned, held attr.Value) {
-		holder := at.ParentPath()
-		step, _ := holder.Steps().LastStep()
+	d.Kind.Table.EachIn(path.Empty(), d.State.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		parent := at.ParentPath()
+		step, _ := parent.Steps().LastStep()
 		_, inSlot := step.(path.PathStepElementKeyString)
-		if removed(at) || inSlot && removed(holder) {
-			visit(s, at, planned, held)
+		if removed(at) || inSlot && removed(parent) {
+			visit(s, at, planned, prior)
 		}
 	})
 }
@@ -81,20 +81,20 @@ func (d *Draft) CheckTexts() {
 // again shows how to configure an existing volume.
 func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 	removed := Removed(name, d.Applied, d.Config)
-	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 || len(fresh) == 0 || len(removed) == 0 {
+	if d.Creates() || d.RunsReinstall || len(d.Replaces) > 0 || len(fresh) == 0 || len(removed) == 0 {
 		return
 	}
-	held, configured := settings.Entries(d.State.Values[name]), settings.Entries(d.Config.Values[name])
+	prior, configured := settings.Entries(d.State.Values[name]), settings.Entries(d.Config.Values[name])
 	var goes []string
 	for _, slot := range removed {
 		volume, _, _ := strings.Cut(d.Device(slot), ",")
-		if !DestroysOnRemoval(held[slot]) {
+		if !DestroysOnRemoval(prior[slot]) {
 			goes = append(goes, fmt.Sprintf("%s (%s) is detached and keeps its data", slot, volume))
 			continue
 		}
 		goes = append(goes, fmt.Sprintf("%s (%s) is destroyed", slot, volume))
 		for _, other := range fresh {
-			if !looksLike(configured[other], held[slot]) {
+			if !looksLike(configured[other], prior[slot]) {
 				continue
 			}
 			d.Diags.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new, empty volume, and %s would be destroyed", other, slot),
@@ -110,9 +110,9 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 				strings.Join(goes, ", "), again))
 }
 
-// looksLike reports whether every configured attribute of a device equals that of held.
-func looksLike(configured, held attr.Value) bool {
-	has := settings.Fields(held)
+// looksLike reports whether every configured attribute of a device equals that of prior.
+func looksLike(configured, prior attr.Value) bool {
+	has := settings.Fields(prior)
 	for name, value := range settings.Fields(configured) {
 		if !settings.IsNull(value) && !value.Equal(has[name]) {
 			return false
@@ -121,14 +121,14 @@ func looksLike(configured, held attr.Value) bool {
 	return true
 }
 
-// CheckDescription rejects a description that leaves no room for the marker. source is the marker's
-// source field during creation.
-func (d *Draft) CheckDescription(source string) {
+// CheckDescription rejects a description that leaves no room for the marker. progress is what the
+// marker records during creation.
+func (d *Draft) CheckDescription(progress string) {
 	description := d.Config.Values["description"]
 	if !settings.IsKnown(description) {
 		return
 	}
-	longest := codec.Marker{UID: codec.NewUID(), VMID: validators.MaxVMID, Creating: true, Source: source, Stopped: true}
+	longest := codec.Marker{UID: codec.NewUID(), VMID: validators.MaxVMID, Creating: true, Source: progress, Stopped: true}
 	if _, err := codec.JoinDescription(settings.TextOf(description), longest); err != nil {
 		d.Diags.AddAttributeError(settings.At("description"), "Invalid description", err.Error())
 	}

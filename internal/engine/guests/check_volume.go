@@ -48,8 +48,8 @@ func (c *Checker) RejectSnapshotted(ctx context.Context, moves map[string]path.P
 	}
 }
 
-// NotePlanned records a new guest's pool and its volumes, by slot, for the plans of resources that refer to it.
-func (c *Checker) NotePlanned(volumes map[string]proxmox.PlannedVolume) {
+// RecordPlanned records a new guest's pool and its volumes, by slot, for the plans of resources that refer to it.
+func (c *Checker) RecordPlanned(volumes map[string]proxmox.PlannedVolume) {
 	d := c.draft
 	if c.Node == "" {
 		volumes = nil
@@ -144,7 +144,7 @@ func (c *Checker) RejectAllShared(ctx context.Context, names []string) {
 // checkRestored stops a restored guest before its first start if it refers to a volume of another
 // guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
 func (a *Apply) checkRestored(config *guestconfig.Config) error {
-	if !a.First || !IsRestored(a.Plan) || a.State.Text("status") == PowerRunning {
+	if !a.Unprovisioned || !IsRestored(a.Plan) || a.State.Text("status") == PowerRunning {
 		return nil
 	}
 	for _, slot := range config.ForeignSlots() {

@@ -34,9 +34,10 @@ type Decision struct {
 	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume
 	// could get the name of one. The update then fails before its first change.
 	Missing []string
-	// Rebuilds is set if the update reinstalls the guest, or finishes an earlier reinstall.
-	// Reinstalls is set if that replaces volumes.
-	Rebuilds, Reinstalls bool
+	// RunsReinstall is set if the update reinstalls the guest, or finishes an earlier reinstall.
+	RunsReinstall bool `json:"Rebuilds"`
+	// ReplacesVolumes is set if that reinstall replaces volumes.
+	ReplacesVolumes bool `json:"Reinstalls"`
 	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
 	// reinstall.
 	UndoesReinstall bool
@@ -46,10 +47,10 @@ type Decision struct {
 	Restarts bool
 	// NeedsRestart is set if a change is certain to be pending, and Restarts too.
 	NeedsRestart bool
-	// Source identifies what a VM is reinstalled from. Returns is set if it gets its old disks back
-	// instead, because they are from that source.
-	Source  string
-	Returns bool
+	// SourceDigest identifies what a VM is reinstalled from.
+	SourceDigest string `json:"Source"`
+	// RestoresOldDisks is set if it gets its old disks back instead, because they are from that source.
+	RestoresOldDisks bool `json:"Returns"`
 	// OldDisks is when a VM's reinstall may be finished, which deletes its old disks.
 	OldDisks OldDisks
 	// StopsToMove is set if a running container is stopped while its volumes move.
@@ -70,7 +71,7 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	}
 	d.reportForgotten(ctx)
 	d.Decided.NeedsRestart = policyOf(d.Plan).Group != "" && d.needsRestart()
-	d.Decided.Configured, d.Decided.Applied, d.Decided.Rebuilds = settings.ShapeOf(d.Config), d.appliedAfter(), d.Rebuilds
+	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
 	d.Decided.Removed = maps.Clone(d.Applied)
 	maps.DeleteFunc(d.Decided.Removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })
 	if d.updatesInPlace() {
@@ -85,8 +86,8 @@ func (d *Draft) appliedAfter() settings.Applied {
 	applied.MarkEmptySlots(d.keptNullEntries)
 	// ignore_changes turns a write-only value into null, and no plan shows that. So a secret is
 	// removed only together with another change of its object.
-	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, planned, held attr.Value) {
-		if d.Applied.Has(at) && settings.IsSame(planned, held) {
+	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, planned, prior attr.Value) {
+		if d.Applied.Has(at) && settings.IsSame(planned, prior) {
 			applied[at.String()] = true
 		}
 	})

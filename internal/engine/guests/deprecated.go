@@ -61,9 +61,9 @@ func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 		state.Values[macAddresses] = types.MapValueMust(types.StringType, macs)
 	}
 	addresses := settings.Entries(state.Values["addresses"])
-	k.mapNetwork(state, nil, func(slot, family string, held attr.Value) attr.Value {
-		if settle && !held.IsUnknown() && (settings.IsKnown(held) || settings.IsKnown(planned)) {
-			return held
+	k.mapNetwork(state, nil, func(slot, family string, prior attr.Value) attr.Value {
+		if settle && !prior.IsUnknown() && (settings.IsKnown(prior) || settings.IsKnown(planned)) {
+			return prior
 		}
 		sorted := slices.Sorted(slices.Values(settings.ItemsOf(settings.Fields(addresses[slot])[family])))
 		return types.ListValueMust(types.StringType, settings.Texts(sorted))

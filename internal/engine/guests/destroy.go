@@ -61,9 +61,9 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 // PrepareTemplate reports whether a template may be destroyed. It also retires the VMID, because
 // clones follow a new template only if its VMID differs.
 func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
-	guest, look, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
 	explain.AddError(d.Diags, "destroy "+d.kind.Describe(d.State), err)
-	if look.Ownership == proxmox.Ours && !look.Config.Template() {
+	if inspection.Ownership == proxmox.Ours && !inspection.Config.Template() {
 		d.kind.noTemplate().report(d.kind.Describe(d.State), "", d.Diags)
 	}
 	d.Client.IDs.Retire(guest.VMID)
@@ -131,11 +131,11 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 // checkGone returns an error if the guest that seems unmanaged is the one in the state, without its
 // marker. The CLI sends no private state, and so no fallback identity, for a tainted guest.
 func (d *Deletion) checkGone(ctx context.Context) error {
-	guest, look, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
-	if err != nil || look.Ownership.Lost() {
+	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	if err != nil || inspection.Ownership.Lost() {
 		return err
 	}
-	return look.Err(guest)
+	return inspection.Err(guest)
 }
 
 // onDestroy reports whether an on_destroy option is true.

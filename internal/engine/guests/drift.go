@@ -106,7 +106,7 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	if a.Decided.Reinstalls && a.Kind.Kind == guestconfig.KindContainer { // It is destroyed with all its volumes.
+	if a.Decided.ReplacesVolumes && a.Kind.Kind == guestconfig.KindContainer { // It is destroyed with all its volumes.
 		if err := a.Kind.CheckShown(a.State, config); err != nil {
 			return err
 		}
@@ -133,7 +133,7 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 func (a *Apply) neededPower() string {
 	stopsIt := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped
 	switch {
-	case a.Kind.Kind != guestconfig.KindContainer, stopsIt, a.First:
+	case a.Kind.Kind != guestconfig.KindContainer, stopsIt, a.Unprovisioned:
 		return ""
 	case a.Decided.StopsToMove:
 		return PowerRunning
@@ -146,7 +146,7 @@ func (a *Apply) neededPower() string {
 // movesVolume reports whether the plan puts an existing volume on another storage.
 func (a *Apply) movesVolume() bool {
 	prior := devicesIn(a.State)
-	return !a.Decided.Reinstalls && slices.ContainsFunc(a.Decided.Touches, func(slot string) bool {
+	return !a.Decided.ReplacesVolumes && slices.ContainsFunc(a.Decided.Touches, func(slot string) bool {
 		from := codec.Disk{Volume: codec.VolumeIn(prior[slot])}.Storage()
 		to := settings.TextOf(settings.Fields(a.Kind.deviceIn(a.Plan, slot))["storage"])
 		return from != "" && to != "" && from != to

@@ -126,7 +126,7 @@ func checkBootDiskStays(config settings.Document, source *guestconfig.Config, dr
 
 // dropInherited removes the devices in drop_inherited from a guest that has not been configured yet.
 func (a *Apply) dropInherited(ctx context.Context) error {
-	if !a.First || len(a.Applied) > 0 || a.Configured || len(a.Managed.List(dropName)) == 0 {
+	if !a.Unprovisioned || len(a.Applied) > 0 || a.Configured || len(a.Managed.List(dropName)) == 0 {
 		return nil
 	}
 	config, err := a.Permit(ctx)

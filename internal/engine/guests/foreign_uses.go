@@ -50,8 +50,8 @@ func (r *Resource) foreignUses(ctx context.Context, vmid int, diags *diag.Diagno
 	return []refusal{{"another guest uses its volumes", strings.Join(users, "; ") + ". Proxmox VE deletes a volume with the guest that owns it. " + detachFirst}}
 }
 
-// noteUsesChecked records that the plan of a destroy has called [Resource.foreignUses].
-func noteUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
+// saveUsesChecked records that the plan of a destroy has called [Resource.foreignUses].
+func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	tfbase.SetPrivate(ctx, private, privateUsesChecked, time.Now().Unix(), diags)
 }
 
@@ -68,7 +68,7 @@ func (r *Resource) recheckUses(ctx context.Context, d *Deletion) {
 		return
 	}
 	// If another guest has the VMID by now, the volumes are that guest's, and the destroy leaves them.
-	if _, look, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags); err != nil || look.Ownership != proxmox.Unmanaged {
+	if _, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags); err != nil || inspection.Ownership != proxmox.Unmanaged {
 		refusals[0].report(d.kind.Describe(d.State), "", d.Diags)
 	}
 }

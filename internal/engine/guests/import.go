@@ -102,8 +102,8 @@ func adoptedUID(state settings.Document) string {
 }
 
 // AwaitsMarker reports whether a guest that has no marker is one whose adoption is not applied yet.
-func AwaitsMarker(state settings.Document, look proxmox.Inspection) bool {
-	return look.Ownership == proxmox.Damaged && isAdopting(state)
+func AwaitsMarker(state settings.Document, inspection proxmox.Inspection) bool {
+	return inspection.Ownership == proxmox.Damaged && isAdopting(state)
 }
 
 // ReadImported records the volumes that an imported guest is destroyed with.

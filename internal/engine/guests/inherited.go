@@ -19,7 +19,7 @@ func (d *Draft) planInherited() {
 	}
 	if d.Changes() {
 		table := d.Kind.Table
-		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.Rebuilds || d.Moves()}
+		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.RunsReinstall || d.Moves()}
 		d.Plan.Put(reporting.Object(table, d.Config.Object(), table.Own(d.Plan), d.State.Object()))
 		d.planDeprecated()
 	}

@@ -44,9 +44,9 @@ type Kind struct {
 	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) FoundAddresses
 	// Awaited tests a value of wait_for once. d is the guest's plan, or empty if that is not known.
 	Awaited func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (bool, error)
-	// AddressSources returns the values that a network device's addresses depend on, apart from
+	// AddressInputs returns the values that a network device's addresses depend on, apart from
 	// cloud-init's.
-	AddressSources func(d settings.Document, slot string) []attr.Value
+	AddressInputs func(d settings.Document, slot string) []attr.Value
 }
 
 // title returns the kind's name for the start of a sentence.
@@ -85,18 +85,18 @@ func (k *Kind) Describe(state settings.Document) string {
 	return fmt.Sprintf("%s %d %q", k, state.Integer("vmid"), state.Text(k.NameAttribute))
 }
 
-// pendingAttributes returns the sorted names of the attributes whose change from held to planned stays
+// pendingAttributes returns the sorted names of the attributes whose change from prior to planned stays
 // pending until the guest's next start.
-func (k *Kind) pendingAttributes(planned, held map[string]attr.Value, waits func(settings.Live) bool) []string {
+func (k *Kind) pendingAttributes(planned, prior map[string]attr.Value, waits func(settings.Live) bool) []string {
 	var names []string
 	for i := range k.Table.Settings {
 		s := &k.Table.Settings[i]
-		if s.Waits(planned[s.Name], held[s.Name], waits) {
+		if s.Waits(planned[s.Name], prior[s.Name], waits) {
 			names = append(names, s.Name)
 		}
 	}
 	for _, g := range k.Table.Groups {
-		if g.Waits(planned[g.Name], held[g.Name], waits) {
+		if g.Waits(planned[g.Name], prior[g.Name], waits) {
 			names = append(names, g.Name)
 		}
 	}

@@ -37,8 +37,8 @@ type Draft struct {
 	// Actual contains all settings of the guest or, for a new guest, of its source. It is an object of
 	// the table's type, or nil while unknown.
 	Actual attr.Value
-	// Rebuilds is set if the update recreates the guest under the same VMID.
-	Rebuilds bool
+	// RunsReinstall is set if the update recreates the guest under the same VMID.
+	RunsReinstall bool
 	// AddsDrive describes a drive outside the table that the update adds, which a running guest
 	// gets only at its next start. It is "" if there is none.
 	AddsDrive string
@@ -155,8 +155,8 @@ func (d *Draft) LoadActual(ctx context.Context) {
 // configuresMore reports whether a setting is configured that the state does not have.
 func (d *Draft) configuresMore() bool {
 	more := false
-	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, _ path.Path, _, held attr.Value) {
-		more = more || s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(held)
+	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, _ path.Path, _, prior attr.Value) {
+		more = more || s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(prior)
 	})
 	return more
 }
@@ -248,17 +248,17 @@ func (d *Draft) rejectLostMarker() {
 // warnReplacedImages warns about images that the guest refers to and that this run replaces under
 // the same volume ID. The guest's configuration does not change, so its plan shows no diff.
 func (d *Draft) warnReplacedImages() {
-	if d.Client == nil || d.Creates() || d.Rebuilds {
+	if d.Client == nil || d.Creates() || d.RunsReinstall {
 		return
 	}
 	d.warnReplacedSource(settings.At("template"), d.Config.Values["template"], d.State.Values["template"])
 	for slot, disk := range d.Elements("disks") {
-		held := settings.Fields(settings.Entries(d.State.Values["disks"])[slot])
-		d.warnReplacedSource(settings.At("disks").AtMapKey(slot).AtName("import_from"), disk["import_from"], held["import_from"])
+		prior := settings.Fields(settings.Entries(d.State.Values["disks"])[slot])
+		d.warnReplacedSource(settings.At("disks").AtMapKey(slot).AtName("import_from"), disk["import_from"], prior["import_from"])
 	}
 	for slot, drive := range d.Elements("cdrom") {
-		held := settings.Fields(settings.Entries(d.State.Values["cdrom"])[slot])
-		if volid, replaced := d.replacedImage(drive["volume_id"], held["volume_id"]); replaced {
+		prior := settings.Fields(settings.Entries(d.State.Values["cdrom"])[slot])
+		if volid, replaced := d.replacedImage(drive["volume_id"], prior["volume_id"]); replaced {
 			d.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "An ISO image cannot be replaced while it is in a drive",
 				fmt.Sprintf("This plan replaces %s under the same volume id, and %s has it in %s, so deleting the old file will fail. "+
 					"Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it.", volid, d.Kind.Describe(d.State), slot))
@@ -266,8 +266,8 @@ func (d *Draft) warnReplacedImages() {
 	}
 }
 
-func (d *Draft) warnReplacedSource(at path.Path, configured, held attr.Value) {
-	volid, replaced := d.replacedImage(configured, held)
+func (d *Draft) warnReplacedSource(at path.Path, configured, prior attr.Value) {
+	volid, replaced := d.replacedImage(configured, prior)
 	if !replaced {
 		return
 	}
@@ -278,8 +278,8 @@ func (d *Draft) warnReplacedSource(at path.Path, configured, held attr.Value) {
 
 // replacedImage returns the volume that an unchanged attribute names, and whether this run replaces
 // it.
-func (d *Draft) replacedImage(configured, held attr.Value) (volid string, replaced bool) {
-	if !settings.IsKnown(configured) || !configured.Equal(held) {
+func (d *Draft) replacedImage(configured, prior attr.Value) (volid string, replaced bool) {
+	if !settings.IsKnown(configured) || !configured.Equal(prior) {
 		return "", false
 	}
 	volid, _ = codec.OVAOf(settings.TextOf(configured))

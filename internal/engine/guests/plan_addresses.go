@@ -26,9 +26,9 @@ func (d *Draft) planAddresses() {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
 		case starts, d.addressesMayChange(slot), (reconfigured || d.addressIsPending(slot)) && !d.isNotRestarted():
-		case d.Rebuilds && d.State.Text("status") != PowerStopped:
+		case d.RunsReinstall && d.State.Text("status") != PowerStopped:
 			open = slices.DeleteFunc(slices.Clone(families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
-		case reconfigured, d.Rebuilds:
+		case reconfigured, d.RunsReinstall:
 			open = nil
 		default:
 			continue
@@ -53,7 +53,7 @@ func (d *Draft) planAddresses() {
 
 // addressesMayChange reports whether a network device's addresses may change without a boot.
 func (d *Draft) addressesMayChange(slot string) bool {
-	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.listedState(), slot), settings.IsSame)
+	return !slices.EqualFunc(d.Kind.AddressInputs(d.Plan, slot), d.Kind.AddressInputs(d.listedState(), slot), settings.IsSame)
 }
 
 // changesCloudInitOf reports whether cloud-init configures a network device differently at the next boot.
@@ -86,11 +86,11 @@ func (d *Draft) addressIsPending(slot string) bool {
 
 // isNotRestarted reports whether a guest that is up is certainly not restarted.
 func (d *Draft) isNotRestarted() bool {
-	return d.State.Text("status") != PowerStopped && !d.Rebuilds && !d.Kind.Restarts(d.Plan, d.listedState())
+	return d.State.Text("status") != PowerStopped && !d.RunsReinstall && !d.Kind.Restarts(d.Plan, d.listedState())
 }
 
 // isOnlyStatic reports whether a list of addresses contains just the device's configured one.
 func (d *Draft) isOnlyStatic(slot string, list attr.Value) bool {
-	held := settings.ItemsOf(list)
-	return len(held) == 1 && slices.ContainsFunc(staticAddresses(d.Plan)[slot], func(address netip.Addr) bool { return address.String() == held[0] })
+	prior := settings.ItemsOf(list)
+	return len(prior) == 1 && slices.ContainsFunc(staticAddresses(d.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
 }

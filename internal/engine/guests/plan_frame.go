@@ -84,9 +84,9 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 // withoutChange runs checks, and fails the plan if they change it. They may remember what they
 // read, as in [Draft.Actual].
 func (d *Draft) withoutChange(checks func()) {
-	plan, decided, rebuilds, replaces := d.Plan.Clone(), d.Decided, d.Rebuilds, len(d.Replaces)
+	plan, decided, rebuilds, replaces := d.Plan.Clone(), d.Decided, d.RunsReinstall, len(d.Replaces)
 	checks()
-	if !d.Plan.Equal(plan) || !reflect.DeepEqual(d.Decided, decided) || d.Rebuilds != rebuilds || len(d.Replaces) != replaces {
+	if !d.Plan.Equal(plan) || !reflect.DeepEqual(d.Decided, decided) || d.RunsReinstall != rebuilds || len(d.Replaces) != replaces {
 		d.Diags.AddError("A check has changed the plan", "Planned values and decisions must be set before the checks run. This is a bug in the provider: please report it.")
 	}
 }
@@ -154,7 +154,7 @@ func (r *Resource) checkNeighbors(ctx context.Context, d *Draft) {
 func (d *Draft) planReadiness() {
 	isMember := d.Client != nil && settings.TextOf(rollingFields(d.Config)["group"]) != ""
 	isDown := d.State.Text("status") == PowerStopped && settings.IsFalse(rollingFields(d.State)["ready"])
-	if isMember && isDown && (d.Rebuilds || d.changesPower()) {
+	if isMember && isDown && (d.RunsReinstall || d.changesPower()) {
 		setRolling(d.Plan, "ready", types.BoolUnknown())
 	}
 }

@@ -19,7 +19,7 @@ func TestCheckThatChangesThePlanFailsIt(t *testing.T) {
 		"warning":     {func(d *Draft) { d.Diags.AddWarning("A warning", "") }, false},
 		"value":       {func(d *Draft) { d.Plan.Values["node"] = types.StringValue("pve2") }, true},
 		"decision":    {func(d *Draft) { d.Decided.Restarts = true }, true},
-		"reinstall":   {func(d *Draft) { d.Rebuilds = true }, true},
+		"reinstall":   {func(d *Draft) { d.RunsReinstall = true }, true},
 		"replacement": {func(d *Draft) { d.Replaces.Append(settings.At("node")) }, true},
 	} {
 		d := &Draft{Plan: settings.Document{Values: map[string]attr.Value{"node": types.StringValue("pve1")}}, Diags: &diag.Diagnostics{}}

@@ -17,7 +17,7 @@ const missingRemedy = "replace the guest with -replace, or restore or remove wha
 // storage's list alone, so two slots would share the new volume. The plan only warns, because it is
 // not told of -replace.
 func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
-	if d.Client == nil || !d.updatesInPlace() || d.Rebuilds || d.Diags.HasError() {
+	if d.Client == nil || !d.updatesInPlace() || d.RunsReinstall || d.Diags.HasError() {
 		return
 	}
 	_, storages := planner.Needs()

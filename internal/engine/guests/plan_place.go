@@ -111,11 +111,11 @@ func (d *Draft) PlanAllowedNode() {
 
 // NodeOfClone returns the node of a clone that has none from its configuration or the provider's
 // defaults: its source's node or, if that is not allowed, another allowed node.
-func NodeOfClone(config settings.Document, source string) string {
-	if allowed := config.List("allowed_nodes"); len(allowed) > 0 && !slices.Contains(allowed, source) {
+func NodeOfClone(config settings.Document, sourceNode string) string {
+	if allowed := config.List("allowed_nodes"); len(allowed) > 0 && !slices.Contains(allowed, sourceNode) {
 		return slices.Min(allowed)
 	}
-	return source
+	return sourceNode
 }
 
 // Moves reports whether the update migrates the guest, or may do so.

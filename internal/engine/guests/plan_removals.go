@@ -53,7 +53,7 @@ func (d *Draft) removals() (all []removal) {
 }
 
 // recreates reports whether the update destroys the guest, and creates it again under its VMID.
-func (d *Draft) recreates() bool { return d.Rebuilds && d.Kind.Kind == guestconfig.KindContainer }
+func (d *Draft) recreates() bool { return d.RunsReinstall && d.Kind.Kind == guestconfig.KindContainer }
 
 // updatesInPlace reports whether the plan keeps an existing guest.
 func (d *Draft) updatesInPlace() bool { return !d.Creates() && !d.isGone() && len(d.Replaces) == 0 }

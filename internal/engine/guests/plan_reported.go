@@ -39,7 +39,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 		d.warnHAPowerChange()
 	}
 	d.planAddresses()
-	if d.Rebuilds {
+	if d.RunsReinstall {
 		d.planReinstalled()
 	}
 }
@@ -79,7 +79,7 @@ func (d *Draft) planReinstalled() {
 func (d *Draft) reinstallChangesPower() bool {
 	status := d.State.Text("status")
 	differs := func(power string) bool { return power != "" && power != status }
-	return d.Rebuilds && (status == PowerPaused || differs(d.Plan.Text("power")) || differs(haPower(d.Plan)))
+	return d.RunsReinstall && (status == PowerPaused || differs(d.Plan.Text("power")) || differs(haPower(d.Plan)))
 }
 
 // PlanApplied marks the record of applied settings as unknown if the set of configured paths
@@ -88,7 +88,7 @@ func (d *Draft) PlanApplied() {
 	if !d.Changes() {
 		return
 	}
-	decided := d.Config.IsFullyKnown() && !d.Rebuilds && !d.Unfinished()
+	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished()
 	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.appliedAfter(), d.Applied) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
@@ -101,7 +101,7 @@ func (d *Draft) changesDevices(g *settings.Group) bool { return g.InDevices && d
 // removed or the affected slots cannot be determined, because the CLI displays that as if every
 // device were removed.
 func (d *Draft) planDevices() {
-	held := settings.Entries(d.State.Values["devices"])
+	prior := settings.Entries(d.State.Values["devices"])
 	var changed []string
 	for _, g := range d.Kind.Table.Groups {
 		if !d.changesDevices(g) {
@@ -121,7 +121,7 @@ func (d *Draft) planDevices() {
 		}
 		single := g.Device
 		if g.Slots == nil && single == "" {
-			single = CloudInitDrive(held)
+			single = CloudInitDrive(prior)
 		}
 		switch {
 		case hasUnknownEntry(d.Plan.Values[g.Name]): // It may turn out to be null.
@@ -135,7 +135,7 @@ func (d *Draft) planDevices() {
 			return
 		}
 	}
-	for slot := range held {
+	for slot := range prior {
 		if isDetached(slot) { // It may be attached again.
 			d.Plan.SetUnknown("devices")
 			return
@@ -170,12 +170,12 @@ func (d *Draft) setDevicesUnknown(slots ...string) {
 
 // nicsChange reports whether a network device is added or removed.
 func (d *Draft) nicsChange() bool {
-	real := settings.Entries(d.State.Values["addresses"])
-	if real == nil {
+	actual := settings.Entries(d.State.Values["addresses"])
+	if actual == nil {
 		return d.Differs("network") // The state is from an earlier release.
 	}
 	for slot := range settings.Entries(d.Plan.Values["network"]) {
-		if _, exists := real[slot]; !exists {
+		if _, exists := actual[slot]; !exists {
 			return true
 		}
 	}

@@ -65,7 +65,7 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(append(state.List("reboot_required"), d.AddsDrive)))
 	}
 	d.Decided.Restarts = d.Kind.Restarts(d.Plan, state)
-	if d.Unfinished() && !d.Decided.Restarts || d.Rebuilds || len(d.Replaces) > 0 {
+	if d.Unfinished() && !d.Decided.Restarts || d.RunsReinstall || len(d.Replaces) > 0 {
 		return
 	}
 	if !d.Decided.Restarts {
@@ -91,13 +91,13 @@ func (d *Draft) planPending(cloudInit []string) {
 	if d.State.Text("status") != PowerRunning || d.Plan.Text("power") == PowerStopped {
 		return
 	}
-	planned, held, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits
+	planned, prior, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits
 	if d.Actual != nil {
-		planned, held = d.PlannedSettings(), settings.Fields(d.Actual)
-		waits = settings.WaitsWithout(settings.ItemsOf(held["hotplug"]))
+		planned, prior = d.PlannedSettings(), settings.Fields(d.Actual)
+		waits = settings.WaitsWithout(settings.ItemsOf(prior["hotplug"]))
 	}
 	waiting := d.State.List("reboot_required")
-	for _, name := range slices.Concat(d.Kind.pendingAttributes(planned, held, waits), cloudInit) {
+	for _, name := range slices.Concat(d.Kind.pendingAttributes(planned, prior, waits), cloudInit) {
 		if !slices.Contains(waiting, name) {
 			waiting = append(waiting, name)
 		}

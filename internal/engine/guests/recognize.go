@@ -25,13 +25,13 @@ func (k *Kind) Inspect(
 	if isAdopting(state) {
 		tfbase.SetPrivate(ctx, private, privateAdopting, guest.UID, diags)
 	}
-	look, err := client.Inspect(ctx, guest)
-	config := look.Config
-	if err != nil || look.Ownership != proxmox.Unmanaged || guest.HasFallbackIdentity() || config == nil {
-		return guest, look, err
+	inspection, err := client.Inspect(ctx, guest)
+	config := inspection.Config
+	if err != nil || inspection.Ownership != proxmox.Unmanaged || guest.HasFallbackIdentity() || config == nil {
+		return guest, inspection, err
 	}
 	if _, marked := config.Marker(); marked {
-		return guest, look, nil
+		return guest, inspection, nil
 	}
 	macs := MACs(state)
 	if len(macs) == 0 {
@@ -39,14 +39,14 @@ func (k *Kind) Inspect(
 			err = fmt.Errorf("it has no marker, and no network device by which to recognize it, so it is left alone and stays in the state. "+
 				"If it is the same %s, add the line %s to its notes; otherwise run `terraform state rm`", k, codec.Marker{UID: guest.UID, VMID: guest.VMID})
 		}
-		return guest, look, err
+		return guest, inspection, err
 	}
 	seen := state.Clone()
 	if k.reportAddresses(seen, config, FoundAddresses{}, nil, false); !maps.Equal(MACs(seen), macs) {
-		return guest, look, nil
+		return guest, inspection, nil
 	}
 	guest.SMBIOSUUID, guest.CTime, guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
 	saveFallbackIdentity(ctx, private, guest, diags)
-	look, err = client.Inspect(ctx, guest)
-	return guest, look, err
+	inspection, err = client.Inspect(ctx, guest)
+	return guest, inspection, err
 }

@@ -56,7 +56,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if client == nil {
 		return ctx, nil, func() {}
 	}
-	r.NoteRefreshed(ctx, state, req.Private, diags)
+	r.RecordRefreshed(ctx, state, req.Private, diags)
 	if r.Data.KeepsState(ctx, diags) {
 		SaveIdentity(ctx, resp.Identity, state, diags)
 		return ctx, nil, func() {}
@@ -65,24 +65,24 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
-	guest, look, err := r.Kind.Inspect(ctx, client, state, resp.Private, diags)
+	guest, inspection, err := r.Kind.Inspect(ctx, client, state, resp.Private, diags)
 	if err != nil {
 		explain.AddError(diags, "read "+r.Kind.Describe(state), err)
 		return ctx, nil, cancel
 	}
-	SaveOwnership(ctx, resp.Private, look.Ownership, diags)
+	SaveOwnership(ctx, resp.Private, inspection.Ownership, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
 	return ctx, &Refresh{
-		Client: client, Diags: diags, State: state, Guest: guest, Inspection: look, Private: resp.Private,
+		Client: client, Diags: diags, State: state, Guest: guest, Inspection: inspection, Private: resp.Private,
 		Importing: settings.IsNull(state.Values["provisioned"]), Inherited: r.Data.Defaults.ReportInherited, kind: r.Kind, resource: r, resp: resp,
 	}, cancel
 }
 
 // canContinue reports whether the guest can be read or is gone, and otherwise reports why not.
 func (f *Refresh) canContinue(ctx context.Context) bool {
-	state, look, diags := f.State, f.Inspection, f.Diags
-	who, problem := f.kind.Describe(state), look.Err(f.Guest)
-	switch look.Ownership {
+	state, inspection, diags := f.State, f.Inspection, f.Diags
+	who, problem := f.kind.Describe(state), inspection.Err(f.Guest)
+	switch inspection.Ownership {
 	case proxmox.Gone, proxmox.Unmanaged, proxmox.Ours:
 		return true
 	case proxmox.Unfinished:
@@ -141,13 +141,13 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	if f.Inherited {
 		f.kind.inherit(state, config, settings.IsNull)
 	}
-	if held := f.State.Values[tagsName]; sameTags(ctx, f.Client, held, state.Values[tagsName]) {
-		state.Values[tagsName] = held
+	if prior := f.State.Values[tagsName]; sameTags(ctx, f.Client, prior, state.Values[tagsName]) {
+		state.Values[tagsName] = prior
 	}
 	found := f.Guest
 	found.Node = f.Inspection.Node
 	f.readErr = errors.Join(r.Err(), readServices(ctx, f.Client, state, found, f.Importing))
-	f.noteJobs(ctx, state, found)
+	f.recordJobs(ctx, state, found)
 	state.Values["node"] = types.StringValue(f.Inspection.Node)
 	status := f.power(ctx)
 	state.Values["status"] = types.StringValue(status)
@@ -175,7 +175,7 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 	explain.AddWarningAs(f.Diags, "Cannot read all settings of the guest", "read all settings of "+f.kind.Describe(state), f.readErr)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	SaveFallbackIdentity(ctx, f.Private, f.Inspection.Config, f.Diags)
-	f.resource.NoteRefreshed(ctx, state, f.Private, f.Diags)
+	f.resource.RecordRefreshed(ctx, state, f.Private, f.Diags)
 }
 
 func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
@@ -212,8 +212,8 @@ func (f *Refresh) power(ctx context.Context) string {
 // findPool reads the guest's pool on import, or if the state has one. PVE reports the pool only to
 // callers that may see it.
 func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
-	held := state.Text("pool")
-	if held == "" && !f.Importing && !f.Inherited {
+	prior := state.Text("pool")
+	if prior == "" && !f.Importing && !f.Inherited {
 		return
 	}
 	listed, ok, err := f.Client.View.Guest(ctx, f.Guest.VMID)
@@ -221,7 +221,7 @@ func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 	case err != nil || !ok:
 	case listed.Pool != "":
 		state.Values["pool"] = types.StringValue(listed.Pool)
-	case held != "" && f.Client.View.SeesPool(ctx, held):
+	case prior != "" && f.Client.View.SeesPool(ctx, prior):
 		state.Values["pool"] = types.StringNull()
 	}
 }

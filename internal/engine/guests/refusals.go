@@ -47,7 +47,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		r.Data.Replacements().Take(guest.VMID)
 		r.NoteDestroyed("guest", strconv.Itoa(guest.VMID))
 		if r.checkLoss(ctx, l, diags) {
-			noteUsesChecked(ctx, resp.Private, diags)
+			saveUsesChecked(ctx, resp.Private, diags)
 			return
 		}
 	}
@@ -147,9 +147,9 @@ func (k *Kind) noTemplate() refusal {
 // checkAccepted returns an error if PVE would reject the request that destroys a guest, even after
 // its own HA resource and replication jobs are removed.
 func checkAccepted(ctx context.Context, client *proxmox.Client, guest tfbase.ManagedGuest) error {
-	if held, err := client.View.Permissions(ctx); err == nil {
+	if granted, err := client.View.Permissions(ctx); err == nil {
 		scope := privileges.Scope{"vmid": {strconv.Itoa(guest.VMID)}}
-		_, lacks := privileges.CheckNeeds(held, []privileges.Need{privileges.NeedAllocate}, scope, proxmox.Version{})
+		_, lacks := privileges.CheckNeeds(granted, []privileges.Need{privileges.NeedAllocate}, scope, proxmox.Version{})
 		if len(lacks) > 0 && lacks[0].Proof == privileges.Missing {
 			return refusal{"the API token lacks " + lacks[0].String(), "Nothing was stopped or destroyed. Grant the privilege, and destroy again."}
 		}

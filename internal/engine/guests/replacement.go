@@ -31,8 +31,8 @@ func (k *Kind) managed(ctx context.Context, state settings.Document, private tfb
 	}
 }
 
-// NoteRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.
-func (r *Resource) NoteRefreshed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) {
+// RecordRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.
+func (r *Resource) RecordRefreshed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) {
 	r.Data.Replacements().Refreshed(r.Kind.managed(ctx, state, private, diags))
 }
 
@@ -64,7 +64,7 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 	if old, second := tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags); second {
 		r.Data.NoteReplaced(old)
 		if guest, unchecked := run.Take(old); unchecked && r.checkLoss(ctx, loss{guest: guest, replaced: true, keepsID: vmid == old}, &found) {
-			noteUsesChecked(ctx, resp.Private, d.Diags)
+			saveUsesChecked(ctx, resp.Private, d.Diags)
 		}
 		d.Diags.Append(found.Errors()...)
 		run.Defer(found.Warnings())

@@ -23,8 +23,8 @@ func saveJobs(ctx context.Context, to tfbase.PrivateWriter, jobs proxmox.KnownJo
 	tfbase.SetPrivate(ctx, to, privateJobs, jobs, diags)
 }
 
-// noteJobs saves the jobs that a refresh has found for a state's replication.
-func (f *Refresh) noteJobs(ctx context.Context, state settings.Document, guest proxmox.Guest) {
+// recordJobs saves the jobs that a refresh has found for a state's replication.
+func (f *Refresh) recordJobs(ctx context.Context, state settings.Document, guest proxmox.Guest) {
 	targets := replicas(state)
 	if len(targets) == 0 {
 		saveJobs(ctx, f.Private, "", f.Diags)
@@ -33,8 +33,8 @@ func (f *Refresh) noteJobs(ctx context.Context, state settings.Document, guest p
 	}
 }
 
-// noteJobs saves the jobs that stand for the targets now.
-func (a *Apply) noteJobs(ctx context.Context, targets []string) error {
+// recordJobs saves the jobs that stand for the targets now.
+func (a *Apply) recordJobs(ctx context.Context, targets []string) error {
 	var jobs []proxmox.ReplicationJob
 	if len(targets) > 0 {
 		var err error
@@ -67,7 +67,7 @@ func (a *Apply) hasDeletedVolume() bool {
 	switch {
 	case a.released: // The jobs are new.
 		return false
-	case a.Kind.Kind == guestconfig.KindVM && a.Decided.Rebuilds && a.reached != "":
+	case a.Kind.Kind == guestconfig.KindVM && a.Decided.RunsReinstall && a.reached != "":
 		return true // Also after a rollback, which deletes disks that no state has.
 	case a.Latest == nil:
 		return false

@@ -123,12 +123,12 @@ func (a *Apply) join(ctx context.Context) {
 	}
 	name := fmt.Sprintf("%s %d %q", a.Kind, a.Guest.VMID, a.Plan.Text(a.Kind.NameAttribute))
 	a.turn.member = a.turn.run.Join(a.Client, policy, a.Guest, name, func(line string) { tfbase.LogInfo(ctx, line) })
-	a.turn.member.Source, a.turn.member.Former = a.Decided.Source, policyOf(a.State).Group
+	a.turn.member.Source, a.turn.member.Former = a.Decided.SourceDigest, policyOf(a.State).Group
 }
 
 // admit fails before the first change if the update needs a turn that it cannot get.
 func (a *Apply) admit(ctx context.Context) error {
-	if a.First || !a.Decided.Reinstalls && !a.Decided.NeedsRestart && !a.Decided.StopsToMove && !a.restartsToMigrate() {
+	if a.Unprovisioned || !a.Decided.ReplacesVolumes && !a.Decided.NeedsRestart && !a.Decided.StopsToMove && !a.restartsToMigrate() {
 		return nil
 	}
 	defer a.turn.deadline.Suspend()()
@@ -230,9 +230,9 @@ func (a *Apply) retag(ctx context.Context, change func(*codec.FleetTags)) error 
 }
 
 func (a *Apply) retagging(config *guestconfig.Config, change func(*codec.FleetTags)) proxmox.ConfigUpdate {
-	user, held := codec.SplitTags(config.Wanted(tagsName))
-	tags := a.fleetTags(held)
-	if change(&tags); tags == held {
+	user, current := codec.SplitTags(config.Wanted(tagsName))
+	tags := a.fleetTags(current)
+	if change(&tags); tags == current {
 		return proxmox.ConfigUpdate{}
 	}
 	return proxmox.ConfigUpdate{Set: map[string]string{tagsName: tags.Join(user)}}
@@ -257,8 +257,8 @@ func (a *Apply) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 // IsNotReady reports whether the guest is a member that is tagged as not ready.
 func (a *Apply) IsNotReady() bool { return a.turn.notReady }
 
-// fleetTags returns the tags for the guest's planned groups. held are those that it has.
-func (a *Apply) fleetTags(held codec.FleetTags) codec.FleetTags {
+// fleetTags returns the tags for the guest's planned groups. current are those that it has.
+func (a *Apply) fleetTags(current codec.FleetTags) codec.FleetTags {
 	policy := policyOf(a.Plan)
 	tags := codec.FleetTags{AntiAffinity: a.Plan.Text(antiAffinityName)}
 	if policy.Group == "" {
@@ -266,16 +266,16 @@ func (a *Apply) fleetTags(held codec.FleetTags) codec.FleetTags {
 	}
 	tags.Group, tags.Checks = policy.Group, policy.Checks.Digest(a.Kind.Kind)
 	if a.State.Exists() { // A new guest has those of its source.
-		tags.NotReady, tags.RolledBack = held.NotReady, held.RolledBack
+		tags.NotReady, tags.RolledBack = current.NotReady, current.RolledBack
 	}
 	return tags
 }
 
 // writeFleetTags adds the guest's fleet tags to the comparison of its tags.
 func (a *Apply) writeFleetTags(w *settings.Writer, config *guestconfig.Config) {
-	_, held := codec.SplitTags(config.Wanted(tagsName))
-	tags := a.fleetTags(held)
-	if tags == held && (held == codec.FleetTags{} || w.Desired[tagsName] == w.Actual[tagsName]) {
+	_, current := codec.SplitTags(config.Wanted(tagsName))
+	tags := a.fleetTags(current)
+	if tags == current && (current == codec.FleetTags{} || w.Desired[tagsName] == w.Actual[tagsName]) {
 		return
 	}
 	w.Desired[tagsName], w.Actual[tagsName] = tags.Join(w.Desired[tagsName]), config.Wanted(tagsName)

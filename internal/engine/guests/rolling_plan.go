@@ -40,8 +40,8 @@ type sharedSetting struct{ value, member string }
 func (d *Draft) planGroups() {
 	d.Plan.Values[rollingName], d.Plan.Values[antiAffinityName] = d.Config.Values[rollingName], d.Config.Values[antiAffinityName]
 	// An update waits for a member that an earlier one left not ready, unless it is stopped.
-	held := rollingFields(d.State)["ready"]
-	setRolling(d.Plan, "ready", types.BoolValue(!settings.IsFalse(held) || d.State.Text("status") != PowerStopped || !shouldRun(d.Plan)))
+	prior := rollingFields(d.State)["ready"]
+	setRolling(d.Plan, "ready", types.BoolValue(!settings.IsFalse(prior) || d.State.Text("status") != PowerStopped || !shouldRun(d.Plan)))
 }
 
 // CheckGroups checks a guest against the other members of its groups, and announces its turn. It
@@ -135,7 +135,7 @@ func (d *Draft) checkAgreement(group string, planned *plannedGroup) {
 func (d *Draft) mayGoDown() bool {
 	runs := d.State.Provisioned() && d.State.Text("status") == PowerRunning && shouldRun(d.Plan) && len(d.Replaces) == 0
 	restarts := d.Kind.Kind == guestconfig.KindContainer && (d.Moves() || d.Plan.Values["provisioned"].IsUnknown())
-	return runs && (d.Rebuilds || d.Decided.Restarts || restarts)
+	return runs && (d.RunsReinstall || d.Decided.Restarts || restarts)
 }
 
 // announceTurn warns that the member is taken down in its turn. The CLI folds the warnings of a group.
@@ -200,13 +200,13 @@ func (d *Draft) needsRestart() bool {
 	if !d.Decided.Restarts || d.Actual == nil {
 		return false
 	}
-	held := settings.Fields(d.Actual)
+	prior := settings.Fields(d.Actual)
 	planned := d.PlannedSettings()
 	waits := func(l settings.Live) bool {
-		return settings.MayWait(l) && settings.WaitsWithout(settings.ItemsOf(held["hotplug"]))(l)
+		return settings.MayWait(l) && settings.WaitsWithout(settings.ItemsOf(prior["hotplug"]))(l)
 	}
-	return len(d.Kind.pendingAttributes(planned, held, waits)) > 0 || len(d.Kind.rebootsFor(d.Plan, d.State.List("reboot_required"))) > 0 ||
-		rebootsForCloudInit(d.Plan) && slices.ContainsFunc(d.Kind.cloudInitInputs(d.Plan, d.State), func(name string) bool { return !sameValue(planned[name], held[name]) })
+	return len(d.Kind.pendingAttributes(planned, prior, waits)) > 0 || len(d.Kind.rebootsFor(d.Plan, d.State.List("reboot_required"))) > 0 ||
+		rebootsForCloudInit(d.Plan) && slices.ContainsFunc(d.Kind.cloudInitInputs(d.Plan, d.State), func(name string) bool { return !sameValue(planned[name], prior[name]) })
 }
 
 func sameValue(a, b attr.Value) bool { return a != nil && b != nil && a.Equal(b) }

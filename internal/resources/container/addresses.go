@@ -67,8 +67,8 @@ func hasDynamicAddresses(given map[string]guests.Addressing) bool {
 	return false
 }
 
-// addressSources returns the values that an interface's addresses depend on.
-func addressSources(d settings.Document, slot string) []attr.Value {
+// addressInputs returns the values that an interface's addresses depend on.
+func addressInputs(d settings.Document, slot string) []attr.Value {
 	device := settings.Fields(settings.Entries(d.Values["network"])[slot])
 	return []attr.Value{device["mac_address"], device["ipv4"], device["ipv6"], device["name"]}
 }

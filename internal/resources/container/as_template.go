@@ -79,8 +79,8 @@ func (d *containerDraft) planTemplateVolumes() {
 		d.Replaces.Append(settings.At(mountGroup.Name))
 	}
 	for slot, size := range volumeValues(d.Config, "size_gib") {
-		real := codec.ParseMount(d.Device(slot))
-		resizes := settings.IsKnown(size) && real.Size != nil && !real.Size.Satisfies(settings.BytesOf(size))
+		actual := codec.ParseMount(d.Device(slot))
+		resizes := settings.IsKnown(size) && actual.Size != nil && !actual.Size.Satisfies(settings.BytesOf(size))
 		if resizes || d.changesStorage(slot) || d.Device(slot) == "" {
 			d.Replaces.Append(volumeAt(slot))
 		}

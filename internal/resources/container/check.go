@@ -21,7 +21,7 @@ func (d *containerDraft) checkSettings() {
 	d.CheckDropped()
 	d.checkCloned()
 	d.checkAsTemplate()
-	if template := d.Plan.Values["template"]; d.Rebuilds && !template.IsUnknown() && settings.TextOf(template) == "" {
+	if template := d.Plan.Values["template"]; d.RunsReinstall && !template.IsUnknown() && settings.TextOf(template) == "" {
 		d.Diags.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "The container is a clone, or the state does not record its OS template. Set template.")
 	}
 	if d.Creates() && !inherits(d.Config) && settings.IsNull(d.Config.Values["root_volume"]) && d.Defaults.Storage == "" {
@@ -44,7 +44,7 @@ func (d *containerDraft) checkSettings() {
 		d.CheckAddress(here.AtName("ipv4"), device["ipv4"])
 		d.CheckAddress(here.AtName("ipv6"), device["ipv6"])
 	}
-	d.CheckDescription(sourceOf(d.Plan))
+	d.CheckDescription(sourceDigest(d.Plan))
 	d.checkBackups()
 	d.checkCreateOnly()
 	d.checkWaitHasAddress()
@@ -54,7 +54,7 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 	volume := mount["volume"]
 	isNew := settings.IsNull(volume) && d.isNewVolume(slot)
 	switch {
-	case isNew && d.Applied.Has(at) && !d.Creates() && !d.Unfinished() && !d.Rebuilds:
+	case isNew && d.Applied.Has(at) && !d.Creates() && !d.Unfinished() && !d.RunsReinstall:
 		d.Diags.AddAttributeError(at, slot+" was removed from the container outside Terraform",
 			"The provider does not replace it with an empty volume. Attach its volume again in Proxmox VE. To get a new, empty volume instead, "+
 				"remove the mount point from the configuration, apply, and add it again.")
@@ -106,7 +106,7 @@ func (d *containerDraft) checkWaitHasAddress() {
 
 // checkCreateOnly warns about changes to settings that only apply at creation.
 func (d *containerDraft) checkCreateOnly() {
-	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 || !d.Differs("ssh_keys") {
+	if d.Creates() || d.RunsReinstall || len(d.Replaces) > 0 || !d.Differs("ssh_keys") {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("ssh_keys"), "Changing ssh_keys does not update the keys inside the container",

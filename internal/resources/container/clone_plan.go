@@ -99,8 +99,8 @@ func (d *containerDraft) Device(slot string) string {
 // and for kept volumes that an interrupted reinstall left in its holder.
 func (d *containerDraft) isNewVolume(slot string) bool {
 	unseen := d.Creates() && inherits(d.Config) && d.source == nil
-	held := d.Unfinished() && slices.Contains(keptSlots(d.Plan), slot) && d.Applied.Has(volumeAt(slot))
-	return !unseen && !held && d.Device(slot) == ""
+	inHolder := d.Unfinished() && slices.Contains(keptSlots(d.Plan), slot) && d.Applied.Has(volumeAt(slot))
+	return !unseen && !inHolder && d.Device(slot) == ""
 }
 
 // checkBackup checks the backup that the container is restored from.
@@ -119,7 +119,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	}
 	var lacking []string
 	for slot, mount := range d.Elements("mount_points") {
-		if held := backup.Mounts()[slot]; held.Backup == nil || !*held.Backup {
+		if mount := backup.Mounts()[slot]; mount.Backup == nil || !*mount.Backup {
 			lacking = append(lacking, slot)
 		}
 		if d.isNewVolume(slot) {

@@ -78,7 +78,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	delete(values, "description")
 	return lifecycle.ContainerSpec{
 		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Pool(),
-		Name: name, Description: description, Source: sourceOf(a.Plan),
+		Name: name, Description: description, Source: sourceDigest(a.Plan),
 		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
 		Privileged: !isUnprivileged(a.Plan), Progress: a.Progress(ctx),
 	}, nil

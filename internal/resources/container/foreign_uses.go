@@ -8,7 +8,7 @@ import (
 // renamedSlots returns the slots whose volumes do not keep their IDs in the update. A reinstall
 // renames even those that it keeps.
 func (d *containerDraft) renamedSlots() []string {
-	if d.Rebuilds {
+	if d.RunsReinstall {
 		return slices.Collect(maps.Keys(d.effects()))
 	}
 	return slices.Collect(maps.Keys(d.moves()))

@@ -61,7 +61,7 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Check
 	volids := slices.Collect(maps.Keys(snapshots))
 	effects := d.effects()
 	for slot, mount := range mounts {
-		if !d.Rebuilds || effects[slot] == volumeKept { // The reinstall runs first.
+		if !d.RunsReinstall || effects[slot] == volumeKept { // The reinstall runs first.
 			volids = append(volids, mount.Volume)
 		}
 	}
@@ -73,7 +73,7 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Check
 			return fmt.Sprintf("the target node has no storage %s, which a snapshot uses", name), nil
 		}
 		features := storages[i].Features()
-		held := slices.DeleteFunc(slices.Clone(snapshots[volid]), func(name string) bool { return name == backupSnapshot })
+		names := slices.DeleteFunc(slices.Clone(snapshots[volid]), func(name string) bool { return name == backupSnapshot })
 		switch {
 		case bool(storages[i].Shared):
 		case codec.IsForeign(volid, vmid):
@@ -82,8 +82,8 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Check
 			return fmt.Sprintf("Proxmox VE cannot migrate a volume on a local storage of type %s; move %s to another storage first", storages[i].Type, volid), nil
 		case linkedVolume.MatchString(volid):
 			return volid + " is a linked clone on a local storage; move it to another storage first", nil
-		case len(held) > 0 && !features.MigratesSnapshots:
-			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(held, ", ")), nil
+		case len(names) > 0 && !features.MigratesSnapshots:
+			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(names, ", ")), nil
 		}
 	}
 	return "", nil

@@ -46,7 +46,7 @@ func (d *containerDraft) moves() map[string]path.Path {
 
 // keepsVolume reports whether a slot has the same volume after the update.
 func (d *containerDraft) keepsVolume(slot string) bool {
-	return !d.Rebuilds || d.effects()[slot] == volumeKept
+	return !d.RunsReinstall || d.effects()[slot] == volumeKept
 }
 
 // stopsToMove reports whether the update stops and restarts a running container, because PVE cannot
@@ -85,7 +85,7 @@ func (d *containerDraft) keepsRunning() bool {
 
 // planStop warns that the container is stopped while its volumes move.
 func (d *containerDraft) planStop() {
-	if d.Rebuilds || len(d.Replaces) > 0 {
+	if d.RunsReinstall || len(d.Replaces) > 0 {
 		return
 	}
 	if d.Decided.StopsToMove = stopsToMove(d.Config, d.Plan, d.State); !d.Decided.StopsToMove && !d.mayStopToMove() {
@@ -110,22 +110,22 @@ func (d *containerDraft) checkMoves() {
 	}
 	volumes := volumeValues(d.Config, "volume")
 	for slot, storage := range volumeValues(d.Config, "storage") {
-		real, given := codec.ParseMount(d.Device(slot)), volumes[slot]
+		actual, given := codec.ParseMount(d.Device(slot)), volumes[slot]
 		here := volumeAt(slot)
 		switch {
-		case isElsewhere(real, storage) && d.keepsVolume(slot) && d.RejectForeign(here.AtName("storage"), slot, "move"), d.Rebuilds:
-		case settings.IsKnown(given) && real.Volume != "" && settings.TextOf(given) != rawLine.Decode(real.Volume):
+		case isElsewhere(actual, storage) && d.keepsVolume(slot) && d.RejectForeign(here.AtName("storage"), slot, "move"), d.RunsReinstall:
+		case settings.IsKnown(given) && actual.Volume != "" && settings.TextOf(given) != rawLine.Decode(actual.Volume):
 			d.Diags.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
-				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", real.Volume))
-		case !isElsewhere(real, storage):
+				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", actual.Volume))
+		case !isElsewhere(actual, storage):
 		case settings.IsKnown(given):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
-				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", real.Storage()))
+				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", actual.Storage()))
 		case d.keepsRunning() && !stopsToMove(d.Config, d.Plan, d.State):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
 				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+
 					"Set reboot = \"auto\" to stop the container for the move and start it again, or power = %q, with enforce_power = true if it was started outside Terraform.",
-					real.Storage(), guests.PowerStopped))
+					actual.Storage(), guests.PowerStopped))
 		}
 	}
 }

@@ -93,7 +93,7 @@ func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
 	if d.Creates() && isLinked(d.Config) && isClone(d.Config) {
 		tfbase.CheckPlannedTemplate(ctx, c.Client, kind.Kind, d.Config.Integer("clone_from"), d.Diags)
 	}
-	d.notePlanned(c)
+	d.recordPlanned(c)
 	if !ok || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
 		return
 	}
@@ -120,7 +120,7 @@ func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) 
 		}
 		return true
 	}
-	if d.Rebuilds && !c.CanCreate(ctx) {
+	if d.RunsReinstall && !c.CanCreate(ctx) {
 		return false
 	}
 	if d.Moves() && !c.CheckMove(ctx, d.describeMigration) {
@@ -129,7 +129,7 @@ func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) 
 	c.CheckMembership(ctx)
 	c.RejectSnapshotted(ctx, d.moves())
 	c.RejectUsedElsewhere(ctx, d.renamedSlots())
-	if d.Rebuilds {
+	if d.RunsReinstall {
 		// The reinstall runs on the current node; any migration follows it.
 		c.Node = d.State.Text("node")
 		d.checkTemplate(ctx, c)
@@ -185,15 +185,15 @@ func (d *containerDraft) planTemplate() {
 func (d *containerDraft) decideReinstall(wanted, possible bool) {
 	switch {
 	case d.Unfinished():
-		d.Decided.Reinstalls = wanted && d.State.Text("template") != ""
+		d.Decided.ReplacesVolumes = wanted && d.State.Text("template") != ""
 	case wanted:
-		d.Rebuilds, d.Decided.Reinstalls = true, true
+		d.RunsReinstall, d.Decided.ReplacesVolumes = true, true
 		d.planReinstall("is")
 		if !d.knowsKeptVolumes() {
 			d.Plan.SetUnknown("reinstallation")
 		}
 	case possible:
-		d.Rebuilds = true
+		d.RunsReinstall = true
 		d.planReinstall("may be")
 		d.Plan.SetUnknown("reinstallation")
 	default:
@@ -240,7 +240,7 @@ func (d *containerDraft) planVolumes() {
 	case d.Unfinished():
 		d.Plan.SetUnknown("reinstallation")
 		d.setVolumesUnknown(func(string) bool { return true })
-	case !d.Rebuilds:
+	case !d.RunsReinstall:
 		storages := volumeValues(d.Config, "storage")
 		d.setVolumesUnknown(func(slot string) bool {
 			return d.changesStorage(slot) || isUnknown(storages[slot])
@@ -261,7 +261,7 @@ func (d *containerDraft) scope() privileges.Scope {
 func (d *containerDraft) storages() map[string]path.Path {
 	wanted := map[string]path.Path{}
 	want := func(at path.Path, slot string, volume map[string]attr.Value) {
-		stays := !d.isNewVolume(slot) && !d.Rebuilds && !d.changesStorage(slot)
+		stays := !d.isNewVolume(slot) && !d.RunsReinstall && !d.changesStorage(slot)
 		if stays || settings.IsKnown(volume["volume"]) || isUnknown(volume["storage"]) {
 			return
 		}
@@ -287,10 +287,10 @@ func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []tfbase.U
 		return d.usesOfRestore(ctx, c)
 	case d.Creates() && isClone(d.Config):
 		return d.usesOfClone()
-	case d.Rebuilds:
+	case d.RunsReinstall:
 		uses = d.usesOfReinstall(ctx, c)
 	}
-	unpacks := d.Creates() || d.Rebuilds
+	unpacks := d.Creates() || d.RunsReinstall
 	if !unpacks || d.Plan.Values["unprivileged"].IsUnknown() || isUnprivileged(d.Plan) {
 		return uses
 	}

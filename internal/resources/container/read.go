@@ -37,7 +37,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if unprivileged := f.Inspection.Config.Get("unprivileged") == "1"; !unprivileged || !settings.IsNull(state.Values["unprivileged"]) {
 		state.Values["unprivileged"] = types.BoolValue(unprivileged)
 	}
-	if f.Inspection.Ownership == proxmox.Unfinished || isHeld(ctx, f) {
+	if f.Inspection.Ownership == proxmox.Unfinished || awaitsVolumes(ctx, f) {
 		state.Values["provisioned"] = types.BoolValue(false)
 	}
 	warnUndeleted(f)
@@ -58,9 +58,9 @@ func warnUndeleted(f *guests.Refresh) {
 	}
 }
 
-// isHeld reports whether a holder appears to have volumes of this container, so that its reinstall
+// awaitsVolumes reports whether a holder appears to have volumes of this container, so that its reinstall
 // must be finished.
-func isHeld(ctx context.Context, f *guests.Refresh) bool {
+func awaitsVolumes(ctx context.Context, f *guests.Refresh) bool {
 	guest := f.Guest
 	guest.Node = f.Inspection.Node
 	named, err := lifecycle.MayHaveHolder(ctx, f.Client, guest)

@@ -17,9 +17,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// sourceOf returns the source field for the marker of a container that is being created: a hash of
+// sourceDigest returns the source field for the marker of a container that is being created: a hash of
 // its template and reinstall trigger.
-func sourceOf(d settings.Document) string {
+func sourceDigest(d settings.Document) string {
 	trigger := settings.TextOf(settings.Fields(d.Values["reinstall"])["trigger"])
 	sum := sha256.Sum256([]byte(d.Text("template") + "\x00" + trigger))
 	const enough = 8
@@ -63,7 +63,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		return err
 	}
 	err = a.RecordCreated(lifecycle.Reinstall(ctx, a.Client, lifecycle.ReinstallSpec{
-		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: sourceOf(a.State),
+		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: sourceDigest(a.State),
 		WasRunning:  a.RunsAfterReinstall(),
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
 		Tag:         a.TagSubstitute,
@@ -87,7 +87,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 // keepLateChanges gives the new container the old one's values for the configured settings that the
 // plan does not change. They differ if someone has changed them since the plan.
 func (a *containerApply) keepLateChanges(made *lifecycle.ContainerSpec, had map[string]string) error {
-	if had == nil || a.First {
+	if had == nil || a.Unprovisioned {
 		return nil
 	}
 	w, err := a.Writer(&guestconfig.Config{Kind: guestconfig.KindContainer, VMID: a.Guest.VMID, Current: had}, a.newDevice)
@@ -110,12 +110,12 @@ func (a *containerApply) keepLateChanges(made *lifecycle.ContainerSpec, had map[
 // previousConfig returns the configuration of the container before the reinstall, by key. If an interrupted
 // run has already destroyed it, the configuration comes from its holder.
 func (a *containerApply) previousConfig(ctx context.Context) (map[string]string, error) {
-	look, err := a.Client.Inspect(ctx, a.Guest)
+	inspection, err := a.Client.Inspect(ctx, a.Guest)
 	if err != nil {
 		return nil, err
 	}
-	if look.Ownership.Owned() {
-		return guests.EffectiveValues(look.Config), a.checkRawLines(ctx, look.Config)
+	if inspection.Ownership.Owned() {
+		return guests.EffectiveValues(inspection.Config), a.checkRawLines(ctx, inspection.Config)
 	}
 	holders, err := lifecycle.Holders(ctx, a.Client, a.Guest)
 	for _, holder := range holders {
@@ -128,7 +128,7 @@ func (a *containerApply) previousConfig(ctx context.Context) (map[string]string,
 
 // checkRawLines refuses to destroy a container with raw lxc.* lines.
 func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
-	if marker, _ := config.Marker(); marker.Creating && marker.Source == sourceOf(a.Plan) {
+	if marker, _ := config.Marker(); marker.Creating && marker.Source == sourceDigest(a.Plan) {
 		return nil // This is already the new container.
 	}
 	keys, err := a.Client.Containers.RawKeys(ctx, config.Node, config.VMID)

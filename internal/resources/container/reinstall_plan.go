@@ -55,7 +55,7 @@ func (d *containerDraft) planReinstall(verb string) {
 // planReinstallDeletions adds the volumes that are destroyed with the old container to the deletions.
 func (d *containerDraft) planReinstallDeletions() {
 	when := ""
-	if !d.Decided.Reinstalls && !d.Unfinished() {
+	if !d.Decided.ReplacesVolumes && !d.Unfinished() {
 		when = "if the container is reinstalled"
 	}
 	effects := d.effects()
@@ -215,7 +215,7 @@ func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker
 // checkACL warns about ACL entries that the token may be unable to restore on the new container.
 func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
 	vmid := d.State.Integer("vmid")
-	if held, err := c.Client.View.Permissions(ctx); err != nil || held.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
+	if granted, err := c.Client.View.Permissions(ctx); err != nil || granted.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
 		return
 	}
 	entries, err := c.Client.Access.GuestACL(ctx, vmid)

@@ -37,7 +37,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, "check whether the reinstall of "+kind.Describe(d.State)+" can be undone", err)
 	case intact:
-		d.Decided.UndoesReinstall, d.Decided.Reinstalls = true, false
+		d.Decided.UndoesReinstall, d.Decided.ReplacesVolumes = true, false
 		d.Plan.Values["reinstallation"] = d.State.Values["reinstallation"]
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be undone",
 			fmt.Sprintf("The configuration no longer asks for the reinstall of container %d, which keeps all of its data. "+
@@ -61,8 +61,8 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 		return // It is gone, or the apply reports the error.
 	}
 	marker, _ := config.Marker()
-	isNew := marker.Creating && marker.Source == sourceOf(d.Plan)
-	if !isNew && (d.Decided.Reinstalls || d.hasHolder) {
+	isNew := marker.Creating && marker.Source == sourceDigest(d.Plan)
+	if !isNew && (d.Decided.ReplacesVolumes || d.hasHolder) {
 		d.planReinstallDeletions()
 	}
 }
@@ -70,7 +70,7 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 // planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,
 // from a source that the configuration no longer asks for. The state still has the old one.
 func (d *containerDraft) planReturn(ctx context.Context) {
-	if d.Decided.Reinstalls || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
+	if d.Decided.ReplacesVolumes || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
 		return
 	}
 	vmid := d.State.Integer("vmid")
@@ -78,8 +78,8 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 	if err != nil {
 		return // The apply reports it.
 	}
-	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", lifecycle.Reopened, sourceOf(d.State), sourceOf(d.Plan)}, marker.Source) {
-		d.Decided.Reinstalls = true
+	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", lifecycle.Reopened, sourceDigest(d.State), sourceDigest(d.Plan)}, marker.Source) {
+		d.Decided.ReplacesVolumes = true
 		d.Diags.AddAttributeWarning(settings.At("reinstall"), "The container is reinstalled",
 			fmt.Sprintf("An unfinished reinstall has created container %d from another template or trigger. "+
 				"It is created again from the configured template, with its kept volumes. The data on its other volumes is deleted.", vmid))
@@ -93,9 +93,9 @@ func (d *containerDraft) isReverted(holder lifecycle.Holder) bool {
 	case settings.IsNull(d.Plan.Values["reinstall"]):
 		return true
 	case holder.OldSource != "":
-		return holder.OldSource == sourceOf(d.Plan)
+		return holder.OldSource == sourceDigest(d.Plan)
 	}
-	return sourceOf(d.Plan) == sourceOf(d.State)
+	return sourceDigest(d.Plan) == sourceDigest(d.State)
 }
 
 // undoReinstall restores the old container, and applies the rest of the plan as in any update.
@@ -105,6 +105,6 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []lifecycle.
 			return err
 		}
 	}
-	a.First = false
+	a.Unprovisioned = false
 	return a.change(ctx)
 }

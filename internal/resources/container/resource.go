@@ -45,7 +45,7 @@ var kind = &guests.Kind{
 	TemplateAttribute: asTemplate,
 	RenewClones:       "replace the containers",
 	Addresses:         findAddresses,
-	Awaited:           hasAddresses, AddressSources: addressSources,
+	Awaited:           hasAddresses, AddressInputs: addressInputs,
 }
 
 // fallbackIdentity describes what identifies a container that has no marker.

@@ -148,12 +148,12 @@ func isHostPath(volume string) bool { return strings.HasPrefix(volume, "/") }
 
 // arrangeMount plans in_backup. If backup is not configured, it may have been changed manually, so
 // in_backup is unknown when backup reverts to PVE's default.
-func arrangeMount(_, planned, held map[string]attr.Value) {
+func arrangeMount(_, planned, prior map[string]attr.Value) {
 	backup := planned["backup"]
 	switch {
 	case settings.IsKnown(backup):
 		planned["in_backup"] = types.BoolValue(settings.IsTrue(backup) && !isHostPath(settings.TextOf(planned["volume"])))
-	case !settings.IsSame(backup, held["backup"]):
+	case !settings.IsSame(backup, prior["backup"]):
 		planned["in_backup"] = types.BoolUnknown()
 	}
 }

@@ -18,19 +18,19 @@ func (d *containerDraft) checkSizes() {
 		return
 	}
 	for slot, want := range volumeValues(d.Config, "size_gib") {
-		real, size, here := codec.ParseMount(d.Device(slot)), settings.BytesOf(want), volumeAt(slot).AtName("size_gib")
+		actual, size, here := codec.ParseMount(d.Device(slot)), settings.BytesOf(want), volumeAt(slot).AtName("size_gib")
 		prior := volumeValues(d.State, "size_gib")[slot]
 		switch {
-		case pendingVolume.MatchString(real.Volume) && d.keepsVolume(slot) && settings.IsKnown(want) && !want.Equal(prior):
+		case pendingVolume.MatchString(actual.Volume) && d.keepsVolume(slot) && settings.IsKnown(want) && !want.Equal(prior):
 			d.Diags.AddAttributeError(here, slot+" cannot be resized: its new volume is pending",
-				fmt.Sprintf("Proxmox VE creates %s at the container's next start. Reboot the container first, or revert the pending change in Proxmox VE.", real.Volume))
-		case !settings.IsKnown(want), !d.keepsVolume(slot), real.Size != nil && real.Size.Satisfies(size):
-		case !d.Creates() && d.RejectForeign(here, slot, "resize"), real.Size == nil:
-		case size < *real.Size:
+				fmt.Sprintf("Proxmox VE creates %s at the container's next start. Reboot the container first, or revert the pending change in Proxmox VE.", actual.Volume))
+		case !settings.IsKnown(want), !d.keepsVolume(slot), actual.Size != nil && actual.Size.Satisfies(size):
+		case !d.Creates() && d.RejectForeign(here, slot, "resize"), actual.Size == nil:
+		case size < *actual.Size:
 			d.Diags.AddAttributeError(here, slot+" cannot shrink: it is larger than configured",
 				fmt.Sprintf("The volume is %s, but %s is configured. PVE can neither shrink a volume nor remove its size limit: "+
 					"configure at least size_gib = %v.",
-					real.Size, size, settings.InGiB(*real.Size)))
+					actual.Size, size, settings.InGiB(*actual.Size)))
 		}
 	}
 }
@@ -40,11 +40,11 @@ func (d *containerDraft) checkSizes() {
 // rollback on PVE 8 restores size= but not the volume's size.
 func (a *containerApply) correctSizes(config *guestconfig.Config, values map[string]string) error {
 	for slot := range volumeValues(a.Managed, "size_gib") {
-		wanted, real := codec.ParseMount(values[slot]), codec.ParseMount(config.Get(slot))
-		if wanted.Size == nil || real.Size == nil || wanted.Volume != real.Volume {
+		wanted, actual := codec.ParseMount(values[slot]), codec.ParseMount(config.Get(slot))
+		if wanted.Size == nil || actual.Size == nil || wanted.Volume != actual.Volume {
 			continue
 		}
-		size := max(*real.Size, a.Grown[slot])
+		size := max(*actual.Size, a.Grown[slot])
 		if size <= *wanted.Size {
 			continue
 		}

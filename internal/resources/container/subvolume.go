@@ -96,8 +96,8 @@ func (d *containerDraft) checkUnlimitedInSource(ctx context.Context, c *guests.C
 	return true
 }
 
-// notePlanned records a new container's volumes for the plans of its clones and snapshots.
-func (d *containerDraft) notePlanned(c *guests.Checker) {
+// recordPlanned records a new container's volumes for the plans of its clones and snapshots.
+func (d *containerDraft) recordPlanned(c *guests.Checker) {
 	if !d.Creates() {
 		return
 	}
@@ -114,5 +114,5 @@ func (d *containerDraft) notePlanned(c *guests.Checker) {
 			volumes[slot] = volume
 		}
 	}
-	c.NotePlanned(volumes)
+	c.RecordPlanned(volumes)
 }

@@ -102,7 +102,7 @@ func TestSourceChangesWithTemplateAndTrigger(t *testing.T) {
 
 	of := func(template, trigger string) string {
 		reinstall := reinstallGroup.Object(map[string]attr.Value{"keep": types.SetNull(types.StringType), "trigger": types.StringValue(trigger)})
-		return sourceOf(settings.Document{Values: map[string]attr.Value{"template": types.StringValue(template), "reinstall": reinstall}})
+		return sourceDigest(settings.Document{Values: map[string]attr.Value{"template": types.StringValue(template), "reinstall": reinstall}})
 	}
 	source, again := of("a", "1"), of("a", "1")
 	if source != again {

@@ -18,9 +18,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a := &containerApply{begun}
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		switch {
-		case a.First:
+		case a.Unprovisioned:
 			return a.resume(ctx)
-		case a.Decided.Reinstalls:
+		case a.Decided.ReplacesVolumes:
 			return a.reinstall(ctx)
 		}
 		return a.change(ctx)
@@ -45,7 +45,7 @@ func (a *containerApply) resume(ctx context.Context) error {
 	if a.Decided.UndoesReinstall {
 		return a.undoReinstall(ctx, holders)
 	}
-	if len(holders) > 0 || a.Decided.Reinstalls {
+	if len(holders) > 0 || a.Decided.ReplacesVolumes {
 		return a.reinstall(ctx)
 	}
 	if err := a.Resume(ctx); err != nil {

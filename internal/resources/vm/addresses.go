@@ -91,8 +91,8 @@ func addressesByMAC(values map[string]string, given map[string]guests.Addressing
 	return found
 }
 
-// addressSources returns the values that a network device's addresses depend on, apart from cloud-init's.
-func addressSources(d settings.Document, slot string) []attr.Value {
+// addressInputs returns the values that a network device's addresses depend on, apart from cloud-init's.
+func addressInputs(d settings.Document, slot string) []attr.Value {
 	agent := d.Values[vmsettings.AgentGroup.Name]
 	if !isUnknown(agent) {
 		agent = settings.Fields(agent)["enabled"]

@@ -29,8 +29,8 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 	}
 	var unused []string
 	for slot, device := range settings.Entries(d.State.Values["devices"]) {
-		if held, err := codec.ParseDisk(settings.TextOf(device)); err == nil && guestconfig.UnusedSlots.Has(slot) {
-			unused = append(unused, held.Volume)
+		if prior, err := codec.ParseDisk(settings.TextOf(device)); err == nil && guestconfig.UnusedSlots.Has(slot) {
+			unused = append(unused, prior.Volume)
 		}
 	}
 	if slices.Contains(unused, volume) {
@@ -46,9 +46,9 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 
 // attached reports whether a disk already has the volume named in attach. The volume may have been
 // moved since it was attached.
-func (d *vmDraft) attached(slot string, real codec.Disk, disk map[string]attr.Value) bool {
-	held := settings.Fields(settings.Entries(d.State.Values["disks"])[slot])
-	return !settings.IsKnown(disk["attach"]) || settings.TextOf(disk["attach"]) == real.Volume || disk["attach"].Equal(held["attach"])
+func (d *vmDraft) attached(slot string, actual codec.Disk, disk map[string]attr.Value) bool {
+	prior := settings.Fields(settings.Entries(d.State.Values["disks"])[slot])
+	return !settings.IsKnown(disk["attach"]) || settings.TextOf(disk["attach"]) == actual.Volume || disk["attach"].Equal(prior["attach"])
 }
 
 // checkUnused repeats the check of [vmDraft.checkAttach] right before the change.
@@ -62,11 +62,11 @@ func checkUnused(config *guestconfig.Config, slot, volume string) error {
 }
 
 // checkHostDevice rejects volume-only attributes on a host device, and a host device in a slot that
-// contains another disk. real is empty for a new slot.
-func (d *vmDraft) checkHostDevice(at path.Path, slot string, real codec.Disk, disk map[string]attr.Value) {
-	if device := settings.TextOf(disk["host_device"]); device != "" && real.Volume != "" && device != real.Volume && len(d.Replaces) == 0 {
+// contains another disk. actual is empty for a new slot.
+func (d *vmDraft) checkHostDevice(at path.Path, slot string, actual codec.Disk, disk map[string]attr.Value) {
+	if device := settings.TextOf(disk["host_device"]); device != "" && actual.Volume != "" && device != actual.Volume && len(d.Replaces) == 0 {
 		d.Diags.AddAttributeError(at.AtName("host_device"), "Cannot set host_device: "+slot+" already has another disk",
-			"The slot contains "+real.Volume+". Choose a free slot, or remove this disk in a separate apply first.")
+			"The slot contains "+actual.Volume+". Choose a free slot, or remove this disk in a separate apply first.")
 		return
 	}
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach"} {

@@ -46,25 +46,25 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	if d.Creates() || settings.IsNull(d.State.Values["devices"]) {
 		return // The guest has not been read yet.
 	}
-	real, exists := d.diskInState(slot)
+	actual, exists := d.diskInState(slot)
 	switch {
-	case exists && real.IsCDROM():
-		d.Diags.AddAttributeError(at, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", "The VM has "+slot+"="+real.Text()+". A disk needs another slot.")
+	case exists && actual.IsCDROM():
+		d.Diags.AddAttributeError(at, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", "The VM has "+slot+"="+actual.Text()+". A disk needs another slot.")
 		return
 	case d.replacesDisk(slot):
 	case !exists:
 		d.checkNewDisk(at, slot, disk)
 		return
-	case !settings.IsNull(disk["host_device"]) || vmsettings.IsHostDevice(real.Volume):
-		d.checkHostDevice(at, slot, real, disk)
-	case !d.attached(slot, real, disk):
-		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" already has a volume", "The slot contains "+real.Volume+". Choose a free slot.")
+	case !settings.IsNull(disk["host_device"]) || vmsettings.IsHostDevice(actual.Volume):
+		d.checkHostDevice(at, slot, actual, disk)
+	case !d.attached(slot, actual, disk):
+		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" already has a volume", "The slot contains "+actual.Volume+". Choose a free slot.")
 	case settings.IsKnown(disk["import_from"]) && settings.Entries(d.State.Values["disks"])[slot] == nil && !d.Imported:
 		d.Diags.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: the disk already exists",
-			"Cannot import an image: "+slot+" already exists. The slot already contains "+real.Volume+", and import_from only creates new disks. "+
+			"Cannot import an image: "+slot+" already exists. The slot already contains "+actual.Volume+", and import_from only creates new disks. "+
 				"If an interrupted apply imported this disk, no action is needed. Otherwise remove the disk in Proxmox VE, or choose another slot.")
-	case real.Size != nil:
-		d.checkGrowth(at, slot, disk["size_gib"], *real.Size, "is")
+	case actual.Size != nil:
+		d.checkGrowth(at, slot, disk["size_gib"], *actual.Size, "is")
 	}
 }
 
@@ -79,13 +79,13 @@ func (d *vmDraft) diskInState(slot string) (codec.Disk, bool) {
 }
 
 // checkGrowth rejects shrinking a disk.
-func (d *vmDraft) checkGrowth(at path.Path, slot string, want attr.Value, real codec.Size, verb string) {
-	if !settings.IsKnown(want) || settings.BytesOf(want) >= real || real.Satisfies(settings.BytesOf(want)) || len(d.Replaces) > 0 {
+func (d *vmDraft) checkGrowth(at path.Path, slot string, want attr.Value, actual codec.Size, verb string) {
+	if !settings.IsKnown(want) || settings.BytesOf(want) >= actual || actual.Satisfies(settings.BytesOf(want)) || len(d.Replaces) > 0 {
 		return
 	}
 	d.Diags.AddAttributeError(at.AtName("size_gib"), slot+" is larger than configured",
 		fmt.Sprintf("The disk %s %s, but %s is configured. PVE cannot shrink a disk: configure at least size_gib = %v, its current size.",
-			verb, real, settings.BytesOf(want), settings.InGiB(real)))
+			verb, actual, settings.BytesOf(want), settings.InGiB(actual)))
 }
 
 func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.Value) {

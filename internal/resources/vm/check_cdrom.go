@@ -94,8 +94,8 @@ func (d *vmDraft) checkTemplateDrives(template *guestconfig.Config) {
 func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
 	for slot, drive := range d.Elements("cdrom") {
 		volume := drive["volume_id"]
-		held := settings.Fields(settings.Entries(d.State.Values["cdrom"])[slot])["volume_id"]
-		if !settings.IsKnown(volume) || settings.TextOf(volume) == vmsettings.NoMedium || volume.Equal(held) {
+		prior := settings.Fields(settings.Entries(d.State.Values["cdrom"])[slot])["volume_id"]
+		if !settings.IsKnown(volume) || settings.TextOf(volume) == vmsettings.NoMedium || volume.Equal(prior) {
 			continue
 		}
 		d.checkImage(ctx, c, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), settings.TextOf(volume))

@@ -85,7 +85,7 @@ func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.P
 		return
 	}
 	where := "/storage/" + storage
-	if held, err := c.Client.Access.Permissions(ctx, where); err != nil || !held.Has(where, "Datastore.Allocate") {
+	if granted, err := c.Client.Access.Permissions(ctx, where); err != nil || !granted.Has(where, "Datastore.Allocate") {
 		return
 	}
 	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),
@@ -110,11 +110,11 @@ func (d *vmDraft) checkPrerequisites(has attr.Value) {
 	if isUnknown(d.Config.Values["network"]) || isUnknown(devices) {
 		return
 	}
-	real := guests.MACs(d.State)
+	actual := guests.MACs(d.State)
 	for slot := range settings.Entries(settings.Fields(d.Config.Values["cloud_init"])["interfaces"]) {
 		_, given := configured[slot]
-		_, held := settings.Entries(devices)[slot]
-		if _, there := real[slot]; !given && !held && !there {
+		_, inState := settings.Entries(devices)[slot]
+		if _, there := actual[slot]; !given && !inState && !there {
 			d.Diags.AddAttributeError(settings.At("cloud_init").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
 				fmt.Sprintf("Configure network.%s, or remove %[1]s from cloud_init.interfaces.", slot))
 		}

@@ -16,8 +16,8 @@ import (
 
 // checkHardware checks the settings against the table's constraints and against each other.
 func (d *vmDraft) checkHardware() {
-	d.EachChange(func(s *settings.Setting, at path.Path, _, held attr.Value) {
-		if s.Fixed && settings.IsKnown(held) && len(d.Replaces) == 0 {
+	d.EachChange(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
+		if s.Fixed && settings.IsKnown(prior) && len(d.Replaces) == 0 {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
 				"To change it, remove the device from the configuration, apply, and add it again. The data on the device is lost when you do so.")
 		}
@@ -29,7 +29,7 @@ func (d *vmDraft) checkHardware() {
 	}
 	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup} {
 		for slot, device := range d.Elements(g.Name) {
-			d.checkSource(settings.At(g.Name).AtMapKey(slot), device)
+			d.checkMappingOrHost(settings.At(g.Name).AtMapKey(slot), device)
 		}
 	}
 	d.checkBootOrder()
@@ -88,8 +88,8 @@ func isZero(value attr.Value) bool {
 
 func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
 
-// checkSource requires exactly one of mapping and host.
-func (d *vmDraft) checkSource(at path.Path, device map[string]attr.Value) {
+// checkMappingOrHost requires exactly one of mapping and host.
+func (d *vmDraft) checkMappingOrHost(at path.Path, device map[string]attr.Value) {
 	mapping, host := device["mapping"], device["host"]
 	switch {
 	case settings.IsNull(mapping) && settings.IsNull(host):

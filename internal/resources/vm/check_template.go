@@ -86,17 +86,17 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	d.checkBackupEFIDisk(backup)
 	var lacking []string
 	for slot, disk := range d.Elements("disks") {
-		_, held := backup.Disks()[slot]
+		_, inBackup := backup.Disks()[slot]
 		device, at := !settings.IsNull(disk["host_device"]), settings.At("disks").AtMapKey(slot).AtName("host_device")
 		switch {
-		case device && held:
+		case device && inBackup:
 			d.Diags.AddAttributeError(at, "Cannot restore "+slot+" to a host device", "PVE restores it from the backup as a volume. "+
 				"Remove host_device from this disk, and set the VM's storage attribute.")
 		case device:
 			d.Diags.AddAttributeWarning(at, "A host device is not restored",
 				slot+" is not restored: it is a host device. The device is attached with its current content. Two "+
 					"running VMs that share a device destroy its data: keep the original VM stopped.")
-		case !held && settings.IsNull(disk["import_from"]) && !isHeld(disk):
+		case !inBackup && settings.IsNull(disk["import_from"]) && !isHeld(disk):
 			lacking = append(lacking, slot)
 		}
 	}
@@ -184,7 +184,7 @@ func (d *vmDraft) checkBootDisk(template *guestconfig.Config) {
 		return
 	}
 	for slot := range d.Elements("disks") {
-		if _, real := template.Disks()[slot]; real || !strings.HasSuffix(slot, "0") || strings.Trim(slot, "0123456789")+"0" != slot {
+		if _, actual := template.Disks()[slot]; actual || !strings.HasSuffix(slot, "0") || strings.Trim(slot, "0123456789")+"0" != slot {
 			continue
 		}
 		d.Diags.AddAttributeError(settings.At("disks").AtMapKey(slot), fmt.Sprintf("The boot disk of %s is %s, not %s", origin(template), boot, slot),
@@ -199,13 +199,13 @@ func (d *vmDraft) checkTemplateDisk(template *guestconfig.Config, slot string, d
 		d.Diags.AddAttributeError(here, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", fmt.Sprintf("In %s it is %s=%s. A disk needs another slot.", origin(template), slot, template.Get(slot)))
 		return
 	}
-	real, exists := template.Disks()[slot]
+	actual, exists := template.Disks()[slot]
 	if !exists {
 		d.checkNewDisk(here, slot, disk)
 		return
 	}
 	if !settings.IsNull(disk["host_device"]) {
-		d.checkHostDevice(here, slot, real, disk)
+		d.checkHostDevice(here, slot, actual, disk)
 		return
 	}
 	// The backup determines a restored VM's disk contents, whatever image they were first imported
@@ -214,8 +214,8 @@ func (d *vmDraft) checkTemplateDisk(template *guestconfig.Config, slot string, d
 		d.Diags.AddAttributeError(here.AtName("import_from"), "Cannot import an image: "+slot+" comes from the template",
 			fmt.Sprintf("Template %d has %s=%s. Use import_from in another slot, or in a VM without a template.", template.VMID, slot, template.Get(slot)))
 	}
-	if real.Size != nil {
-		d.checkGrowth(here, slot, disk["size_gib"], *real.Size, "of "+origin(template)+" is")
+	if actual.Size != nil {
+		d.checkGrowth(here, slot, disk["size_gib"], *actual.Size, "of "+origin(template)+" is")
 	}
 }
 

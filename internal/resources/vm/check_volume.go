@@ -25,7 +25,7 @@ import (
 func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 	moves := map[string]path.Path{}
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
-		real, exists := d.diskInState(slot)
+		actual, exists := d.diskInState(slot)
 		if d.replacesDisk(slot) {
 			return
 		}
@@ -33,31 +33,31 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 			d.checkFormat(ctx, c, at, volume, d.storageOfNew(slot))
 			return
 		}
-		if size := volume["size_gib"]; settings.IsKnown(size) && real.Size != nil && settings.BytesOf(size) > *real.Size {
+		if size := volume["size_gib"]; settings.IsKnown(size) && actual.Size != nil && settings.BytesOf(size) > *actual.Size {
 			d.RejectForeign(at.AtName("size_gib"), slot, "grow")
 		}
 		cause, action := at.AtName("storage"), "move"
 		switch storage, format := settings.TextOf(volume["storage"]), settings.TextOf(volume["format"]); {
-		case real.Storage() == "":
+		case actual.Storage() == "":
 			return
-		case storage != "" && storage != real.Storage():
-		case format != "" && format != real.VolumeFormat():
+		case storage != "" && storage != actual.Storage():
+		case format != "" && format != actual.VolumeFormat():
 			cause, action = at.AtName("format"), "convert"
 		default:
 			return
 		}
 		if !d.RejectForeign(cause, slot, action) {
 			moves[slot] = cause
-			d.checkFormat(ctx, c, at, volume, real.Storage())
-			d.checkLiveMove(ctx, c, cause, slot, real, settings.TextOf(volume["storage"]))
+			d.checkFormat(ctx, c, at, volume, actual.Storage())
+			d.checkLiveMove(ctx, c, cause, slot, actual, settings.TextOf(volume["storage"]))
 		}
 	})
 	c.RejectSnapshotted(ctx, moves)
 	c.RejectUsedElsewhere(ctx, slices.AppendSeq(slices.Collect(maps.Keys(moves)), maps.Keys(d.sources)))
 }
 
-// notePlanned records a new VM's disks for the plans of its clones and snapshots.
-func (d *vmDraft) notePlanned(c *guests.Checker) {
+// recordPlanned records a new VM's disks for the plans of its clones and snapshots.
+func (d *vmDraft) recordPlanned(c *guests.Checker) {
 	if !d.Creates() {
 		return
 	}
@@ -78,7 +78,7 @@ func (d *vmDraft) notePlanned(c *guests.Checker) {
 			volumes[slot] = planned
 		}
 	}
-	c.NotePlanned(volumes)
+	c.RecordPlanned(volumes)
 }
 
 // devicesAsConfig returns the VM's cached configuration, or else as much of it as the state

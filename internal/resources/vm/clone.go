@@ -32,7 +32,7 @@ func (a *vmApply) clone(ctx context.Context) error {
 // the same name. This is how a VM that was cloned on its template's node reaches its configured
 // storage.
 func (a *vmApply) migrationStorage() string {
-	if !a.First {
+	if !a.Unprovisioned {
 		return ""
 	}
 	return a.storageRule().ofClone()

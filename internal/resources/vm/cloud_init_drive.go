@@ -47,8 +47,8 @@ func driveLocationOf(config *guestconfig.Config) driveLocation {
 }
 
 // differsFrom reports whether a drive is not where p requires it.
-func (p driveLocation) differsFrom(held driveLocation) bool {
-	return p.slot != "" && p.slot != held.slot || p.storage != "" && p.storage != held.storage
+func (p driveLocation) differsFrom(prior driveLocation) bool {
+	return p.slot != "" && p.slot != prior.slot || p.storage != "" && p.storage != prior.storage
 }
 
 // driveInState returns the location of a VM's cloud-init drive according to its state.
@@ -60,8 +60,8 @@ func driveInState(state settings.Document) driveLocation {
 
 // movesCloudInitDrive reports whether the drive of an existing VM is recreated elsewhere.
 func movesCloudInitDrive(config, state settings.Document) bool {
-	held := driveInState(state)
-	return held.slot != "" && driveLocationIn(config).differsFrom(held)
+	prior := driveInState(state)
+	return prior.slot != "" && driveLocationIn(config).differsFrom(prior)
 }
 
 // hasUnknownDriveLocation reports whether the drive's slot or storage is known only at apply.
@@ -99,12 +99,12 @@ func (d *vmDraft) checkDriveSlot(device string) {
 
 // readCloudInitDrive refreshes the drive's slot and storage, if they are configured.
 func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
-	configured, held := driveLocationIn(state), driveLocationOf(config)
-	if !configured.differsFrom(held) {
+	configured, actual := driveLocationIn(state), driveLocationOf(config)
+	if !configured.differsFrom(actual) {
 		return
 	}
 	cloudInit := settings.Fields(state.Values[vmsettings.CloudInitGroup.Name])
-	for name, value := range map[string]string{vmsettings.DriveSlotName: held.slot, vmsettings.DriveStorageName: held.storage} {
+	for name, value := range map[string]string{vmsettings.DriveSlotName: actual.slot, vmsettings.DriveStorageName: actual.storage} {
 		if !settings.IsNull(cloudInit[name]) {
 			cloudInit[name] = types.StringValue(value)
 		}
@@ -132,19 +132,19 @@ func (d *vmDraft) planCloudInitDrive() {
 // removeMisplacedDrive deletes a cloud-init drive that is not where it is configured, so that the
 // next write recreates it. The drive contains only what PVE generates from the configuration.
 func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
-	held := driveLocationOf(config)
-	if held.slot == "" || !driveLocationIn(a.Managed).differsFrom(held) || a.leavesCloudInitDrive() {
+	actual := driveLocationOf(config)
+	if actual.slot == "" || !driveLocationIn(a.Managed).differsFrom(actual) || a.leavesCloudInitDrive() {
 		return nil
 	}
-	a.movedDrive = held
+	a.movedDrive = actual
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		if driveLocationOf(config) != held {
+		if driveLocationOf(config) != actual {
 			return proxmox.ConfigUpdate{}, nil
 		}
-		return proxmox.ConfigUpdate{Delete: []string{held.slot}}, nil
+		return proxmox.ConfigUpdate{Delete: []string{actual.slot}}, nil
 	})
 	if err != nil {
-		return fmt.Errorf("cannot remove the cloud-init drive from %s: %w", held.slot, err)
+		return fmt.Errorf("cannot remove the cloud-init drive from %s: %w", actual.slot, err)
 	}
 	return nil
 }

@@ -22,11 +22,11 @@ func (d *vmDraft) cloudInitChanges(ctx context.Context) []string {
 		return nil
 	}
 	var names []string
-	g, planned, held := vmsettings.CloudInitGroup, d.Plan.Values, d.State.Values
+	g, planned, prior := vmsettings.CloudInitGroup, d.Plan.Values, d.State.Values
 	if d.Actual != nil {
-		planned, held = d.PlannedSettings(), settings.Fields(d.Actual)
+		planned, prior = d.PlannedSettings(), settings.Fields(d.Actual)
 	}
-	if g.Waits(planned[g.Name], held[g.Name], settings.WaitsForCloudInit) || d.changesPassword() {
+	if g.Waits(planned[g.Name], prior[g.Name], settings.WaitsForCloudInit) || d.changesPassword() {
 		names = append(names, g.Name)
 	}
 	if d.Differs("name") && driveInState(d.State).slot != "" {
@@ -41,14 +41,14 @@ func (d *vmDraft) cloudInitChanges(ctx context.Context) []string {
 // changesPassword reports whether the update sets or deletes the password.
 func (d *vmDraft) changesPassword() bool {
 	name := vmsettings.CloudInitGroup.Name
-	given, held := settings.Fields(d.Config.Values[name]), settings.Fields(d.State.Values[name])
+	given, prior := settings.Fields(d.Config.Values[name]), settings.Fields(d.State.Values[name])
 	if !d.Applied.Has(settings.At(name).AtName("password_wo")) {
 		return !d.Imported && !settings.IsNull(given["password_wo"])
 	}
 	if settings.IsNull(given["password_wo"]) {
 		return d.Differs(name) // Only then is it deleted.
 	}
-	return !settings.IsSame(given["password_wo_version"], held["password_wo_version"])
+	return !settings.IsSame(given["password_wo_version"], prior["password_wo_version"])
 }
 
 // changesSeed reports whether the VM gets a seed with other contents, rather than the same one again.
@@ -57,9 +57,9 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 	if !ok {
 		return isUnknown(d.Plan.Values["seed"])
 	}
-	held, had := seedOf(ctx, d.State.Values["seed"], d.Diags)
-	otherID := settings.IsKnown(planned.InstanceID) && !planned.InstanceID.Equal(held.InstanceID)
-	return planned.VolumeID.IsUnknown() && (!had || otherID || !planned.SameInputs(held.Model) || d.Differs("name") && planned.HostName.IsNull())
+	prior, had := seedOf(ctx, d.State.Values["seed"], d.Diags)
+	otherID := settings.IsKnown(planned.InstanceID) && !planned.InstanceID.Equal(prior.InstanceID)
+	return planned.VolumeID.IsUnknown() && (!had || otherID || !planned.SameInputs(prior.Model) || d.Differs("name") && planned.HostName.IsNull())
 }
 
 // instanceInputs are the attributes of a seed from which its instance id is derived.
@@ -69,12 +69,12 @@ var instanceInputs = []string{
 
 // warnNewInstance warns that a changed seed makes cloud-init treat the VM as a new machine.
 func (d *vmDraft) warnNewInstance() {
-	planned, held := settings.Fields(d.Plan.Values["seed"]), settings.Fields(d.State.Values["seed"])
-	id, had := planned["instance_id"], held["instance_id"]
-	if id == nil || !settings.IsKnown(had) || id.Equal(had) || d.Rebuilds || len(d.Replaces) > 0 {
+	planned, prior := settings.Fields(d.Plan.Values["seed"]), settings.Fields(d.State.Values["seed"])
+	id, had := planned["instance_id"], prior["instance_id"]
+	if id == nil || !settings.IsKnown(had) || id.Equal(had) || d.RunsReinstall || len(d.Replaces) > 0 {
 		return
 	}
-	if id.IsUnknown() && !slices.ContainsFunc(instanceInputs, func(name string) bool { return !planned[name].Equal(held[name]) }) {
+	if id.IsUnknown() && !slices.ContainsFunc(instanceInputs, func(name string) bool { return !planned[name].Equal(prior[name]) }) {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("seed"), "The next boot runs the user data again, and creates new SSH host keys",
@@ -112,16 +112,16 @@ func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Confi
 
 // seedUpdate returns what the update changes in the seed.
 func (a *vmApply) seedUpdate() guests.CloudInitChanges {
-	planned, held := settings.Fields(a.Plan.Values["seed"]), settings.Fields(a.State.Values["seed"])
-	image := guests.CloudInitChange{Before: settings.TextOf(held["sha256"]), After: a.seed.wanted.SHA256.ValueString()}
-	restored := held != nil && image.Before == "" && !slices.ContainsFunc(slices.Collect(maps.Keys(held)), func(name string) bool {
-		return !planned[name].IsUnknown() && !planned[name].Equal(held[name])
+	planned, prior := settings.Fields(a.Plan.Values["seed"]), settings.Fields(a.State.Values["seed"])
+	image := guests.CloudInitChange{Before: settings.TextOf(prior["sha256"]), After: a.seed.wanted.SHA256.ValueString()}
+	restored := prior != nil && image.Before == "" && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
+		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
 	})
 	if image.Before == image.After || restored {
 		return guests.CloudInitChanges{}
 	}
 	changes := guests.CloudInitChanges{Keys: map[string]guests.CloudInitChange{guests.SeedKey: image}, Addresses: map[string]guests.CloudInitChange{}}
-	before, after := settings.Entries(held["interfaces"]), settings.Entries(planned["interfaces"])
+	before, after := settings.Entries(prior["interfaces"]), settings.Entries(planned["interfaces"])
 	for _, interfaces := range []map[string]attr.Value{before, after} {
 		for slot := range interfaces {
 			changes.Addresses[slot] = guests.CloudInitChange{Before: fmt.Sprint(seededAddressing(before[slot])), After: fmt.Sprint(seededAddressing(after[slot]))}

@@ -86,7 +86,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	if err := errors.Join(a.syncDiskSizes(config, w.Desired), a.attachSeed(w.Actual, w.Desired)); err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.First}
+	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.Unprovisioned}
 	if swap, inProgress := lifecycle.SwapOf(config); inProgress {
 		marker = swap.Marker(a.Guest)
 	}
@@ -159,13 +159,13 @@ func (a *vmApply) syncDiskSizes(config *guestconfig.Config, values map[string]st
 	disks := config.Disks()
 	for slot := range settings.Entries(a.Managed.Values["disks"]) {
 		disk, err := codec.ParseDisk(values[slot])
-		real, exists := disks[slot]
-		if err != nil || disk.Size == nil || !exists || disk.Volume != real.Volume {
+		actual, exists := disks[slot]
+		if err != nil || disk.Size == nil || !exists || disk.Volume != actual.Volume {
 			continue
 		}
 		size := max(*disk.Size, a.Grown[slot])
-		if real.Size != nil {
-			size = max(size, *real.Size)
+		if actual.Size != nil {
+			size = max(size, *actual.Size)
 		}
 		if size == *disk.Size {
 			continue
@@ -286,7 +286,7 @@ func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	password := given["password_wo"]
 	changed := !settings.IsSame(given["password_wo_version"], settings.Fields(a.State.Values["cloud_init"])["password_wo_version"])
 	switch {
-	case settings.IsKnown(password) && (a.First || changed || a.Decided.Applied.Has(here) && !a.Applied.Has(here)):
+	case settings.IsKnown(password) && (a.Unprovisioned || changed || a.Decided.Applied.Has(here) && !a.Applied.Has(here)):
 		update.Set["cipassword"] = textfile.Decode(settings.TextOf(password))
 	case settings.IsNull(password) && a.Decided.Removed.Has(here):
 		update.Delete = append(update.Delete, "cipassword")

@@ -149,7 +149,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := applying(documentOf(t, test.config), documentOf(t, test.state), test.applied)
-			a.Defaults, a.First = tfbase.Defaults{Bridge: "vmbr9"}, test.first
+			a.Defaults, a.Unprovisioned = tfbase.Defaults{Bridge: "vmbr9"}, test.first
 			update, err := a.compare(configured110(guest))
 			must(t, err)
 			if diff := cmp.Diff(test.set, update.Set); diff != "" {
@@ -187,7 +187,7 @@ func TestUpdateKeepsTheMarkerOfACreation(t *testing.T) {
 	for description, want := range map[string]string{"words": "", "others": "others\n\nterraform-proxmox-uid=" + uid + "/110 creating"} {
 		given := documentOf(t, o{"name": "web", "description": description})
 		a := applying(given, documentOf(t, nil), nil)
-		a.First = true
+		a.Unprovisioned = true
 		update, err := a.compare(config)
 		must(t, err)
 		if got := update.Set["description"]; got != want {

@@ -58,11 +58,11 @@ func (d *vmDraft) planCustomize(ctx context.Context) {
 		d.Replaces.Append(at)
 	case !settings.IsNull(config):
 		for _, name := range seedconfig.CustomizeInputs {
-			switch want, held := settings.Fields(config)[name], settings.Fields(state)[name]; {
-			case want.IsUnknown() || !held.IsNull() && !isFullyKnown(ctx, want):
+			switch want, prior := settings.Fields(config)[name], settings.Fields(state)[name]; {
+			case want.IsUnknown() || !prior.IsNull() && !isFullyKnown(ctx, want):
 				d.Plan.KeepPrior(at.AtName(name), d.State)
 				d.WarnUndecided(at.AtName(name))
-			case !want.Equal(held):
+			case !want.Equal(prior):
 				d.Replaces.Append(at.AtName(name))
 			}
 		}

@@ -20,14 +20,14 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	d.BeforeDelete = &heldSnapshotsDeletion{Deletion: d}
-	if loadReinstalls(ctx, req.Private, d.Diags).note.Copies {
+	if loadReinstalls(ctx, req.Private, d.Diags).saved.Copies {
 		if err := lifecycle.DestroyLeftCopies(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
 			explain.AddError(d.Diags, "destroy "+kind.Describe(d.State), err)
 			return
 		}
 	}
 	if d.Destroy(ctx) {
-		deleteSeeds(ctx, d.Client, d.State, loadSeedNote(ctx, req.Private, d.Diags), d.Diags)
+		deleteSeeds(ctx, d.Client, d.State, loadSeedPrivate(ctx, req.Private, d.Diags), d.Diags)
 	}
 }
 

@@ -74,7 +74,7 @@ func (d *vmDraft) usesOfNew() []tfbase.Use {
 		uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
 	}
 	for _, image := range slices.Concat(slices.Collect(maps.Values(d.freshImages())), slices.Collect(maps.Values(d.sources))) {
-		if image == "" || d.Decided.Returns && codec.VolumeOwner(image) == d.State.Integer("vmid") {
+		if image == "" || d.Decided.RestoresOldDisks && codec.VolumeOwner(image) == d.State.Integer("vmid") {
 			continue
 		}
 		storage, _, _ := codec.SplitVolID(image)

@@ -229,7 +229,7 @@ func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData
 func (a *vmApply) newHeld() []string {
 	volumes, devices := heldVolumes(a.Managed), settings.Entries(a.State.Values["devices"])
 	maps.DeleteFunc(volumes, func(slot, volid string) bool {
-		return !a.First && codec.VolumeIn(settings.TextOf(devices[slot])) == volid
+		return !a.Unprovisioned && codec.VolumeIn(settings.TextOf(devices[slot])) == volid
 	})
 	return slices.Sorted(maps.Values(volumes))
 }

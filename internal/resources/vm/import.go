@@ -32,9 +32,9 @@ func fillImported(state settings.Document, config *guestconfig.Config) {
 // privateImportedPassword marks a VM that has the cloud-init password it was imported with.
 const privateImportedPassword = "imported_password"
 
-// noteImportedPassword records, during a refresh, whether the VM was imported with a cloud-init
+// saveImportedPassword records, during a refresh, whether the VM was imported with a cloud-init
 // password.
-func noteImportedPassword(ctx context.Context, f *guests.Refresh) {
+func saveImportedPassword(ctx context.Context, f *guests.Refresh) {
 	switch {
 	case f.Inspection.Config.Get("cipassword") == "":
 		tfbase.DropPrivate(ctx, f.Private, privateImportedPassword, f.Diags)

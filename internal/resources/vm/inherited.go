@@ -38,12 +38,12 @@ func (d *vmDraft) Report() {
 
 // changesEffective reports whether cloud_init changes in more than the location of its drive.
 func (d *vmDraft) changesEffective() bool {
-	planned, held := settings.Fields(d.Plan.Values[vmsettings.CloudInitGroup.Name]), settings.Fields(d.State.Values[vmsettings.CloudInitGroup.Name])
-	if planned == nil || held == nil {
+	planned, prior := settings.Fields(d.Plan.Values[vmsettings.CloudInitGroup.Name]), settings.Fields(d.State.Values[vmsettings.CloudInitGroup.Name])
+	if planned == nil || prior == nil {
 		return d.Differs(vmsettings.CloudInitGroup.Name)
 	}
 	for name := range effectiveGroup.ObjectType().AttrTypes {
-		if !planned[name].Equal(held[name]) {
+		if !planned[name].Equal(prior[name]) {
 			return true
 		}
 	}
@@ -71,8 +71,8 @@ func readInherited(f *guests.Refresh, state settings.Document) {
 // did not configure it. The attribute is not computed, so the plan would show it as removed.
 func importedOnly(state settings.Document) bool {
 	applied, _ := settings.AppliedIn(state)
-	held := settings.Fields(state.Values[vmsettings.CloudInitGroup.Name])
-	if !applied.Has(settings.At("name")) || !types.Int64Value(0).Equal(held["password_wo_version"]) || settings.IsNull(held["upgrade"]) {
+	prior := settings.Fields(state.Values[vmsettings.CloudInitGroup.Name])
+	if !applied.Has(settings.At("name")) || !types.Int64Value(0).Equal(prior["password_wo_version"]) || settings.IsNull(prior["upgrade"]) {
 		return false
 	}
 	for path := range applied {

@@ -18,7 +18,7 @@ import (
 // vmDraft is a VM's plan under construction.
 type vmDraft struct {
 	*guests.Draft
-	seed seedNote
+	seed seedPrivate
 	// cloned is a new clone's template, and migration an existing VM's migration, as Resolve read them.
 	cloned    templateQuery
 	migration migrationQuery
@@ -52,7 +52,7 @@ type vmPlanner struct {
 // ModifyPlan computes the plan, and checks everything that can be checked before a change.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	r.Plan(ctx, req, resp, func(ctx context.Context, draft *guests.Draft) guests.Planner {
-		d := &vmDraft{Draft: draft, seed: loadSeedNote(ctx, req.Private, draft.Diags), reinstalls: loadReinstalls(ctx, req.Private, draft.Diags)}
+		d := &vmDraft{Draft: draft, seed: loadSeedPrivate(ctx, req.Private, draft.Diags), reinstalls: loadReinstalls(ctx, req.Private, draft.Diags)}
 		return vmPlanner{d, r, req, resp}
 	})
 	r.planRelease(ctx, req, &resp.Diagnostics)
@@ -68,7 +68,7 @@ func (p vmPlanner) Fill(ctx context.Context) {
 }
 
 func (p vmPlanner) Resolve(ctx context.Context) {
-	p.resource.NoteChanging(p.Plan.Integer("vmid"), p.Rebuilds)
+	p.resource.NoteChanging(p.Plan.Integer("vmid"), p.RunsReinstall)
 	p.planImportedPassword(ctx, p.req.Private)
 	if p.Client != nil && len(p.Replaces) == 0 {
 		p.resolveTemplate(ctx)
@@ -113,7 +113,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planImports()
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
-	if d.Rebuilds && d.reinstalls.unfinished {
+	if d.RunsReinstall && d.reinstalls.unfinished {
 		d.PlanUnfinished()
 	}
 	if movesCloudInitDrive(d.Config, d.State) || hasUnknownDriveLocation(d.Config) {
@@ -159,7 +159,7 @@ func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) b
 		default:
 			d.checkNew(ctx, c)
 		}
-		d.notePlanned(c)
+		d.recordPlanned(c)
 		d.checkAddressConfigured()
 		return true
 	}

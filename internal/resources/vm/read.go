@@ -43,8 +43,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
 	state.Values["status"] = types.StringValue(shownStatus(state.Text("status"), state))
-	noteReinstall(ctx, f)
-	noteImportedPassword(ctx, f)
+	saveReinstallPrivate(ctx, f)
+	saveImportedPassword(ctx, f)
 	readInherited(f, state)
 	readCloudInitDrive(state, f.Inspection.Config)
 	readSeed(ctx, f, state)

@@ -87,12 +87,12 @@ func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
-	fresh := lifecycle.Swap{Source: a.Decided.Source, From: reinstallSource(a.State), Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
+	fresh := lifecycle.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State), Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
 	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
-	if !a.Decided.Reinstalls || a.Decided.Returns {
+	if !a.Decided.ReplacesVolumes || a.Decided.RestoresOldDisks {
 		return nil
 	}
 	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", a.Guest.VMID))
@@ -203,8 +203,8 @@ func configuredImages(d settings.Document) map[string]string {
 	return images
 }
 
-// reinstallSource identifies what a reinstall creates the disks from, for the marker.
-func reinstallSource(plan settings.Document) string {
+// sourceDigest identifies what a reinstall creates the disks from, for the marker.
+func sourceDigest(plan settings.Document) string {
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%d %q %q", plan.Integer("template"), settings.TextOf(triggerOf(plan)), keptDisks(plan))
 	images := configuredImages(plan)

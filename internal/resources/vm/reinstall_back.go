@@ -35,11 +35,11 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) 
 func (a *vmApply) goBack(ctx context.Context, swap lifecycle.Swap, cause error) error {
 	var halted *rolling.HaltedError
 	switch {
-	case a.Decided.Returns, swap.From == "": // The record of an earlier release does not name the old disks' slots.
+	case a.Decided.RestoresOldDisks, swap.From == "": // The record of an earlier release does not name the old disks' slots.
 		a.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
 			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
-	case !rollsBack(a.Plan), !a.Decided.Reinstalls, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), errors.As(cause, &halted):
+	case !rollsBack(a.Plan), !a.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), errors.As(cause, &halted):
 		a.Diags.AddWarning("The VM's old disks are kept as unused disks",
 			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
@@ -65,7 +65,7 @@ func (a *vmApply) rollBack(expired context.Context) error {
 	}
 	ctx, cancel = a.Afterwards(expired)
 	defer cancel()
-	return errors.Join(waited, a.finishSwap(ctx), a.TagReady(ctx, a.Decided.Source))
+	return errors.Join(waited, a.finishSwap(ctx), a.TagReady(ctx, a.Decided.SourceDigest))
 }
 
 // warnBlindRollback warns that nothing tells a broken system from a working one.

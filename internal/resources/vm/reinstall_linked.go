@@ -25,8 +25,8 @@ func (d *vmDraft) staysLinked(slot string) bool {
 	disk := codec.Disk{Volume: d.vm.Volumes()[slot]}
 	stays := disk.IsLinked() && !codec.IsForeign(disk.Volume, d.vm.VMID) && !d.replacesDisk(slot)
 	d.eachVolume(func(configured string, _ path.Path, volume map[string]attr.Value) {
-		differs := func(name, real string) bool {
-			return !settings.IsNull(volume[name]) && settings.TextOf(volume[name]) != real
+		differs := func(name, actual string) bool {
+			return !settings.IsNull(volume[name]) && settings.TextOf(volume[name]) != actual
 		}
 		stays = stays && (configured != slot || !differs("storage", disk.Storage()) && !differs("format", disk.VolumeFormat()))
 	})

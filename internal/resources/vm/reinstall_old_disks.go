@@ -22,7 +22,7 @@ import (
 // oldDisks returns the volumes that an unfinished reinstall has detached, except those that the
 // configuration attaches.
 func (d *vmDraft) oldDisks() []string {
-	old := slices.Clone(d.reinstalls.note.Detached)
+	old := slices.Clone(d.reinstalls.saved.Detached)
 	for _, disk := range d.Elements("disks") {
 		old = slices.DeleteFunc(old, func(volid string) bool { return volid == settings.TextOf(disk["attach"]) })
 	}
@@ -32,13 +32,13 @@ func (d *vmDraft) oldDisks() []string {
 // decideOldDisks decides when the apply may delete the old disks.
 func (d *vmDraft) decideOldDisks() guests.OldDisks {
 	r := d.reinstalls
-	if len(d.oldDisks()) == 0 || !r.note.Swapped && !r.note.Again || d.Decided.Returns {
+	if len(d.oldDisks()) == 0 || !r.saved.Swapped && !r.saved.Again || d.Decided.RestoresOldDisks {
 		return guests.DeleteOldDisks
 	}
-	runs := d.WillRun(!r.note.Stopped && !r.note.Kept)
+	runs := d.WillRun(!r.saved.Stopped && !r.saved.Kept)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
-	neverTried := r.note.Stopped && !r.note.Again && !r.note.Kept && d.State.Text("status") == guests.PowerStopped
-	dropsChecks := (r.note.Kept || guests.ChecksReadiness(d.State)) && !r.replacesDisks(d.Plan)
+	neverTried := r.saved.Stopped && !r.saved.Again && !r.saved.Kept && d.State.Text("status") == guests.PowerStopped
+	dropsChecks := (r.saved.Kept || guests.ChecksReadiness(d.State)) && !r.replacesDisks(d.Plan)
 	switch {
 	case runs && guests.ChecksReadiness(d.Plan):
 		return guests.DeleteOldDisksOnceReady
@@ -66,7 +66,7 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
 // unless the VM gets them back, and new ones that it no longer needs.
 func (d *vmDraft) planUnfinishedDeletions() {
-	resumes := d.Decided.Reinstalls && d.Decided.Source == d.reinstalls.note.Source
+	resumes := d.Decided.ReplacesVolumes && d.Decided.SourceDigest == d.reinstalls.saved.Source
 	for _, slot := range slices.Sorted(maps.Keys(settings.Entries(d.State.Values["devices"]))) {
 		if lifecycle.IsStaged(d.Device(slot)) && !resumes {
 			d.PlanDeletion(slot, "a copy for an unfinished reinstall")
@@ -87,8 +87,8 @@ func (d *vmDraft) planUnfinishedDeletions() {
 // checkOldDisksDeletable rejects a reinstall that ends on a protected VM. Its last call deletes the old
 // disks, which PVE does not allow then.
 func (d *vmDraft) checkOldDisksDeletable() {
-	isRejected := d.vm != nil && !d.Decided.Returns && d.vm.Get("protection") == "1" // By checkReinstall.
-	if d.Rebuilds && len(d.Decided.Deletes) > 0 && !isRejected && settings.IsTrue(d.PlannedSettings()["protection"]) {
+	isRejected := d.vm != nil && !d.Decided.RestoresOldDisks && d.vm.Get("protection") == "1" // By checkReinstall.
+	if d.RunsReinstall && len(d.Decided.Deletes) > 0 && !isRejected && settings.IsTrue(d.PlannedSettings()["protection"]) {
 		d.Diags.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", d.State.Integer("vmid")),
 			"The old disks are deleted last, which Proxmox VE does not allow for a protected VM. Set protection = false, and turn it on in a later apply.")
 	}
@@ -96,7 +96,7 @@ func (d *vmDraft) checkOldDisksDeletable() {
 
 // announceUnfinished warns of what the apply does with an unfinished reinstall.
 func (d *vmDraft) announceUnfinished() {
-	if !d.reinstalls.unfinished || d.Decided.Returns {
+	if !d.reinstalls.unfinished || d.Decided.RestoresOldDisks {
 		return
 	}
 	old := strings.Join(d.oldDisks(), ", ")

@@ -41,11 +41,11 @@ func triggerOf(d settings.Document) attr.Value {
 	return settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["trigger"]
 }
 
-// privateReinstall is the private state key of a [reinstallNote].
+// privateReinstall is the private state key of a [reinstallPrivate].
 const privateReinstall = "reinstall"
 
-// reinstallNote records what a refresh found out about an unfinished reinstall.
-type reinstallNote struct {
+// reinstallPrivate records what a refresh found out about an unfinished reinstall.
+type reinstallPrivate struct {
 	Source string `json:"source"`
 	// Swapped is set once the VM has the new disks.
 	Swapped bool `json:"swapped,omitempty"`
@@ -63,16 +63,16 @@ type reinstallNote struct {
 	Kept bool `json:"kept,omitempty"`
 }
 
-// noteReinstall saves a [reinstallNote] for the plan, which does not read the VM again.
-func noteReinstall(ctx context.Context, f *guests.Refresh) {
+// saveReinstallPrivate saves a [reinstallPrivate] for the plan, which does not read the VM again.
+func saveReinstallPrivate(ctx context.Context, f *guests.Refresh) {
 	swap, inProgress := lifecycle.SwapOf(f.Inspection.Config)
 	if inProgress || lifecycle.HasStaged(f.Inspection.Config) {
-		note := reinstallNote{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
-		note.Detached, note.Stopped, note.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == lifecycle.SwapKept
+		saved := reinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
+		saved.Detached, saved.Stopped, saved.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == lifecycle.SwapKept
 		if swap.CanReturn(f.Inspection.Config) {
-			note.From = swap.From
+			saved.From = swap.From
 		}
-		tfbase.SetPrivate(ctx, f.Private, privateReinstall, note, f.Diags)
+		tfbase.SetPrivate(ctx, f.Private, privateReinstall, saved, f.Diags)
 	} else {
 		tfbase.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
 	}
@@ -84,12 +84,12 @@ type reinstallDecision struct {
 	wanted, possible bool
 	// unfinished is set if an earlier run started a reinstall.
 	unfinished bool
-	note       reinstallNote
+	saved      reinstallPrivate
 }
 
 func loadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) reinstallDecision {
-	note, unfinished := tfbase.GetPrivate[reinstallNote](ctx, private, privateReinstall, diags)
-	return reinstallDecision{note: note, unfinished: unfinished}
+	saved, unfinished := tfbase.GetPrivate[reinstallPrivate](ctx, private, privateReinstall, diags)
+	return reinstallDecision{saved: saved, unfinished: unfinished}
 }
 
 // decide compares the VM's configured source with its previous one. Only a fully created VM that
@@ -101,7 +101,7 @@ func (r *reinstallDecision) decide(config, plan, state settings.Document) {
 	}
 	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) {
 		// Reverting the change that also added reinstall brings the old disks back too.
-		r.wanted = r.note.From != "" && r.note.From == reinstallSource(plan) && !r.hasSwapped(plan)
+		r.wanted = r.saved.From != "" && r.saved.From == sourceDigest(plan) && !r.hasSwapped(plan)
 		return
 	}
 	compare := func(want, had attr.Value) {
@@ -124,12 +124,12 @@ func (r *reinstallDecision) decide(config, plan, state settings.Document) {
 		}
 	}
 	// If a reinstall was killed after its swap, the disks do not match the state.
-	r.wanted = r.wanted || r.note.Swapped && !r.hasSwapped(plan) || r.note.Again && !r.note.Swapped
+	r.wanted = r.wanted || r.saved.Swapped && !r.hasSwapped(plan) || r.saved.Again && !r.saved.Swapped
 }
 
 // hasSwapped reports whether an earlier run already swapped in the planned disks.
 func (r *reinstallDecision) hasSwapped(plan settings.Document) bool {
-	return r.note.Swapped && r.note.Source == reinstallSource(plan)
+	return r.saved.Swapped && r.saved.Source == sourceDigest(plan)
 }
 
 // replacesDisks reports whether the apply may swap in other disks.
@@ -150,17 +150,17 @@ func (d *vmDraft) addsReinstall() bool { return d.inPlace() && triggerOf(d.State
 func (d *vmDraft) planReinstall(ctx context.Context) {
 	r := &d.reinstalls
 	r.decide(d.Config, d.Plan, d.State)
-	d.Rebuilds = len(d.Replaces) == 0 && (r.wanted || r.possible || r.unfinished)
-	if d.Decided.Reinstalls = d.Rebuilds && r.wanted; d.Decided.Reinstalls {
-		d.Decided.Source = reinstallSource(d.Plan)
-		d.Decided.Returns = !r.possible && r.note.From == d.Decided.Source && !r.hasSwapped(d.Plan)
+	d.RunsReinstall = len(d.Replaces) == 0 && (r.wanted || r.possible || r.unfinished)
+	if d.Decided.ReplacesVolumes = d.RunsReinstall && r.wanted; d.Decided.ReplacesVolumes {
+		d.Decided.SourceDigest = sourceDigest(d.Plan)
+		d.Decided.RestoresOldDisks = !r.possible && r.saved.From == d.Decided.SourceDigest && !r.hasSwapped(d.Plan)
 	}
-	if !d.Rebuilds {
+	if !d.RunsReinstall {
 		return
 	}
 	d.Decided.OldDisks = d.decideOldDisks()
-	if r.note.Kept && d.Decided.OldDisks == guests.KeepOldDisks && !r.wanted && !r.possible {
-		d.Rebuilds = false // This is an update like any other.
+	if r.saved.Kept && d.Decided.OldDisks == guests.KeepOldDisks && !r.wanted && !r.possible {
+		d.RunsReinstall = false // This is an update like any other.
 		return
 	}
 	d.announceUnfinished()
@@ -188,7 +188,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
-	if d.Decided.CopiesEFIDisk = !d.Decided.Returns && d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
+	if d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(lifecycle.EFISlot, "after its data is copied")
 		effects[lifecycle.EFISlot], lines = types.StringValue(diskCopied), append(lines, "  "+lifecycle.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
@@ -210,7 +210,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 func (d *vmDraft) effectOn(slot string) (effect, detail string) {
 	source, replaced := d.sources[slot]
 	switch boot := d.systemDisk(); {
-	case source != "" && d.Decided.Returns:
+	case source != "" && d.Decided.RestoresOldDisks:
 		return diskReplaced, " by its old disk, " + source
 	case source != "":
 		return diskReplaced, " by a copy of " + source
@@ -239,7 +239,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		}
 	}
 	d.vm = d.WithPriorDrives(d.vm)
-	if swap, _ := lifecycle.SwapOf(d.vm); d.Decided.Returns {
+	if swap, _ := lifecycle.SwapOf(d.vm); d.Decided.RestoresOldDisks {
 		d.sources, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.sources, func(slot, volid string) bool { return d.vm.Volumes()[slot] == volid })
 		return true
@@ -268,7 +268,7 @@ func (d *vmDraft) replacesDisk(slot string) bool {
 // checkReinstall rejects a reinstall that could not be finished, before anything is changed.
 func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	d.checkOldDisksDeletable()
-	if d.vm == nil || d.Decided.Returns {
+	if d.vm == nil || d.Decided.RestoresOldDisks {
 		return
 	}
 	d.warnBlindRollback()
@@ -313,11 +313,11 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 
 // checkNewDisks checks the replacement disks.
 func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
-	note := lifecycle.Swap{Source: reinstallSource(d.Plan), From: reinstallSource(d.State), Copies: true, Phase: lifecycle.SwapStaging, Originals: d.vm.Volumes()}
+	swap := lifecycle.Swap{Source: sourceDigest(d.Plan), From: sourceDigest(d.State), Copies: true, Phase: lifecycle.SwapStaging, Originals: d.vm.Volumes()}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
 		given := settings.Fields(settings.Entries(d.Config.Values["disks"])[slot])
-		note.Old = append(note.Old, old.Volume)
+		swap.Old = append(swap.Old, old.Volume)
 		if codec.VolumeIn(d.vm.Wanted(slot)) != old.Volume {
 			reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
 		}
@@ -331,7 +331,7 @@ func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject f
 		}
 	}
 	if d.Decided.CopiesEFIDisk {
-		note.Old = append(note.Old, d.vm.Volumes()[lifecycle.EFISlot])
+		swap.Old = append(swap.Old, d.vm.Volumes()[lifecycle.EFISlot])
 	}
-	d.CheckDescription(note.Encode())
+	d.CheckDescription(swap.Encode())
 }

@@ -47,5 +47,5 @@ var kind = &guests.Kind{
 	Clones:           func(settings.Document) bool { return true },
 	Content:          "images",
 	Addresses:        findAddresses,
-	Awaited:          isAwaited, AddressSources: addressSources,
+	Awaited:          isAwaited, AddressInputs: addressInputs,
 }

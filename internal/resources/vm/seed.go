@@ -19,11 +19,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// privateSeed is the private state key of a [seedNote].
+// privateSeed is the private state key of a [seedPrivate].
 const privateSeed = "seed"
 
-// seedNote is the private state of a seed.
-type seedNote struct {
+// seedPrivate is the private state of a seed.
+type seedPrivate struct {
 	// Node is the node that has the image.
 	Node string `json:"node,omitempty"`
 	// CTime is when the image was written there, in Unix seconds, or 0 if unknown.
@@ -34,7 +34,7 @@ type seedNote struct {
 	Outdated []seedImage `json:"outdated,omitempty"`
 }
 
-func (n seedNote) isEmpty() bool {
+func (n seedPrivate) isEmpty() bool {
 	return n.Node == "" && n.CTime == 0 && !n.Given && len(n.Outdated) == 0
 }
 
@@ -43,9 +43,9 @@ type seedImage struct {
 	VolID string `json:"volid"`
 }
 
-func loadSeedNote(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) seedNote {
-	note, _ := tfbase.GetPrivate[seedNote](ctx, from, privateSeed, diags)
-	return note
+func loadSeedPrivate(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) seedPrivate {
+	saved, _ := tfbase.GetPrivate[seedPrivate](ctx, from, privateSeed, diags)
+	return saved
 }
 
 // seedModel is the value of the seed attribute.

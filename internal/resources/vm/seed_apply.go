@@ -25,7 +25,7 @@ import (
 type seedWork struct {
 	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
 	wanted *seedModel
-	note   seedNote
+	saved  seedPrivate
 	// stateSlot is the seed's drive in the state, or "".
 	stateSlot string
 	// emptied lists other drives that had one of the VM's seeds.
@@ -38,17 +38,17 @@ type seedWork struct {
 
 // placeSeed uploads the planned image before the guest's configuration refers to it.
 func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) error {
-	held, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
-	a.seed.stateSlot = held.Slot.ValueString()
-	a.seed.noteBootOrder(config)
+	prior, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
+	a.seed.stateSlot = prior.Slot.ValueString()
+	a.seed.rememberBootOrder(config)
 	wanted, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags)
 	if !ok {
-		a.seed.note.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
+		a.seed.saved.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
 		return nil
 	}
 	given, _ := seedOf(ctx, a.Managed.Values["seed"], a.Diags)
 	a.seed.wanted = &wanted
-	a.seed.note.Given = !given.InstanceID.IsNull()
+	a.seed.saved.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
 		slot := a.seedSlot(config)
 		if slot == "" {
@@ -66,26 +66,26 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 	name := seedconfig.Name{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
 	wanted.SetImage(name, made.InstanceID, made.Size())
 	a.retireSeed(ctx, seedImage{a.Guest.Node, name.String()})
-	a.seed.note.CTime = 0
+	a.seed.saved.CTime = 0
 	stored, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, made)
 	if err != nil {
 		return fmt.Errorf("cannot upload the seed: %w", err)
 	}
-	a.seed.note.CTime = int64(stored.CTime)
+	a.seed.saved.CTime = int64(stored.CTime)
 	return nil
 }
 
 // retireSeed records that a new image replaces the one in the state. The new image is listed for
 // deletion too, because a failure before the state is written would leave it behind.
 func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
-	old, exists := seedInState(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
-	note := &a.seed.note
-	note.Outdated = slices.DeleteFunc(note.Outdated, func(each seedImage) bool { return each == fresh || each == old })
+	old, exists := seedInState(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
+	saved := &a.seed.saved
+	saved.Outdated = slices.DeleteFunc(saved.Outdated, func(each seedImage) bool { return each == fresh || each == old })
 	if exists && old != fresh {
-		note.Outdated = append(note.Outdated, old)
+		saved.Outdated = append(saved.Outdated, old)
 	}
-	note.Outdated = append(note.Outdated, fresh)
-	note.Node = fresh.Node
+	saved.Outdated = append(saved.Outdated, fresh)
+	saved.Node = fresh.Node
 }
 
 // seedSlot picks the drive for a seed without a configured slot. It skips slots that are configured
@@ -137,21 +137,21 @@ func newMAC() string {
 	return fmt.Sprintf("BC:24:11:%02X:%02X:%02X", tail[0], tail[1], tail[2])
 }
 
-// attachSeed inserts the seed into its drive, and ejects one that is no longer wanted. real
+// attachSeed inserts the seed into its drive, and ejects one that is no longer wanted. actual
 // contains the current values, and now the desired ones.
-func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
+func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 	if a.LeavesAttribute("seed") {
 		return nil
 	}
 	slot := a.seed.stateSlot
-	if now[slot] == real[slot] && a.isOwnSeed(mediumIn(real[slot])) {
+	if now[slot] == actual[slot] && a.isOwnSeed(mediumIn(actual[slot])) {
 		now[slot] = vmsettings.EmptyDrive
 	}
 	if !a.Plan.Values["seed"].Equal(a.State.Values["seed"]) {
 		for _, other := range seedDrives(now, a.Guest.UID, a.Managed) {
 			now[other], a.seed.emptied = vmsettings.EmptyDrive, append(a.seed.emptied, other)
-			if image := (seedImage{a.Guest.Node, mediumIn(real[other])}); a.isOwnSeed(image.VolID) && !slices.Contains(a.seed.note.Outdated, image) {
-				a.seed.note.Outdated = append(a.seed.note.Outdated, image)
+			if image := (seedImage{a.Guest.Node, mediumIn(actual[other])}); a.isOwnSeed(image.VolID) && !slices.Contains(a.seed.saved.Outdated, image) {
+				a.seed.saved.Outdated = append(a.seed.saved.Outdated, image)
 			}
 		}
 	}
@@ -159,8 +159,8 @@ func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
 		return nil
 	}
 	slot, volid := a.seed.wanted.Slot.ValueString(), a.seed.wanted.VolumeID.ValueString()
-	if mediumIn(real[slot]) == volid {
-		now[slot] = real[slot]
+	if mediumIn(actual[slot]) == volid {
+		now[slot] = actual[slot]
 		return nil
 	}
 	now[slot], err = vmsettings.Medium{}.Put("", volid)
@@ -192,7 +192,7 @@ func (a *vmApply) isOwnSeed(volid string) bool {
 // refers to it, or if another VM uses it, such as a copy of the guest.
 func (a *vmApply) dropSeeds(ctx context.Context) {
 	a.keepSeed()
-	if a.Latest == nil || len(a.seed.note.Outdated) == 0 {
+	if a.Latest == nil || len(a.seed.saved.Outdated) == 0 {
 		return
 	}
 	snapshots, err := a.Client.VMs.SnapshotsByVolume(ctx, a.Latest.Node, a.Latest.VMID)
@@ -200,7 +200,7 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 		explain.AddWarning(a.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
 		return
 	}
-	a.seed.note.Outdated = slices.DeleteFunc(a.seed.note.Outdated, func(each seedImage) bool {
+	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each seedImage) bool {
 		if named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0; named && a.canAccessSeed(ctx, each) {
 			return false
 		}
@@ -215,12 +215,12 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 
 // canAccessSeed reports whether an image is accessible on the guest's node. The same volume ID on the
 // guest's previous node is a different file, unless the storage is shared.
-func (a *vmApply) canAccessSeed(ctx context.Context, held seedImage) bool {
-	if held.Node == a.Latest.Node {
+func (a *vmApply) canAccessSeed(ctx context.Context, prior seedImage) bool {
+	if prior.Node == a.Latest.Node {
 		return true
 	}
-	name, _ := seedconfig.ParseName(held.VolID)
-	shared, err := a.Client.View.IsShared(ctx, held.Node, name.Storage)
+	name, _ := seedconfig.ParseName(prior.VolID)
+	shared, err := a.Client.View.IsShared(ctx, prior.Node, name.Storage)
 	return shared || err != nil
 }
 
@@ -229,23 +229,23 @@ func (a *vmApply) keepSeed() {
 	if a.seed.wanted == nil {
 		return
 	}
-	current := seedImage{a.seed.note.Node, a.seed.wanted.VolumeID.ValueString()}
-	a.seed.note.Outdated = slices.DeleteFunc(a.seed.note.Outdated, func(each seedImage) bool { return each == current })
+	current := seedImage{a.seed.saved.Node, a.seed.wanted.VolumeID.ValueString()}
+	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each seedImage) bool { return each == current })
 }
 
-// saveSeedNote writes the seed's private state, which a VM without a seed does not have.
-func (a *vmApply) saveSeedNote(ctx context.Context) {
-	if a.seed.note.isEmpty() {
+// saveSeedPrivate writes the seed's private state, which a VM without a seed does not have.
+func (a *vmApply) saveSeedPrivate(ctx context.Context) {
+	if a.seed.saved.isEmpty() {
 		tfbase.DropPrivate(ctx, a.Private, privateSeed, a.Diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, a.Private, privateSeed, a.seed.note, a.Diags)
+	tfbase.SetPrivate(ctx, a.Private, privateSeed, a.seed.saved, a.Diags)
 }
 
 // saveSeed writes the seed to a state. If no image was built, its unknown attributes become null.
 func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 	a.keepSeed()
-	a.saveSeedNote(ctx)
+	a.saveSeedPrivate(ctx)
 	if a.seed.wanted != nil {
 		state.Values["seed"] = seedValue(ctx, state, *a.seed.wanted, a.Diags)
 		return
@@ -270,7 +270,7 @@ const restoreTimeout = 20 * time.Second
 // that creates a volume, as a migration does too.
 func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
 	var swap lifecycle.Swap
-	if !a.First && a.Moves() {
+	if !a.Unprovisioned && a.Moves() {
 		config, err := a.dropOutdatedNames(ctx)
 		if err != nil {
 			return nil, err
@@ -294,13 +294,13 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 		return a.Relocate(ctx, a.migrationStorage())
 	}
 	ejected, err := a.ejectSeed(ctx)
-	source := a.Guest.Node
+	fromNode := a.Guest.Node
 	var config *guestconfig.Config
 	if err == nil {
 		config, err = a.Relocate(ctx, a.migrationStorage())
 	}
 	if err != nil && len(ejected) > 0 {
-		a.restoreSeed(ctx, source, ejected)
+		a.restoreSeed(ctx, fromNode, ejected)
 	}
 	return config, err
 }
@@ -313,7 +313,7 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 	}
 	ejected := map[string]string{}
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		a.seed.noteBootOrder(config)
+		a.seed.rememberBootOrder(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range config.Current {
 			if guestconfig.DiskSlots.Has(slot) && a.isOwnSeed(mediumIn(value)) {
@@ -335,13 +335,13 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 
 // restoreSeed reinserts the seed into the drives that are still empty, if the VM is still on the
 // node that has the seed.
-func (a *vmApply) restoreSeed(ctx context.Context, source string, ejected map[string]string) {
+func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[string]string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
 	defer cancel()
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range ejected {
-			if now := config.Wanted(slot); config.Node == source && (now == "" || mediumIn(now) == vmsettings.NoMedium) {
+			if now := config.Wanted(slot); config.Node == fromNode && (now == "" || mediumIn(now) == vmsettings.NoMedium) {
 				update.Set[slot] = value
 			}
 		}

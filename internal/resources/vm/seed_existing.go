@@ -15,7 +15,7 @@ import (
 
 // warnFirstSeed warns that cloud-init treats an existing VM that gets a seed as a new machine.
 func (d *vmDraft) warnFirstSeed(given seedModel) {
-	if !d.State.Provisioned() || d.Rebuilds || !settings.IsNull(d.State.Values["seed"]) || !given.InstanceID.IsNull() {
+	if !d.State.Provisioned() || d.RunsReinstall || !settings.IsNull(d.State.Values["seed"]) || !given.InstanceID.IsNull() {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("seed"), "A VM that gets a seed runs the user data at its next boot, and creates new SSH host keys",
@@ -45,8 +45,8 @@ func (d *vmDraft) seedNeedsDrive() bool {
 	return i >= 0 && d.Device(cloudInitSlots[i]) == ""
 }
 
-// noteBootOrder records the boot order from before the apply's first write.
-func (s *seedWork) noteBootOrder(config *guestconfig.Config) {
+// rememberBootOrder records the boot order from before the apply's first write.
+func (s *seedWork) rememberBootOrder(config *guestconfig.Config) {
 	if s.bootOrder == nil {
 		s.bootOrder = bootDevices(config)
 	}
@@ -72,7 +72,7 @@ func (a *vmApply) keepBootOrder(ctx context.Context) error {
 		_, configured := settings.Entries(a.Managed.Values["cdrom"])[slot]
 		return slot == "" || configured || slices.Contains(a.seed.bootOrder, slot)
 	})
-	if a.First || a.seed.bootOrder == nil || len(slots) == 0 {
+	if a.Unprovisioned || a.seed.bootOrder == nil || len(slots) == 0 {
 		return nil
 	}
 	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

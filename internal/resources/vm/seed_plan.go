@@ -30,7 +30,7 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 
 func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	given, _ := seedOf(ctx, d.Config.Values["seed"], d.Diags)
-	held, _ := seedOf(ctx, d.State.Values["seed"], d.Diags)
+	prior, _ := seedOf(ctx, d.State.Values["seed"], d.Diags)
 	c := d.seedContext(given)
 	// ignore_changes sends the prior seed, without its write-only values. It is recognized by a
 	// computed value: the volume or, with ignore_changes = all, the instance ID.
@@ -40,7 +40,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		d.Config.Values["seed"] = seedValue(ctx, d.Config, given, d.Diags)
 	}
 	planned, err := seedconfig.Draft{
-		Config: given.Model, State: held.Model, Exists: held.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(held.Storage),
+		Config: given.Model, State: prior.Model, Exists: prior.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(prior.Storage),
 		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || c != nil && (given.UsesSecrets() || pinned) && !d.Differs("name") && !d.MACsChange(),
 	}.Plan(ctx)
 	if err != nil {
@@ -48,11 +48,11 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		return
 	}
 	slot := given.Slot
-	_, taken := settings.Entries(d.Config.Values["cdrom"])[held.Slot.ValueString()]
+	_, taken := settings.Entries(d.Config.Values["cdrom"])[prior.Slot.ValueString()]
 	switch {
 	case !slot.IsNull():
-	case held.Slot.ValueString() != "" && !taken:
-		slot = held.Slot
+	case prior.Slot.ValueString() != "" && !taken:
+		slot = prior.Slot
 	default:
 		slot = types.StringUnknown()
 	}

@@ -25,29 +25,29 @@ import (
 // apply recreates it.
 func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	values := guests.EffectiveValues(f.Inspection.Config)
-	held, ok := seedOf(ctx, state.Values["seed"], f.Diags)
+	prior, ok := seedOf(ctx, state.Values["seed"], f.Diags)
 	if !ok && f.Importing {
 		findSeed(ctx, f, state, values)
 		return
 	}
-	volid := held.VolumeID.ValueString()
+	volid := prior.VolumeID.ValueString()
 	if !ok || volid == "" {
 		return
 	}
 	image, err := seedconfig.Lookup(ctx, f.Client, f.Inspection.Node, volid)
 	size, ctime := int64(image.Size), int64(image.CTime)
-	note, problem := loadSeedNote(ctx, f.Private, f.Diags), ""
-	unmoved := note.Node == f.Inspection.Node && note.CTime != 0
+	saved, problem := loadSeedPrivate(ctx, f.Private, f.Diags), ""
+	unmoved := saved.Node == f.Inspection.Node && saved.CTime != 0
 	switch {
 	case err != nil:
 		explain.AddWarningAs(f.Diags, "Cannot read the seed; its last known state is kept", "read the seed "+volid+"; its last known state is kept", err)
-	case size == 0 && note.Node != "" && note.Node != f.Inspection.Node:
-		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", note.Node, f.Inspection.Node)
+	case size == 0 && saved.Node != "" && saved.Node != f.Inspection.Node:
+		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", saved.Node, f.Inspection.Node)
 	case size == 0:
 		problem = "The seed " + volid + " was deleted"
-	case size != held.Size.ValueInt64(), unmoved && ctime != note.CTime:
+	case size != prior.Size.ValueInt64(), unmoved && ctime != saved.CTime:
 		problem = "The seed " + volid + " was changed outside Terraform"
-	case mediumIn(values[held.Slot.ValueString()]) != volid:
+	case mediumIn(values[prior.Slot.ValueString()]) != volid:
 		problem = "The seed " + volid + " is no longer in its drive"
 	case len(seedDrives(values, f.Guest.UID, state)) > 1:
 		problem = "The VM has a seed in each of the drives " + strings.Join(seedDrives(values, f.Guest.UID, state), ", ")
@@ -56,21 +56,21 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		if size != 0 && !unmoved {
 			// On a shared storage, the image is available on the guest's current node. The node
 			// that it was uploaded to may be down when it has to be deleted.
-			note.Node, note.CTime = f.Inspection.Node, ctime
-			tfbase.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
+			saved.Node, saved.CTime = f.Inspection.Node, ctime
+			tfbase.SetPrivate(ctx, f.Private, privateSeed, saved, f.Diags)
 		}
 		return
 	}
 	f.Diags.AddWarning("The VM's seed is missing or was changed",
 		problem+". The next apply restores the VM's cloud-init seed.")
 	// The image is dropped from the state but may still exist, so list it for deletion.
-	lost := seedImage{cmp.Or(note.Node, f.Inspection.Node), volid}
-	if !slices.Contains(note.Outdated, lost) {
-		note.Outdated = append(note.Outdated, lost)
-		tfbase.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
+	lost := seedImage{cmp.Or(saved.Node, f.Inspection.Node), volid}
+	if !slices.Contains(saved.Outdated, lost) {
+		saved.Outdated = append(saved.Outdated, lost)
+		tfbase.SetPrivate(ctx, f.Private, privateSeed, saved, f.Diags)
 	}
-	held.ClearImage()
-	state.Values["seed"] = seedValue(ctx, state, held, f.Diags)
+	prior.ClearImage()
+	state.Values["seed"] = seedValue(ctx, state, prior, f.Diags)
 }
 
 // checkDrives warns about configured images that are not on the guest's node, because the guest
@@ -121,25 +121,25 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 
 // seedInState returns the image in a state. It is on the guest's node, unless the private state names
 // another.
-func seedInState(ctx context.Context, state settings.Document, node string, note seedNote, diags *diag.Diagnostics) (seedImage, bool) {
-	held, ok := seedOf(ctx, state.Values["seed"], diags)
-	return seedImage{cmp.Or(note.Node, node), held.VolumeID.ValueString()}, ok && held.VolumeID.ValueString() != ""
+func seedInState(ctx context.Context, state settings.Document, node string, saved seedPrivate, diags *diag.Diagnostics) (seedImage, bool) {
+	prior, ok := seedOf(ctx, state.Values["seed"], diags)
+	return seedImage{cmp.Or(saved.Node, node), prior.VolumeID.ValueString()}, ok && prior.VolumeID.ValueString() != ""
 }
 
 // seedsOf returns the images of the guest in a state: the one in its drive, and those that were
 // replaced.
-func seedsOf(ctx context.Context, state settings.Document, node string, note seedNote, diags *diag.Diagnostics) []seedImage {
-	held, ok := seedInState(ctx, state, node, note, diags)
-	if !ok || slices.Contains(note.Outdated, held) {
-		return note.Outdated
+func seedsOf(ctx context.Context, state settings.Document, node string, saved seedPrivate, diags *diag.Diagnostics) []seedImage {
+	prior, ok := seedInState(ctx, state, node, saved, diags)
+	if !ok || slices.Contains(saved.Outdated, prior) {
+		return saved.Outdated
 	}
-	return append(slices.Clip(note.Outdated), held)
+	return append(slices.Clip(saved.Outdated), prior)
 }
 
 // deleteSeeds deletes the images of a deleted guest. If another VM uses an image, such as a copy of
 // the guest, it fails with an error that names that VM.
-func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, note seedNote, diags *diag.Diagnostics) {
-	known := seedsOf(ctx, state, state.Text("node"), note, diags)
+func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, saved seedPrivate, diags *diag.Diagnostics) {
+	known := seedsOf(ctx, state, state.Text("node"), saved, diags)
 	for _, each := range append(known, orphanedSeeds(ctx, client, state, known, diags)...) {
 		users, err := otherUsers(ctx, client, each)
 		if err == nil && len(users) > 0 {
@@ -179,8 +179,8 @@ type seedPlace struct{ Node, Storage string }
 // seedPlaces returns the storages that contain or used to contain a guest's seeds.
 func seedPlaces(ctx context.Context, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedPlace {
 	var places []seedPlace
-	if held, ok := seedOf(ctx, state.Values["seed"], diags); ok && held.Storage.ValueString() != "" {
-		places = append(places, seedPlace{state.Text("node"), held.Storage.ValueString()})
+	if prior, ok := seedOf(ctx, state.Values["seed"], diags); ok && prior.Storage.ValueString() != "" {
+		places = append(places, seedPlace{state.Text("node"), prior.Storage.ValueString()})
 	}
 	for _, each := range known {
 		name, ok := seedconfig.ParseName(each.VolID)
@@ -193,8 +193,8 @@ func seedPlaces(ctx context.Context, state settings.Document, known []seedImage,
 
 // otherUsers returns the other VMs that use an image which its own guest no longer uses. The image
 // is not meant for any other VM, so VMs on an unreachable node are ignored.
-func otherUsers(ctx context.Context, client *proxmox.Client, held seedImage) ([]proxmox.VolumeUser, error) {
-	users, err := seedconfig.Users(ctx, client, held.Node, held.VolID)
+func otherUsers(ctx context.Context, client *proxmox.Client, prior seedImage) ([]proxmox.VolumeUser, error) {
+	users, err := seedconfig.Users(ctx, client, prior.Node, prior.VolID)
 	if proxmox.IsUncheckedVMs(err) {
 		err = nil
 	}
@@ -205,7 +205,7 @@ func otherUsers(ctx context.Context, client *proxmox.Client, held seedImage) ([]
 // stay in the state together with the guest, and the next apply or destroy deletes them. An image
 // that the guest still uses under its new owner does not count.
 func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
-	known := seedsOf(ctx, f.State, f.State.Text("node"), loadSeedNote(ctx, f.Private, f.Diags), f.Diags)
+	known := seedsOf(ctx, f.State, f.State.Text("node"), loadSeedPrivate(ctx, f.Private, f.Diags), f.Diags)
 	left := slices.DeleteFunc(append(known, orphanedSeeds(ctx, f.Client, f.State, known, f.Diags)...), func(each seedImage) bool {
 		if f.Inspection.Config != nil && f.Inspection.Config.SlotOf(each.VolID) != "" {
 			return true

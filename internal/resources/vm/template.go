@@ -80,37 +80,37 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if f == nil {
 		return
 	}
-	client, diags, state, guest, look := f.Client, f.Diags, f.State, f.Guest, f.Inspection
+	client, diags, state, guest, inspection := f.Client, f.Diags, f.State, f.Guest, f.Inspection
 	switch {
 	case f.Gone() && (f.HasLeftovers(ctx) || leavesCustomizeSeed(ctx, client, state, diags)):
 		state.Values["provisioned"] = types.BoolValue(false)
 		state.Save(ctx, &resp.State.Raw, diags)
-		r.NoteRefreshed(ctx, state, f.Private, diags)
+		r.RecordRefreshed(ctx, state, f.Private, diags)
 		return
 	case f.Gone():
 		diags.AddWarning("A template no longer exists", templateKind.Describe(state)+" no longer exists. "+f.GoneReason())
 		resp.State.RemoveResource(ctx)
 		return
-	case !look.Ownership.Owned() && !guests.AwaitsMarker(state, look):
+	case !inspection.Ownership.Owned() && !guests.AwaitsMarker(state, inspection):
 		diags.AddWarning("A template cannot be read",
-			templateKind.Describe(state)+" cannot be read. "+look.Err(guest).Error()+"\n\nIts last known state is kept.")
+			templateKind.Describe(state)+" cannot be read. "+inspection.Err(guest).Error()+"\n\nIts last known state is kept.")
 		return
 	}
-	if look.Ownership == proxmox.Ours && !look.Config.Template() {
+	if inspection.Ownership == proxmox.Ours && !inspection.Config.Template() {
 		diags.AddWarning("A template was converted to a VM",
 			templateKind.Describe(state)+" is no longer a template. It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
-	reader := &settings.Reader{Values: guests.EffectiveValues(look.Config), Purpose: settings.Refreshing}
+	reader := &settings.Reader{Values: guests.EffectiveValues(inspection.Config), Purpose: settings.Refreshing}
 	if settings.IsNull(state.Values["name"]) {
 		reader.Purpose = settings.Importing
-		templateKind.ReadImported(state, look.Config)
+		templateKind.ReadImported(state, inspection.Config)
 	}
 	state.Put(reader.Object(templateTable, "", state.Object()))
-	if state.Values["node"] = types.StringValue(look.Node); look.Ownership.Owned() {
+	if state.Values["node"] = types.StringValue(inspection.Node); inspection.Ownership.Owned() {
 		state.Values["uid"] = types.StringValue(guest.UID)
 		guests.SaveIdentity(ctx, resp.Identity, state, diags)
 	}
-	state.Values["provisioned"] = types.BoolValue(look.Ownership != proxmox.Unfinished && isConverted(ctx, client, look.Config, diags))
+	state.Values["provisioned"] = types.BoolValue(inspection.Ownership != proxmox.Unfinished && isConverted(ctx, client, inspection.Config, diags))
 	f.Save(ctx, state)
 }
 
@@ -136,14 +136,14 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a := &vmApply{Apply: begun}
-	if wanted, customizes := customizeOf(ctx, a.Plan, a.Diags); customizes && a.First {
+	if wanted, customizes := customizeOf(ctx, a.Plan, a.Diags); customizes && a.Unprovisioned {
 		a.Extend(wanted.Limit() + powerOffTimeout)
 	}
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.Prepare(ctx); err != nil {
 			return err
 		}
-		if a.First {
+		if a.Unprovisioned {
 			if err := a.Resume(ctx); err != nil {
 				return err
 			}

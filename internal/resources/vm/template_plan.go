@@ -121,7 +121,7 @@ func (d *vmDraft) planTemplateVolumes() {
 // replacement. PVE changes volume options in place, and can grow volumes until the VM is converted.
 // The source images of an imported template are not known.
 func (d *vmDraft) recreatesVolumes(g *settings.Group) bool {
-	planned, held, real := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Actual)[g.Name])
+	planned, prior, actual := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Actual)[g.Name])
 	if isUnknown(d.Plan.Values[g.Name]) {
 		return false
 	}
@@ -129,18 +129,18 @@ func (d *vmDraft) recreatesVolumes(g *settings.Group) bool {
 		if element.IsUnknown() {
 			continue
 		}
-		if held[slot] == nil {
+		if prior[slot] == nil {
 			return true
 		}
 		for _, s := range g.Settings {
 			want := settings.Fields(element)[s.Name]
-			isMet := settings.IsSame(want, settings.Fields(held[slot])[s.Name]) || settings.IsSame(want, settings.Fields(real[slot])[s.Name])
+			isMet := settings.IsSame(want, settings.Fields(prior[slot])[s.Name]) || settings.IsSame(want, settings.Fields(actual[slot])[s.Name])
 			if d.isFixed(&s) && !isUnknown(want) && !isMet {
 				return true
 			}
 		}
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Keys(held)), func(slot string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(slot string) bool {
 		wasConfigured := g.Slots == nil || d.Applied.Has(settings.At(g.Name).AtMapKey(slot)) // An imported disk stays if it is not listed.
 		return wasConfigured && planned[slot] == nil
 	})
@@ -195,7 +195,7 @@ func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guests.Checker) {
 			return
 		}
 		c.CheckNodeOfNew(ctx)
-		d.notePlanned(c)
+		d.recordPlanned(c)
 		d.checkCustomize(ctx, c)
 		for slot, disk := range d.Elements("disks") {
 			d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)

@@ -14,21 +14,21 @@ import (
 
 // Update changes the VM in place, or finishes one that an earlier run left incomplete.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	note := loadSeedNote(ctx, req.Private, &resp.Diagnostics)
+	saved := loadSeedPrivate(ctx, req.Private, &resp.Diagnostics)
 	begun := r.BeginUpdate(ctx, req, resp)
 	if begun == nil {
 		return
 	}
-	a := &vmApply{Apply: begun, seed: seedWork{note: note}}
+	a := &vmApply{Apply: begun, seed: seedWork{saved: saved}}
 	r.NoteApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.checkHeldFree(ctx); err != nil {
 			return err
 		}
-		if !a.First && a.Decided.Rebuilds {
+		if !a.Unprovisioned && a.Decided.RunsReinstall {
 			return a.reinstall(ctx)
 		}
-		if !a.First {
+		if !a.Unprovisioned {
 			return a.change(ctx)
 		}
 		if err := a.Resume(ctx); err != nil {
@@ -47,7 +47,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	if a.Diags.HasError() {
 		a.SaveFailed(ctx)
-		a.saveSeedNote(ctx)
+		a.saveSeedPrivate(ctx)
 		return
 	}
 	a.save(ctx, finished)

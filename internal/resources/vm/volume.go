@@ -50,10 +50,10 @@ type move struct{ slot, storage, format string }
 
 // moves returns the volumes whose storage or format differs from the configuration.
 func (a *vmApply) moves(config *guestconfig.Config) []move {
-	real := guests.EffectiveValues(config)
+	actual := guests.EffectiveValues(config)
 	var moves []move
 	for _, v := range a.volumes() {
-		disk, err := codec.ParseDisk(real[v.slot])
+		disk, err := codec.ParseDisk(actual[v.slot])
 		if err != nil || disk.Storage() == "" {
 			continue
 		}

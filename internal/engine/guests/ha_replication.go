@@ -111,8 +111,8 @@ func readServices(ctx context.Context, client *proxmox.Client, state settings.Do
 }
 
 func readHA(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, r *settings.Reader) error {
-	held := state.Values[haGroup.Name]
-	if settings.IsNull(held) {
+	prior := state.Values[haGroup.Name]
+	if settings.IsNull(prior) {
 		if r.Purpose != settings.Importing {
 			return nil
 		}
@@ -127,14 +127,14 @@ func readHA(ctx context.Context, client *proxmox.Client, state settings.Document
 	r.Values = status.Services[proxmox.HASID(guest.GuestKind(), guest.VMID)].Settings()
 	state.Values[haGroup.Name] = types.ObjectNull(haGroup.ObjectType().AttrTypes)
 	if r.Values != nil {
-		state.Values[haGroup.Name] = r.Object(haGroup, "", held)
+		state.Values[haGroup.Name] = r.Object(haGroup, "", prior)
 	}
 	return nil
 }
 
 func readReplication(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, r *settings.Reader) error {
-	held := state.Values[replicationGroup.Name]
-	if settings.IsNull(held) && r.Purpose != settings.Importing {
+	prior := state.Values[replicationGroup.Name]
+	if settings.IsNull(prior) && r.Purpose != settings.Importing {
 		return nil
 	}
 	jobs, err := client.View.ReplicationJobs(ctx)
@@ -151,7 +151,7 @@ func readReplication(ctx context.Context, client *proxmox.Client, state settings
 	for target, job := range proxmox.ReplicationsTo(jobs, guest, targets) {
 		if job.Removing == "" {
 			r.Values = job.Settings()
-			found[target] = r.Object(replicationGroup, "", settings.Entries(held)[target])
+			found[target] = r.Object(replicationGroup, "", settings.Entries(prior)[target])
 		}
 	}
 	if len(found) > 0 || r.Purpose != settings.Importing {

@@ -40,11 +40,11 @@ func (a *Apply) applyServices(ctx context.Context) error {
 // serviceChanged reports whether g must be written. For a guest that is being created it is always
 // written, although an earlier run may already have done so.
 func (a *Apply) serviceChanged(g *settings.Group) bool {
-	config, held := a.Managed.Values[g.Name], a.State.Values[g.Name]
-	if a.First || a.released {
-		return !settings.IsNull(config) || !settings.IsNull(held)
+	config, prior := a.Managed.Values[g.Name], a.State.Values[g.Name]
+	if a.Unprovisioned || a.released {
+		return !settings.IsNull(config) || !settings.IsNull(prior)
 	}
-	return !settings.IsSame(a.Plan.Values[g.Name], held)
+	return !settings.IsSame(a.Plan.Values[g.Name], prior)
 }
 
 // recordService records that g was written, so that the state has it if the apply fails later.
@@ -58,7 +58,7 @@ func (a *Apply) recordService(g *settings.Group) {
 // setHA puts the guest under HA and waits until it reaches the requested power state. If no state
 // is configured, it requests the current one, because PVE's default would start a stopped guest.
 func (a *Apply) setHA(ctx context.Context) error {
-	if !a.First {
+	if !a.Unprovisioned {
 		// The plan may have run during a backup, and HA must not act on a guest that a backup has
 		// stopped.
 		own, err := lifecycle.SteadyPower(ctx, a.Client, a.Guest, progress(ctx))
@@ -102,7 +102,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 		return err
 	}
 	if a.Guest.Jobs != "" { // A new job may get the ID of one that is gone.
-		if err := a.noteJobs(ctx, wanted); err != nil {
+		if err := a.recordJobs(ctx, wanted); err != nil {
 			return err
 		}
 	}
@@ -114,7 +114,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 			return err
 		}
 	}
-	return a.noteJobs(ctx, wanted)
+	return a.recordJobs(ctx, wanted)
 }
 
 // diffService returns the update for an HA resource or replication job. has is its current

@@ -159,7 +159,7 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 // apply will take over.
 func (c *Checker) checkReplication(ctx context.Context) {
 	d, here := c.draft, settings.At(replicationGroup.Name)
-	held := settings.Entries(d.State.Values[replicationGroup.Name])
+	prior := settings.Entries(d.State.Values[replicationGroup.Name])
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, "list the replication jobs", err)
@@ -169,7 +169,7 @@ func (c *Checker) checkReplication(ctx context.Context) {
 	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: d.State.Integer("vmid"), Node: c.Node}, targets)
 	for _, target := range targets {
 		at := here.AtMapKey(target)
-		if held[target] != nil || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {
+		if prior[target] != nil || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {
 			continue
 		}
 		if job, exists := there[target]; exists && d.State.Exists() {

@@ -72,12 +72,12 @@ const (
 // forbiddenPath returns an ACL path of the port on which the token lacks [useNetwork], or "". PVE
 // checks each VLAN, or else the bridge. Finding the zone of a vnet takes another privilege, so any
 // zone counts.
-func (p port) forbiddenPath(held proxmox.Permissions) string {
+func (p port) forbiddenPath(permissions proxmox.Permissions) string {
 	if p.bridge == "" {
 		return ""
 	}
 	zones := map[string]bool{localZone: true}
-	for granted := range held {
+	for granted := range permissions {
 		if below, ok := strings.CutPrefix(granted, zonesPath); ok {
 			zone, _, _ := strings.Cut(below, "/")
 			zones[zone] = true
@@ -86,7 +86,7 @@ func (p port) forbiddenPath(held proxmox.Permissions) string {
 	for _, object := range p.objects() {
 		allowed := false
 		for zone := range zones {
-			allowed = allowed || held.Holds(zonesPath+zone+"/"+object, useNetwork)
+			allowed = allowed || permissions.Holds(zonesPath+zone+"/"+object, useNetwork)
 		}
 		if !allowed {
 			return zonesPath + localZone + "/" + object
