@@ -94,10 +94,10 @@ func (r *Resource) warnSharedAddresses(d *Draft) {
 		return
 	}
 	users, prior := runfacts.Of[addressUsers](r.Data.Facts), staticAddresses(d.State)
-	user := addressUser{kind: d.Kind, name: d.Plan.Text(d.Kind.NameAttribute), vmid: d.Plan.Integer("vmid")}
+	user := addressUser{kind: d.Kind, name: d.Plan.Text(d.Kind.NameAttribute), vmid: d.Plan.VMID()}
 	for slot, addresses := range planned {
 		p, known := d.plannedPort(slot)
-		if !known || settings.IsTrue(settings.Fields(settings.Entries(d.Plan.Values["network"])[slot])["link_down"]) {
+		if !known || settings.IsTrue(settings.Fields(d.Plan.Network()[slot])["link_down"]) {
 			continue
 		}
 		network, before := p.bridge, portOf(d.Device(slot))

@@ -194,7 +194,7 @@ func (k *Kind) reportAddresses(state settings.Document, config *guestconfig.Conf
 			devices[slot] = found.device(slot, mac, settings.Entries(last)[slot])
 		}
 	}
-	if planned := settings.Entries(state.Values["addresses"]); settle && planned != nil {
+	if planned := state.Addresses(); settle && planned != nil {
 		devices = settleAddresses(planned, devices)
 	}
 	state.Values["addresses"] = types.MapValueMust(addressType, devices)
@@ -248,7 +248,7 @@ func SortedSlots(devices map[string]attr.Value) []string {
 // MACs returns the MAC addresses in the state, by slot.
 func MACs(state settings.Document) map[string]string {
 	macs := map[string]string{}
-	for slot, device := range settings.Entries(state.Values["addresses"]) {
+	for slot, device := range state.Addresses() {
 		macs[slot] = settings.TextOf(settings.Fields(device)["mac"])
 	}
 	return macs

@@ -32,7 +32,7 @@ func (r *Resource) checkAntiAffinity(ctx context.Context, d *Draft) {
 		}
 		return
 	}
-	run, vmid, node := runfacts.Of[plannedNodes](r.Data.Facts), d.State.Integer("vmid"), d.Plan.Text("node")
+	run, vmid, node := runfacts.Of[plannedNodes](r.Data.Facts), d.State.VMID(), d.Plan.Node()
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	if run.groups == nil {
@@ -74,7 +74,7 @@ func (d *Draft) freeNode(ctx context.Context, group string, planned map[int]stri
 		}
 	}
 	var free []string
-	allowed := d.Config.List("allowed_nodes")
+	allowed := d.Config.AllowedNodes()
 	for _, node := range nodes {
 		if node.Online() && !taken[node.Node] && (len(allowed) == 0 || slices.Contains(allowed, node.Node)) {
 			free = append(free, node.Node)

@@ -360,12 +360,12 @@ func (a *Apply) mark(ctx context.Context) error {
 // or was planned to move. A guest that has moved since the plan stays where it is.
 func (a *Apply) Moves() bool {
 	isNew := a.Unprovisioned && len(a.Applied) == 0
-	return a.isElsewhere() && (isNew || a.Plan.Text("node") != a.State.Text("node"))
+	return a.isElsewhere() && (isNew || a.Plan.Node() != a.State.Node())
 }
 
 // isElsewhere reports whether the guest is on another node than planned.
 func (a *Apply) isElsewhere() bool {
-	target := a.Plan.Text("node")
+	target := a.Plan.Node()
 	return target != "" && a.Guest.Node != "" && target != a.Guest.Node
 }
 
@@ -377,7 +377,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	if err := a.dropInherited(ctx); err != nil {
 		return nil, err
 	}
-	if pool := a.Plan.Text("pool"); a.State.Exists() && pool != "" && pool != a.State.Text("pool") {
+	if pool := a.Plan.Pool(); a.State.Exists() && pool != "" && pool != a.State.Pool() {
 		if err := lifecycle.JoinPool(ctx, a.Client, a.Guest, pool); err != nil {
 			return nil, fmt.Errorf("move it to the pool %s: %w", pool, err)
 		}

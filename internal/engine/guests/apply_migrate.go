@@ -23,7 +23,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 	if err != nil {
 		return err
 	}
-	target := a.Plan.Text("node")
+	target := a.Plan.Node()
 	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.TakePermission(), target, storage, a.PowerOptions(ctx)); err != nil {
 		return err
 	}

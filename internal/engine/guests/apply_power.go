@@ -31,7 +31,7 @@ func (a *Apply) Start(ctx context.Context) error {
 // start sets a new guest's initial power state. A newly created guest is stopped; one left by an
 // earlier run may be in any state.
 func (a *Apply) start(ctx context.Context) error {
-	want := lifecycle.PowerState(a.Plan.Text("power"))
+	want := lifecycle.PowerState(a.Plan.Power())
 	wasStopped := a.staysStopped && (want == "" || !changesPower(a.Plan, a.State))
 	switch {
 	case wasStopped, want == "" && haPower(a.Plan) == PowerStopped, want == lifecycle.PowerStopped && !a.State.Exists():
@@ -55,8 +55,8 @@ func (a *Apply) start(ctx context.Context) error {
 // RunsAfterReinstall reports whether a container is to run again, even if the reinstall finds it
 // stopped: because the plan starts it, or because HA or an earlier run may have stopped it.
 func (a *Apply) RunsAfterReinstall() bool {
-	starts := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerRunning
-	return starts || a.State.Text("status") == PowerRunning && (a.Unprovisioned || !settings.IsNull(a.State.Values[haGroup.Name]))
+	starts := changesPower(a.Plan, a.State) && a.Plan.Power() == PowerRunning
+	return starts || a.State.Status() == PowerRunning && (a.Unprovisioned || !settings.IsNull(a.State.Values[haGroup.Name]))
 }
 
 // ChangeStopped stops a running guest, calls change, and starts the guest again even if change
@@ -88,7 +88,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
 	}
-	if (a.Unprovisioned || changesPower(a.Plan, a.State)) && a.Plan.Text("power") == PowerStopped {
+	if (a.Unprovisioned || changesPower(a.Plan, a.State)) && a.Plan.Power() == PowerStopped {
 		return a.Power(ctx, lifecycle.PowerStopped)
 	}
 	return nil
@@ -98,7 +98,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 // HA and replication. If changes are pending, it reboots the guest if the plan allows that, and
 // otherwise warns about them.
 func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
-	if want := a.Plan.Text("power"); changesPower(a.Plan, a.State) && want != PowerStopped {
+	if want := a.Plan.Power(); changesPower(a.Plan, a.State) && want != PowerStopped {
 		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
 			return false, err
 		}
@@ -141,7 +141,7 @@ func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
 	a.Latest, a.reached = before, string(want)
-	a.Started = want == lifecycle.PowerRunning && a.State.Text("status") != PowerPaused
+	a.Started = want == lifecycle.PowerRunning && a.State.Status() != PowerPaused
 	return nil
 }
 
@@ -154,5 +154,5 @@ func (a *Apply) PowerOptions(ctx context.Context) lifecycle.PowerOptions {
 
 // Status returns the guest's last known power state.
 func (a *Apply) Status() string {
-	return cmp.Or(a.reached, a.State.Text("status"))
+	return cmp.Or(a.reached, a.State.Status())
 }

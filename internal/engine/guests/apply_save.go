@@ -69,11 +69,11 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 // saveUnread fills in unknown devices and addresses from the prior state, for a guest that was not
 // read again.
 func (a *Apply) saveUnread(state settings.Document) {
-	if planned := settings.Entries(state.Values["devices"]); planned != nil {
-		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, settings.Entries(a.State.Values["devices"])))
+	if planned := state.Devices(); planned != nil {
+		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, a.State.Devices()))
 	}
-	if planned := settings.Entries(state.Values["addresses"]); planned != nil {
-		state.Values["addresses"] = types.MapValueMust(addressType, settleAddresses(planned, settings.Entries(a.State.Values["addresses"])))
+	if planned := state.Addresses(); planned != nil {
+		state.Values["addresses"] = types.MapValueMust(addressType, settleAddresses(planned, a.State.Addresses()))
 	}
 }
 
@@ -101,7 +101,7 @@ func (a *Apply) findAddresses(ctx context.Context) FoundAddresses {
 func (a *Apply) SaveFailed(ctx context.Context) {
 	state := a.State.Clone()
 	if a.Guest.Node != "" {
-		state.Values["node"] = types.StringValue(a.Guest.Node)
+		state.SetNode(a.Guest.Node)
 	}
 	if a.marked {
 		state.Values["uid"], state.Values["marked"] = types.StringValue(a.Guest.UID), types.BoolValue(true)
@@ -210,7 +210,7 @@ func (k *Kind) report(state settings.Document, config *guestconfig.Config, cloud
 			devices[key] = types.StringValue(value)
 		}
 	}
-	if planned := settings.Entries(state.Values["devices"]); settle && planned != nil {
+	if planned := state.Devices(); settle && planned != nil {
 		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, devices))
 	}
 	pending := append(config.PendingKeys(), cloudInit...)

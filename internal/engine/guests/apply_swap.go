@@ -77,7 +77,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 
 // StartAfterSwap brings a reinstalled VM to the planned power state, or else to its previous one.
 func (a *Apply) StartAfterSwap(ctx context.Context, swap lifecycle.Swap) error {
-	want := a.Plan.Text("power")
+	want := a.Plan.Power()
 	switch {
 	case changesPower(a.Plan, a.State):
 	case swap.Stopped:

@@ -43,7 +43,7 @@ func (r *Resource) newChecker(ctx context.Context, d *Draft, objects privileges.
 		return nil
 	}
 	return &Checker{
-		Client: d.Client, Bounds: r.Data.VMIDRange, Node: d.Plan.Text("node"), data: r.Data, draft: d, objects: objects, storages: storages,
+		Client: d.Client, Bounds: r.Data.VMIDRange, Node: d.Plan.Node(), data: r.Data, draft: d, objects: objects, storages: storages,
 	}
 }
 
@@ -98,7 +98,7 @@ func (c *Checker) CheckPlaced(ctx context.Context, uses []tfbase.Use) bool {
 // create it in the same run.
 func (c *Checker) checkPool(ctx context.Context) {
 	d, here := c.draft, settings.At("pool")
-	pool := d.Plan.Text("pool")
+	pool := d.Plan.Pool()
 	if pool == "" || pool == d.Defaults.Pool {
 		return
 	}
@@ -116,11 +116,11 @@ func (c *Checker) checkPool(ctx context.Context) {
 // it there.
 func (c *Checker) CheckMembership(ctx context.Context) {
 	d, here := c.draft, settings.At("pool")
-	pool := d.Plan.Text("pool")
+	pool := d.Plan.Pool()
 	if pool == "" || !d.Differs("pool") {
 		return
 	}
-	listed, ok, err := c.Client.View.Guest(ctx, d.State.Integer("vmid"))
+	listed, ok, err := c.Client.View.Guest(ctx, d.State.VMID())
 	if err != nil || !ok || listed.Pool == pool {
 		return
 	}
@@ -150,7 +150,7 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	if vmid.IsUnknown() {
 		return
 	}
-	id := d.Config.Integer("vmid")
+	id := d.Config.VMID()
 	if !c.Bounds.Contains(id) {
 		d.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the provider's VMID range", id),
 			fmt.Sprintf("The provider only creates guests inside its vmid_range, and templates inside its template_range. The range for this resource is %s. "+

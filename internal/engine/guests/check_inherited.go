@@ -85,7 +85,7 @@ func (c *Checker) checkInheritedAccess(ctx context.Context) {
 		}
 	}
 	var ports []port
-	configured := settings.Entries(d.Config.Values["network"])
+	configured := d.Config.Network()
 	d.EachChange(func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
 		steps := at.Steps()
 		if steps[0] != path.PathStepAttributeName("network") || len(steps) < 2 {

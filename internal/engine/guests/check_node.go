@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
@@ -22,7 +21,7 @@ import (
 // PlanNodeOfClone plans the node of a clone that has none yet, see [NodeOfClone].
 func (d *Draft) PlanNodeOfClone(sourceNode string) {
 	if d.needsNode() {
-		d.Plan.Values["node"] = types.StringValue(NodeOfClone(d.Config, sourceNode))
+		d.Plan.SetNode(NodeOfClone(d.Config, sourceNode))
 	}
 }
 
@@ -42,7 +41,7 @@ func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 // canMigrate rejects a migration if the target node does not exist or the token lacks the
 // privileges. It returns false while the target is unknown.
 func (c *Checker) canMigrate(ctx context.Context) bool {
-	d, target := c.draft, c.draft.Plan.Text("node")
+	d, target := c.draft, c.draft.Plan.Node()
 	return target != "" && tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), d.Diags) &&
 		c.can(ctx, tfbase.Use{Capability: d.Kind.capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", d.Kind, target)})
 }
@@ -55,7 +54,7 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 	}
 	how, refusal, err := describe(ctx, c)
 	d := c.draft
-	from, target := d.State.Text("node"), d.Plan.Text("node")
+	from, target := d.State.Node(), d.Plan.Node()
 	here := settings.At("node")
 	if err == nil {
 		var along, byHA string
@@ -65,7 +64,7 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 	switch {
 	case apierrors.IsLocked(err):
 		d.Diags.AddAttributeWarning(here, "The guest is locked, so its migration is only checked during the apply",
-			fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply. ", d.Kind.title(), d.State.Integer("vmid"), target)+
+			fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply. ", d.Kind.title(), d.State.VMID(), target)+
 				"A task is running on it, perhaps a migration to that node: "+err.Error())
 		return true
 	case apierrors.IsNotFound(err) && c.hasLeft(ctx, from):
@@ -78,7 +77,7 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. Configure node = %q, or add %s to allowed_nodes.", refusal, from, from))
 	default:
 		d.Diags.AddAttributeWarning(here, "The guest is migrated when this plan is applied",
-			fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. ", d.Kind.title(), d.State.Integer("vmid"), from, target)+
+			fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. ", d.Kind.title(), d.State.VMID(), from, target)+
 				how)
 		return true
 	}
@@ -87,7 +86,7 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 
 // hasLeft reports whether a node says that it does not have the guest.
 func (c *Checker) hasLeft(ctx context.Context, node string) bool {
-	_, err := c.Client.Pending(ctx, c.draft.Kind.Kind, node, c.draft.State.Integer("vmid"))
+	_, err := c.Client.Pending(ctx, c.draft.Kind.Kind, node, c.draft.State.VMID())
 	return apierrors.IsNotFound(err)
 }
 
@@ -136,7 +135,7 @@ func (c *Checker) canUseBridge(ctx context.Context, bridge string) bool {
 func (c *Checker) newBridges() map[string]path.Path {
 	d := c.draft
 	wanted := map[string]path.Path{}
-	prior := settings.Entries(d.State.Values["network"])
+	prior := d.State.Network()
 	inherited, seen := settings.Entries(settings.Fields(d.Actual)["network"]), !d.Creates() || d.Actual != nil || !d.Kind.Clones(d.Config)
 	if !d.Creates() && d.Actual != nil {
 		prior = inherited
@@ -166,12 +165,12 @@ func (c *Checker) movedBridges() map[string]path.Path {
 	if !d.Moves() {
 		return wanted
 	}
-	configured := settings.Entries(d.Config.Values["network"])
-	for key, device := range settings.Entries(d.State.Values["devices"]) {
+	configured := d.Config.Network()
+	for key, device := range d.State.Devices() {
 		slot, isNIC := d.Kind.Network.Slots.SlotOf(key, settings.TextOf(device))
 		bridge, _ := settings.Prop{Name: "bridge"}.Get(settings.TextOf(device))
 		given := settings.Fields(configured[slot])["bridge"]
-		stays := settings.IsNull(given) || settings.TextOf(given) == bridge || d.State.Text("status") == PowerRunning
+		stays := settings.IsNull(given) || settings.TextOf(given) == bridge || d.State.Status() == PowerRunning
 		if isNIC && bridge != "" && stays {
 			wanted[bridge] = settings.At("node")
 		}

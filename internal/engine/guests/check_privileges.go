@@ -105,7 +105,7 @@ func (c *Checker) scope(ctx context.Context) privileges.Scope {
 	scope[d.Kind.Content] = slices.DeleteFunc(slices.Sorted(maps.Keys(c.storages)), func(name string) bool { return !c.seesStorage(ctx, name) })
 	// A new guest in an unknown pool may get the privileges on any pool.
 	if settings.IsKnown(d.Plan.Values["vmid"]) && (!d.Creates() || !d.Config.Values["pool"].IsUnknown()) {
-		scope["vmid"] = []string{strconv.Itoa(d.Plan.Integer("vmid"))}
+		scope["vmid"] = []string{strconv.Itoa(d.Plan.VMID())}
 	}
 	if pool := pool(d.Plan, d.Defaults); pool != "" {
 		scope["pool"] = []string{pool}

@@ -20,7 +20,7 @@ import (
 // RejectForeign rejects an action, such as "grow", on the volume in a slot if another guest owns
 // it, and reports whether it did.
 func (d *Draft) RejectForeign(at path.Path, slot, action string) bool {
-	vmid, volid := d.State.Integer("vmid"), codec.VolumeIn(d.Device(slot))
+	vmid, volid := d.State.VMID(), codec.VolumeIn(d.Device(slot))
 	if !codec.IsForeign(volid, vmid) {
 		return false
 	}
@@ -37,8 +37,8 @@ func (c *Checker) RejectSnapshotted(ctx context.Context, moves map[string]path.P
 	if len(moves) == 0 {
 		return
 	}
-	vmid := d.State.Integer("vmid")
-	snapshots, err := c.Client.Guests(d.Kind.Kind).SnapshotsByVolume(ctx, d.State.Text("node"), vmid)
+	vmid := d.State.VMID()
+	snapshots, err := c.Client.Guests(d.Kind.Kind).SnapshotsByVolume(ctx, d.State.Node(), vmid)
 	explain.AddError(d.Diags, "list the snapshots of "+d.Kind.Describe(d.State), err)
 	for _, slot := range slices.Sorted(maps.Keys(moves)) {
 		if names := snapshots[codec.VolumeIn(d.Device(slot))]; len(names) > 0 {
@@ -54,7 +54,7 @@ func (c *Checker) RecordPlanned(volumes map[string]proxmox.PlannedVolume) {
 	if c.Node == "" {
 		volumes = nil
 	}
-	c.Client.View.PlanGuest(d.Config.Integer("vmid"), proxmox.PlannedGuest{
+	c.Client.View.PlanGuest(d.Config.VMID(), proxmox.PlannedGuest{
 		Kind: d.Kind.Kind, Template: c.data.ForTemplates, Node: c.Node, Volumes: volumes,
 		Pool: pool(d.Plan, d.Defaults), PoolUnknown: d.Config.Values["pool"].IsUnknown(),
 	})
@@ -75,7 +75,7 @@ func (c *Checker) ReplicationTargets(ctx context.Context) ([]string, error) {
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
 	var targets []string
 	for _, job := range jobs {
-		if int(job.Guest) == c.draft.State.Integer("vmid") {
+		if int(job.Guest) == c.draft.State.VMID() {
 			targets = append(targets, job.Target)
 		}
 	}
@@ -144,7 +144,7 @@ func (c *Checker) RejectAllShared(ctx context.Context, names []string) {
 // checkRestored stops a restored guest before its first start if it refers to a volume of another
 // guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
 func (a *Apply) checkRestored(config *guestconfig.Config) error {
-	if !a.Unprovisioned || !IsRestored(a.Plan) || a.State.Text("status") == PowerRunning {
+	if !a.Unprovisioned || !IsRestored(a.Plan) || a.State.Status() == PowerRunning {
 		return nil
 	}
 	for _, slot := range config.ForeignSlots() {

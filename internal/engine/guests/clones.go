@@ -47,7 +47,7 @@ func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
 // checkTemplateDestroy checks the linked clones of a template that the plan destroys.
 func (r *Resource) checkTemplateDestroy(ctx context.Context, from tfsdk.State, diags *diag.Diagnostics) {
 	if state := settings.Load(ctx, from, diags); r.Kind.isTemplate(state) {
-		r.CheckLinkedClones(ctx, state.Integer("vmid"), diags)
+		r.CheckLinkedClones(ctx, state.VMID(), diags)
 	}
 }
 
@@ -57,7 +57,7 @@ func (r *Resource) checkTemplateReplacement(ctx context.Context, d *Draft) {
 	switch {
 	case d.Client == nil:
 	case d.Kind.isTemplate(d.State) && len(d.Replaces) > 0:
-		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
+		r.CheckLinkedClones(ctx, d.State.VMID(), d.Diags)
 		d.warnSameVMID()
 	case d.Kind.isTemplate(d.Config) && d.Creates():
 		// With -replace, only this second plan sees the replacement, and the CLI drops its
@@ -74,6 +74,6 @@ func (d *Draft) warnSameVMID() {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("vmid"), "The template will be replaced under the same VMID, so its clones keep their disks",
-		fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks. ", d.State.Integer("vmid"))+
+		fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks. ", d.State.VMID())+
 			"Clones follow their template when it changes to another VMID. To give them the new disks, remove or change the template's vmid, or "+d.Kind.RenewClones+".")
 }

@@ -89,7 +89,7 @@ func (p *pendingCloudInit) observe(node string, status proxmox.GuestStatus) {
 // not have in the last state. That is the only sign of a reboot from inside the VM.
 func (p *pendingCloudInit) observeAddresses(found FoundAddresses, last settings.Document) {
 	for slot := range p.Addresses {
-		prior := settings.Fields(settings.Entries(last.Values["addresses"])[slot])
+		prior := settings.Fields(last.Addresses()[slot])
 		had := slices.Concat(settings.ItemsOf(prior["ipv4"]), settings.ItemsOf(prior["ipv6"]))
 		isNew := func(prefix netip.Prefix) bool {
 			return slices.Contains(found.Given[slot].Static, prefix.Addr()) && !slices.Contains(had, prefix.Addr().String())

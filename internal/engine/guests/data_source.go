@@ -118,7 +118,7 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	d.kind.report(state, config, nil, false)
 	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)
-	state.Values["status"] = types.StringValue(client.OwnPower(ctx, config, status, ""))
+	state.SetStatus(client.OwnPower(ctx, config, status, ""))
 	if listed.Pool != "" {
 		state.Values["pool"] = types.StringValue(listed.Pool)
 	}
@@ -138,8 +138,8 @@ func nameOf(ctx context.Context, client *proxmox.Client, guest proxmox.Resource)
 
 // find looks up the requested guest in the cluster's list.
 func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked settings.Document) (proxmox.Resource, error) {
-	vmid, name := asked.Integer("vmid"), asked.Text(d.kind.NameAttribute)
-	if uid := asked.Text("uid"); uid != "" {
+	vmid, name := asked.VMID(), asked.Text(d.kind.NameAttribute)
+	if uid := asked.UID(); uid != "" {
 		found, err := client.FindByUID(ctx, d.kind.Kind, uid)
 		if err != nil {
 			return proxmox.Resource{}, err

@@ -33,7 +33,7 @@ func DeprecatedAddresses(family string) settings.Setting {
 
 // planDeprecated marks the attributes as unknown wherever "addresses" is.
 func (d *Draft) planDeprecated() {
-	addresses := settings.Entries(d.Plan.Values["addresses"])
+	addresses := d.Plan.Addresses()
 	isOpen := func(slot, name string) bool {
 		value := settings.Fields(addresses[slot])[name]
 		return d.Plan.Values["addresses"].IsUnknown() || value != nil && value.IsUnknown()
@@ -60,7 +60,7 @@ func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 		}
 		state.Values[macAddresses] = types.MapValueMust(types.StringType, macs)
 	}
-	addresses := settings.Entries(state.Values["addresses"])
+	addresses := state.Addresses()
 	k.mapNetwork(state, nil, func(slot, family string, prior attr.Value) attr.Value {
 		if settle && !prior.IsUnknown() && (settings.IsKnown(prior) || settings.IsKnown(planned)) {
 			return prior

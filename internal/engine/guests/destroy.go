@@ -46,7 +46,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 	}
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
 	d.defaults = r.Data.Defaults
-	r.Data.NoteReplaced(d.State.Integer("vmid"))
+	r.Data.NoteReplaced(d.State.VMID())
 	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, privateSuccessor, diags); replaced {
 		d.Client.IDs.Keep(vmid)
 	}
@@ -170,7 +170,7 @@ func (k *Kind) CheckUnknown(d settings.Document, values map[string]string, known
 	if destroysUnknownDisks(d) {
 		return nil
 	}
-	return k.checkKnown(d.Integer("vmid"), values, known)
+	return k.checkKnown(d.VMID(), values, known)
 }
 
 func (k *Kind) checkKnown(vmid int, values map[string]string, known []string) error {

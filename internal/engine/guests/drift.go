@@ -46,7 +46,7 @@ func devicesIn(state settings.Document) map[string]string {
 		return nil
 	}
 	devices := map[string]string{}
-	for slot, device := range settings.Entries(state.Values["devices"]) {
+	for slot, device := range state.Devices() {
 		devices[slot] = settings.TextOf(device)
 	}
 	return devices
@@ -131,13 +131,13 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 // would be restarted for a migration, and can neither move nor give up a volume. A stopped one would be
 // started after the move of a volume.
 func (a *Apply) neededPower() string {
-	stopsIt := changesPower(a.Plan, a.State) && a.Plan.Text("power") == PowerStopped
+	stopsIt := changesPower(a.Plan, a.State) && a.Plan.Power() == PowerStopped
 	switch {
 	case a.Kind.Kind != guestconfig.KindContainer, stopsIt, a.Unprovisioned:
 		return ""
 	case a.Decided.StopsToMove:
 		return PowerRunning
-	case a.State.Text("status") == PowerStopped && (a.Moves() || len(a.Decided.DeletedSlots) > 0 || a.movesVolume()):
+	case a.State.Status() == PowerStopped && (a.Moves() || len(a.Decided.DeletedSlots) > 0 || a.movesVolume()):
 		return PowerStopped
 	}
 	return ""

@@ -93,7 +93,7 @@ func (d *Draft) CheckDropped() {
 		return
 	}
 	devices := map[string]string{}
-	for slot := range settings.Entries(d.State.Values["devices"]) {
+	for slot := range d.State.Devices() {
 		devices[slot] = d.Device(slot)
 	}
 	if stay := d.Kind.dropped(d.Config, devices); len(stay) > 0 {

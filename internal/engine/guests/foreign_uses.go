@@ -57,7 +57,7 @@ func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *d
 
 // recheckUses repeats [Resource.foreignUses] in the apply of a destroy, unless its plan is recent.
 func (r *Resource) recheckUses(ctx context.Context, d *Deletion) {
-	vmid := d.State.Integer("vmid")
+	vmid := d.State.VMID()
 	r.NoteDestroyed("guest", strconv.Itoa(vmid))
 	checked, _ := tfbase.GetPrivate[int64](ctx, d.private, privateUsesChecked, d.Diags)
 	if time.Since(time.Unix(checked, 0)).Abs() < usesCheckedFor {
@@ -86,7 +86,7 @@ func (c *Checker) RejectUsedElsewhere(ctx context.Context, slots []string) {
 	if len(volids) == 0 {
 		return
 	}
-	if users := usersOf(ctx, c.data, d.State.Integer("vmid"), volids, d.Diags); len(users) > 0 {
+	if users := usersOf(ctx, c.data, d.State.VMID(), volids, d.Diags); len(users) > 0 {
 		d.Diags.AddError("Cannot update "+d.Kind.Describe(d.State)+": another guest uses its volumes",
 			strings.Join(users, "; ")+". This update would delete, replace or move the volume. "+detachFirst)
 	}

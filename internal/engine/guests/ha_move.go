@@ -14,7 +14,7 @@ import (
 // it.
 func (c *Checker) checkHAMove(ctx context.Context, target string) (how, refusal string, _ error) {
 	d := c.draft
-	guest := proxmox.Guest{Kind: d.Kind.Kind, VMID: d.State.Integer("vmid"), Node: d.State.Text("node")}
+	guest := proxmox.Guest{Kind: d.Kind.Kind, VMID: d.State.VMID(), Node: d.State.Node()}
 	status, err := c.Client.Status(ctx, guest.Kind, guest.Node, guest.VMID)
 	if err != nil || !status.HA.Managed {
 		return "", "", err
@@ -27,7 +27,7 @@ func (c *Checker) checkHAMove(ctx context.Context, target string) (how, refusal 
 		how = fmt.Sprintf(" A positive HA affinity rule makes HA migrate these guests too: %s. Their node or allowed_nodes must allow %s, or the next "+
 			"apply migrates them all back.", move.AlongNames(), target)
 	}
-	power := []string{d.Plan.Text("power"), haPower(d.Plan)}
+	power := []string{d.Plan.Power(), haPower(d.Plan)}
 	started := slices.Contains(power, PowerRunning) || status.Running() && !slices.Contains(power, PowerStopped)
 	refusal, err = move.Reversal(ctx, c.Client, guest, target, started)
 	return how, refusal, err
@@ -36,7 +36,7 @@ func (c *Checker) checkHAMove(ctx context.Context, target string) (how, refusal 
 // returnToNode migrates a guest that HA has started elsewhere in this apply, as ha-rebalance-on-start does, unless
 // its configuration allows that node or an HA rule keeps it there.
 func (a *Apply) returnToNode(ctx context.Context) error {
-	allowed, target := a.Plan.List("allowed_nodes"), a.Plan.Text("node")
+	allowed, target := a.Plan.AllowedNodes(), a.Plan.Node()
 	movedByHA := a.isElsewhere() && !a.hadMoved && (a.Started || a.writtenServices[haGroup.Name] != nil)
 	anyNode := len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"])
 	if !movedByHA || anyNode || slices.Contains(allowed, a.Guest.Node) {

@@ -42,12 +42,12 @@ func (d *Draft) serviceChanged(g *settings.Group) bool {
 // haChangesPower reports whether the new HA settings will make HA start or stop the guest.
 func (d *Draft) haChangesPower() bool {
 	want := haPower(d.Plan)
-	return d.State.Exists() && d.serviceChanged(haGroup) && want != "" && (want == PowerStopped) != (d.State.Text("status") == PowerStopped)
+	return d.State.Exists() && d.serviceChanged(haGroup) && want != "" && (want == PowerStopped) != (d.State.Status() == PowerStopped)
 }
 
 // checkHAPower rejects a power that conflicts with ha.state.
 func (d *Draft) checkHAPower() {
-	power, want := d.Config.Text("power"), haPower(d.Config)
+	power, want := d.Config.Power(), haPower(d.Config)
 	if power == "" || want == "" || (power == PowerStopped) == (want == PowerStopped) {
 		return
 	}
@@ -65,12 +65,12 @@ func (d *Draft) warnHAPowerChange() {
 	case d.haChangesPower():
 		at, want = settings.At(haGroup.Name).AtName("state"), haPower(d.Plan)
 	case !settings.IsNull(d.State.Values[haGroup.Name]):
-		want = d.Plan.Text("power")
+		want = d.Plan.Power()
 	}
 	if verb := haVerbs[want]; verb != "" {
 		d.Diags.AddAttributeWarning(at, "The HA manager changes the guest's power state during the apply",
-			fmt.Sprintf("The HA manager %s %s %d during the apply. ", verb, d.Kind, d.State.Integer("vmid"))+
-				fmt.Sprintf("The guest is currently %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Text("status")))
+			fmt.Sprintf("The HA manager %s %s %d during the apply. ", verb, d.Kind, d.State.VMID())+
+				fmt.Sprintf("The guest is currently %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Status()))
 	}
 }
 
@@ -125,9 +125,9 @@ func (c *Checker) checkHA(ctx context.Context) {
 	if d.Creates() || !settings.IsNull(d.State.Values[haGroup.Name]) {
 		return
 	}
-	if listed, ok, err := c.Client.View.Guest(ctx, d.State.Integer("vmid")); err == nil && ok && listed.HAState != "" {
+	if listed, ok, err := c.Client.View.Guest(ctx, d.State.VMID()); err == nil && ok && listed.HAState != "" {
 		d.Diags.AddAttributeWarning(here, "HA already manages the guest",
-			fmt.Sprintf("HA already manages %s %d. ", d.Kind, d.State.Integer("vmid"))+
+			fmt.Sprintf("HA already manages %s %d. ", d.Kind, d.State.VMID())+
 				"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")
 	}
 }
@@ -166,7 +166,7 @@ func (c *Checker) checkReplication(ctx context.Context) {
 		return
 	}
 	targets := replicas(d.Config)
-	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: d.State.Integer("vmid"), Node: c.Node}, targets)
+	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: d.State.VMID(), Node: c.Node}, targets)
 	for _, target := range targets {
 		at := here.AtMapKey(target)
 		if prior[target] != nil || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {
@@ -174,7 +174,7 @@ func (c *Checker) checkReplication(ctx context.Context) {
 		}
 		if job, exists := there[target]; exists && d.State.Exists() {
 			d.Diags.AddAttributeWarning(at, "The guest is already replicated to that node",
-				fmt.Sprintf("%s %d is already replicated to %s. ", d.Kind.title(), d.State.Integer("vmid"), target)+
+				fmt.Sprintf("%s %d is already replicated to %s. ", d.Kind.title(), d.State.VMID(), target)+
 					fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
 		} else if target == c.Node {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", d.Kind, target), "Choose another node as the replication target.")

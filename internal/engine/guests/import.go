@@ -69,7 +69,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	} else {
 		state.Values["uid"] = types.StringValue(guest.UID)
 	}
-	state.Values["node"] = types.StringValue(guest.Node)
+	state.SetNode(guest.Node)
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
 	SaveIdentity(ctx, resp.Identity, state, &resp.Diagnostics)

@@ -82,7 +82,7 @@ func (k *Kind) AllSettings(values map[string]string) attr.Value {
 
 // Describe names the guest of a state for messages.
 func (k *Kind) Describe(state settings.Document) string {
-	return fmt.Sprintf("%s %d %q", k, state.Integer("vmid"), state.Text(k.NameAttribute))
+	return fmt.Sprintf("%s %d %q", k, state.VMID(), state.Text(k.NameAttribute))
 }
 
 // pendingAttributes returns the sorted names of the attributes whose change from prior to planned stays

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -52,19 +51,19 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 func (k *Kind) storagesIn(state settings.Document, defaults tfbase.Defaults) (storages []string) {
 	_, known := settings.AppliedIn(state)
 	volids := leftoversIn(known)
-	for slot, device := range settings.Entries(state.Values["devices"]) {
+	for slot, device := range state.Devices() {
 		if value := settings.TextOf(device); k.isVolume(slot, value) {
 			volids = append(volids, codec.VolumeIn(value))
 		}
 	}
 	for _, volid := range volids {
-		if storage, _, err := codec.SplitVolID(volid); err == nil && !codec.IsForeign(volid, state.Integer("vmid")) {
+		if storage, _, err := codec.SplitVolID(volid); err == nil && !codec.IsForeign(volid, state.VMID()) {
 			storages = append(storages, storage)
 		}
 	}
 	if k.OnlyTemplates {
 		storages = append(storages, cmp.Or(state.Text("storage"), defaults.Storage))
-		for _, disk := range settings.Entries(state.Values["disks"]) {
+		for _, disk := range state.Disks() {
 			storages = append(storages, settings.TextOf(settings.Fields(disk)["storage"]))
 		}
 	}
@@ -77,7 +76,7 @@ func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
 	if !f.HasLeftovers(ctx) {
 		return false
 	}
-	f.State.Values["status"] = types.StringValue(StatusGone)
+	f.State.SetStatus(StatusGone)
 	f.State.Save(ctx, &f.resp.State.Raw, f.Diags)
 	return true
 }

@@ -70,7 +70,7 @@ func (d *Draft) checkNodes(check func()) []string {
 		check()
 		return nil
 	}
-	allowed := d.Config.List("allowed_nodes")
+	allowed := d.Config.AllowedNodes()
 	if len(allowed) == 0 { // Unknown until apply.
 		d.Diags.Append(d.checkOn(types.StringUnknown(), check)...)
 		return nil
@@ -139,7 +139,7 @@ func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) er
 // known is counted in later choices.
 func (a *Apply) place(ctx context.Context) (*placement, error) {
 	run := a.placements
-	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Text("node"), group: a.Plan.Text(antiAffinityName), memory: memoryOf(a.Plan.Values)}
+	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Node(), group: a.Plan.Text(antiAffinityName), memory: memoryOf(a.Plan.Values)}
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	if spreads(a.Managed) {
@@ -148,7 +148,7 @@ func (a *Apply) place(ctx context.Context) (*placement, error) {
 		if guest.node, err = run.leastLoaded(ctx, a.Client, a.Decided, guest.group); err != nil {
 			return nil, fmt.Errorf("choose its node: %w", err)
 		}
-		a.Plan.Values["node"] = types.StringValue(guest.node)
+		a.Plan.SetNode(guest.node)
 	}
 	if guest.node != "" && (guest.memory != 0 || guest.group != "") {
 		run.created = append(run.created, guest)

@@ -98,7 +98,7 @@ func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest,
 	return d
 }
 
-func (d *Draft) isGone() bool { return d.State.Text("status") == StatusGone }
+func (d *Draft) isGone() bool { return d.State.Status() == StatusGone }
 
 // Creates reports whether the plan creates a guest. A replacement is planned twice: first against
 // the old guest, then without one.
@@ -140,7 +140,7 @@ func (d *Draft) LoadActual(ctx context.Context) {
 	if d.Client == nil || d.Plan.Equal(d.State) {
 		return
 	}
-	node, vmid := d.State.Text("node"), d.State.Integer("vmid")
+	node, vmid := d.State.Node(), d.State.VMID()
 	config, seen := d.Client.View.CachedConfig(d.Kind.Kind, node, vmid)
 	if !seen && (d.configuresMore() || rollingFields(d.Plan) != nil) {
 		var err error
@@ -233,12 +233,12 @@ func (d *Draft) Elements(name string) func(yield func(string, map[string]attr.Va
 // Device returns the guest's device in a slot, configured or not, in PVE's syntax, or "" if the
 // slot is empty.
 func (d *Draft) Device(slot string) string {
-	return settings.TextOf(settings.Entries(d.State.Values["devices"])[slot])
+	return settings.TextOf(d.State.Devices()[slot])
 }
 
 func (d *Draft) rejectLostMarker() {
-	vmid := d.State.Integer("vmid")
-	marker := codec.Marker{UID: d.State.Text("uid"), VMID: vmid}
+	vmid := d.State.VMID()
+	marker := codec.Marker{UID: d.State.UID(), VMID: vmid}
 	d.Diags.AddError(fmt.Sprintf("Cannot update %s %d: it has lost its marker", d.Kind.title(), vmid),
 		fmt.Sprintf("It is still the %s that this resource created, judging by its %s, but the marker line is missing from its notes. "+
 			"Set restore_marker = true to rewrite it, or put this line back into the notes in Proxmox VE, and apply again:\n\n%s",
@@ -253,11 +253,11 @@ func (d *Draft) warnReplacedImages() {
 	}
 	d.warnReplacedSource(settings.At("template"), d.Config.Values["template"], d.State.Values["template"])
 	for slot, disk := range d.Elements("disks") {
-		prior := settings.Fields(settings.Entries(d.State.Values["disks"])[slot])
+		prior := settings.Fields(d.State.Disks()[slot])
 		d.warnReplacedSource(settings.At("disks").AtMapKey(slot).AtName("import_from"), disk["import_from"], prior["import_from"])
 	}
 	for slot, drive := range d.Elements("cdrom") {
-		prior := settings.Fields(settings.Entries(d.State.Values["cdrom"])[slot])
+		prior := settings.Fields(d.State.CDROMs()[slot])
 		if volid, replaced := d.replacedImage(drive["volume_id"], prior["volume_id"]); replaced {
 			d.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "An ISO image cannot be replaced while it is in a drive",
 				fmt.Sprintf("This plan replaces %s under the same volume id, and %s has it in %s, so deleting the old file will fail. "+
@@ -283,6 +283,6 @@ func (d *Draft) replacedImage(configured, prior attr.Value) (volid string, repla
 		return "", false
 	}
 	volid, _ = codec.OVAOf(settings.TextOf(configured))
-	file, _ := d.Client.View.PlannedFile(d.State.Text("node"), volid)
+	file, _ := d.Client.View.PlannedFile(d.State.Node(), volid)
 	return file.VolID, file.Replaces
 }

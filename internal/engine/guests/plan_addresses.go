@@ -18,7 +18,7 @@ func (d *Draft) planAddresses() {
 		d.Plan.SetUnknown(addressAttributes...)
 		return
 	}
-	starts, devices, changed := d.changesPower() || d.reinstallChangesPower(), settings.Entries(d.Plan.Values["addresses"]), false
+	starts, devices, changed := d.changesPower() || d.reinstallChangesPower(), d.Plan.Addresses(), false
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), families
 		reconfigured := d.changesCloudInitOf(slot)
@@ -26,7 +26,7 @@ func (d *Draft) planAddresses() {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
 		case starts, d.addressesMayChange(slot), (reconfigured || d.addressIsPending(slot)) && !d.isNotRestarted():
-		case d.RunsReinstall && d.State.Text("status") != PowerStopped:
+		case d.RunsReinstall && d.State.Status() != PowerStopped:
 			open = slices.DeleteFunc(slices.Clone(families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
 		case reconfigured, d.RunsReinstall:
 			open = nil
@@ -80,13 +80,13 @@ func cloudInitInterfaces(d settings.Document, slot string) []attr.Value {
 // addressIsPending reports whether an earlier update may have changed the address that a network
 // device gets at the next boot.
 func (d *Draft) addressIsPending(slot string) bool {
-	pending := d.State.List("reboot_required")
+	pending := d.State.RebootRequired()
 	return slices.Contains(pending, SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
 }
 
 // isNotRestarted reports whether a guest that is up is certainly not restarted.
 func (d *Draft) isNotRestarted() bool {
-	return d.State.Text("status") != PowerStopped && !d.RunsReinstall && !d.Kind.Restarts(d.Plan, d.listedState())
+	return d.State.Status() != PowerStopped && !d.RunsReinstall && !d.Kind.Restarts(d.Plan, d.listedState())
 }
 
 // isOnlyStatic reports whether a list of addresses contains just the device's configured one.

@@ -153,7 +153,7 @@ func (r *Resource) checkNeighbors(ctx context.Context, d *Draft) {
 // planReadiness leaves it to the apply whether a stopped member that is not ready becomes ready.
 func (d *Draft) planReadiness() {
 	isMember := d.Client != nil && settings.TextOf(rollingFields(d.Config)["group"]) != ""
-	isDown := d.State.Text("status") == PowerStopped && settings.IsFalse(rollingFields(d.State)["ready"])
+	isDown := d.State.Status() == PowerStopped && settings.IsFalse(rollingFields(d.State)["ready"])
 	if isMember && isDown && (d.RunsReinstall || d.changesPower()) {
 		setRolling(d.Plan, "ready", types.BoolUnknown())
 	}

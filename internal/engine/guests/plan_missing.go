@@ -24,7 +24,7 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	if len(storages) == 0 {
 		return
 	}
-	config, err := d.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Text("node"), d.State.Integer("vmid"))
+	config, err := d.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
 	if err != nil {
 		return // The refresh or the apply reports it.
 	}

@@ -19,7 +19,7 @@ import (
 func (d *Draft) planNode(ctx context.Context) {
 	config, state := d.Config.Values["node"], d.State.Values["node"]
 	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
-	allowed := d.Config.List("allowed_nodes")
+	allowed := d.Config.AllowedNodes()
 	if settings.IsKnown(config) && len(allowed) > 0 && !d.hasUnknownAllowedNodes() && !slices.Contains(allowed, settings.TextOf(config)) {
 		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", d.Kind))
 	}
@@ -27,7 +27,7 @@ func (d *Draft) planNode(ctx context.Context) {
 	case d.Creates() && !settings.IsNull(config):
 		d.Plan.Values["node"] = config
 	case d.Creates() && !spreads(d.Config) && !d.hasUnknownAllowedNodes() && d.Defaults.Node != "" && (len(allowed) == 0 || slices.Contains(allowed, d.Defaults.Node)):
-		d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
+		d.Plan.SetNode(d.Defaults.Node)
 	case d.Creates():
 		d.Plan.Values["node"] = types.StringUnknown()
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
@@ -64,8 +64,8 @@ func (d *Draft) needsNode() bool {
 
 // migrationTargets returns the nodes that an existing guest would migrate to, best first.
 func (d *Draft) migrationTargets() []string {
-	node, allowed := d.Config.Text("node"), d.Config.List("allowed_nodes")
-	switch current := d.State.Text("node"); {
+	node, allowed := d.Config.Node(), d.Config.AllowedNodes()
+	switch current := d.State.Node(); {
 	case d.Creates() || node == current || slices.Contains(allowed, current):
 		return nil
 	case node != "":
@@ -93,26 +93,26 @@ func (d *Draft) findOfflineNodes(ctx context.Context) {
 func (d *Draft) planMigration() {
 	targets := d.migrationTargets()
 	if i := slices.IndexFunc(targets, func(node string) bool { return !slices.Contains(d.offline, node) }); i >= 0 {
-		d.Plan.Values["node"] = types.StringValue(targets[i])
+		d.Plan.SetNode(targets[i])
 	} else if len(targets) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline",
 			fmt.Sprintf("%s stays on %s until %s is online again. To keep it on its current node permanently, add %[2]s to allowed_nodes.",
-				d.Kind.Describe(d.State), d.State.Text("node"), strings.Join(targets, " or ")))
+				d.Kind.Describe(d.State), d.State.Node(), strings.Join(targets, " or ")))
 	}
 }
 
 // PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node and has no
 // source to take one from. It waits for the provider's configuration, whose default comes first.
 func (d *Draft) PlanAllowedNode() {
-	if allowed := d.Config.List("allowed_nodes"); len(allowed) > 0 && d.Client != nil && d.needsNode() {
-		d.Plan.Values["node"] = types.StringValue(slices.Min(allowed))
+	if allowed := d.Config.AllowedNodes(); len(allowed) > 0 && d.Client != nil && d.needsNode() {
+		d.Plan.SetNode(slices.Min(allowed))
 	}
 }
 
 // NodeOfClone returns the node of a clone that has none from its configuration or the provider's
 // defaults: its source's node or, if that is not allowed, another allowed node.
 func NodeOfClone(config settings.Document, sourceNode string) string {
-	if allowed := config.List("allowed_nodes"); len(allowed) > 0 && !slices.Contains(allowed, sourceNode) {
+	if allowed := config.AllowedNodes(); len(allowed) > 0 && !slices.Contains(allowed, sourceNode) {
 		return slices.Min(allowed)
 	}
 	return sourceNode
@@ -148,7 +148,7 @@ func pool(d settings.Document, defaults tfbase.Defaults) string {
 	if d.Values["pool"].IsUnknown() {
 		return ""
 	}
-	return cmp.Or(d.Text("pool"), defaults.Pool)
+	return cmp.Or(d.Pool(), defaults.Pool)
 }
 
 // Pool returns the pool that a new guest is created in, or "".

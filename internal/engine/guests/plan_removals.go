@@ -61,8 +61,8 @@ func (d *Draft) updatesInPlace() bool { return !d.Creates() && !d.isGone() && le
 // unmountsLater reports whether the guest is a container that keeps running during the update. PVE
 // removes a mount point only at its next start.
 func (d *Draft) unmountsLater() bool {
-	stops := d.Decided.StopsToMove || changesPower(d.Plan, d.State) && d.Plan.Text("power") == PowerStopped
-	return d.Kind.Kind == guestconfig.KindContainer && d.State.Text("status") != PowerStopped && !stops
+	stops := d.Decided.StopsToMove || changesPower(d.Plan, d.State) && d.Plan.Power() == PowerStopped
+	return d.Kind.Kind == guestconfig.KindContainer && d.State.Status() != PowerStopped && !stops
 }
 
 // PlanDeletion adds the volume in a slot to those that the update deletes, if it is the guest's own.
@@ -142,7 +142,7 @@ func (d *Draft) sizeOf(ctx context.Context, deletion proxmox.Deletion) codec.Siz
 		return deletion.Size
 	}
 	storage := codec.Disk{Volume: deletion.Volume}.Storage()
-	listed, _ := d.Client.Storage.VolumesOf(ctx, d.State.Text("node"), storage, d.Kind.Kind, d.State.Integer("vmid"))
+	listed, _ := d.Client.Storage.VolumesOf(ctx, d.State.Node(), storage, d.Kind.Kind, d.State.VMID())
 	if i := slices.IndexFunc(listed, func(v proxmox.Volume) bool { return v.VolID == deletion.Volume }); i >= 0 {
 		return codec.Size(listed[i].Size)
 	}
@@ -156,7 +156,7 @@ func (c *Checker) rejectSnapshottedRemovals(ctx context.Context) {
 	if len(d.Decided.DeletedSlots) == 0 {
 		return
 	}
-	snapshots, err := c.Client.Guests(d.Kind.Kind).SnapshotsByVolume(ctx, d.State.Text("node"), d.State.Integer("vmid"))
+	snapshots, err := c.Client.Guests(d.Kind.Kind).SnapshotsByVolume(ctx, d.State.Node(), d.State.VMID())
 	explain.AddError(d.Diags, "list the snapshots of "+d.Kind.Describe(d.State), err)
 	for _, slot := range d.Decided.DeletedSlots {
 		if names := snapshots[d.ownVolume(slot)]; len(names) > 0 {

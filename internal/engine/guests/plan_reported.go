@@ -23,7 +23,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 		d.PlanUnfinished()
 		return
 	}
-	waitsForBoot := d.State.Text("status") != PowerStopped && len(d.Kind.cloudInitInputs(d.Plan, d.State)) > 0
+	waitsForBoot := d.State.Status() != PowerStopped && len(d.Kind.cloudInitInputs(d.Plan, d.State)) > 0
 	if waitsForBoot || len(d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
 		d.Plan.SetUnknown("reboot_required")
 	}
@@ -31,7 +31,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 		d.planDevices()
 	}
 	if d.Moves() {
-		d.setDevicesUnknown(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values["devices"])))...)
+		d.setDevicesUnknown(slices.Collect(maps.Keys(d.Plan.Devices()))...)
 		d.Plan.SetUnknown("status")
 	}
 	if d.changesPower() {
@@ -56,18 +56,18 @@ func (d *Draft) planReinstalled() {
 	if d.reinstallChangesPower() {
 		d.Plan.SetUnknown("status")
 	}
-	if len(d.State.List("reboot_required")) > 0 {
+	if len(d.State.RebootRequired()) > 0 {
 		d.Plan.SetUnknown("reboot_required")
 	}
 	if d.Kind.Kind == guestconfig.KindContainer {
 		d.Plan.SetUnknown("provisioned", "devices") // It is recreated, and its volumes are renamed.
 		return
 	}
-	if d.State.Text("status") != PowerStopped {
+	if d.State.Status() != PowerStopped {
 		d.Plan.SetUnknown("status") // It stays down if it is fenced while the new disks are created.
 	}
 	effects := d.Plan.Values["reinstallation"]
-	for slot, device := range settings.Entries(d.State.Values["devices"]) {
+	for slot, device := range d.State.Devices() {
 		if effects.IsUnknown() && d.Kind.isVolume(slot, settings.TextOf(device)) || settings.TextOf(settings.Entries(effects)[slot]) == "replaced" {
 			d.setDevicesUnknown(slot)
 		}
@@ -77,9 +77,9 @@ func (d *Draft) planReinstalled() {
 // reinstallChangesPower reports whether a reinstall may leave the guest in another power state than it
 // is in.
 func (d *Draft) reinstallChangesPower() bool {
-	status := d.State.Text("status")
+	status := d.State.Status()
 	differs := func(power string) bool { return power != "" && power != status }
-	return d.RunsReinstall && (status == PowerPaused || differs(d.Plan.Text("power")) || differs(haPower(d.Plan)))
+	return d.RunsReinstall && (status == PowerPaused || differs(d.Plan.Power()) || differs(haPower(d.Plan)))
 }
 
 // PlanApplied marks the record of applied settings as unknown if the set of configured paths
@@ -101,7 +101,7 @@ func (d *Draft) changesDevices(g *settings.Group) bool { return g.InDevices && d
 // removed or the affected slots cannot be determined, because the CLI displays that as if every
 // device were removed.
 func (d *Draft) planDevices() {
-	prior := settings.Entries(d.State.Values["devices"])
+	prior := d.State.Devices()
 	var changed []string
 	for _, g := range d.Kind.Table.Groups {
 		if !d.changesDevices(g) {
@@ -170,11 +170,11 @@ func (d *Draft) setDevicesUnknown(slots ...string) {
 
 // nicsChange reports whether a network device is added or removed.
 func (d *Draft) nicsChange() bool {
-	actual := settings.Entries(d.State.Values["addresses"])
+	actual := d.State.Addresses()
 	if actual == nil {
 		return d.Differs("network") // The state is from an earlier release.
 	}
-	for slot := range settings.Entries(d.Plan.Values["network"]) {
+	for slot := range d.Plan.Network() {
 		if _, exists := actual[slot]; !exists {
 			return true
 		}
@@ -184,7 +184,7 @@ func (d *Draft) nicsChange() bool {
 
 // newMAC returns the new MAC address of a network device, or null if it does not change.
 func (d *Draft) newMAC(slot string) attr.Value {
-	mac := settings.Fields(settings.Entries(d.Plan.Values["network"])[slot])["mac_address"]
+	mac := settings.Fields(d.Plan.Network()[slot])["mac_address"]
 	if settings.IsNull(mac) || strings.EqualFold(settings.TextOf(mac), MACs(d.State)[slot]) {
 		return types.StringNull()
 	}
@@ -193,7 +193,7 @@ func (d *Draft) newMAC(slot string) attr.Value {
 
 // MACsChange reports whether a network device is added or removed, or its MAC address changes.
 func (d *Draft) MACsChange() bool {
-	return d.nicsChange() || slices.ContainsFunc(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values["network"]))), func(slot string) bool {
+	return d.nicsChange() || slices.ContainsFunc(slices.Collect(maps.Keys(d.Plan.Network())), func(slot string) bool {
 		return !d.newMAC(slot).IsNull()
 	})
 }

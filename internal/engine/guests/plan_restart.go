@@ -14,11 +14,11 @@ import (
 
 // Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
-	stops := plan.Text("power") == PowerStopped && changesPower(plan, state)
-	if plan.Text("reboot") != rebootAuto && !rebootsForCloudInit(plan) || state.Text("status") != PowerRunning || stops {
+	stops := plan.Power() == PowerStopped && changesPower(plan, state)
+	if plan.Text("reboot") != rebootAuto && !rebootsForCloudInit(plan) || state.Status() != PowerRunning || stops {
 		return false
 	}
-	return len(k.rebootsFor(plan, state.List("reboot_required"))) > 0 || len(k.changesToRebootFor(plan, state)) > 0
+	return len(k.rebootsFor(plan, state.RebootRequired())) > 0 || len(k.changesToRebootFor(plan, state)) > 0
 }
 
 // rebootsForCloudInit reports whether the plan may allow a reboot for changes of cloud-init.
@@ -50,19 +50,19 @@ func (k *Kind) cloudInitInputs(plan, state settings.Document) []string {
 		return nil
 	}
 	return slices.DeleteFunc([]string{"cloud_init", "name", "seed"}, func(name string) bool {
-		return plan.Values[name].Equal(state.Values[name]) || name == "name" && CloudInitDrive(settings.Entries(state.Values["devices"])) == ""
+		return plan.Values[name].Equal(state.Values[name]) || name == "name" && CloudInitDrive(state.Devices()) == ""
 	})
 }
 
 // PlanRestart warns that the update may reboot the guest, or else about changes that will stay
 // pending. cloudInit lists the attributes that are known to change what cloud-init reads.
 func (d *Draft) PlanRestart(cloudInit ...string) {
-	if !d.Changes() && len(d.State.List("reboot_required")) == 0 {
+	if !d.Changes() && len(d.State.RebootRequired()) == 0 {
 		return
 	}
 	state := d.listedState()
 	if d.AddsDrive != "" {
-		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(append(state.List("reboot_required"), d.AddsDrive)))
+		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(append(state.RebootRequired(), d.AddsDrive)))
 	}
 	d.Decided.Restarts = d.Kind.Restarts(d.Plan, state)
 	if d.Unfinished() && !d.Decided.Restarts || d.RunsReinstall || len(d.Replaces) > 0 {
@@ -73,12 +73,12 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 		return
 	}
 	d.Plan.SetUnknown("reboot_required")
-	why := "pending: " + strings.Join(state.List("reboot_required"), ", ")
+	why := "pending: " + strings.Join(state.RebootRequired(), ", ")
 	if names := d.Kind.changesToRebootFor(d.Plan, d.State); len(names) > 0 {
 		why = "changing: " + strings.Join(names, ", ")
 	}
 	detail := fmt.Sprintf("%s %d may be restarted: the reboot attribute allows that if a change cannot be applied to the running %s (%s).",
-		d.Kind.title(), d.State.Integer("vmid"), d.Kind, why)
+		d.Kind.title(), d.State.VMID(), d.Kind, why)
 	if len(cloudInit) > 0 && !rebootsForCloudInit(d.Plan) {
 		detail += " Otherwise these are pending until its next boot: " + strings.Join(cloudInit, ", ") + "."
 	}
@@ -88,7 +88,7 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 // planPending warns about changes that stay pending on a running guest. The next plan will be
 // empty, as if they were in effect.
 func (d *Draft) planPending(cloudInit []string) {
-	if d.State.Text("status") != PowerRunning || d.Plan.Text("power") == PowerStopped {
+	if d.State.Status() != PowerRunning || d.Plan.Power() == PowerStopped {
 		return
 	}
 	planned, prior, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits
@@ -96,13 +96,13 @@ func (d *Draft) planPending(cloudInit []string) {
 		planned, prior = d.PlannedSettings(), settings.Fields(d.Actual)
 		waits = settings.WaitsWithout(settings.ItemsOf(prior["hotplug"]))
 	}
-	waiting := d.State.List("reboot_required")
+	waiting := d.State.RebootRequired()
 	for _, name := range slices.Concat(d.Kind.pendingAttributes(planned, prior, waits), cloudInit) {
 		if !slices.Contains(waiting, name) {
 			waiting = append(waiting, name)
 		}
 	}
-	d.Kind.warnPending(d.Diags, d.State.Integer("vmid"), waiting)
+	d.Kind.warnPending(d.Diags, d.State.VMID(), waiting)
 }
 
 // warnPending warns about changes that are pending until the guest's next start. waiting has

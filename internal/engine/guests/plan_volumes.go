@@ -10,7 +10,7 @@ import (
 
 // ownVolume returns the volume in a slot if it is destroyed with the guest, or "".
 func (d *Draft) ownVolume(slot string) string {
-	if !d.Kind.isOwnVolume(d.State.Integer("vmid"), slot, d.Device(slot)) {
+	if !d.Kind.isOwnVolume(d.State.VMID(), slot, d.Device(slot)) {
 		return ""
 	}
 	return codec.VolumeIn(d.Device(slot))

@@ -89,7 +89,7 @@ func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagno
 func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
 	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)
 	jobs, _ := tfbase.GetPrivate[proxmox.KnownJobs](ctx, private, privateJobs, diags)
-	uid := state.Text("uid")
+	uid := state.UID()
 	if uid == "" {
 		uid, _ = tfbase.GetPrivate[string](ctx, private, privateAdopting, diags)
 	}
@@ -97,7 +97,7 @@ func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfb
 		uid = adoptedUID(state)
 	}
 	return proxmox.Guest{
-		Kind: k.Kind, VMID: state.Integer("vmid"), Node: state.Text("node"), UID: uid,
+		Kind: k.Kind, VMID: state.VMID(), Node: state.Node(), UID: uid,
 		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime, MACs: born.MACs, Jobs: jobs,
 	}
 }

@@ -148,9 +148,9 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	found.Node = f.Inspection.Node
 	f.readErr = errors.Join(r.Err(), readServices(ctx, f.Client, state, found, f.Importing))
 	f.recordJobs(ctx, state, found)
-	state.Values["node"] = types.StringValue(f.Inspection.Node)
+	state.SetNode(f.Inspection.Node)
 	status := f.power(ctx)
-	state.Values["status"] = types.StringValue(status)
+	state.SetStatus(status)
 	f.readMarker(ctx, state)
 	f.readFleet(state)
 	if f.Importing {
@@ -192,14 +192,14 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 // power returns the guest's own power state, ignoring the effect of a running backup. Detecting a
 // pause takes an extra API call, which is made only if power is "paused".
 func (f *Refresh) power(ctx context.Context) string {
-	last := f.State.Text("status")
+	last := f.State.Status()
 	if last != "" && last != PowerStopped {
 		last = PowerRunning
 	}
 	if f.Client.OwnPower(ctx, f.Inspection.Config, f.Inspection.Status, last) == PowerStopped {
 		return PowerStopped
 	}
-	if f.State.Text("power") != PowerPaused {
+	if f.State.Power() != PowerPaused {
 		return PowerRunning
 	}
 	status, err := f.Client.Status(ctx, f.kind.Kind, f.Inspection.Node, f.Guest.VMID)
@@ -212,7 +212,7 @@ func (f *Refresh) power(ctx context.Context) string {
 // findPool reads the guest's pool on import, or if the state has one. PVE reports the pool only to
 // callers that may see it.
 func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
-	prior := state.Text("pool")
+	prior := state.Pool()
 	if prior == "" && !f.Importing && !f.Inherited {
 		return
 	}

@@ -35,11 +35,11 @@ func (r refusal) report(who, more string, diags *diag.Diagnostics) {
 func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	state, config := settings.Load(ctx, req.State, diags), settings.Load(ctx, req.Config, diags)
-	if diags.HasError() || !state.Exists() || state.Text("status") == StatusGone {
+	if diags.HasError() || !state.Exists() || state.Status() == StatusGone {
 		return
 	}
 	guest := r.Kind.managed(ctx, state, req.Private, diags)
-	l := loss{guest: guest, replaced: config.Exists(), keepsID: config.Integer("vmid") == guest.VMID}
+	l := loss{guest: guest, replaced: config.Exists(), keepsID: config.VMID() == guest.VMID}
 	if r.Ready() {
 		if !r.Data.RequireQuorum(ctx, diags) {
 			return
@@ -57,7 +57,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 // lastKnown returns what a state has of a guest's configuration, for when that cannot be read.
 func lastKnown(state settings.Document, guest tfbase.ManagedGuest) *guestconfig.Config {
 	values := map[string]string{}
-	for slot, device := range settings.Entries(state.Values["devices"]) {
+	for slot, device := range state.Devices() {
 		values[slot] = settings.TextOf(device)
 	}
 	if settings.IsTrue(state.Values["protection"]) {

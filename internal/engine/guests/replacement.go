@@ -49,11 +49,11 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 	run := r.Data.Replacements()
 	if !d.Creates() {
 		run.Planned(r.Kind.managed(ctx, d.State, req.Private, d.Diags))
-		tfbase.SetPrivate(ctx, resp.Private, privatePlanned, d.State.Integer("vmid"), d.Diags)
+		tfbase.SetPrivate(ctx, resp.Private, privatePlanned, d.State.VMID(), d.Diags)
 		r.AddDeferredWarnings(d.Diags)
 		return
 	}
-	vmid := d.Config.Integer("vmid")
+	vmid := d.Config.VMID()
 	var found diag.Diagnostics
 	if vmid != 0 {
 		tfbase.SetPrivate(ctx, resp.Private, privateSuccessor, vmid, d.Diags)

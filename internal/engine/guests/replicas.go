@@ -72,7 +72,7 @@ func (a *Apply) hasDeletedVolume() bool {
 	case a.Latest == nil:
 		return false
 	}
-	for slot, device := range settings.Entries(a.State.Values["devices"]) {
+	for slot, device := range a.State.Devices() {
 		volid := codec.VolumeIn(settings.TextOf(device))
 		if a.Kind.isVolume(slot, settings.TextOf(device)) && volid != "" && !codec.IsForeign(volid, a.Guest.VMID) && a.Latest.SlotOf(volid) == "" {
 			return true

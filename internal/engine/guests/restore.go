@@ -60,7 +60,7 @@ func (d *Draft) PlanRestore(known bool) {
 		}
 		if d.State.Provisioned() {
 			d.Diags.AddAttributeWarning(here, "An imported guest is not restored",
-				fmt.Sprintf("%s %d is not restored: it was imported. ", d.Kind.title(), d.State.Integer("vmid"))+
+				fmt.Sprintf("%s %d is not restored: it was imported. ", d.Kind.title(), d.State.VMID())+
 					"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
 					"To recreate the guest from the backup, run terraform apply with -replace and its address.")
 		}
@@ -140,7 +140,7 @@ func (c *Checker) useOfBackup(volid string) tfbase.Use {
 // Restore creates the guest from its backup. storage is the target for the volumes; "" means their
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
-	node, volid := a.Plan.Text("node"), a.Plan.Text(restoreFrom)
+	node, volid := a.Plan.Node(), a.Plan.Text(restoreFrom)
 	backup, err := a.Client.Storage.BackupConfig(ctx, node, volid)
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)
@@ -152,7 +152,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 	return a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
-		LimitKiB: a.Plan.Integer(CopyLimit.Name), UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
+		LimitKiB: a.Plan.Integer(CopyLimit.Name), UID: codec.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}))
 }
 

@@ -93,7 +93,7 @@ func leaving(run *rolling.Run, client *proxmox.Client, kind *Kind, state setting
 	if policy.Group == "" {
 		return func() {}
 	}
-	return run.Join(client, policy, proxmox.Guest{Kind: kind.Kind, VMID: state.Integer("vmid")}, kind.Describe(state), nil).Leave
+	return run.Join(client, policy, proxmox.Guest{Kind: kind.Kind, VMID: state.VMID()}, kind.Describe(state), nil).Leave
 }
 
 // loadNotReady finds out whether an earlier apply left the member not ready. The state does not tell

@@ -41,7 +41,7 @@ func (d *Draft) planGroups() {
 	d.Plan.Values[rollingName], d.Plan.Values[antiAffinityName] = d.Config.Values[rollingName], d.Config.Values[antiAffinityName]
 	// An update waits for a member that an earlier one left not ready, unless it is stopped.
 	prior := rollingFields(d.State)["ready"]
-	setRolling(d.Plan, "ready", types.BoolValue(!settings.IsFalse(prior) || d.State.Text("status") != PowerStopped || !shouldRun(d.Plan)))
+	setRolling(d.Plan, "ready", types.BoolValue(!settings.IsFalse(prior) || d.State.Status() != PowerStopped || !shouldRun(d.Plan)))
 }
 
 // CheckGroups checks a guest against the other members of its groups, and announces its turn. It
@@ -72,11 +72,11 @@ func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
 	case d.Creates() && d.Predecessor != 0:
 		d.checkReplaced(ctx, group, planned)
 	case d.mayGoDown():
-		planned.restarted[d.State.Integer("vmid")] = d.Kind.Describe(d.State)
+		planned.restarted[d.State.VMID()] = d.Kind.Describe(d.State)
 		d.announceTurn()
 		d.checkMixed(group, planned)
 	default:
-		delete(planned.restarted, d.State.Integer("vmid"))
+		delete(planned.restarted, d.State.VMID())
 	}
 }
 
@@ -133,7 +133,7 @@ func (d *Draft) checkAgreement(group string, planned *plannedGroup) {
 
 // mayGoDown reports whether the update may take a running member down.
 func (d *Draft) mayGoDown() bool {
-	runs := d.State.Provisioned() && d.State.Text("status") == PowerRunning && shouldRun(d.Plan) && len(d.Replaces) == 0
+	runs := d.State.Provisioned() && d.State.Status() == PowerRunning && shouldRun(d.Plan) && len(d.Replaces) == 0
 	restarts := d.Kind.Kind == guestconfig.KindContainer && (d.Moves() || d.Plan.Values["provisioned"].IsUnknown())
 	return runs && (d.RunsReinstall || d.Decided.Restarts || restarts)
 }
@@ -205,7 +205,7 @@ func (d *Draft) needsRestart() bool {
 	waits := func(l settings.Live) bool {
 		return settings.MayWait(l) && settings.WaitsWithout(settings.ItemsOf(prior["hotplug"]))(l)
 	}
-	return len(d.Kind.pendingAttributes(planned, prior, waits)) > 0 || len(d.Kind.rebootsFor(d.Plan, d.State.List("reboot_required"))) > 0 ||
+	return len(d.Kind.pendingAttributes(planned, prior, waits)) > 0 || len(d.Kind.rebootsFor(d.Plan, d.State.RebootRequired())) > 0 ||
 		rebootsForCloudInit(d.Plan) && slices.ContainsFunc(d.Kind.cloudInitInputs(d.Plan, d.State), func(name string) bool { return !sameValue(planned[name], prior[name]) })
 }
 
@@ -221,5 +221,5 @@ func ChecksReadiness(d settings.Document) bool {
 // WillRun reports whether the guest may run after the update. resumes is set if the update starts a
 // guest that an earlier one has stopped.
 func (d *Draft) WillRun(resumes bool) bool {
-	return shouldRun(d.Plan) && (resumes || d.State.Text("status") == PowerRunning || d.changesPower())
+	return shouldRun(d.Plan) && (resumes || d.State.Status() == PowerRunning || d.changesPower())
 }

@@ -44,7 +44,7 @@ func OnWaitTimeout(kind string) settings.Setting {
 // Waits reports whether a document sets wait_for. Without a wait, a guest that was just started has
 // no addresses yet.
 func Waits(d settings.Document) bool {
-	what := d.Text("wait_for")
+	what := d.WaitFor()
 	return what != "" && what != WaitNone
 }
 
@@ -55,7 +55,7 @@ func (a *Apply) Wait(ctx context.Context, what string) error {
 	}
 	config := *a.Latest
 	config.Node = a.Guest.Node
-	return a.poll(ctx, what, func() (bool, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.Text("wait_for")) })
+	return a.poll(ctx, what, func() (bool, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.WaitFor()) })
 }
 
 // pollInterval is the polling interval while waiting for a guest.

@@ -207,9 +207,6 @@ func (d Document) Integer(name string) int {
 	return int(number.ValueInt64())
 }
 
-// Provisioned reports whether the guest is fully provisioned.
-func (d Document) Provisioned() bool { return IsTrue(d.Values["provisioned"]) }
-
 // List returns the strings of a set or list attribute.
 func (d Document) List(name string) []string { return ItemsOf(d.Values[name]) }
 

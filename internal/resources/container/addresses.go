@@ -69,7 +69,7 @@ func hasDynamicAddresses(given map[string]guests.Addressing) bool {
 
 // addressInputs returns the values that an interface's addresses depend on.
 func addressInputs(d settings.Document, slot string) []attr.Value {
-	device := settings.Fields(settings.Entries(d.Values["network"])[slot])
+	device := settings.Fields(d.Network()[slot])
 	return []attr.Value{device["mac_address"], device["ipv4"], device["ipv6"], device["name"]}
 }
 

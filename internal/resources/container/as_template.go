@@ -59,7 +59,7 @@ func (d *containerDraft) planAsTemplate() {
 	case d.State.Exists() && isTemplate(d.Config) != isTemplate(d.State):
 		d.Replaces.Append(settings.At(asTemplate))
 	case d.Creates() && isTemplate(d.Config) && d.Client != nil:
-		expectedTemplate.Add(d.Client.Facts, d.Config.Integer("vmid"))
+		expectedTemplate.Add(d.Client.Facts, d.Config.VMID())
 	}
 }
 
@@ -105,7 +105,7 @@ func (d *containerDraft) checkAsTemplate() {
 			refuse(name, "A template never runs, and its volumes are full copies that never change.")
 		}
 	}
-	if d.Config.Text("power") == guests.PowerRunning {
+	if d.Config.Power() == guests.PowerRunning {
 		refuse("power", "A template never runs.")
 	}
 	for slot, mount := range d.Elements(mountGroup.Name) {

@@ -74,7 +74,7 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 func (d *containerDraft) checkBackups() {
 	var open []string
 	for slot, mount := range d.Elements("mount_points") {
-		_, before := settings.Entries(d.State.Values["mount_points"])[slot]
+		_, before := d.State.MountPoints()[slot]
 		if !before && d.isNewVolume(slot) && settings.IsNull(mount["backup"]) && !isHostPath(settings.TextOf(mount["volume"])) {
 			open = append(open, slot)
 		}
@@ -88,7 +88,7 @@ func (d *containerDraft) checkBackups() {
 // checkWaitHasAddress warns if a new container waits for an address but configures none. PVE does not
 // bring up an interface without an address, unless the OS type is unmanaged.
 func (d *containerDraft) checkWaitHasAddress() {
-	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Text("power") == guests.PowerStopped || d.HasUnknown("network") || d.Plan.Text("os_type") == unmanagedOS {
+	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Power() == guests.PowerStopped || d.HasUnknown("network") || d.Plan.Text("os_type") == unmanagedOS {
 		return
 	}
 	for _, device := range d.Elements("network") {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -32,12 +31,12 @@ func (a *containerApply) clone(ctx context.Context) error {
 		return err
 	}
 	if a.Plan.Values["node"].IsUnknown() { // The source was created in this run.
-		a.Plan.Values["node"] = types.StringValue(guests.NodeOfClone(a.Managed, source.Node))
+		a.Plan.SetNode(guests.NodeOfClone(a.Managed, source.Node))
 	}
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
 		Storage: storageOfClone(a.Managed, a.Defaults), Pool: a.Pool(), LimitKiB: a.Plan.Integer(guests.CopyLimit.Name),
-		Name: cmp.Or(a.Plan.Text("hostname"), source.Name()), Description: a.DescriptionFrom(source), UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
+		Name: cmp.Or(a.Plan.Text("hostname"), source.Name()), Description: a.DescriptionFrom(source), UID: codec.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}))
 }
 

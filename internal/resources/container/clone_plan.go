@@ -198,7 +198,7 @@ func (d *containerDraft) usesOfClone() []tfbase.Use {
 	if vmid := d.Config.Integer("clone_from"); d.source != nil || vmid != 0 && d.expectsTemplate(vmid) {
 		uses[0].Scope = privileges.Scope{"template": {strconv.Itoa(vmid)}}
 	}
-	if node := d.Plan.Text("node"); d.source != nil && node != "" && node != d.source.Node {
+	if node := d.Plan.Node(); d.source != nil && node != "" && node != d.source.Node {
 		uses = append(uses, tfbase.Use{Capability: "container.migrate", Action: "migrate the container to " + node})
 	}
 	return uses

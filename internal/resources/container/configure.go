@@ -48,7 +48,7 @@ func (a *containerApply) configure(ctx context.Context) error {
 // volumeValues returns one attribute of each configured volume, by slot.
 func volumeValues(d settings.Document, name string) map[string]attr.Value {
 	values := map[string]attr.Value{rootSlot: settings.Fields(d.Values["root_volume"])[name]}
-	for slot, mount := range settings.Entries(d.Values["mount_points"]) {
+	for slot, mount := range d.MountPoints() {
 		if !mount.IsUnknown() {
 			values[slot] = settings.Fields(mount)[name]
 		}
@@ -75,7 +75,7 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 	}}
 	config, planned := a.Managed.Object(), a.Plan.Object()
 	if had != nil {
-		mounts := settings.Entries(a.Managed.Values["mount_points"])
+		mounts := a.Managed.MountPoints()
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
@@ -138,7 +138,7 @@ const defaultRootGiB = 4
 // newVolume returns the value that allocates a new volume, "storage:size" with the size in GiB, or
 // that names an existing one.
 func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (string, error) {
-	given := settings.Fields(settings.Entries(a.Managed.Values["mount_points"])[slot])["volume"]
+	given := settings.Fields(a.Managed.MountPoints()[slot])["volume"]
 	if settings.IsKnown(given) {
 		return settings.Prop{Name: "volume", Bare: true}.Put("", rawLine.Encode(settings.TextOf(given)))
 	}

@@ -50,14 +50,14 @@ func (a *containerApply) unpack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	spec.UID, spec.VMID = codec.NewUID(), a.Plan.Integer("vmid")
+	spec.UID, spec.VMID = codec.NewUID(), a.Plan.VMID()
 	return a.RecordCreated(lifecycle.CreateContainer(ctx, a.Client, spec))
 }
 
 // containerSpec describes the container to create. In a reinstall, had is its previous
 // configuration.
 func (a *containerApply) containerSpec(ctx context.Context, had map[string]string) (lifecycle.ContainerSpec, error) {
-	node := a.Plan.Text("node")
+	node := a.Plan.Node()
 	if node == "" {
 		return lifecycle.ContainerSpec{}, errNoNode
 	}
@@ -68,7 +68,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	// PVE would unpack the template into another guest's volume. The next write mounts those
 	// volumes, and only then sets protection.
 	for slot, volume := range volumeValues(a.Managed, "volume") {
-		if codec.IsForeign(settings.TextOf(volume), a.Plan.Integer("vmid")) {
+		if codec.IsForeign(settings.TextOf(volume), a.Plan.VMID()) {
 			delete(values, slot)
 			delete(values, "protection")
 		}

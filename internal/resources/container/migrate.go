@@ -16,7 +16,7 @@ import (
 // describeMigration checks the storages of the target node itself: only PVE 9 has a migration precondition
 // call for containers, and it does not cover storages.
 func (d *containerDraft) describeMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
-	target := d.Plan.Text("node")
+	target := d.Plan.Node()
 	storages, err := c.Client.View.Storages(ctx, target)
 	if err != nil {
 		return "", "", err
@@ -34,7 +34,7 @@ func (d *containerDraft) describeMigration(ctx context.Context, c *guests.Checke
 		return "", refusal, err
 	}
 	how = "The container is not running, so it is migrated offline."
-	if d.State.Text("status") == guests.PowerRunning {
+	if d.State.Status() == guests.PowerRunning {
 		how = "Proxmox VE cannot migrate a running container: it is shut down, migrated, and started on the target node."
 	}
 	if len(copied) > 0 {
@@ -53,8 +53,8 @@ func isSharedBind(mount codec.Mount) bool {
 // unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
 // that only after it has shut the container down.
 func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
-	vmid := d.State.Integer("vmid")
-	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Text("node"), vmid)
+	vmid := d.State.VMID()
+	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Node(), vmid)
 	if err != nil {
 		return "", err
 	}

@@ -52,7 +52,7 @@ func (d *containerDraft) keepsVolume(slot string) bool {
 // stopsToMove reports whether the update stops and restarts a running container, because PVE cannot
 // move its volumes while it runs.
 func stopsToMove(config, plan, state settings.Document) bool {
-	devices := settings.Entries(state.Values["devices"])
+	devices := state.Devices()
 	for slot, storage := range volumeValues(config, "storage") {
 		if isElsewhere(codec.ParseMount(settings.TextOf(devices[slot])), storage) {
 			return mayStop(plan, state)
@@ -73,14 +73,14 @@ func (d *containerDraft) mayStopToMove() bool {
 // mayStop reports whether the container runs, and the plan lets the apply stop and start it.
 func mayStop(plan, state settings.Document) bool {
 	reboot := plan.Values["reboot"]
-	return state.Text("status") == guests.PowerRunning && plan.Text("power") != guests.PowerStopped && (settings.TextOf(reboot) == "auto" || reboot.IsUnknown())
+	return state.Status() == guests.PowerRunning && plan.Power() != guests.PowerStopped && (settings.TextOf(reboot) == "auto" || reboot.IsUnknown())
 }
 
 // keepsRunning reports whether the container runs, and the plan does not stop it. power = "stopped" acts
 // only when it changes or is enforced, which leaves the status unknown.
 func (d *containerDraft) keepsRunning() bool {
-	stops := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
-	return d.State.Text("status") == guests.PowerRunning && !stops
+	stops := d.Plan.Power() == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
+	return d.State.Status() == guests.PowerRunning && !stops
 }
 
 // planStop warns that the container is stopped while its volumes move.
@@ -98,7 +98,7 @@ func (d *containerDraft) planStop() {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("reboot"), "The container will be stopped while its volumes move",
-		fmt.Sprintf("Container %d will be stopped while its volumes move. ", d.State.Integer("vmid"))+
+		fmt.Sprintf("Container %d will be stopped while its volumes move. ", d.State.VMID())+
 			"Proxmox VE cannot move a volume of a running container. The apply shuts the container down for the move, and starts it again.")
 }
 

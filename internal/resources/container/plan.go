@@ -131,7 +131,7 @@ func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) 
 	c.RejectUsedElsewhere(ctx, d.renamedSlots())
 	if d.RunsReinstall {
 		// The reinstall runs on the current node; any migration follows it.
-		c.Node = d.State.Text("node")
+		c.Node = d.State.Node()
 		d.checkTemplate(ctx, c)
 		d.checkReinstall(ctx, c)
 	}
@@ -212,23 +212,23 @@ func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown()
 // triggered reports whether reinstall.trigger has changed. A trigger that is added together with
 // "reinstall" itself, as after an import, does not count.
 func triggered(plan, state settings.Document) bool {
-	want := settings.Fields(plan.Values["reinstall"])["trigger"]
-	had := settings.Fields(state.Values["reinstall"])["trigger"]
+	want := plan.Reinstall()["trigger"]
+	had := state.Reinstall()["trigger"]
 	return settings.IsKnown(want) && had != nil && !want.Equal(had)
 }
 
 // mayTrigger reports whether an unknown trigger may cause a reinstall.
 func (d *containerDraft) mayTrigger() bool {
-	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
+	want := d.Plan.Reinstall()["trigger"]
 	return (isUnknown(want) || d.HasUnknown("reinstall")) && !settings.IsNull(d.State.Values["reinstall"])
 }
 
 // warnNewTrigger warns that a newly added trigger has no effect yet.
 func (d *containerDraft) warnNewTrigger() {
-	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
+	want := d.Plan.Reinstall()["trigger"]
 	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) {
 		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), "The container is not reinstalled by this apply",
-			fmt.Sprintf("Container %d is not reinstalled by this apply. ", d.State.Integer("vmid"))+
+			fmt.Sprintf("Container %d is not reinstalled by this apply. ", d.State.VMID())+
 				"reinstall was just added to the configuration, so this apply only records its trigger. A later change of trigger reinstalls the container.")
 	}
 }

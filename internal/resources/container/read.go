@@ -47,9 +47,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // warnUndeleted names a volume with on_removal = "destroy" that has become unused since the last read.
 // An apply that is killed between detaching and deleting it cannot be told from an operator's detach.
 func warnUndeleted(f *guests.Refresh) {
-	mounts := settings.Entries(f.State.Values["mount_points"])
+	mounts := f.State.MountPoints()
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
-		volid := codec.VolumeIn(settings.TextOf(settings.Entries(f.State.Values["devices"])[slot]))
+		volid := codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))
 		if unused := lifecycle.UnusedSlotsOf(volid)(f.Inspection.Config); len(unused) > 0 && guests.DestroysOnRemoval(mounts[slot]) {
 			f.Diags.AddWarning("A detached volume is kept despite on_removal",
 				fmt.Sprintf("%s has %s as %s: it was detached from %s in Proxmox VE, or by an apply that was killed. If you do not need it, remove it in Proxmox VE.",

@@ -20,7 +20,7 @@ import (
 // sourceDigest returns the source field for the marker of a container that is being created: a hash of
 // its template and reinstall trigger.
 func sourceDigest(d settings.Document) string {
-	trigger := settings.TextOf(settings.Fields(d.Values["reinstall"])["trigger"])
+	trigger := settings.TextOf(d.Reinstall()["trigger"])
 	sum := sha256.Sum256([]byte(d.Text("template") + "\x00" + trigger))
 	const enough = 8
 	return hex.EncodeToString(sum[:enough])
@@ -28,11 +28,11 @@ func sourceDigest(d settings.Document) string {
 
 // keptSlots returns the sorted mount points that a reinstall keeps.
 func keptSlots(d settings.Document) []string {
-	return settings.ItemsOf(settings.Fields(d.Values["reinstall"])["keep"])
+	return settings.ItemsOf(d.Reinstall()["keep"])
 }
 
 func withConfigured(known []string, config, plan settings.Document) []string {
-	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(settings.Entries(config.Values["mount_points"])))
+	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.MountPoints()))
 	return append(slots, keptSlots(plan)...)
 }
 

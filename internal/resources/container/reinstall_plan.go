@@ -46,7 +46,7 @@ func (d *containerDraft) planReinstall(verb string) {
 	d.setVolumesUnknown(func(string) bool { return true })
 	d.planReinstallDeletions()
 	d.Diags.AddAttributeWarning(settings.At("template"), "The container "+verb+" reinstalled",
-		fmt.Sprintf("Container %d %s reinstalled. ", d.State.Integer("vmid"), verb)+
+		fmt.Sprintf("Container %d %s reinstalled. ", d.State.VMID(), verb)+
 			"A reinstall stops, destroys and recreates the container under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
 			"entries and kept volumes. Its volumes:\n\n"+
 			strings.Join(lines, "\n"))
@@ -71,7 +71,7 @@ func (d *containerDraft) planReinstallDeletions() {
 // volumes iterates over the container's mounted and detached volumes, bind mounts and devices,
 // sorted by slot.
 func (d *containerDraft) volumes() iter.Seq2[string, codec.Mount] {
-	devices := settings.Entries(d.State.Values["devices"])
+	devices := d.State.Devices()
 	return func(yield func(string, codec.Mount) bool) {
 		for _, slot := range slices.Sorted(maps.Keys(devices)) {
 			if (slot == rootSlot || otherVolumes.Has(slot)) && !yield(slot, codec.ParseMount(d.Device(slot))) {
@@ -85,7 +85,7 @@ func (d *containerDraft) volumes() iter.Seq2[string, codec.Mount] {
 func (d *containerDraft) effects() map[string]string {
 	effects := map[string]string{rootSlot: volumeRebuilt}
 	kept := keptSlots(d.Plan)
-	wanted := settings.Entries(d.Config.Values["mount_points"])
+	wanted := d.Config.MountPoints()
 	for slot, mount := range d.volumes() {
 		configured, stays := wanted[slot]
 		byID := !settings.IsNull(settings.Fields(configured)["volume"])
@@ -107,7 +107,7 @@ func (d *containerDraft) effects() map[string]string {
 // survives reports whether a mount's data outlives the container: another guest's volume, a bind
 // mount or a device.
 func (d *containerDraft) survives(mount codec.Mount) bool {
-	return !mount.IsVolume() || codec.IsForeign(mount.Volume, d.State.Integer("vmid"))
+	return !mount.IsVolume() || codec.IsForeign(mount.Volume, d.State.VMID())
 }
 
 // setVolumesUnknown marks the IDs of the renamed volumes as unknown. A volume gets a new name when it
@@ -118,8 +118,8 @@ func (d *containerDraft) setVolumesUnknown(renamed func(slot string) bool) {
 		d.Plan.Values["root_volume"] = rootGroup.Object(root)
 	}
 	mounts := map[string]attr.Value{}
-	configured := settings.Entries(d.Config.Values["mount_points"])
-	for slot, mount := range settings.Entries(d.Plan.Values["mount_points"]) {
+	configured := d.Config.MountPoints()
+	for slot, mount := range d.Plan.MountPoints() {
 		attributes := settings.Fields(mount)
 		if attributes == nil {
 			mounts[slot] = mount
@@ -139,7 +139,7 @@ func (d *containerDraft) setVolumesUnknown(renamed func(slot string) bool) {
 // restored.
 func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	here := settings.At("reinstall")
-	vmid := d.State.Integer("vmid")
+	vmid := d.State.VMID()
 	d.checkKept()
 	d.checkByID()
 	config, err := c.Client.Containers.Pending(ctx, c.Node, vmid)
@@ -182,7 +182,7 @@ func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, 
 
 // checkRawLines rejects a container with raw lxc.* lines, except those from an OCI image.
 func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
-	here, vmid := settings.At("reinstall"), d.State.Integer("vmid")
+	here, vmid := settings.At("reinstall"), d.State.VMID()
 	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
 	explain.AddAttributeError(d.Diags, here, "read the container's raw lxc.* lines", err)
 	switch lost := slices.DeleteFunc(slices.Clone(keys), isFromImage); {
@@ -198,7 +198,7 @@ func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
 // checkUnmanagedHA rejects a container whose HA resource is not configured in ha. PVE would refuse
 // to destroy it, but only after it was stopped.
 func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker) {
-	vmid := d.State.Integer("vmid")
+	vmid := d.State.VMID()
 	listed, _, err := c.Client.View.Guest(ctx, vmid)
 	if err != nil || listed.HAState == "" || !settings.IsNull(d.State.Values["ha"]) {
 		return
@@ -214,7 +214,7 @@ func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker
 
 // checkACL warns about ACL entries that the token may be unable to restore on the new container.
 func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
-	vmid := d.State.Integer("vmid")
+	vmid := d.State.VMID()
 	if granted, err := c.Client.View.Permissions(ctx); err != nil || granted.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
 		return
 	}
@@ -257,7 +257,7 @@ const ignoredVolume = "\n\nignore_changes on mount_points, or on a whole slot, a
 func (d *containerDraft) checkByID() {
 	for slot, mount := range d.Elements("mount_points") {
 		volid := settings.TextOf(mount["volume"])
-		if codec.VolumeOwner(volid) == d.State.Integer("vmid") && !slices.Contains(keptSlots(d.Plan), slot) {
+		if codec.VolumeOwner(volid) == d.State.VMID() && !slices.Contains(keptSlots(d.Plan), slot) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
 				fmt.Sprintf("The reinstall would destroy %s, so the new container could not mount it. Remove the volume attribute. To keep the data, "+
 					"also add %s to reinstall.keep: the provider then mounts the volume again under a new name.", volid, slot)+ignoredVolume)
@@ -269,7 +269,7 @@ func (d *containerDraft) checkByID() {
 // would change.
 func (d *containerDraft) checkKept() {
 	here := settings.At("reinstall").AtName("keep")
-	configured := settings.Entries(d.Config.Values["mount_points"])
+	configured := d.Config.MountPoints()
 	for _, slot := range keptSlots(d.Plan) {
 		mount, listed := configured[slot]
 		switch {
@@ -281,7 +281,7 @@ func (d *containerDraft) checkKept() {
 			d.Diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
 		case d.Device(slot) == "":
 			d.Diags.AddAttributeError(here, slot+" in reinstall.keep does not exist", "The container has no volume in that slot. Remove the slot from reinstall.keep.")
-		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.Integer("vmid")):
+		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.VMID()):
 		case codec.ParseMount(d.Device(slot)).IsDirectorySubvolume():
 			d.Diags.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
 				"A kept volume is reassigned to a temporary container, which Proxmox VE cannot do with a volume that has size_gib = 0 on such a storage. "+

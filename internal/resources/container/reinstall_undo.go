@@ -19,7 +19,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	if !d.Unfinished() || d.Client == nil || len(d.Replaces) > 0 || d.HasUnknown("template") || d.HasUnknown("reinstall") {
 		return
 	}
-	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.Integer("vmid"), Node: d.State.Text("node"), UID: d.State.Text("uid")}
+	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.VMID(), Node: d.State.Node(), UID: d.State.UID()}
 	if named, err := lifecycle.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
 		d.planReturn(ctx)
 		return
@@ -56,7 +56,7 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 	if !mayResume || d.Decided.UndoesReinstall {
 		return
 	}
-	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Text("node"), d.State.Integer("vmid"))
+	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
 	if err != nil {
 		return // It is gone, or the apply reports the error.
 	}
@@ -73,8 +73,8 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 	if d.Decided.ReplacesVolumes || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
 		return
 	}
-	vmid := d.State.Integer("vmid")
-	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Text("node"), vmid)
+	vmid := d.State.VMID()
+	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), vmid)
 	if err != nil {
 		return // The apply reports it.
 	}
@@ -101,7 +101,7 @@ func (d *containerDraft) isReverted(holder lifecycle.Holder) bool {
 // undoReinstall restores the old container, and applies the rest of the plan as in any update.
 func (a *containerApply) undoReinstall(ctx context.Context, holders []lifecycle.Holder) error {
 	for _, holder := range holders {
-		if err := lifecycle.UndoReinstall(ctx, a.Client, a.Guest, holder, a.Plan.Text("power") != guests.PowerStopped, a.PowerOptions(ctx)); err != nil {
+		if err := lifecycle.UndoReinstall(ctx, a.Client, a.Guest, holder, a.Plan.Power() != guests.PowerStopped, a.PowerOptions(ctx)); err != nil {
 			return err
 		}
 	}

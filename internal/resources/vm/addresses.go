@@ -52,7 +52,7 @@ func agentEnabled(values map[string]string) bool {
 // if it has one, otherwise by PVE's cloud-init.
 func addressing(values map[string]string, d settings.Document) map[string]guests.Addressing {
 	given := map[string]guests.Addressing{}
-	seeded := settings.Entries(settings.Fields(d.Values["seed"])["interfaces"])
+	seeded := settings.Entries(d.Seed()["interfaces"])
 	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
 		down, _ := settings.Prop{Name: "link_down"}.Get(values[slot])
 		device, isSeeded := seeded[slot]
@@ -97,5 +97,5 @@ func addressInputs(d settings.Document, slot string) []attr.Value {
 	if !isUnknown(agent) {
 		agent = settings.Fields(agent)["enabled"]
 	}
-	return []attr.Value{settings.Fields(settings.Entries(d.Values["network"])[slot])["mac_address"], agent}
+	return []attr.Value{settings.Fields(d.Network()[slot])["mac_address"], agent}
 }

@@ -28,7 +28,7 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 		return // Not known yet.
 	}
 	var unused []string
-	for slot, device := range settings.Entries(d.State.Values["devices"]) {
+	for slot, device := range d.State.Devices() {
 		if prior, err := codec.ParseDisk(settings.TextOf(device)); err == nil && guestconfig.UnusedSlots.Has(slot) {
 			unused = append(unused, prior.Volume)
 		}
@@ -47,7 +47,7 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 // attached reports whether a disk already has the volume named in attach. The volume may have been
 // moved since it was attached.
 func (d *vmDraft) attached(slot string, actual codec.Disk, disk map[string]attr.Value) bool {
-	prior := settings.Fields(settings.Entries(d.State.Values["disks"])[slot])
+	prior := settings.Fields(d.State.Disks()[slot])
 	return !settings.IsKnown(disk["attach"]) || settings.TextOf(disk["attach"]) == actual.Volume || disk["attach"].Equal(prior["attach"])
 }
 

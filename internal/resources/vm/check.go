@@ -59,7 +59,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 		d.checkHostDevice(at, slot, actual, disk)
 	case !d.attached(slot, actual, disk):
 		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" already has a volume", "The slot contains "+actual.Volume+". Choose a free slot.")
-	case settings.IsKnown(disk["import_from"]) && settings.Entries(d.State.Values["disks"])[slot] == nil && !d.Imported:
+	case settings.IsKnown(disk["import_from"]) && d.State.Disks()[slot] == nil && !d.Imported:
 		d.Diags.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: the disk already exists",
 			"Cannot import an image: "+slot+" already exists. The slot already contains "+actual.Volume+", and import_from only creates new disks. "+
 				"If an interrupted apply imported this disk, no action is needed. Otherwise remove the disk in Proxmox VE, or choose another slot.")
@@ -70,7 +70,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 
 // diskInState returns the drive that the guest has in a slot, whether or not it is configured.
 func (d *vmDraft) diskInState(slot string) (codec.Disk, bool) {
-	device := settings.TextOf(settings.Entries(d.State.Values["devices"])[slot])
+	device := settings.TextOf(d.State.Devices()[slot])
 	if device == "" {
 		return codec.Disk{}, false
 	}
@@ -117,7 +117,7 @@ func (d *vmDraft) checkWait() {
 func (d *vmDraft) checkAddressConfigured() {
 	cloudInit := d.Config.Values[vmsettings.CloudInitGroup.Name]
 	given := settings.Fields(cloudInit)
-	if d.Plan.Text("wait_for") != guests.WaitAddresses || d.Plan.Text("power") == guests.PowerStopped || !settings.IsNull(d.Config.Values["seed"]) ||
+	if d.Plan.WaitFor() != guests.WaitAddresses || d.Plan.Power() == guests.PowerStopped || !settings.IsNull(d.Config.Values["seed"]) ||
 		isUnknown(cloudInit) || !settings.IsNull(given["interfaces"]) || !settings.IsNull(given["custom"]) {
 		return
 	}
@@ -150,7 +150,7 @@ func (d *vmDraft) checkRemovals() {
 		return
 	}
 	for _, slot := range guests.Removed("network", d.Applied, d.Config) {
-		if all := guests.SortedSlots(settings.Entries(d.State.Values["addresses"])); len(all) > 0 && slot == all[0] {
+		if all := guests.SortedSlots(d.State.Addresses()); len(all) > 0 && slot == all[0] {
 			d.Diags.AddAttributeError(settings.At("network"), slot+" cannot be removed: it is the VM's first network device", "The VM's address and cloud-init data belong to this device. "+
 				"Keep it unchanged with network = { "+slot+" = {} }, or set link_down to disconnect it.")
 		}

@@ -20,7 +20,7 @@ import (
 
 // checkDrives rejects CD-ROM drives in slots that are used for something else.
 func (d *vmDraft) checkDrives() {
-	if slot := settings.TextOf(settings.Fields(d.Config.Values["seed"])["slot"]); !settings.IsNull(settings.Entries(d.Config.Values["cdrom"])[slot]) {
+	if slot := settings.TextOf(d.Config.Seed()["slot"]); !settings.IsNull(d.Config.CDROMs()[slot]) {
 		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove this slot from the cdrom attribute, or set seed.slot to another slot.")
 	}
 	if seed := d.Config.Values["seed"]; settings.IsKnown(seed) && settings.IsNull(settings.Fields(seed)["slot"]) && !slices.ContainsFunc(cloudInitSlots, d.isUnclaimed) {
@@ -28,7 +28,7 @@ func (d *vmDraft) checkDrives() {
 			"Drives or disks are configured in all of "+strings.Join(cloudInitSlots, ", ")+". Leave one of them free, or set seed.slot.")
 	}
 	for _, slot := range d.drives() {
-		if _, isDisk := settings.Entries(d.Config.Values["disks"])[slot]; isDisk {
+		if _, isDisk := d.Config.Disks()[slot]; isDisk {
 			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The slot is configured in disks, too. A drive needs another slot.")
 			continue
 		}
@@ -45,7 +45,7 @@ func (d *vmDraft) checkDrives() {
 
 // isUnclaimed reports whether neither a drive nor a disk is configured in a slot.
 func (d *vmDraft) isUnclaimed(slot string) bool {
-	return settings.Entries(d.Config.Values["cdrom"])[slot] == nil && settings.Entries(d.Config.Values["disks"])[slot] == nil
+	return d.Config.CDROMs()[slot] == nil && d.Config.Disks()[slot] == nil
 }
 
 // keepCloudInitDrive rejects a drive that would displace the cloud-init drive while cloud_init is
@@ -61,8 +61,8 @@ func (d *vmDraft) keepCloudInitDrive(slot string) {
 
 // drives returns the sorted slots of the configured drives, including the seed's.
 func (d *vmDraft) drives() []string {
-	slots := slices.Collect(maps.Keys(settings.Entries(d.Config.Values["cdrom"])))
-	if slot := settings.TextOf(settings.Fields(d.Config.Values["seed"])["slot"]); slot != "" {
+	slots := slices.Collect(maps.Keys(d.Config.CDROMs()))
+	if slot := settings.TextOf(d.Config.Seed()["slot"]); slot != "" {
 		slots = append(slots, slot)
 	}
 	slices.Sort(slots)
@@ -70,7 +70,7 @@ func (d *vmDraft) drives() []string {
 }
 
 func (d *vmDraft) driveAt(slot string) path.Path {
-	if _, isDrive := settings.Entries(d.Config.Values["cdrom"])[slot]; isDrive {
+	if _, isDrive := d.Config.CDROMs()[slot]; isDrive {
 		return settings.At("cdrom").AtMapKey(slot)
 	}
 	return settings.At("seed").AtName("slot")
@@ -94,7 +94,7 @@ func (d *vmDraft) checkTemplateDrives(template *guestconfig.Config) {
 func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
 	for slot, drive := range d.Elements("cdrom") {
 		volume := drive["volume_id"]
-		prior := settings.Fields(settings.Entries(d.State.Values["cdrom"])[slot])["volume_id"]
+		prior := settings.Fields(d.State.CDROMs()[slot])["volume_id"]
 		if !settings.IsKnown(volume) || settings.TextOf(volume) == vmsettings.NoMedium || volume.Equal(prior) {
 			continue
 		}

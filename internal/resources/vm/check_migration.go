@@ -20,11 +20,11 @@ type migrationQuery struct {
 
 // resolveMigration asks PVE about a planned migration, and plans the seed again if it cannot follow.
 func (d *vmDraft) resolveMigration(ctx context.Context) {
-	target := d.Plan.Text("node")
+	target := d.Plan.Node()
 	if !d.Moves() || target == "" {
 		return
 	}
-	migration, err := d.Client.VMs.CheckMigration(ctx, d.State.Text("node"), d.State.Integer("vmid"), target)
+	migration, err := d.Client.VMs.CheckMigration(ctx, d.State.Node(), d.State.VMID(), target)
 	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
 	d.migration = migrationQuery{migration, err}
 	if err == nil && slices.ContainsFunc(migration.Images(), d.isOwnSeed) {
@@ -35,7 +35,7 @@ func (d *vmDraft) resolveMigration(ctx context.Context) {
 
 func (d *vmDraft) isOwnSeed(volid string) bool {
 	name, ok := seedconfig.ParseName(volid)
-	return ok && name.UID == d.State.Text("uid")
+	return ok && name.UID == d.State.UID()
 }
 
 // describeMigration returns how the VM is migrated, or why it cannot be. The VM's own seed does not
@@ -44,7 +44,7 @@ func (d *vmDraft) describeMigration(ctx context.Context, c *guests.Checker) (how
 	if d.migration.err != nil {
 		return "", "", d.migration.err
 	}
-	migration, target := d.migration.Migration, d.Plan.Text("node")
+	migration, target := d.migration.Migration, d.Plan.Node()
 	how = "It is migrated offline."
 	if migration.Running {
 		how = "It keeps running during the migration."
@@ -80,12 +80,12 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 	if err != nil {
 		return "", err
 	}
-	replicated := slices.Contains(targets, d.Plan.Text("node"))
+	replicated := slices.Contains(targets, d.Plan.Node())
 	if bool(migration.Running) && len(targets) > 0 && !replicated {
 		return fmt.Sprintf("a running VM that is replicated migrates only to a replication target (%s), so add the new node to the VM's "+
 			"replication attribute first, or stop the VM", strings.Join(targets, ", ")), nil
 	}
-	storages, err := c.Client.View.Storages(ctx, d.State.Text("node"))
+	storages, err := c.Client.View.Storages(ctx, d.State.Node())
 	if err != nil {
 		return "", err
 	}
@@ -98,7 +98,7 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 		snapshots, storage := disk.SnapshotNames(), storageIn(storages, volume.Storage())
 		chained := slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == volume.Storage() && bool(s.VolumeChains) })
 		switch {
-		case codec.IsForeign(disk.VolID, d.State.Integer("vmid")):
+		case codec.IsForeign(disk.VolID, d.State.VMID()):
 			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own volumes", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
 		case snapshots == "", volume.IsCloudInit(), bool(disk.VMState):
 		case bool(disk.CDROM):

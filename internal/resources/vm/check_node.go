@@ -37,7 +37,7 @@ func (d *vmDraft) checkNode(ctx context.Context, c *guests.Checker) {
 func (d *vmDraft) checkCPUCount(ctx context.Context, c *guests.Checker) {
 	nodes, err := c.Client.View.Nodes(ctx)
 	i := slices.IndexFunc(nodes, func(n proxmox.Node) bool { return n.Node == c.Node })
-	if err != nil || i < 0 || nodes[i].MaxCPU == 0 || d.Plan.Text("power") == guests.PowerStopped {
+	if err != nil || i < 0 || nodes[i].MaxCPU == 0 || d.Plan.Power() == guests.PowerStopped {
 		return
 	}
 	cpu := settings.Fields(d.PlannedSettings()["cpu"])
@@ -106,7 +106,7 @@ func (d *vmDraft) checkPrerequisites(has attr.Value) {
 				`With another machine type the VM would not start. Set machine = { type = "q35" }, or remove the pcie attribute.`)
 		}
 	}
-	devices, configured := settings.Fields(has)["network"], settings.Entries(d.Config.Values["network"])
+	devices, configured := settings.Fields(has)["network"], d.Config.Network()
 	if isUnknown(d.Config.Values["network"]) || isUnknown(devices) {
 		return
 	}

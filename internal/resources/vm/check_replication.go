@@ -15,7 +15,7 @@ func (d *vmDraft) storagesOfNewVM() []string {
 	if !d.Creates() || len(settings.Entries(d.Config.Values["replication"])) == 0 {
 		return nil
 	}
-	volumes := slices.Collect(maps.Values(settings.Entries(d.Config.Values["disks"])))
+	volumes := slices.Collect(maps.Values(d.Config.Disks()))
 	for _, g := range volumeGroups {
 		volumes = append(volumes, d.Config.Values[g.Name])
 	}

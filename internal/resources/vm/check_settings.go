@@ -147,7 +147,7 @@ func integerOf(value attr.Value) int64 {
 func (d *vmDraft) checkBootOrder() {
 	for _, name := range []string{"network", "cdrom"} {
 		for _, slot := range guests.Removed(name, d.Applied, d.Config) {
-			_, isDisk := settings.Entries(d.Config.Values["disks"])[slot]
+			_, isDisk := d.Config.Disks()[slot]
 			if len(d.Replaces) == 0 && !isDisk && slices.Contains(d.Config.List("boot_order"), slot) {
 				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in the "+name+" attribute.")
 			}

@@ -179,7 +179,7 @@ func (d *vmDraft) checkBootDisk(template *guestconfig.Config) {
 	if !ok {
 		return
 	}
-	disks := settings.Entries(d.Config.Values["disks"])
+	disks := d.Config.Disks()
 	if _, named := disks[boot]; named {
 		return
 	}
@@ -225,7 +225,7 @@ func (d *vmDraft) checkDiskRemovals(ctx context.Context, c *guests.Checker) {
 	if len(removed) == 0 {
 		return
 	}
-	config, err := c.Client.View.VMConfig(ctx, d.State.Text("node"), d.State.Integer("vmid"))
+	config, err := c.Client.View.VMConfig(ctx, d.State.Node(), d.State.VMID())
 	if err != nil {
 		explain.AddError(d.Diags, "read the VM's boot order", err)
 		return

@@ -85,12 +85,12 @@ func (d *vmDraft) recordPlanned(c *guests.Checker) {
 // contains.
 func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
 	if d.Client != nil {
-		if config, seen := d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Text("node"), d.State.Integer("vmid")); seen {
+		if config, seen := d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), d.State.VMID()); seen {
 			return config
 		}
 	}
-	config := &guestconfig.Config{Kind: guestconfig.KindVM, VMID: d.State.Integer("vmid"), Current: map[string]string{}}
-	for slot := range settings.Entries(d.State.Values["devices"]) {
+	config := &guestconfig.Config{Kind: guestconfig.KindVM, VMID: d.State.VMID(), Current: map[string]string{}}
+	for slot := range d.State.Devices() {
 		config.Current[slot] = d.Device(slot)
 	}
 	return config
@@ -118,8 +118,8 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Pa
 
 // keepsRunning reports whether the VM is running while the apply changes it.
 func (d *vmDraft) keepsRunning() bool {
-	runs := d.State.Exists() && d.State.Text("status") != guests.PowerStopped
-	stops := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
+	runs := d.State.Exists() && d.State.Status() != guests.PowerStopped
+	stops := d.Plan.Power() == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
 	swapsDisksFirst := d.reinstalls.wanted && !d.reinstalls.hasSwapped(d.Plan) && !d.Moves()
 	return runs && !stops && !swapsDisksFirst
 }
@@ -137,7 +137,7 @@ func (d *vmDraft) checkLiveMove(ctx context.Context, c *guests.Checker, at path.
 	default:
 		return
 	}
-	d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot move %s while VM %d is running", slot, d.State.Integer("vmid")),
+	d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot move %s while VM %d is running", slot, d.State.VMID()),
 		reason+` Set power = "stopped" for this apply, and start the VM again afterwards.`)
 }
 
@@ -193,10 +193,10 @@ func (d *vmDraft) checkMovesOfPending(ctx context.Context, c *guests.Checker) {
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
 		planned, exists := d.diskInState(slot)
 		storage := settings.TextOf(volume["storage"])
-		if !exists || storage == "" || storage == planned.Storage() || !d.keepsRunning() || !slices.Contains(d.State.List("reboot_required"), slot) {
+		if !exists || storage == "" || storage == planned.Storage() || !d.keepsRunning() || !slices.Contains(d.State.RebootRequired(), slot) {
 			return
 		}
-		config, err := c.Client.VMs.Pending(ctx, d.State.Text("node"), d.State.Integer("vmid"))
+		config, err := c.Client.VMs.Pending(ctx, d.State.Node(), d.State.VMID())
 		if err == nil && codec.VolumeIn(config.Get(slot)) != planned.Volume { // On error, the check is left to PVE.
 			d.Diags.AddAttributeError(at.AtName("storage"), "Cannot move "+slot+": its volume is pending until the VM is rebooted",
 				"Reboot the VM first, or set power = \"stopped\" for this apply.")

@@ -21,7 +21,7 @@ func (a *vmApply) clone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	way, err := findCloneRoute(ctx, a.Client, template, a.Plan.Text("node"), a.storageRule().ofClone())
+	way, err := findCloneRoute(ctx, a.Client, template, a.Plan.Node(), a.storageRule().ofClone())
 	if err != nil {
 		return err
 	}
@@ -43,8 +43,8 @@ func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, w
 	return lifecycle.CloneSpec{
 		TemplateNode: template.Node, Template: template.VMID,
 		Node: way.node, Storage: way.storage, Format: way.format, Pool: a.Pool(), Linked: isLinked(a.Plan),
-		Name: a.Plan.Text("name"), Description: a.DescriptionFrom(template),
-		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"),
+		Name: a.Plan.Name(), Description: a.DescriptionFrom(template),
+		UID: codec.NewUID(), VMID: a.Plan.VMID(),
 		LimitKiB: a.Plan.Integer(guests.CopyLimit.Name), Progress: a.Progress(ctx),
 	}
 }

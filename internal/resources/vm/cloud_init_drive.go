@@ -53,7 +53,7 @@ func (p driveLocation) differsFrom(prior driveLocation) bool {
 
 // driveInState returns the location of a VM's cloud-init drive according to its state.
 func driveInState(state settings.Document) driveLocation {
-	devices := settings.Entries(state.Values["devices"])
+	devices := state.Devices()
 	slot := guests.CloudInitDrive(devices)
 	return driveLocation{slot, codec.Disk{Volume: codec.VolumeIn(settings.TextOf(devices[slot]))}.Storage()}
 }
@@ -83,7 +83,7 @@ func (d *vmDraft) checkCloudInitDrive() {
 	}
 	d.checkDriveSlot(d.Device(slot))
 	if movesCloudInitDrive(d.Config, d.State) && d.keepsRunning() {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.Integer("vmid")),
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.VMID()),
 			fmt.Sprintf("The drive is now %s on storage %s. Set power = \"stopped\" for this apply, or configure that slot and storage.", driveInState(d.State).slot, driveInState(d.State).storage))
 	}
 }
@@ -185,7 +185,7 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 // Nothing is restarted. If the run is killed before this call, the image is regenerated at the next
 // start.
 func (a *vmApply) regenerateImage(ctx context.Context) error {
-	before := a.State.Text("status")
+	before := a.State.Status()
 	if !a.outdatesImage || before == "" || before == guests.PowerStopped || a.Status() == guests.PowerStopped {
 		return nil
 	}

@@ -69,7 +69,7 @@ var instanceInputs = []string{
 
 // warnNewInstance warns that a changed seed makes cloud-init treat the VM as a new machine.
 func (d *vmDraft) warnNewInstance() {
-	planned, prior := settings.Fields(d.Plan.Values["seed"]), settings.Fields(d.State.Values["seed"])
+	planned, prior := d.Plan.Seed(), d.State.Seed()
 	id, had := planned["instance_id"], prior["instance_id"]
 	if id == nil || !settings.IsKnown(had) || id.Equal(had) || d.RunsReinstall || len(d.Replaces) > 0 {
 		return
@@ -112,7 +112,7 @@ func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Confi
 
 // seedUpdate returns what the update changes in the seed.
 func (a *vmApply) seedUpdate() guests.CloudInitChanges {
-	planned, prior := settings.Fields(a.Plan.Values["seed"]), settings.Fields(a.State.Values["seed"])
+	planned, prior := a.Plan.Seed(), a.State.Seed()
 	image := guests.CloudInitChange{Before: settings.TextOf(prior["sha256"]), After: a.seed.wanted.SHA256.ValueString()}
 	restored := prior != nil && image.Before == "" && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
 		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])

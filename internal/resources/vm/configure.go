@@ -142,8 +142,8 @@ const upgradeKey = "ciupgrade"
 // sizes returns the disk sizes that the apply sets, by slot.
 func (a *vmApply) sizes() map[string]attr.Value {
 	sizes := map[string]attr.Value{}
-	configured := settings.Entries(a.Managed.Values["disks"])
-	for slot, planned := range settings.Entries(a.Plan.Values["disks"]) {
+	configured := a.Managed.Disks()
+	for slot, planned := range a.Plan.Disks() {
 		if !settings.IsNull(settings.Fields(configured[slot])["size_gib"]) && !a.Leaves(settings.At("disks").AtMapKey(slot).AtName("size_gib")) {
 			sizes[slot] = settings.Fields(planned)["size_gib"]
 		}
@@ -157,7 +157,7 @@ func (a *vmApply) sizes() map[string]attr.Value {
 // the new size.
 func (a *vmApply) syncDiskSizes(config *guestconfig.Config, values map[string]string) error {
 	disks := config.Disks()
-	for slot := range settings.Entries(a.Managed.Values["disks"]) {
+	for slot := range a.Managed.Disks() {
 		disk, err := codec.ParseDisk(values[slot])
 		actual, exists := disks[slot]
 		if err != nil || disk.Size == nil || !exists || disk.Volume != actual.Volume {
@@ -254,7 +254,7 @@ func (a *vmApply) storage(config *guestconfig.Config) string {
 
 // firstStorage returns the storage of the first configured disk that specifies one, or "".
 func firstStorage(config settings.Document) string {
-	disks := settings.Entries(config.Values["disks"])
+	disks := config.Disks()
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		if storage := settings.TextOf(settings.Fields(disks[slot])["storage"]); storage != "" {
 			return storage

@@ -70,7 +70,7 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 			macs[slot] = *nic.MAC
 		}
 	}
-	image, err := wanted.Image(owner, a.Plan.Text("name"), macs)
+	image, err := wanted.Image(owner, a.Plan.Name(), macs)
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}

@@ -66,7 +66,7 @@ func destroyFailedBuild(ctx context.Context, client *proxmox.Client, failed life
 // unfinishedSeed returns where an unfinished template may have a seed. The storage is "" if nowhere.
 // The marker knows it for an imported template, and the state for one that is gone.
 func unfinishedSeed(ctx context.Context, client *proxmox.Client, state settings.Document) (guest proxmox.Guest, storage string) {
-	guest = proxmox.Guest{VMID: state.Integer("vmid"), Node: state.Text("node"), UID: state.Text("uid")}
+	guest = proxmox.Guest{VMID: state.VMID(), Node: state.Node(), UID: state.UID()}
 	if state.Provisioned() || guest.UID == "" {
 		return guest, ""
 	}

@@ -24,7 +24,7 @@ func customizeSlot(d settings.Document) string {
 		return slot
 	}
 	for _, slot := range cloudInitSlots {
-		if settings.Entries(d.Values["disks"])[slot] == nil && settings.Entries(d.Values["cdrom"])[slot] == nil {
+		if d.Disks()[slot] == nil && d.CDROMs()[slot] == nil {
 			return slot
 		}
 	}

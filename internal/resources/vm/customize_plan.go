@@ -80,7 +80,7 @@ func (d *vmDraft) cannotResume(ctx context.Context) bool {
 	if d.Client == nil || d.IsLost() {
 		return false
 	}
-	config, err := d.Client.View.GuestConfig(ctx, templateKind.Kind, d.State.Text("node"), d.State.Integer("vmid"))
+	config, err := d.Client.View.GuestConfig(ctx, templateKind.Kind, d.State.Node(), d.State.VMID())
 	if err != nil {
 		explain.AddWarningAs(d.Diags, "Cannot check whether a template's build can be resumed", "read "+templateKind.Describe(d.State), err)
 		return false
@@ -118,7 +118,7 @@ func (d *vmDraft) checkCustomize(ctx context.Context, c *guests.Checker) {
 	if d.HasUnknown("network") {
 		return
 	}
-	devices := settings.Entries(d.Config.Values["network"])
+	devices := d.Config.Network()
 	for slot, settingsOfDevice := range wanted.Interfaces.Elements() {
 		if devices[slot] == nil && settings.IsKnown(settingsOfDevice) {
 			d.Diags.AddAttributeError(at.AtName("interfaces").AtMapKey(slot), "The template has no network device "+slot,

@@ -26,7 +26,7 @@ import (
 // planImports plans each disk's import_from like the template: a different image forces
 // replacement. The images of an imported guest are not known.
 func (d *vmDraft) planImports() {
-	for slot := range settings.Entries(d.State.Values["disks"]) {
+	for slot := range d.State.Disks() {
 		at, image, before := settings.At("disks").AtMapKey(slot).AtName("import_from"), imageOf(d.Config, slot), imageOf(d.State, slot)
 		switch {
 		case settings.IsNull(image) || d.inPlace():
@@ -43,7 +43,7 @@ func (d *vmDraft) planImports() {
 
 // imageOf returns import_from of a disk. It is unknown if the disk is, and nil if there is none.
 func imageOf(d settings.Document, slot string) attr.Value {
-	disk := settings.Entries(d.Values["disks"])[slot]
+	disk := d.Disks()[slot]
 	if isUnknown(d.Values["disks"]) || isUnknown(disk) {
 		return types.StringUnknown()
 	}
@@ -74,7 +74,7 @@ func (d *vmDraft) usesOfNew() []tfbase.Use {
 		uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
 	}
 	for _, image := range slices.Concat(slices.Collect(maps.Values(d.freshImages())), slices.Collect(maps.Values(d.sources))) {
-		if image == "" || d.Decided.RestoresOldDisks && codec.VolumeOwner(image) == d.State.Integer("vmid") {
+		if image == "" || d.Decided.RestoresOldDisks && codec.VolumeOwner(image) == d.State.VMID() {
 			continue
 		}
 		storage, _, _ := codec.SplitVolID(image)
@@ -230,7 +230,7 @@ func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (
 
 func (a *vmApply) missingImports(config *guestconfig.Config) []string {
 	var slots []string
-	for slot, disk := range settings.Entries(a.Plan.Values["disks"]) {
+	for slot, disk := range a.Plan.Disks() {
 		if settings.IsKnown(settings.Fields(disk)["import_from"]) && config.Wanted(slot) == "" && !a.Leaves(settings.At("disks").AtMapKey(slot)) {
 			slots = append(slots, slot)
 		}

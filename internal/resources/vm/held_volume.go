@@ -53,7 +53,7 @@ func importHeld(state settings.Document, vmid int) {
 func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	if r.Ready() && req.Plan.Raw.IsNull() {
 		state := settings.Load(ctx, req.State, diags)
-		r.Data.Volumes().Destroy(state.Integer("vmid"))
+		r.Data.Volumes().Destroy(state.VMID())
 		rejectMovedHeld(state, r.Data.Defaults, diags)
 	}
 }
@@ -68,8 +68,8 @@ func (d *vmDraft) checkHeldInRun(ctx context.Context, data *tfbase.ProviderData)
 	if d.Client == nil || !settings.IsKnown(d.Plan.Values["name"]) {
 		return
 	}
-	for slot := range settings.Entries(d.State.Values["devices"]) {
-		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.Integer("vmid")) && data.Volumes().Keep(volid) {
+	for slot := range d.State.Devices() {
+		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.VMID()) && data.Volumes().Keep(volid) {
 			d.Diags.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
 				fmt.Sprintf("%s has the volume in %s, and Terraform would delete the volume before it updates the VM. Detach the volume "+
 					"in a separate apply first, by removing it from the VM's disks attribute, or destroy the VM too.", kind.Describe(d.State), slot))
@@ -88,7 +88,7 @@ func (d *vmDraft) checkHeldInRun(ctx context.Context, data *tfbase.ProviderData)
 
 // diskName names a disk in the same way in both plans of a replacement.
 func (d *vmDraft) diskName(slot string) string {
-	return fmt.Sprintf("%s of VM %q", slot, d.Plan.Text("name"))
+	return fmt.Sprintf("%s of VM %q", slot, d.Plan.Name())
 }
 
 // checkHeld checks the disks that are configured with a proxmox_volume.
@@ -103,7 +103,7 @@ func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase
 			d.checkFutureVolume(c, data, slot)
 		case volid == codec.VolumeIn(d.Device(slot)):
 			if d.Differs("node", "allowed_nodes", "ha", "replication") && !d.lacksVolume(ctx, volid) {
-				d.checkVolumeReachable(ctx, c, slot, volid, d.State.Text("node"))
+				d.checkVolumeReachable(ctx, c, slot, volid, d.State.Node())
 			}
 		default:
 			d.checkNewHeld(ctx, c, data, slot, volid)
@@ -124,7 +124,7 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 			ok = false
 		}
 	}
-	own := d.Device(slot) != "" && !codec.IsForeign(had, d.State.Integer("vmid")) && !d.Unfinished()
+	own := d.Device(slot) != "" && !codec.IsForeign(had, d.State.VMID()) && !d.Unfinished()
 	switch inherited := d.template != nil && d.template.Get(slot) != ""; {
 	case inherited && guests.IsRestored(d.Plan):
 		d.Diags.AddAttributeWarning(heldAt(slot), "A proxmox_volume is not restored from the backup",
@@ -156,13 +156,13 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	d.warnMovedWhileAttached(slot, v)
 	tfbase.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", d.Diags)
 	var inUse *lifecycle.VolumeInUseError
-	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.Integer("vmid")); !errors.As(err, &inUse) {
+	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.VMID()); !errors.As(err, &inUse) {
 		explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		return
 	}
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	first := inUse.Users[0]
-	switch replaced := d.Creates() && first.Name == d.Plan.Text("name"); {
+	switch replaced := d.Creates() && first.Name == d.Plan.Name(); {
 	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !data.Volumes().Destroys(first.Guest.VMID):
 		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+freeingAdvice(inUse)+".")
 	case !replaced:
@@ -227,7 +227,7 @@ func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData
 // newHeld returns the volumes that the apply attaches, or that an unfinished VM has not started
 // with.
 func (a *vmApply) newHeld() []string {
-	volumes, devices := heldVolumes(a.Managed), settings.Entries(a.State.Values["devices"])
+	volumes, devices := heldVolumes(a.Managed), a.State.Devices()
 	maps.DeleteFunc(volumes, func(slot, volid string) bool {
 		return !a.Unprovisioned && codec.VolumeIn(settings.TextOf(devices[slot])) == volid
 	})

@@ -48,7 +48,7 @@ func (a *vmApply) build(ctx context.Context) error {
 }
 
 func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
-	node := a.Plan.Text("node")
+	node := a.Plan.Node()
 	if node == "" {
 		return lifecycle.VMSpec{}, errors.New("a VM without a template needs a node: set node, or the provider's defaults.node")
 	}
@@ -71,7 +71,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	}
 	return lifecycle.VMSpec{
 		Node: node, Settings: values, Pool: a.Pool(), Name: name, Description: description,
-		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
+		UID: codec.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}, nil
 }
 

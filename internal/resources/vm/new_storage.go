@@ -40,7 +40,7 @@ func (r storageRule) ofNew(vm *guestconfig.Config, copiedTo string) string {
 // ofBootDisk returns the configured storage of the disk that a VM boots from.
 func (r storageRule) ofBootDisk(vm *guestconfig.Config) attr.Value {
 	boot, _ := vm.BootDisk()
-	return settings.Fields(settings.Entries(r.config.Values["disks"])[boot])["storage"]
+	return settings.Fields(r.config.Disks()[boot])["storage"]
 }
 
 // storage returns the storage that a new VM is cloned to or created on. It returns "" if that is the

@@ -31,7 +31,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 			resp.State.RemoveResource(ctx)
 			return
 		}
-		f.State.Values["status"] = types.StringValue(guests.StatusGone)
+		f.State.SetStatus(guests.StatusGone)
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 		return
 	}
@@ -42,7 +42,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if marker, _ := f.Inspection.Config.Marker(); marker.Creating && marker.Source == lifecycle.Reopened {
 		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
-	state.Values["status"] = types.StringValue(shownStatus(state.Text("status"), state))
+	state.SetStatus(shownStatus(state.Status(), state))
 	saveReinstallPrivate(ctx, f)
 	saveImportedPassword(ctx, f)
 	readInherited(f, state)
@@ -55,7 +55,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // shownStatus distinguishes a guest in which cloud-init is still working from one that is just
 // running.
 func shownStatus(status string, d settings.Document) string {
-	if status == guests.PowerRunning && !d.Provisioned() && d.Text("wait_for") == vmsettings.WaitCloudInit {
+	if status == guests.PowerRunning && !d.Provisioned() && d.WaitFor() == vmsettings.WaitCloudInit {
 		return vmsettings.StatusInstalling
 	}
 	return status

@@ -87,7 +87,7 @@ func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
-	fresh := lifecycle.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State), Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
+	fresh := lifecycle.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State), Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
 	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
@@ -129,7 +129,7 @@ func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]str
 		if !found {
 			return nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
 		}
-		given, old := settings.Fields(settings.Entries(a.Managed.Values["disks"])[slot]), config.Disks()[slot]
+		given, old := settings.Fields(a.Managed.Disks()[slot]), config.Disks()[slot]
 		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage()), settings.TextOf(given["format"])
 		if format == "" && storage == old.Storage() {
 			format = old.VolumeFormat()
@@ -153,8 +153,8 @@ func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]str
 func diskSources(config, plan settings.Document, known []string, vm, template *guestconfig.Config) map[string]string {
 	sources := map[string]string{}
 	for slot, disk := range vm.Disks() {
-		given := settings.Fields(settings.Entries(config.Values["disks"])[slot])
-		planned := settings.Fields(settings.Entries(plan.Values["disks"])[slot])
+		given := settings.Fields(config.Disks()[slot])
+		planned := settings.Fields(plan.Disks()[slot])
 		isOwn := disk.Storage() != "" && !codec.IsForeign(disk.Volume, vm.VMID) && !lifecycle.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
 		if !isOwn || given == nil && !slices.Contains(known, slot) || slices.Contains(keptDisks(plan), slot) {
 			continue
@@ -195,7 +195,7 @@ func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan
 // configuredImages returns the values of import_from, by slot.
 func configuredImages(d settings.Document) map[string]string {
 	images := map[string]string{}
-	for slot, disk := range settings.Entries(d.Values["disks"]) {
+	for slot, disk := range d.Disks() {
 		if image := settings.Fields(disk)["import_from"]; !settings.IsNull(image) && !slices.Contains(keptDisks(d), slot) {
 			images[slot] = settings.TextOf(image)
 		}

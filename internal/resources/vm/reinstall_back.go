@@ -13,7 +13,7 @@ import (
 )
 
 func rollsBack(d settings.Document) bool {
-	return settings.IsTrue(settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["rollback"])
+	return settings.IsTrue(d.Reinstall()["rollback"])
 }
 
 // unstageIfHalted deletes the new disks of a VM that gets no turn, so that it is as it was. It returns

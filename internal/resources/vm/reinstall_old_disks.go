@@ -37,7 +37,7 @@ func (d *vmDraft) decideOldDisks() guests.OldDisks {
 	}
 	runs := d.WillRun(!r.saved.Stopped && !r.saved.Kept)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
-	neverTried := r.saved.Stopped && !r.saved.Again && !r.saved.Kept && d.State.Text("status") == guests.PowerStopped
+	neverTried := r.saved.Stopped && !r.saved.Again && !r.saved.Kept && d.State.Status() == guests.PowerStopped
 	dropsChecks := (r.saved.Kept || guests.ChecksReadiness(d.State)) && !r.replacesDisks(d.Plan)
 	switch {
 	case runs && guests.ChecksReadiness(d.Plan):
@@ -67,7 +67,7 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 // unless the VM gets them back, and new ones that it no longer needs.
 func (d *vmDraft) planUnfinishedDeletions() {
 	resumes := d.Decided.ReplacesVolumes && d.Decided.SourceDigest == d.reinstalls.saved.Source
-	for _, slot := range slices.Sorted(maps.Keys(settings.Entries(d.State.Values["devices"]))) {
+	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
 		if lifecycle.IsStaged(d.Device(slot)) && !resumes {
 			d.PlanDeletion(slot, "a copy for an unfinished reinstall")
 		}
@@ -89,7 +89,7 @@ func (d *vmDraft) planUnfinishedDeletions() {
 func (d *vmDraft) checkOldDisksDeletable() {
 	isRejected := d.vm != nil && !d.Decided.RestoresOldDisks && d.vm.Get("protection") == "1" // By checkReinstall.
 	if d.RunsReinstall && len(d.Decided.Deletes) > 0 && !isRejected && settings.IsTrue(d.PlannedSettings()["protection"]) {
-		d.Diags.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", d.State.Integer("vmid")),
+		d.Diags.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", d.State.VMID()),
 			"The old disks are deleted last, which Proxmox VE does not allow for a protected VM. Set protection = false, and turn it on in a later apply.")
 	}
 }
@@ -115,7 +115,7 @@ func (d *vmDraft) announceUnfinished() {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name), summary,
-		fmt.Sprintf("VM %d has an unfinished reinstall. The apply %s.\n\n", d.State.Integer("vmid"), effect)+
+		fmt.Sprintf("VM %d has an unfinished reinstall. The apply %s.\n\n", d.State.VMID(), effect)+
 			"If the reinstall has stopped the VM, the apply starts it, unless power says otherwise. With reboot = \"auto\", it restarts a running VM that has pending changes.")
 }
 

@@ -34,11 +34,11 @@ const (
 )
 
 func keptDisks(d settings.Document) []string {
-	return settings.ItemsOf(settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["keep"])
+	return settings.ItemsOf(d.Reinstall()["keep"])
 }
 
 func triggerOf(d settings.Document) attr.Value {
-	return settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["trigger"]
+	return d.Reinstall()["trigger"]
 }
 
 // privateReinstall is the private state key of a [reinstallPrivate].
@@ -116,7 +116,7 @@ func (r *reinstallDecision) decide(config, plan, state settings.Document) {
 		compare(triggerOf(config), had)
 	}
 	fromTemplate := knowsTemplate(state) && isClone(state) && settings.IsNull(config.Values["template"])
-	for slot := range settings.Entries(state.Values["devices"]) {
+	for slot := range state.Devices() {
 		had, image := imageOf(state, slot), imageOf(config, slot)
 		hasSource := !settings.IsNull(had) || fromTemplate && guestconfig.DiskSlots.Has(slot) && strings.HasSuffix(slot, "0")
 		if hasSource && !slices.Contains(keptDisks(config), slot) {
@@ -172,7 +172,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 
 // planEffects plans what a reinstall does to each disk.
 func (d *vmDraft) planEffects(ctx context.Context) {
-	r, here, vmid := d.reinstalls, settings.At(vmsettings.ReinstallGroup.Name), d.State.Integer("vmid")
+	r, here, vmid := d.reinstalls, settings.At(vmsettings.ReinstallGroup.Name), d.State.VMID()
 	d.Plan.SetUnknown(reinstallationName)
 	if !d.findSources(ctx) {
 		return
@@ -229,11 +229,11 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	if d.Client == nil {
 		return false
 	}
-	vmid := d.State.Integer("vmid")
+	vmid := d.State.VMID()
 	var seen bool
 	var err error
-	if d.vm, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Text("node"), vmid); !seen {
-		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Text("node"), vmid); err != nil {
+	if d.vm, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), vmid); !seen {
+		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Node(), vmid); err != nil {
 			explain.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
 			return false
 		}
@@ -246,7 +246,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	}
 	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !isUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
 		!slices.Contains(slices.Collect(maps.Values(configuredImages(d.Config))), "") && !slices.Contains(keptDisks(d.Plan), "") &&
-		!isUnknown(settings.Fields(d.Plan.Values[vmsettings.ReinstallGroup.Name])["keep"])
+		!isUnknown(d.Plan.Reinstall()["keep"])
 	d.reinstallFrom, err = reinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	if errors.Is(err, errNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
 		d.sourcesKnown, err = false, nil // This run may create it.
@@ -291,7 +291,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		reject("it has too few free slots", strings.ToUpper(lifecycle.ErrNoSpareSlot.Error()[:1])+lifecycle.ErrNoSpareSlot.Error()[1:]+".")
 	}
 	for _, slot := range keptDisks(d.Plan) {
-		if _, configured := settings.Entries(d.Config.Values["disks"])[slot]; slot != "" && !configured && d.Device(slot) == "" {
+		if _, configured := d.Config.Disks()[slot]; slot != "" && !configured && d.Device(slot) == "" {
 			reject("there is no disk "+slot+" to keep", "Correct the slot in reinstall.keep.")
 		}
 	}
@@ -316,7 +316,7 @@ func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject f
 	swap := lifecycle.Swap{Source: sourceDigest(d.Plan), From: sourceDigest(d.State), Copies: true, Phase: lifecycle.SwapStaging, Originals: d.vm.Volumes()}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
-		given := settings.Fields(settings.Entries(d.Config.Values["disks"])[slot])
+		given := settings.Fields(d.Config.Disks()[slot])
 		swap.Old = append(swap.Old, old.Volume)
 		if codec.VolumeIn(d.vm.Wanted(slot)) != old.Volume {
 			reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")

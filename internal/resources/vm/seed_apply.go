@@ -59,7 +59,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 	if !wanted.VolumeID.IsUnknown() {
 		return nil
 	}
-	made, err := given.Image(seedconfig.Context{Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Text("name"), MACs: a.seedMACs(config, given)})
+	made, err := given.Image(seedconfig.Context{Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: a.seedMACs(config, given)})
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}
@@ -91,7 +91,7 @@ func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
 // seedSlot picks the drive for a seed without a configured slot. It skips slots that are configured
 // in cdrom.
 func (a *vmApply) seedSlot(config *guestconfig.Config) string {
-	drives, images := config.CDROMs(), settings.Entries(a.Managed.Values["cdrom"])
+	drives, images := config.CDROMs(), a.Managed.CDROMs()
 	if own := seedDrives(guests.EffectiveValues(config), a.Guest.UID, a.Managed); len(own) > 0 {
 		return own[0] // An apply that failed has inserted it.
 	}
@@ -102,7 +102,7 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	}
 	for _, slot := range cloudInitSlots {
 		_, configured := images[slot]
-		_, isDisk := settings.Entries(a.Managed.Values["disks"])[slot]
+		_, isDisk := a.Managed.Disks()[slot]
 		if drive, exists := drives[slot]; !configured && !isDisk && (config.Wanted(slot) == "" || exists && drive.Volume == vmsettings.NoMedium) {
 			return slot
 		}
@@ -118,7 +118,7 @@ func (a *vmApply) seedMACs(config *guestconfig.Config, given seedModel) map[stri
 			macs[slot] = *nic.MAC
 		}
 	}
-	for slot, device := range settings.Entries(a.Plan.Values["network"]) {
+	for slot, device := range a.Plan.Network() {
 		if mac := settings.Fields(device)["mac_address"]; settings.IsKnown(mac) {
 			macs[slot] = settings.TextOf(mac)
 		}
@@ -172,7 +172,7 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 func seedDrives(values map[string]string, uid string, d settings.Document) []string {
 	return slices.DeleteFunc(vmsettings.CDROMGroup.Slots.Found(values), func(slot string) bool {
 		name, isSeed := seedconfig.ParseName(mediumIn(values[slot]))
-		return !isSeed || name.UID != uid || settings.Entries(d.Values["cdrom"])[slot] != nil
+		return !isSeed || name.UID != uid || d.CDROMs()[slot] != nil
 	})
 }
 

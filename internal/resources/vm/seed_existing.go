@@ -25,20 +25,20 @@ func (d *vmDraft) warnFirstSeed(given seedModel) {
 
 // seedNeedsDrive reports whether the planned seed may go into a drive that the VM does not have yet.
 func (d *vmDraft) seedNeedsDrive() bool {
-	slot := settings.Fields(d.Plan.Values["seed"])["slot"]
+	slot := d.Plan.Seed()["slot"]
 	switch {
 	case settings.IsNull(d.Plan.Values["seed"]):
 		return false
 	case settings.IsKnown(slot):
 		return d.Device(settings.TextOf(slot)) == ""
-	case !settings.IsNull(settings.Fields(d.Config.Values["seed"])["slot"]) || d.Plan.Values["seed"].IsUnknown():
+	case !settings.IsNull(d.Config.Seed()["slot"]) || d.Plan.Values["seed"].IsUnknown():
 		return true
 	}
 	free := func(slot string) bool {
-		_, configured := settings.Entries(d.Config.Values["cdrom"])[slot]
+		_, configured := d.Config.CDROMs()[slot]
 		return !configured && (d.Device(slot) == "" || mediumIn(d.Device(slot)) == vmsettings.NoMedium)
 	}
-	if drive := guests.CloudInitDrive(settings.Entries(d.State.Values["devices"])); drive != "" && settings.Entries(d.Config.Values["cdrom"])[drive] == nil {
+	if drive := guests.CloudInitDrive(d.State.Devices()); drive != "" && d.Config.CDROMs()[drive] == nil {
 		return false
 	}
 	i := slices.IndexFunc(cloudInitSlots, free)
@@ -69,7 +69,7 @@ func (a *vmApply) keepBootOrder(ctx context.Context) error {
 		slots = append(slots, a.seed.wanted.Slot.ValueString())
 	}
 	slots = slices.DeleteFunc(slots, func(slot string) bool {
-		_, configured := settings.Entries(a.Managed.Values["cdrom"])[slot]
+		_, configured := a.Managed.CDROMs()[slot]
 		return slot == "" || configured || slices.Contains(a.seed.bootOrder, slot)
 	})
 	if a.Unprovisioned || a.seed.bootOrder == nil || len(slots) == 0 {

@@ -48,7 +48,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		return
 	}
 	slot := given.Slot
-	_, taken := settings.Entries(d.Config.Values["cdrom"])[prior.Slot.ValueString()]
+	_, taken := d.Config.CDROMs()[prior.Slot.ValueString()]
 	switch {
 	case !slot.IsNull():
 	case prior.Slot.ValueString() != "" && !taken:
@@ -66,14 +66,14 @@ func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	if d.Creates() || !settings.IsKnown(name) || !given.Interfaces.IsNull() && (d.MACsChange() || settings.IsNull(d.State.Values["addresses"])) {
 		return nil
 	}
-	uid := d.Plan.Text("uid") // The state has none until an adopted VM is marked.
+	uid := d.Plan.UID() // The state has none until an adopted VM is marked.
 	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guests.MACs(d.State)}
 }
 
 // checkSeed checks the storage for the seed's image, and the interfaces that the seed configures.
 func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	given, ok := seedOf(ctx, d.Config.Values["seed"], d.Diags)
-	planned := settings.Fields(d.Plan.Values["seed"])
+	planned := d.Plan.Seed()
 	if !ok || planned["volume_id"] == nil || !planned["volume_id"].IsUnknown() {
 		return
 	}
@@ -84,7 +84,7 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	if d.Creates() || !settings.IsKnown(d.Plan.Values["network"]) {
 		return
 	}
-	devices, macs := settings.Entries(d.Plan.Values["network"]), guests.MACs(d.State)
+	devices, macs := d.Plan.Network(), guests.MACs(d.State)
 	for slot := range given.Interfaces.Elements() {
 		if _, configured := devices[slot]; !configured && macs[slot] == "" {
 			d.Diags.AddAttributeError(settings.At("seed").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
@@ -96,13 +96,13 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 // touchSeedDrive records the slots that a change of the seed touches. If a new seed takes the cloud-init
 // drive of a running VM, PVE leaves that drive's volume, which is then deleted as an unused disk.
 func (d *vmDraft) touchSeedDrive() {
-	drive, slot := driveInState(d.State).slot, settings.TextOf(settings.Fields(d.Plan.Values["seed"])["slot"])
+	drive, slot := driveInState(d.State).slot, settings.TextOf(d.Plan.Seed()["slot"])
 	addsSeed := settings.IsNull(d.State.Values["seed"]) && settings.IsKnown(d.Plan.Values["seed"])
 	if addsSeed && drive != "" && (slot == "" || slot == drive) && d.keepsRunning() {
 		d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, drive)
 	}
 	for _, document := range []settings.Document{d.State, d.Plan} {
-		if slot := settings.TextOf(settings.Fields(document.Values["seed"])["slot"]); slot != "" && d.Differs("seed") {
+		if slot := settings.TextOf(document.Seed()["slot"]); slot != "" && d.Differs("seed") {
 			d.Decided.Touches = append(d.Decided.Touches, slot)
 		}
 	}

@@ -76,7 +76,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 // checkDrives warns about configured images that are not on the guest's node, because the guest
 // would not start.
 func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document) {
-	drives := settings.Entries(state.Values["cdrom"])
+	drives := state.CDROMs()
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
 		volid := settings.TextOf(settings.Fields(drives[slot])["volume_id"])
 		if volid == "" || volid == vmsettings.NoMedium {
@@ -139,7 +139,7 @@ func seedsOf(ctx context.Context, state settings.Document, node string, saved se
 // deleteSeeds deletes the images of a deleted guest. If another VM uses an image, such as a copy of
 // the guest, it fails with an error that names that VM.
 func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, saved seedPrivate, diags *diag.Diagnostics) {
-	known := seedsOf(ctx, state, state.Text("node"), saved, diags)
+	known := seedsOf(ctx, state, state.Node(), saved, diags)
 	for _, each := range append(known, orphanedSeeds(ctx, client, state, known, diags)...) {
 		users, err := otherUsers(ctx, client, each)
 		if err == nil && len(users) > 0 {
@@ -166,7 +166,7 @@ func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.D
 		for _, image := range images {
 			found, ok := seedconfig.ParseName(image.VolID)
 			stray := seedImage{place.Node, image.VolID}
-			if ok && found.UID == state.Text("uid") && !slices.Contains(known, stray) {
+			if ok && found.UID == state.UID() && !slices.Contains(known, stray) {
 				strays = append(strays, stray)
 			}
 		}
@@ -180,7 +180,7 @@ type seedPlace struct{ Node, Storage string }
 func seedPlaces(ctx context.Context, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedPlace {
 	var places []seedPlace
 	if prior, ok := seedOf(ctx, state.Values["seed"], diags); ok && prior.Storage.ValueString() != "" {
-		places = append(places, seedPlace{state.Text("node"), prior.Storage.ValueString()})
+		places = append(places, seedPlace{state.Node(), prior.Storage.ValueString()})
 	}
 	for _, each := range known {
 		name, ok := seedconfig.ParseName(each.VolID)
@@ -205,7 +205,7 @@ func otherUsers(ctx context.Context, client *proxmox.Client, prior seedImage) ([
 // stay in the state together with the guest, and the next apply or destroy deletes them. An image
 // that the guest still uses under its new owner does not count.
 func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
-	known := seedsOf(ctx, f.State, f.State.Text("node"), loadSeedPrivate(ctx, f.Private, f.Diags), f.Diags)
+	known := seedsOf(ctx, f.State, f.State.Node(), loadSeedPrivate(ctx, f.Private, f.Diags), f.Diags)
 	left := slices.DeleteFunc(append(known, orphanedSeeds(ctx, f.Client, f.State, known, f.Diags)...), func(each seedImage) bool {
 		if f.Inspection.Config != nil && f.Inspection.Config.SlotOf(each.VolID) != "" {
 			return true

@@ -233,7 +233,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 // templateVolumes returns the slots of the volumes that are destroyed with the template: the
 // configured ones, and those known from its import.
 func templateVolumes(config settings.Document, known []string) []string {
-	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(settings.Entries(config.Values["disks"])))
+	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.Disks()))
 	for _, g := range volumeGroups {
 		if !settings.IsNull(config.Values[g.Name]) {
 			slots = append(slots, g.Device)

@@ -75,7 +75,7 @@ func (d *vmDraft) planTemplatePlace() {
 		d.Plan.Values = d.Plan.Nulls()
 		d.Plan.SetUnknown("vmid", "uid", "node", "provisioned")
 		if d.Defaults.Node != "" {
-			d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
+			d.Plan.SetNode(d.Defaults.Node)
 		}
 	}
 	for _, name := range []string{"vmid", "node", "pool", "storage"} {

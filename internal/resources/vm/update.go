@@ -84,7 +84,7 @@ var awaited = map[string]string{
 
 // wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
-	return a.Wait(ctx, awaited[a.Plan.Text("wait_for")])
+	return a.Wait(ctx, awaited[a.Plan.WaitFor()])
 }
 
 // isAwaited is the VM's [guests.Kind.Awaited].

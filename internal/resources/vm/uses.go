@@ -21,7 +21,7 @@ func (d *vmDraft) uses() []tfbase.Use {
 	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) || movesCloudInitDrive(d.Config, d.State) {
 		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
-	if image := settings.Fields(d.Plan.Values["seed"])["volume_id"]; image != nil && image.IsUnknown() {
+	if image := d.Plan.Seed()["volume_id"]; image != nil && image.IsUnknown() {
 		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Skip: d.spareSeed})
 	}
 	if d.Creates() && !settings.IsNull(d.Plan.Values[customizeName]) {
@@ -103,7 +103,7 @@ func (d *vmDraft) usesOfDropped() []tfbase.Use {
 // the privilege for a cloud-init drive that the seed does not replace.
 func (d *vmDraft) spareSeed(need privileges.Need) bool {
 	drive, _ := d.cloudInitDrive()
-	slot := settings.Fields(d.Config.Values["seed"])["slot"]
+	slot := d.Config.Seed()["slot"]
 	replaced := drive != "" && (!settings.IsKnown(slot) || settings.TextOf(slot) == drive)
 	return need.Object() == "iso" || need.Privilege == "VM.Config.Cloudinit" && !replaced
 }
@@ -122,6 +122,6 @@ func (d *vmDraft) cloudInitDrive() (slot string, seen bool) {
 		}
 		return "", true
 	}
-	devices := settings.Entries(d.State.Values["devices"])
+	devices := d.State.Devices()
 	return guests.CloudInitDrive(devices), devices != nil
 }
