@@ -122,7 +122,7 @@ lifecycle-test: build ## The same, then create, change and destroy a VM there, a
 	scripts/with-cli.sh go run ./internal/live -lifecycle
 
 # The longest are first.
-RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewall lifecycle) ./pvelab/... \
+RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewall lifecycle/...) ./pvelab/... \
 	$(addprefix ./internal/,proxmox/... provider actions/... server/... tfbase/... seedconfig datasources/guests resources/guestcommand resources/image/imagefile)
 
 # The skipped tests measure costs in one goroutine.

@@ -68,7 +68,7 @@ var arrows = map[string][]string{
 	"textfile":     {},
 	"runfacts":     {},
 	"pvelab":       {},
-	"acctest":      {"provider", "server", "engine", "tfbase", "privileges", "proxmox", "pvelab"},
+	"acctest":      {"provider", "server", "engine", "tfbase", "privileges", "proxmox", "pvetest", "pvelab"},
 	"bench":        {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":         {"acctest", "pvelab"},
 	"docgen":       {"provider", "server", "resources", "fenceconfig", "engine", "tfbase", "privileges", "proxmox"},

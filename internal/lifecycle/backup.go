@@ -13,9 +13,9 @@ import (
 // to this token. PVE runs the backups of a node one at a time.
 func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.BackupRequest, progress func(string)) (string, error) {
 	var node string
-	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {
+	_, err := PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {
 		node = own.Node()
-		return runOnce(ctx, c, own, "vzdump", progress, func(own *proxmox.Owned) (codec.UPID, error) {
+		return RunOnce(ctx, c, own, "vzdump", progress, func(own *proxmox.Owned) (codec.UPID, error) {
 			return c.Guests(guest.GuestKind()).BackUp(ctx, own, r)
 		})
 	})

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -11,7 +12,7 @@ import (
 func TestBackupsAreListedByVMID(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.On("GET /nodes/pve1/storage/pbs/content?content=backup&vmid=10000").Data([]map[string]any{
+	c := clienttest.Script(t, pvetest.On("GET /nodes/pve1/storage/pbs/content?content=backup&vmid=10000").Data([]map[string]any{
 		{"volid": "pbs:backup/vm/10000/2026-01-30T02:00:00Z", "vmid": 10000, "format": "pbs-vm", "size": 4096},
 		{"volid": "pbs:backup/vm/10000/2026-01-31T02:00:00Z", "vmid": 10000, "format": "pbs-vm", "size": 1},
 	}))

@@ -19,20 +19,20 @@ import (
 // Configure reverts it. It returns the configuration from before the change.
 func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
-	t := newTraces(c, guest)
-	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+	t := NewTraces(c, guest)
+	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
-		if err != nil || isEmptyUpdate(update) {
+		if err != nil || IsEmptyUpdate(update) {
 			return err
 		}
 		tried = update
-		return write(ctx, t, own, update)
+		return WriteTraced(ctx, t, own, update)
 	})
-	return before, t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err))
+	return before, t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
 }
 
-// revertRejected reverts what a rejected change left pending, and returns the change's error.
-func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
+// RevertRejected reverts what a rejected change left pending, and returns the change's error.
+func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
 	var refused *apierrors.Error
 	var failed *apierrors.TaskError
 	if !errors.As(err, &refused) && !errors.As(err, &failed) || before == nil || ctx.Err() != nil {
@@ -41,9 +41,9 @@ func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return errors.Join(err, RevertPending(ctx, c, guest, before, tried))
 }
 
-// write applies one update. An update that creates or deletes a VM's volume runs as a task: outside
+// WriteTraced applies one update. An update that creates or deletes a VM's volume runs as a task: outside
 // a task, ZFS times out after 10 seconds and the API after 30.
-func write(ctx context.Context, t *traces, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
+func WriteTraced(ctx context.Context, t *Traces, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 	c, guest := t.c, t.guest
 	if guest.GuestKind() == guestconfig.KindContainer || !needsStorage(own.Config(), update) {
 		return c.Guests(guest.GuestKind()).Update(ctx, own, update)
@@ -79,14 +79,15 @@ func deletedBy(config *guestconfig.Config, u proxmox.ConfigUpdate) (volids []str
 	return volids
 }
 
-func isEmptyUpdate(u proxmox.ConfigUpdate) bool {
+// IsEmptyUpdate reports whether an update would change nothing.
+func IsEmptyUpdate(u proxmox.ConfigUpdate) bool {
 	return len(u.Set) == 0 && len(u.Delete) == 0 && len(u.Revert) == 0
 }
 
 // RevertPending drops the pending values that a change has added to the configuration before it.
 func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
 	var left, made []string
-	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		left = nil
 		for _, key := range own.Config().PendingKeys() {
 			_, set := tried.Set[key]
@@ -109,7 +110,7 @@ func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 // Grow resizes a volume to size. It does nothing if the volume already has that size, and fails
 // without changing anything if it is larger. It returns the configuration from before the change.
 func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot string, size codec.Size, progress func(line string)) (*guestconfig.Config, error) {
-	return perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+	return Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		has, ok := own.Config().SizeOf(slot)
 		switch {
 		case !ok:
@@ -127,23 +128,23 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if err == nil {
 			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
 		}
-		if hasSizeAlready(err, has, size) {
+		if HasSizeAlready(err, has, size) {
 			return nil // Only size= in the configuration is stale.
 		}
 		return err
 	})
 }
 
-// hasSizeAlready reports whether a resize failed because the volume already has the size. On LVM it
+// HasSizeAlready reports whether a resize failed because the volume already has the size. On LVM it
 // can be larger than its size= option shows.
-func hasSizeAlready(err error, shown *codec.Size, size codec.Size) bool {
+func HasSizeAlready(err error, shown *codec.Size, size codec.Size) bool {
 	return apierrors.IsSameSize(err) || apierrors.IsShrinking(err) && shown != nil && shown.MayCover(size)
 }
 
 // RegenerateCloudInit rebuilds the image in a VM's cloud-init drive. See
 // [proxmox.VMService.RegenerateCloudInit].
 func RegenerateCloudInit(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned) error {
-	_, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error { return c.VMs.RegenerateCloudInit(ctx, own) })
+	_, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error { return c.VMs.RegenerateCloudInit(ctx, own) })
 	return err
 }
 

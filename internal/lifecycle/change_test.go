@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -40,7 +41,7 @@ func TestConfigure(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			read, err := Configure(t.Context(), script(t, list...), ourGuest(), nil, func(c *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+			read, err := Configure(t.Context(), clienttest.Script(t, list...), ourGuest(), nil, func(c *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 				cores := "2"
 				if c.Get("cores") != "" {
 					cores = "9"
@@ -57,7 +58,7 @@ func TestConfigure(t *testing.T) {
 func TestConfigureUsesGivenPermission(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.OursHere, pvetest.On(pvetest.WriteGuest).With("digest", "d1"), pvetest.OursHere, pvetest.On(pvetest.WriteGuest))
+	c := clienttest.Script(t, pvetest.OursHere, pvetest.On(pvetest.WriteGuest).With("digest", "d1"), pvetest.OursHere, pvetest.On(pvetest.WriteGuest))
 	own, err := c.Gate.Own(t.Context(), ourGuest())
 	if err != nil {
 		t.Fatal(err)
@@ -78,12 +79,12 @@ func TestConfigureUsesGivenPermission(t *testing.T) {
 func TestConfigureMakesNoCallWithoutAChange(t *testing.T) {
 	t.Parallel()
 
-	read, err := Configure(t.Context(), script(t, pvetest.OursHere), ourGuest(), nil, fixed(proxmox.ConfigUpdate{}))
+	read, err := Configure(t.Context(), clienttest.Script(t, pvetest.OursHere), ourGuest(), nil, fixed(proxmox.ConfigUpdate{}))
 	if err != nil || read.Digest != "d1" {
 		t.Errorf("got %v, %v", read, err)
 	}
 	refusal := errors.New("no such slot")
-	_, err = Configure(t.Context(), script(t, pvetest.OursHere), ourGuest(), nil,
+	_, err = Configure(t.Context(), clienttest.Script(t, pvetest.OursHere), ourGuest(), nil,
 		func(*guestconfig.Config) (proxmox.ConfigUpdate, error) { return proxmox.ConfigUpdate{}, refusal })
 	if !errors.Is(err, refusal) {
 		t.Errorf("got %v", err)
@@ -107,13 +108,13 @@ func TestConfigureRevertsRejectedPendingChange(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Configure(t.Context(), script(t, list...), ourGuest(), nil, fixed(update))
+			_, err := Configure(t.Context(), clienttest.Script(t, list...), ourGuest(), nil, fixed(update))
 			if err == nil || !strings.Contains(err.Error(), "hotplug problem") || strings.Contains(err.Error(), "still pending") {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
-	failing := script(t, pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(before), refused, pvetest.On(pvetest.ReadGuest).Data(after), pvetest.On(pvetest.WriteGuest).Fail(403, "no"))...)
+	failing := clienttest.Script(t, pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(before), refused, pvetest.On(pvetest.ReadGuest).Data(after), pvetest.On(pvetest.WriteGuest).Fail(403, "no"))...)
 	if _, err := Configure(t.Context(), failing, ourGuest(), nil, fixed(update)); err == nil || !strings.Contains(err.Error(), "still pending ([net1])") {
 		t.Errorf("a revert that fails too: %v", err)
 	}
@@ -156,7 +157,7 @@ func TestOperationsCheckOwnership(t *testing.T) {
 	for name, verb := range verbs {
 		for _, found := range []pvetest.Step{pvetest.OtherUIDHere, damaged} {
 			var refused *proxmox.OwnershipError
-			if err := verb(t.Context(), script(t, found)); !errors.As(err, &refused) {
+			if err := verb(t.Context(), clienttest.Script(t, found)); !errors.As(err, &refused) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -190,7 +191,7 @@ func TestGrow(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Grow(t.Context(), script(t, test.steps...), ourGuest(), nil, test.slot, 4<<30, nil)
+			_, err := Grow(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), nil, test.slot, 4<<30, nil)
 			if test.want == "" && err != nil || test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
 				t.Errorf("got %v, want %q", err, test.want)
 			}
@@ -226,7 +227,7 @@ func TestPower(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			read, err := Power(t.Context(), script(t, test.steps...), ourGuest(), nil, test.want, test.options)
+			read, err := Power(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), nil, test.want, test.options)
 			if err != nil || read.VMID != 10000 {
 				t.Errorf("got %v, %v", read, err)
 			}
@@ -238,7 +239,7 @@ func TestOperationsStopWhenCanceled(t *testing.T) {
 	t.Parallel()
 
 	ctx, cancel := context.WithCancel(t.Context())
-	c := script(t, pvetest.OursHere, pvetest.On(pvetest.WriteGuest).Fail(500, "VM is locked (backup)"), pvetest.OursHere, pvetest.On(pvetest.WriteGuest).Fail(500, "VM is locked (backup)").And(cancel))
+	c := clienttest.Script(t, pvetest.OursHere, pvetest.On(pvetest.WriteGuest).Fail(500, "VM is locked (backup)"), pvetest.OursHere, pvetest.On(pvetest.WriteGuest).Fail(500, "VM is locked (backup)").And(cancel))
 	_, err := Configure(ctx, c, ourGuest(), nil, fixed(proxmox.ConfigUpdate{Set: map[string]string{"cores": "2"}}))
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the interruption", err)

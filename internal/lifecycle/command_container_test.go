@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -50,7 +51,7 @@ func TestCommandContainer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var told []string
-			err := CommandContainer(t.Context(), script(t, test.steps...), PowerCommand{
+			err := CommandContainer(t.Context(), clienttest.Script(t, test.steps...), PowerCommand{
 				Verb: test.verb, VMID: 10000, UID: pvetest.UIDA,
 				PowerOptions: PowerOptions{ShutdownTimeout: time.Minute, Progress: func(line string) { told = append(told, line) }},
 			})
@@ -74,7 +75,7 @@ func TestCommandContainerRejectsImpossibleCommands(t *testing.T) {
 		"reboot when stopped": {VerbReboot, pvetest.Steps(ctListed, ctOurs, ctNow("stopped")), "container 10000 is not running"},
 	} {
 		var unfit *NotPossibleError
-		err := CommandContainer(t.Context(), script(t, test.steps...), PowerCommand{Verb: test.verb, VMID: 10000})
+		err := CommandContainer(t.Context(), clienttest.Script(t, test.steps...), PowerCommand{Verb: test.verb, VMID: 10000})
 		if !errors.As(err, &unfit) || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -91,7 +92,7 @@ func TestCommandContainerRejectsImpossibleCommands(t *testing.T) {
 		"out of range, unmanaged allowed": {PowerCommand{Verb: VerbStop, VMID: 9999, AllowUnmanaged: true}, nil, proxmox.OutOfRange},
 	} {
 		var refused *proxmox.OwnershipError
-		err := CommandContainer(t.Context(), script(t, test.steps...), test.command)
+		err := CommandContainer(t.Context(), clienttest.Script(t, test.steps...), test.command)
 		if !errors.As(err, &refused) || refused.Ownership != test.want {
 			t.Errorf("%s: %v, want %v", name, err, test.want)
 		}
@@ -109,12 +110,12 @@ func TestCommandContainerReturnsAPIErrors(t *testing.T) {
 		"command fails":           {pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, pvetest.On("POST "+ctAt+"stop").Fail(500, "no such cgroup")), "no such cgroup"},
 		"status fails afterwards": {pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, ends("POST "+ctAt+"stop", pvetest.UPIDOf("vzstop", "10000")), pvetest.On("GET "+ctAt+"current").Fail(500, "no cgroup")), "no cgroup"},
 	} {
-		err := CommandContainer(t.Context(), script(t, test.steps...), PowerCommand{Verb: VerbStop, VMID: 10000})
+		err := CommandContainer(t.Context(), clienttest.Script(t, test.steps...), PowerCommand{Verb: VerbStop, VMID: 10000})
 		if err == nil || !strings.Contains(err.Error(), test.says) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	c := script(t, pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, ends("POST "+ctAt+"stop", pvetest.UPIDOf("vzstop", "10000")), ctNow("running"))...)
+	c := clienttest.Script(t, pvetest.Steps(ctListed, ctOurs, ctNow("running"), ctOurs, ends("POST "+ctAt+"stop", pvetest.UPIDOf("vzstop", "10000")), ctNow("running"))...)
 	err := CommandContainer(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "container 10000 on pve1 is still running after the stop command") {
 		t.Errorf("a command without effect: got %v, want a cancellation that names the state", err)
@@ -124,7 +125,7 @@ func TestCommandContainerReturnsAPIErrors(t *testing.T) {
 func TestPowerRejectsPausingContainer(t *testing.T) {
 	t.Parallel()
 
-	if _, err := Power(t.Context(), script(t), ctGuest(), nil, PowerPaused, PowerOptions{}); !errors.Is(err, ErrNoPause) {
+	if _, err := Power(t.Context(), clienttest.Script(t), ctGuest(), nil, PowerPaused, PowerOptions{}); !errors.Is(err, ErrNoPause) {
 		t.Errorf("got %v", err)
 	}
 }

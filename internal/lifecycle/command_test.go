@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -71,7 +72,7 @@ func TestCommand(t *testing.T) {
 			t.Parallel()
 			var told []string
 			test.options.Progress = func(line string) { told = append(told, line) }
-			err := Command(t.Context(), script(t, test.steps...), PowerCommand{Verb: test.verb, VMID: 10000, UID: pvetest.UIDA, PowerOptions: test.options})
+			err := Command(t.Context(), clienttest.Script(t, test.steps...), PowerCommand{Verb: test.verb, VMID: 10000, UID: pvetest.UIDA, PowerOptions: test.options})
 			if err != nil || len(told) < 2 || told[0] != string(test.verb)+" VM 10000 on pve1" {
 				t.Errorf("got %v and the progress %q, want no error and the command reported first", err, told)
 			}
@@ -110,7 +111,7 @@ func TestCommandRejectsImpossibleCommands(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script(t, test.steps...)
+			c := clienttest.Script(t, test.steps...)
 			err := Command(t.Context(), c, PowerCommand{Verb: test.verb, VMID: 10000, AllowUnmanaged: test.foreign})
 			var unfit *NotPossibleError
 			if !errors.As(err, &unfit) || unfit.Permanent != test.never || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
@@ -140,14 +141,14 @@ func TestCommandChecksOwnershipFirst(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script(t, test.steps...)
+			c := clienttest.Script(t, test.steps...)
 			var refused *proxmox.OwnershipError
 			if err := Command(t.Context(), c, test.command); !errors.As(err, &refused) || refused.Ownership != test.want {
 				t.Errorf("got %v, want %v", err, test.want)
 			}
 		})
 	}
-	err := Command(t.Context(), script(t), PowerCommand{Verb: VerbStop, VMID: 10001, AllowUnmanaged: true})
+	err := Command(t.Context(), clienttest.Script(t), PowerCommand{Verb: VerbStop, VMID: 10001, AllowUnmanaged: true})
 	if !errors.Is(err, proxmox.ErrFenceScope) {
 		t.Errorf("an unmanaged VM outside the fence scope: got %v, want ErrFenceScope", err)
 	}
@@ -173,7 +174,7 @@ func TestCommandControlsUnmanagedVMInFenceScope(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), test.steps)...)
+			c := clienttest.Script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), test.steps)...)
 			err := Command(t.Context(), c, PowerCommand{
 				Verb: test.verb, VMID: 10000, AllowUnmanaged: true, PowerOptions: PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true},
 			})
@@ -207,7 +208,7 @@ func TestCommandReturnsAPIErrors(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script(t, test.steps...)
+			c := clienttest.Script(t, test.steps...)
 			err := Command(t.Context(), c, PowerCommand{Verb: VerbStart, VMID: 10000, AllowUnmanaged: test.foreign})
 			if err == nil || !strings.Contains(err.Error(), test.says) {
 				t.Errorf("got %v, want %q", err, test.says)
@@ -221,12 +222,12 @@ func TestCommandReturnsAPIErrors(t *testing.T) {
 func TestCommandStopsWhenCanceled(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(stopCall, stopUPID), statusStep("running"))...)
+	c := clienttest.Script(t, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(stopCall, stopUPID), statusStep("running"))...)
 	err := Command(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStop, VMID: 10000})
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "VM 10000 is still running after the stop command") {
 		t.Errorf("got %v", err)
 	}
-	c = script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"))...)
+	c = clienttest.Script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), statusStep("stopped"), pvetest.On(startCall).Fail(500, "VM is locked (backup)"))...)
 	err = Command(cancelOnSleep(t, c), c, PowerCommand{Verb: VerbStart, VMID: 10000, AllowUnmanaged: true})
 	if !errors.Is(err, context.Canceled) || !apierrors.IsLocked(err) {
 		t.Errorf("while it is locked: %v", err)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
@@ -31,7 +32,7 @@ func TestComplete(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script(t, list...)
+			c := clienttest.Script(t, list...)
 			completion, err := StartNew(t.Context(), c, ourGuest(), nil, PowerOptions{})
 			if err != nil {
 				t.Fatal(err)
@@ -47,11 +48,11 @@ func TestComplete(t *testing.T) {
 func TestCompleteWithoutStartChecksOwnership(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), pvetest.On(pvetest.WriteGuest).With("digest", "d1"))
+	c := clienttest.Script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), pvetest.On(pvetest.WriteGuest).With("digest", "d1"))
 	if _, err := c.Complete(t.Context(), ourGuest(), nil); err != nil {
 		t.Error(err)
 	}
-	c = script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000, Creating: true})))
+	c = clienttest.Script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000, Creating: true})))
 	if _, err := c.Complete(t.Context(), ourGuest(), nil); err == nil {
 		t.Error("an unmanaged guest's creation was completed, want an error")
 	}

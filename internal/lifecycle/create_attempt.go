@@ -40,7 +40,7 @@ type creator struct {
 	conflict error
 	// traces has the volumes that failed attempts may have left under this VMID. sent is the time of
 	// the first request whose response was lost, or else of the last one.
-	traces *traces
+	traces *Traces
 	sent   time.Time
 }
 
@@ -84,7 +84,7 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 // tryVMID repeats the create request until the outcome for the VMID is known.
 func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 	var result outcome
-	k.traces = newTraces(k.c, k.guest())
+	k.traces = NewTraces(k.c, k.guest())
 	k.traces.writesTo(k.storages...)
 	err := k.c.Retry(ctx, func() (bool, error) {
 		var err error
@@ -168,7 +168,7 @@ func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	guest := k.guest()
 	guest.Node = k.taskNode
-	s, err := awaitSettled(ctx, k.c, guest, k.taskNode)
+	s, err := AwaitSettled(ctx, k.c, guest, k.taskNode)
 	if err != nil {
 		return 0, errors.Join(cause, err)
 	}

@@ -65,7 +65,7 @@ func (k *creator) warnUnproven() {
 func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	for _, guest := range s.scanned.Guests {
 		// The check has already read the VMs that may have the name of a new VM.
-		named := s.kind != guestconfig.KindVM && (guest.Name == s.name || unnamed(guest))
+		named := s.kind != guestconfig.KindVM && (guest.Name == s.name || IsUnnamed(guest))
 		if guest.Type != string(guestconfig.KindVM) || !named && guest.VMID != s.vmid || !s.c.VMIDRange().Contains(guest.VMID) || s.c.IDs.IsOurs(guest.VMID) {
 			continue
 		}
@@ -80,9 +80,9 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// finishFailedAttempt deletes the leftovers of an earlier attempt to recreate a guest under its
+// FinishFailedAttempt deletes the leftovers of an earlier attempt to recreate a guest under its
 // VMID, if cause is that their holder has this VMID. It reports whether that was so.
-func finishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) (found bool, _ error) {
+func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) (found bool, _ error) {
 	var refused *proxmox.OwnershipError
 	if !errors.As(cause, &refused) || refused.Ownership != proxmox.Unmanaged || refused.VMID != guest.VMID {
 		return false, nil

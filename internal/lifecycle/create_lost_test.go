@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -64,7 +65,7 @@ func TestCreateCloneLostResponse(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			created, err := CreateClone(t.Context(), script(t, test.steps...), webSpec())
+			created, err := CreateClone(t.Context(), clienttest.Script(t, test.steps...), webSpec())
 			if err != nil || created.Guest.VMID != test.want || created.Own == nil {
 				t.Errorf("got %+v, %v; want %d", created.Guest, err, test.want)
 			}
@@ -78,7 +79,7 @@ func TestCreateCloneSkipsStubOfFailedWorker(t *testing.T) {
 	t.Parallel()
 
 	left := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil))
-	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(500, "got no worker upid - start worker failed"), left, left,
+	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).With("newid", "10000").Fail(500, "got no worker upid - start worker failed"), left, left,
 		pvetest.On("GET /cluster/nextid?vmid=10001").Data("10001"), cloneAccepted("10001"), pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On("GET /nodes/pve1/qemu/10001/pending").Data(pvetest.ConfigOf(markerOf(10001))))...)
 	created, err := CreateClone(t.Context(), c, webSpec())
@@ -97,7 +98,7 @@ func TestStubOfFailedWorkerUnderAFixedVMIDIsTheError(t *testing.T) {
 	spec := webSpec()
 	spec.VMID = 10000
 	left := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil))
-	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "got no worker upid - start worker failed"), left, left)...)
+	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "got no worker upid - start worker failed"), left, left)...)
 	created, err := CreateClone(t.Context(), c, spec)
 	var taken *proxmox.TakenError
 	if err == nil || errors.As(err, &taken) || !strings.Contains(err.Error(), `"qm unlock 10000 && qm destroy 10000" on node pve1`) || created.Guest != (proxmox.Guest{}) {
@@ -110,7 +111,7 @@ func TestCreateCloneLostResponseWithTakenVMID(t *testing.T) {
 
 	spec := webSpec()
 	spec.VMID = 10000
-	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})))...)
+	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})))...)
 	created, err := CreateClone(t.Context(), c, spec)
 	var taken *proxmox.TakenError
 	if !errors.As(err, &taken) || created.Guest != (proxmox.Guest{}) {
@@ -145,7 +146,7 @@ func TestCreateCloneLostResponseReturnsPossibleGuest(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			created, err := CreateClone(ctx, script(t, list(cancel)...), webSpec())
+			created, err := CreateClone(ctx, clienttest.Script(t, list(cancel)...), webSpec())
 			want := proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 			if err == nil || created.Guest != want || !strings.Contains(err.Error(), "VM 10000") {
 				t.Fatalf("got %+v, %v; want %+v and an error", created.Guest, err, want)
@@ -195,7 +196,7 @@ func TestResumeClone(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			resumed, err := ResumeClone(t.Context(), script(t, test.steps...), guest, test.upid)
+			resumed, err := ResumeClone(t.Context(), clienttest.Script(t, test.steps...), guest, test.upid)
 			if test.want == "" {
 				if err != nil || resumed.Guest != ourGuest() || resumed.Own == nil {
 					t.Errorf("got %+v, %v", resumed, err)

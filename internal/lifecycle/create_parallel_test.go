@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -17,13 +18,13 @@ func TestAllocatorExhausted(t *testing.T) {
 	t.Parallel()
 
 	names := pvetest.On("GET /nodes/pve1/qemu").Data([]any{map[string]any{"vmid": 10009, "name": "last"}, map[string]any{"vmid": 10002, "name": "x"}})
-	c := script(t, pvetest.Steps(idleCluster(pvetest.VMResource(10009, "pve1", "last"), pvetest.VMResource(10002, "pve1", "x"), pvetest.VMResource(500, "pve1", "y")), names)...)
+	c := clienttest.Script(t, pvetest.Steps(idleCluster(pvetest.VMResource(10009, "pve1", "last"), pvetest.VMResource(10002, "pve1", "x"), pvetest.VMResource(500, "pve1", "y")), names)...)
 	created, err := CreateClone(t.Context(), c, webSpec())
 	var exhausted *proxmox.ExhaustedError
 	if !errors.As(err, &exhausted) || created.Guest != (proxmox.Guest{}) {
 		t.Fatalf("got %+v, %v; want an ExhaustedError", created, err)
 	}
-	if exhausted.Range.String() != testRange.String() || exhausted.Used != 2 || exhausted.Highest != 10009 || exhausted.Pool != "" {
+	if exhausted.Range.String() != clienttest.Range.String() || exhausted.Used != 2 || exhausted.Highest != 10009 || exhausted.Pool != "" {
 		t.Errorf("got %+v", *exhausted)
 	}
 	if want := "2 of its 10 VMIDs are in use"; !strings.Contains(err.Error(), want) {
@@ -92,7 +93,7 @@ func TestParallelCreations(t *testing.T) {
 
 	const count = 50
 	p := &cluster{calls: map[string]int{}, guests: map[string]map[string]string{}, hidden: map[string]bool{"20003": true, "20004": true}}
-	c := fakeClient(t, p, func(o *proxmox.Options) { o.VMIDRange = proxmox.VMIDRange{First: 20000, Last: 20099} })
+	c := clienttest.Fake(t, p, func(o *proxmox.Options) { o.VMIDRange = proxmox.VMIDRange{First: 20000, Last: 20099} })
 	var all sync.WaitGroup
 	made := make([]Created, count)
 	errs := make([]error, count)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -68,7 +69,7 @@ func markerOf(vmid int) codec.Marker {
 func TestCreateClone(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.Steps(
+	c := clienttest.Script(t, pvetest.Steps(
 		idleCluster(),
 		cloneAccepted("10000").With("name", "web").With("description", "hello\n\n"+pvetest.Creating.String()).With("full", "1").
 			With("target", "").With("storage", "").With("pool", ""),
@@ -92,7 +93,7 @@ func TestCreateCloneOnAnotherNode(t *testing.T) {
 
 	spec := webSpec()
 	spec.Node, spec.Storage, spec.Pool, spec.VMID = "pve2", "shared-nfs", "lab", 10007
-	c := script(t, pvetest.Steps(
+	c := clienttest.Script(t, pvetest.Steps(
 		idleCluster(),
 		cloneAccepted("10007").With("target", "pve2").With("storage", "shared-nfs").With("pool", "lab"),
 		pvetest.TaskSteps(cloneUPID, "WARNINGS: 1"),
@@ -125,7 +126,7 @@ func TestCreateCloneValidatesBeforeAnyRequest(t *testing.T) {
 			t.Parallel()
 			spec := webSpec()
 			test.change(&spec)
-			created, err := CreateClone(t.Context(), script(t), spec)
+			created, err := CreateClone(t.Context(), clienttest.Script(t), spec)
 			if err == nil || !strings.Contains(err.Error(), test.want) || created.Guest != (proxmox.Guest{}) {
 				t.Errorf("got %+v, %v; want an error with %q", created, err, test.want)
 			}
@@ -171,7 +172,7 @@ func TestCreateCloneSkipsTakenVMIDs(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			created, err := CreateClone(t.Context(), script(t, test.steps...), webSpec())
+			created, err := CreateClone(t.Context(), clienttest.Script(t, test.steps...), webSpec())
 			if err != nil || created.Guest.VMID != test.want {
 				t.Errorf("got %+v, %v; want %d", created.Guest, err, test.want)
 			}
@@ -190,7 +191,7 @@ func TestCreateCloneConfiguredIDIsTaken(t *testing.T) {
 
 	spec := webSpec()
 	spec.VMID = 10000
-	c := script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "unable to create VM 10000: config file already exists"))...)
+	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "unable to create VM 10000: config file already exists"))...)
 	created, err := CreateClone(t.Context(), c, spec)
 	var taken *proxmox.TakenError
 	if !errors.As(err, &taken) || taken.VMID != 10000 || created.Guest != (proxmox.Guest{}) {
@@ -233,7 +234,7 @@ func TestCreateCloneFailureReportsLeftoverGuest(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			created, err := CreateClone(t.Context(), script(t, test.steps...), webSpec())
+			created, err := CreateClone(t.Context(), clienttest.Script(t, test.steps...), webSpec())
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Fatalf("got %v, want an error with %q", err, test.want)
 			}
@@ -264,7 +265,7 @@ func TestCreateCloneRetriesOnLockContention(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			created, err := CreateClone(t.Context(), script(t, list...), webSpec())
+			created, err := CreateClone(t.Context(), clienttest.Script(t, list...), webSpec())
 			if err != nil || created.Guest != ourGuest() {
 				t.Errorf("got %+v, %v", created.Guest, err)
 			}
@@ -288,7 +289,7 @@ func TestCreateCloneInterrupted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithCancel(t.Context())
-			created, err := CreateClone(ctx, script(t, list(cancel)...), webSpec())
+			created, err := CreateClone(ctx, clienttest.Script(t, list(cancel)...), webSpec())
 			var interrupted *apierrors.InterruptedError
 			if !errors.As(err, &interrupted) || !errors.Is(err, context.Canceled) || interrupted.UPID.String() != cloneUPID {
 				t.Fatalf("got %v, want an interruption with the task", err)
@@ -307,7 +308,7 @@ func TestCreateCloneInterruptedBeforeTheCall(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	list := idleCluster()
 	list[2] = list[2].And(cancel)
-	created, err := CreateClone(ctx, script(t, list...), webSpec())
+	created, err := CreateClone(ctx, clienttest.Script(t, list...), webSpec())
 	if !errors.Is(err, context.Canceled) || created.Guest != (proxmox.Guest{}) {
 		t.Errorf("got %+v, %v; want nothing created", created, err)
 	}

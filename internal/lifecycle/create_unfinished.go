@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -120,7 +121,7 @@ func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error
 		if guest.Type != string(s.kind) || s.c.IDs.IsOurs(guest.VMID) || !s.c.VMIDRange().Contains(guest.VMID) {
 			continue
 		}
-		may, err := mayBeNamed(ctx, s.c, guest, s.name)
+		may, err := MayBeNamed(ctx, s.c, guest, s.name)
 		if err != nil {
 			return nil, err
 		}
@@ -131,12 +132,12 @@ func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error
 	return nodes, nil
 }
 
-// mayBeNamed reports whether a listed guest has the given name, or no name yet. If the cluster's
+// MayBeNamed reports whether a listed guest has the given name, or no name yet. If the cluster's
 // list shows another name, the node's list is checked; see [proxmox.View.Current]. Templates count
 // only for a client that creates templates.
-func mayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, name string) (bool, error) {
+func MayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, name string) (bool, error) {
 	fits := func(guest proxmox.Resource) bool {
-		return (!bool(guest.Template) || c.ManagesTemplates()) && (unnamed(guest) || guest.Name == name)
+		return (!bool(guest.Template) || c.ManagesTemplates()) && (IsUnnamed(guest) || guest.Name == name)
 	}
 	if fits(guest) {
 		return true, nil
@@ -150,8 +151,8 @@ func placeholder(kind guestconfig.Kind, vmid int) string {
 	return map[guestconfig.Kind]string{guestconfig.KindVM: "VM ", guestconfig.KindContainer: "CT"}[kind] + strconv.Itoa(vmid)
 }
 
-// unnamed reports whether the cluster's list shows no real name for the guest.
-func unnamed(guest proxmox.Resource) bool {
+// IsUnnamed reports whether the cluster's list shows no real name for the guest.
+func IsUnnamed(guest proxmox.Resource) bool {
 	return guest.Name == "" || guest.Name == placeholder(guestconfig.Kind(guest.Type), guest.VMID)
 }
 
@@ -233,4 +234,10 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	// If no clone is running for a stub, either it just ended, or its worker was killed and the
 	// stub will never have an owner.
 	return s.tasksSkipped || s.scanned.Cloning[config.VMID] || !s.undecided[config.VMID], nil
+}
+
+// WasFinished reports whether a guest whose marker contains "creating" was already finished once,
+// and is now being changed or reinstalled.
+func WasFinished(marker codec.Marker) bool {
+	return marker.Source == Reopened || strings.HasPrefix(marker.Source, "reinstall:")
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -53,7 +54,7 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			created, err := CreateClone(t.Context(), script(t, list...), webSpec())
+			created, err := CreateClone(t.Context(), clienttest.Script(t, list...), webSpec())
 			var found *UnfinishedError
 			if !errors.As(err, &found) || created.Guest != (proxmox.Guest{}) {
 				t.Fatalf("got %+v, %v; want an UnfinishedError", created, err)
@@ -129,7 +130,7 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			created, err := CreateClone(t.Context(), script(t, test.steps...), webSpec())
+			created, err := CreateClone(t.Context(), clienttest.Script(t, test.steps...), webSpec())
 			if err != nil || created.Guest.VMID != 10006 || len(created.Warnings) != test.warnings || strings.Join(created.SameName, "; ") != test.namesakes {
 				t.Errorf("got %+v, %v with warnings %v and guests of the same name %v", created.Guest, err, created.Warnings, created.SameName)
 			}
@@ -142,7 +143,7 @@ func TestCreateCloneNamesStubWhenCanceled(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	killed := pvetest.UPIDOf("qmclone", "9000")
-	c := script(t, poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
+	c := clienttest.Script(t, poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(killed)), cloneLog(killed, "10005"), pvetest.On(pvetest.ListGuests).Data(nil),
 		pvetest.On("GET /nodes/pve1/qemu/10005/pending").Data(pvetest.StubConfig()),
 		pvetest.On(listTasks).Data(nil), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}).And(cancel))
 	created, err := CreateClone(ctx, c, webSpec())

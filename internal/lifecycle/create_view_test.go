@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
@@ -49,7 +50,7 @@ func TestCreateCloneReusesListWhenTokenSeesAll(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script(t, test.steps...)
+			c := clienttest.Script(t, test.steps...)
 			if _, err := c.View.Guests(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -55,7 +56,7 @@ func TestCreateVM(t *testing.T) {
 			t.Parallel()
 			spec := emptySpec()
 			spec.Pool = test.pool
-			created, err := CreateVM(t.Context(), script(t, test.steps...), spec)
+			created, err := CreateVM(t.Context(), clienttest.Script(t, test.steps...), spec)
 			if err != nil || created.Guest != ourGuest() || created.Own == nil {
 				t.Errorf("got %+v, %v", created, err)
 			}
@@ -72,7 +73,7 @@ func TestCreateVMAfterAKill(t *testing.T) {
 	unfinished := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
 	read := pvetest.On("GET /nodes/pve1/qemu/10005/pending")
 	listed := []any{pvetest.VMResource(10005, "pve1", "")}
-	c := script(t, poolOnlyPermissions(),
+	c := clienttest.Script(t, poolOnlyPermissions(),
 		pvetest.On(listTasks).Data(tasksOf(killed)), pvetest.On(pvetest.ListGuests).Data(listed),
 		read.Data(pvetest.PendingOf(map[string]string{"lock": "create", "digest": "d0"})),
 		pvetest.On(listTasks).Data(nil), pvetest.On(pvetest.ListGuests).Data(listed), read.Data(unfinished))
@@ -88,8 +89,8 @@ func TestCreateVMFailureLeavesNothing(t *testing.T) {
 	t.Parallel()
 
 	for _, version := range []string{"9.2", "8.4"} {
-		lab := startLab(t, version)
-		c := labClient(t, lab)
+		lab := clienttest.StartLab(t, version)
+		c := clienttest.OnLab(t, lab)
 		spec := emptySpec()
 		spec.Settings = map[string]string{"scsi0": "local-lvm:4", "scsi1": "local-lvm:0,import-from=local:import/absent.qcow2"}
 		created, err := CreateVM(t.Context(), c, spec)
@@ -116,7 +117,7 @@ func volumesOf(t *testing.T, lab *pvelab.Lab) []string {
 	var volumes []struct {
 		VolID string `json:"volid"`
 	}
-	pvetest.NoError(t, handOf(t, lab).Call(t.Context(), "GET", "/nodes/pve1/storage/local-lvm/content", nil, &volumes))
+	pvetest.NoError(t, clienttest.HandOf(t, lab).Call(t.Context(), "GET", "/nodes/pve1/storage/local-lvm/content", nil, &volumes))
 	var names []string
 	for _, volume := range volumes {
 		names = append(names, volume.VolID)
@@ -129,8 +130,8 @@ func volumesOf(t *testing.T, lab *pvelab.Lab) []string {
 func TestConfigureImportsDisk(t *testing.T) {
 	t.Parallel()
 
-	lab := startLab(t, "9.2")
-	c := labClient(t, lab)
+	lab := clienttest.StartLab(t, "9.2")
+	c := clienttest.OnLab(t, lab)
 	spec := emptySpec()
 	delete(spec.Settings, "ide2")
 	created, err := CreateVM(t.Context(), c, spec)

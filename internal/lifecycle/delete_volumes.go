@@ -31,14 +31,14 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		own = nil
 	}
 	var tried proxmox.ConfigUpdate
-	t := newTraces(c, guest)
-	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+	t := NewTraces(c, guest)
+	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		if tried.Delete = slotsToDelete(own.Config(), list); len(tried.Delete) == 0 {
 			return nil
 		}
-		return deleteVolumes(ctx, t, own, list, tried)
+		return DeleteTraced(ctx, t, own, list, tried)
 	})
-	err = t.cleanUp(ctx, revertRejected(ctx, c, guest, before, tried, err))
+	err = t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
 	if left := new(LeftoverError); err != nil && len(detached) > 0 && !errors.As(err, &left) {
 		return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: isCutOff(ctx, err), Err: err}
 	}
@@ -83,8 +83,8 @@ func slotsToDelete(config *guestconfig.Config, list proxmox.Deletions) []string 
 	return slots
 }
 
-// deleteVolumes applies an update whose deleted keys are volumes in list, and waits for its task.
-func deleteVolumes(ctx context.Context, t *traces, own *proxmox.Owned, list proxmox.Deletions, update proxmox.ConfigUpdate) error {
+// DeleteTraced applies an update whose deleted keys are volumes in list, and waits for its task.
+func DeleteTraced(ctx context.Context, t *Traces, own *proxmox.Owned, list proxmox.Deletions, update proxmox.ConfigUpdate) error {
 	volumes, err := t.c.Gate.PermitDeletion(ctx, own, list, update.Delete...)
 	if err != nil {
 		return err

@@ -51,9 +51,9 @@ type Destroyed struct {
 // ErrProtected reports that the guest's protection flag prevents destroying it.
 var ErrProtected = errors.New("the guest is protected: turn off protection first")
 
-// protected reports whether the protection flag is set, so that PVE will not destroy the guest or
+// IsProtected reports whether the protection flag is set, so that PVE will not destroy the guest or
 // change its volumes.
-func protected(c *guestconfig.Config) bool { return c.Get("protection") == "1" }
+func IsProtected(c *guestconfig.Config) bool { return c.Get("protection") == "1" }
 
 // StaleLockError reports a stale lock: the task that took it no longer runs, for example because
 // the node restarted during a clone.
@@ -95,7 +95,7 @@ func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Dest
 }
 
 func newDestruction(c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) *destruction {
-	t := newTraces(c, guest)
+	t := NewTraces(c, guest)
 	t.gone = true
 	return &destruction{c: c, guest: guest, o: o, traces: t}
 }
@@ -128,7 +128,7 @@ type destruction struct {
 	site limiter.Site
 	// traces has the volumes that were to be deleted. found is what is left of them, or nil if the
 	// task's end was not seen.
-	traces *traces
+	traces *Traces
 	found  *findings
 	// requested is set once a destroy request has, or may have, been accepted.
 	requested bool
@@ -210,7 +210,7 @@ func (d *destruction) delete(ctx context.Context, own *proxmox.Owned) (proxmox.T
 // checkDestroyable checks for conditions that PVE rejects only inside the task, or not at all. The lock
 // of a suspended guest stays until it is resumed, but PVE destroys such a guest.
 func (d *destruction) checkDestroyable(config *guestconfig.Config) error {
-	if protected(config) {
+	if IsProtected(config) {
 		return ErrProtected
 	}
 	if lock := config.Lock(); lock != "" && lock != "suspended" {
@@ -304,11 +304,11 @@ func (d *destruction) prepare(ctx context.Context) (again bool, _ error) {
 // awaitUnlock waits for a running clone or destroy of the guest. If the worker was killed, the lock is
 // never released.
 func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error) (again bool, _ error) {
-	s, err := awaitSettled(ctx, d.c, d.guest, node)
+	s, err := AwaitSettled(ctx, d.c, d.guest, node)
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", err, cause)
 	}
-	if isUnsettled(s) {
+	if IsUnsettled(s) {
 		return false, &StaleLockError{Kind: d.guest.GuestKind(), VMID: d.guest.VMID, Node: node, Err: cause}
 	}
 	return true, cause
@@ -318,7 +318,7 @@ func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error)
 // that is gone or cannot be read.
 func (d *destruction) awaitSnapshot(ctx context.Context, cause error) (again bool, _ error) {
 	var locked *proxmox.LockedError
-	if _, err := awaitSnapshotLock(ctx, d.c, d.guest); errors.As(err, &locked) {
+	if _, err := AwaitSnapshotLock(ctx, d.c, d.guest); errors.As(err, &locked) {
 		return false, err
 	}
 	return true, cause
@@ -326,7 +326,7 @@ func (d *destruction) awaitSnapshot(ctx context.Context, cause error) (again boo
 
 // stop stops the guest before the next attempt.
 func (d *destruction) stop(ctx context.Context, running error) (again bool, _ error) {
-	_, err := stop(ctx, d.c, d.guest, nil, PowerOptions{
+	_, err := Stop(ctx, d.c, d.guest, nil, PowerOptions{
 		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Progress: d.o.Progress,
 	})
 	var refused *proxmox.OwnershipError

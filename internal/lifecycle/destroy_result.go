@@ -67,7 +67,7 @@ func (d *destruction) replaceDeleted(ctx context.Context, cause error) (replaced
 		return false
 	}
 	named := func(volid string) bool { return strings.Contains(failed.ExitStatus, keyOf(volid).name) }
-	_, err := performAt(ctx, d.c, d.site, d.guest, nil, func(own *proxmox.Owned) error {
+	_, err := PerformAt(ctx, d.c, d.site, d.guest, nil, func(own *proxmox.Owned) error {
 		volumes := own.Config().Volumes()
 		missing := missingVolumes(ctx, d.c, own.Config(), slices.DeleteFunc(referencesOf(own.Config()).deleted, func(volid string) bool { return !named(volid) }))
 		for slot, volid := range volumes {

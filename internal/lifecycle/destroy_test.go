@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -70,7 +71,7 @@ func TestDestroy(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			destroyed, err := Destroy(t.Context(), script(t, list...), guest, DestroyOptions{})
+			destroyed, err := Destroy(t.Context(), clienttest.Script(t, list...), guest, DestroyOptions{})
 			if err != nil || destroyed.Unmanaged != nil || len(destroyed.Warnings) != 0 {
 				t.Errorf("got %+v, %v", destroyed, err)
 			}
@@ -97,7 +98,7 @@ func TestDestroyLeavesUnmanagedGuestsAlone(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			destroyed, err := Destroy(t.Context(), script(t, list...), ourGuest(), DestroyOptions{})
+			destroyed, err := Destroy(t.Context(), clienttest.Script(t, list...), ourGuest(), DestroyOptions{})
 			if err != nil || destroyed.Unmanaged == nil || !strings.Contains(destroyed.Unmanaged.Error(), "left alone") {
 				t.Errorf("got %+v, %v; want success that names the unmanaged guest", destroyed, err)
 			}
@@ -157,7 +158,7 @@ func TestDestroyRejectsBeforeStopping(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Destroy(t.Context(), script(t, test.steps...), ourGuest(), DestroyOptions{Check: test.check})
+			_, err := Destroy(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), DestroyOptions{Check: test.check})
 			if err == nil || !strings.Contains(err.Error(), test.want) || !strings.Contains(err.Error(), "VM 10000") {
 				t.Errorf("got %v, want an error with %q", err, test.want)
 			}
@@ -168,7 +169,7 @@ func TestDestroyRejectsBeforeStopping(t *testing.T) {
 func TestDestroyOptions(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.Steps(pvetest.OursHere, pvetest.On(destroy+"?destroy-unreferenced-disks=1&purge=1").Fail(500, runs),
+	c := clienttest.Script(t, pvetest.Steps(pvetest.OursHere, pvetest.On(destroy+"?destroy-unreferenced-disks=1&purge=1").Fail(500, runs),
 		pvetest.OursHere, pvetest.On(shutdown).With("timeout", "30").With("forceStop", "1").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"),
 		pvetest.OursHere, pvetest.On(destroy+"?destroy-unreferenced-disks=1&purge=1").Data(destroyUPID), pvetest.TaskSteps(destroyUPID, "WARNINGS: 1"))...)
 	destroyed, err := Destroy(t.Context(), c, ourGuest(), DestroyOptions{
@@ -182,7 +183,7 @@ func TestDestroyOptions(t *testing.T) {
 func TestDestroyFailsOnShutdownTimeout(t *testing.T) {
 	t.Parallel()
 
-	c := script(t, pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, pvetest.On(shutdown).Data(shutdownUPID),
+	c := clienttest.Script(t, pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, pvetest.On(shutdown).Data(shutdownUPID),
 		pvetest.TaskSteps(shutdownUPID, "VM quit/powerdown failed - got timeout"))...)
 	_, err := Destroy(t.Context(), c, ourGuest(), DestroyOptions{ShutdownTimeout: time.Second})
 	if err == nil || !strings.Contains(err.Error(), "powerdown failed") {
@@ -219,7 +220,7 @@ func TestDestroyUnfinishedClone(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			destroyed, err := Destroy(t.Context(), script(t, test.steps...), guest, DestroyOptions{Task: test.upid})
+			destroyed, err := Destroy(t.Context(), clienttest.Script(t, test.steps...), guest, DestroyOptions{Task: test.upid})
 			if err != nil || (destroyed.Unmanaged != nil) != test.stranger {
 				t.Errorf("got %+v, %v", destroyed, err)
 			}
@@ -232,7 +233,7 @@ func TestDestroyInterrupted(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	locked := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "backup"))
-	_, err := Destroy(ctx, script(t, locked, locked.And(cancel)), ourGuest(), DestroyOptions{})
+	_, err := Destroy(ctx, clienttest.Script(t, locked, locked.And(cancel)), ourGuest(), DestroyOptions{})
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the interruption", err)
 	}

@@ -13,7 +13,7 @@ import (
 // then waits for HA to start or stop the guest as its requested state demands, and returns that
 // power state.
 func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build func(has map[string]string) (proxmox.ConfigUpdate, error), o PowerOptions) (PowerState, error) {
-	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		status, err := c.HA.Status(ctx)
 		if err != nil {
 			return err
@@ -25,7 +25,7 @@ func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build fu
 			return err
 		case has == nil:
 			return c.HA.Add(ctx, own, update)
-		case isEmptyUpdate(update):
+		case IsEmptyUpdate(update):
 			return nil
 		}
 		return c.HA.Change(ctx, own, update)
@@ -74,7 +74,7 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 		found, listed := status.Services[proxmox.HASID(guest.GuestKind(), guest.VMID)]
 		return found, listed, err
 	}
-	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		if found, _, err := service(); err != nil || found.Settings() == nil {
 			return err
 		}

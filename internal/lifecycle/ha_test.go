@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -34,7 +35,7 @@ func TestPowerWaitsForHA(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Power(t.Context(), script(t, test.steps...), ourGuest(), nil, PowerStopped, PowerOptions{})
+			_, err := Power(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), nil, PowerStopped, PowerOptions{})
 			if test.says == "" && err != nil || test.says != "" && (err == nil || !strings.Contains(err.Error(), test.says)) {
 				t.Errorf("got %v, want %q", err, test.says)
 			}

@@ -169,8 +169,8 @@ func checkIdle(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 	return err
 }
 
-// performIdle calls performAt once no backup, migration or rollback is running on the guest.
-func performIdle(
+// PerformIdle calls PerformAt once no backup, migration or rollback is running on the guest.
+func PerformIdle(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, progress func(string), call func(*proxmox.Owned) error,
 ) (*guestconfig.Config, error) {
 	used, err := idleWait{tasks: true, progress: progress}.perform(ctx, c, at, guest, own, call)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -77,7 +78,7 @@ func TestRequestIsNotResentOnStalePermission(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "secret")
 			clock := pvetest.NewIdleClock()
 			pvetest.NoError(t, os.WriteFile(file, []byte("11111111-2222-3333-4444-555555555555"), 0o600))
-			c := fakeClient(t, pvetest.Play(t, test.steps(func() {
+			c := clienttest.Fake(t, pvetest.Play(t, test.steps(func() {
 				_ = clock.Sleep(t.Context(), test.delay)
 				_ = os.WriteFile(file, []byte(renewed), 0o600)
 			})...), func(o *proxmox.Options) { o.TokenSecret, o.TokenSecretFile, o.Clock = "", file, clock })

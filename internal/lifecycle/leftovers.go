@@ -81,8 +81,8 @@ func keyOf(volid string) volumeName {
 	return volumeName{storage, path.Base(name)}
 }
 
-// traces is what is known about the volumes that our tasks may have left under one VMID.
-type traces struct {
+// Traces is what is known about the volumes that our tasks may have left under one VMID.
+type Traces struct {
 	c *proxmox.Client
 	// guest has the VMID, or had it if gone is set.
 	guest proxmox.Guest
@@ -106,12 +106,13 @@ type traces struct {
 	replacedIn string
 }
 
-func newTraces(c *proxmox.Client, guest proxmox.Guest) *traces {
-	return &traces{c: c, guest: guest, unwanted: map[volumeName]string{}, reported: map[volumeName]bool{}, timedOut: map[string]int{}}
+// NewTraces starts the traces of one operation on a guest, which ends with [Traces.CleanUp].
+func NewTraces(c *proxmox.Client, guest proxmox.Guest) *Traces {
+	return &Traces{c: c, guest: guest, unwanted: map[volumeName]string{}, reported: map[volumeName]bool{}, timedOut: map[string]int{}}
 }
 
 // writesTo notes the storages that the tasks create disks on.
-func (t *traces) writesTo(storages ...string) {
+func (t *Traces) writesTo(storages ...string) {
 	t.target = ""
 	if storages = slices.Compact(slices.Sorted(slices.Values(storages))); len(storages) == 1 {
 		t.target = storages[0]
@@ -119,7 +120,7 @@ func (t *traces) writesTo(storages ...string) {
 }
 
 // expectGone notes volumes that a task was asked to delete. Those of other guests are ignored.
-func (t *traces) expectGone(volids ...string) {
+func (t *Traces) expectGone(volids ...string) {
 	for _, volid := range volids {
 		if volid != "" && !codec.IsForeign(volid, t.guest.VMID) {
 			t.unwanted[keyOf(volid)] = volid
@@ -127,8 +128,11 @@ func (t *traces) expectGone(volids ...string) {
 	}
 }
 
+// ExpectNameGone notes a volume that must not exist, and whose ID is not known.
+func (t *Traces) ExpectNameGone(storage, name string) { t.unwanted[volumeName{storage, name}] = "" }
+
 // expectLeft notes volumes that are known not to have been deleted.
-func (t *traces) expectLeft(volids ...string) {
+func (t *Traces) expectLeft(volids ...string) {
 	t.expectGone(volids...)
 	for _, volid := range volids {
 		t.reported[keyOf(volid)], t.troubled = true, true
@@ -136,7 +140,7 @@ func (t *traces) expectLeft(volids ...string) {
 }
 
 // read notes what the log of our task says. What a failed task created is unwanted.
-func (t *traces) read(log proxmox.TaskLog, failed bool) {
+func (t *Traces) read(log proxmox.TaskLog, failed bool) {
 	report := log.Volumes()
 	t.troubled = t.troubled || report.Troubled
 	t.expectLeft(report.NotDeleted...)
@@ -155,7 +159,7 @@ func (t *traces) read(log proxmox.TaskLog, failed bool) {
 }
 
 // wait waits for a task that creates or deletes volumes, and notes what its log says.
-func (t *traces) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOptions) (proxmox.TaskResult, error) {
+func (t *Traces) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOptions) (proxmox.TaskResult, error) {
 	result, err := t.c.Tasks.Wait(ctx, upid, o)
 	var failed *apierrors.TaskError
 	if errors.As(err, &failed) {
@@ -167,7 +171,7 @@ func (t *traces) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOption
 
 // delete starts a task that deletes volumes of the guest, and may create others, and waits for it.
 // The volumes are unwanted if the task succeeded, may have, or still may.
-func (t *traces) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
+func (t *Traces) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
 	t.guest.Node = own.Node()
 	defer t.c.Storage.ExpectResult(own.Node(), storagesIn(volids...))()
 	upid, err := start()
@@ -182,12 +186,12 @@ func (t *traces) delete(ctx context.Context, own *proxmox.Owned, volids []string
 }
 
 // suspects returns the IDs of the unwanted volumes.
-func (t *traces) suspects() []string {
+func (t *Traces) suspects() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Values(t.unwanted)), func(volid string) bool { return volid == "" })
 }
 
 // storages returns the storages on which something may be left.
-func (t *traces) storages() []string {
+func (t *Traces) storages() []string {
 	storages := slices.Collect(maps.Keys(t.timedOut))
 	for key := range t.unwanted {
 		storages = append(storages, key.storage)
@@ -212,7 +216,7 @@ func (f findings) isEmpty() bool { return len(f.left)+len(f.unproven)+len(f.unse
 
 // find lists the storages. config is that of the guest with the VMID. It may be nil if there is
 // none, or to find out whether the guest needs to be read at all.
-func (t *traces) find(ctx context.Context, config *guestconfig.Config) findings {
+func (t *Traces) find(ctx context.Context, config *guestconfig.Config) findings {
 	var f findings
 	refs := referencesOf(config)
 	for _, storage := range t.storages() {
@@ -231,7 +235,7 @@ func (t *traces) find(ctx context.Context, config *guestconfig.Config) findings 
 }
 
 // list returns the volumes with the VMID on a storage, and whether that is all of them.
-func (t *traces) list(ctx context.Context, storage string) (listed []proxmox.Volume, complete bool, _ error) {
+func (t *Traces) list(ctx context.Context, storage string) (listed []proxmox.Volume, complete bool, _ error) {
 	view, kind := t.c.View, t.guest.GuestKind()
 	if t.gone {
 		if kind = guestconfig.KindVM; !view.ShowsVolumes(ctx, storage, t.guest.VMID, true) {
@@ -254,7 +258,7 @@ func (t *traces) list(ctx context.Context, storage string) (listed []proxmox.Vol
 var allocatedName = regexp.MustCompile(`^(vm|subvol)-\d+-(disk-\d+|cloudinit)(\.\w+)?$`)
 
 // judge finds the leftovers among the volumes that a storage lists for the VMID.
-func (t *traces) judge(storage string, listed []proxmox.Volume, refs references, f *findings) {
+func (t *Traces) judge(storage string, listed []proxmox.Volume, refs references, f *findings) {
 	var others []string
 	unnamed := t.timedOut[storage]
 	for _, volume := range listed {
@@ -282,7 +286,7 @@ func (t *traces) judge(storage string, listed []proxmox.Volume, refs references,
 
 // infer finds the leftovers on a storage without its list, from the logs and the configuration.
 // unlisted is the list's error, or nil if the token may not see the volumes.
-func (t *traces) infer(storage string, refs references, unlisted error, f *findings) {
+func (t *Traces) infer(storage string, refs references, unlisted error, f *findings) {
 	if !t.troubled {
 		return
 	}
@@ -310,7 +314,7 @@ func (t *traces) infer(storage string, refs references, unlisted error, f *findi
 
 // settle replaces the traces with what was found. The counts are only valid until a leftover is
 // deleted.
-func (t *traces) settle(f findings) {
+func (t *Traces) settle(f findings) {
 	clear(t.unwanted)
 	t.expectGone(f.left...)
 	maps.DeleteFunc(t.timedOut, func(storage string, _ int) bool { return !slices.Contains(f.unseen, storage) })
@@ -318,7 +322,7 @@ func (t *traces) settle(f findings) {
 }
 
 // doubt returns an [*UnprovenLeftoverError] if, after settle, a leftover has not been identified.
-func (t *traces) doubt() error {
+func (t *Traces) doubt() error {
 	if len(t.unproven)+len(t.timedOut) == 0 {
 		return nil
 	}

@@ -21,7 +21,7 @@ import (
 // FreeLeftovers deletes the volumes that a [*LeftoverError] named, if they still exist and the guest
 // does not have them attached. It first waits for a task that is still to detach or delete them.
 func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
-	t := newTraces(c, guest)
+	t := NewTraces(c, guest)
 	t.expectLeft(volids...)
 	own, err := c.Gate.Own(ctx, guest)
 	if err == nil {
@@ -34,9 +34,9 @@ func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	return t.free(ctx)
 }
 
-// cleanUp deletes what the tasks of an operation on a guest left, and adds any failure to the
+// CleanUp deletes what the tasks of an operation on a guest left, and adds any failure to the
 // operation's error.
-func (t *traces) cleanUp(ctx context.Context, cause error) error {
+func (t *Traces) CleanUp(ctx context.Context, cause error) error {
 	found := t.find(ctx, nil)
 	if suspects := t.suspects(); found.partial && ctx.Err() != nil && len(suspects) > 0 {
 		return errors.Join(cause, &LeftoverError{VMID: t.guest.VMID, Volumes: suspects, Unchecked: true, Err: ctx.Err()})
@@ -55,7 +55,7 @@ func (t *traces) cleanUp(ctx context.Context, cause error) error {
 }
 
 // free deletes the leftovers of a guest that exists.
-func (t *traces) free(ctx context.Context) error {
+func (t *Traces) free(ctx context.Context) error {
 	err := t.tryFree(ctx)
 	if err == nil {
 		clear(t.unwanted)
@@ -64,7 +64,7 @@ func (t *traces) free(ctx context.Context) error {
 	return &LeftoverError{VMID: t.guest.VMID, Volumes: t.suspects(), Err: err}
 }
 
-func (t *traces) tryFree(ctx context.Context) error {
+func (t *Traces) tryFree(ctx context.Context) error {
 	own, err := t.c.Gate.Own(ctx, t.guest)
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func (t *traces) tryFree(ctx context.Context) error {
 
 // checkUnattached returns an error if another guest has attached a leftover, as an operator may do
 // to rescue its data.
-func (t *traces) checkUnattached(ctx context.Context, volids []string) error {
+func (t *Traces) checkUnattached(ctx context.Context, volids []string) error {
 	uses, err := t.c.View.ForeignUsesOf(ctx, t.guest.Node, t.guest.VMID, volids)
 	if err != nil || len(uses) == 0 {
 		return err
@@ -115,7 +115,7 @@ func (t *traces) checkUnattached(ctx context.Context, volids []string) error {
 
 // addUnused adds volumes to a guest as unused ones, unless it refers to them.
 func addUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, volids []string) error {
-	_, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+	_, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		set := asUnused(own.Config(), volids)
 		if len(set) == 0 {
 			return nil
@@ -144,7 +144,7 @@ func asUnused(config *guestconfig.Config, volids []string) map[string]string {
 
 // deleteUnused deletes those of the volumes that a guest has as unused ones.
 func deleteUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
-	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storagesIn(volids...)}, guest, nil, func(own *proxmox.Owned) error {
+	_, err := PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storagesIn(volids...)}, guest, nil, func(own *proxmox.Owned) error {
 		var slots []string
 		refs := referencesOf(own.Config())
 		for _, volid := range volids {
@@ -155,7 +155,7 @@ func deleteUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, v
 		switch {
 		case len(slots) == 0:
 			return nil
-		case protected(own.Config()):
+		case IsProtected(own.Config()):
 			return ErrProtected
 		}
 		volumes, err := c.Gate.PermitDeletion(ctx, own, proxmox.AsUnused(volids...), slots...)
@@ -190,7 +190,7 @@ func CheckVolumesExist(ctx context.Context, c *proxmox.Client, config *guestconf
 // missingVolumes returns those of a guest's own volumes that are proven not to exist.
 func missingVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string) (missing []string) {
 	volids = slices.DeleteFunc(slices.Clone(volids), func(volid string) bool { return codec.VolumeOwner(volid) != config.VMID })
-	t := newTraces(c, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node})
+	t := NewTraces(c, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node})
 	t.troubled = true // An empty list needs confirming.
 	for _, storage := range storagesIn(volids...) {
 		listed, complete, _ := t.list(ctx, storage)

@@ -1,5 +1,5 @@
 // Package lifecycle implements the multi-step operations on guests: create, change, move, start,
-// stop, reinstall and destroy.
+// stop and destroy. Its subpackages build on these: agent, volumes, ctreinstall and vmreinstall.
 //
 // Each function takes the client and runs until it finishes or its context ends. Every change
 // requires a permission from [proxmox.Gate]. New VMIDs come from the client's [proxmox.Allocator],
@@ -16,18 +16,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// perform calls [proxmox.Gate.Perform] and returns the configuration that the gate read.
-func perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
-	return performAt(ctx, c, limiter.Site{}, guest, own, call)
+// Perform calls [proxmox.Gate.Perform] and returns the configuration that the gate read.
+func Perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
+	return PerformAt(ctx, c, limiter.Site{}, guest, own, call)
 }
 
-// performAt is like perform, for a heavy task.
-func performAt(ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
+// PerformAt is like Perform, for a heavy task.
+func PerformAt(ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
 	used, err := c.Gate.PerformAt(ctx, at, guest, own, call)
 	return used.Config(), err
 }
 
-// performOn is like performAt, for a task on storages that follow from the guest's configuration.
+// performOn is like PerformAt, for a task on storages that follow from the guest's configuration.
 func performOn(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, storages func(*guestconfig.Config) []string, call func(*proxmox.Owned) error,
 ) (*guestconfig.Config, error) {
@@ -37,7 +37,7 @@ func performOn(
 			return nil, err
 		}
 	}
-	return performAt(ctx, c, limiter.Site{Node: own.Node(), Storages: storages(own.Config())}, guest, own, call)
+	return PerformAt(ctx, c, limiter.Site{Node: own.Node(), Storages: storages(own.Config())}, guest, own, call)
 }
 
 // warningsOf returns the warning lines of a task's log, or its last lines if the task had warnings

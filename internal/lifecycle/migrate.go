@@ -18,7 +18,7 @@ import (
 // target. It returns the configuration from before the migration.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
-	before, err := performIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
+	before, err := PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if own.Node() == target {
 			return nil
 		}

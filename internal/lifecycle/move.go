@@ -17,7 +17,7 @@ import (
 // If the source, or the copy of a failed attempt, cannot be deleted, the error is a
 // [*LeftoverError].
 func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
-	t := newTraces(c, guest)
+	t := NewTraces(c, guest)
 	t.replacedIn = slot
 	storages := func(config *guestconfig.Config) []string {
 		return append(storagesIn(codec.VolumeIn(config.Get(slot))), storage)
@@ -43,5 +43,5 @@ func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 			return c.VMs.MoveDisk(ctx, volume, target, format)
 		})
 	})
-	return before, t.cleanUp(ctx, err)
+	return before, t.CleanUp(ctx, err)
 }

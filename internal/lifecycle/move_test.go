@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -42,7 +43,7 @@ func TestMoveDisk(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Move(t.Context(), script(t, test.steps...), ourGuest(), nil, test.slot, test.storage, test.format, nil)
+			_, err := Move(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), nil, test.slot, test.storage, test.format, nil)
 			if test.want == "" && err != nil || test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
 				t.Errorf("got %v, want %q", err, test.want)
 			}
@@ -67,11 +68,11 @@ func TestConfigureDeletesVolumesOfRejectedChange(t *testing.T) {
 		pvetest.On(pvetest.ReadGuest).Data(reverted))
 	removed := pvetest.On(writeInTask).With("delete", "unused1")
 
-	_, err := Configure(t.Context(), script(t, pvetest.Steps(list, removed.Data(upid), endsWithLog(upid))...), ourGuest(), nil, fixed(update))
+	_, err := Configure(t.Context(), clienttest.Script(t, pvetest.Steps(list, removed.Data(upid), endsWithLog(upid))...), ourGuest(), nil, fixed(update))
 	if err == nil || !strings.Contains(err.Error(), "hotplug problem") || strings.Contains(err.Error(), "unused") {
 		t.Errorf("got %v", err)
 	}
-	_, err = Configure(t.Context(), script(t, pvetest.Steps(list, removed.Fail(403, "no"), pvetest.On(pvetest.ReadGuest).Data(reverted))...), ourGuest(), nil, fixed(update))
+	_, err = Configure(t.Context(), clienttest.Script(t, pvetest.Steps(list, removed.Fail(403, "no"), pvetest.On(pvetest.ReadGuest).Data(reverted))...), ourGuest(), nil, fixed(update))
 	if err == nil || !strings.Contains(err.Error(), "unused disks ([local:10000/vm-10000-disk-8.raw])") {
 		t.Errorf("a removal that fails: %v", err)
 	}

@@ -44,9 +44,9 @@ func findMarked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, v
 // milliseconds after it starts.
 const lostTaskPolls = 3
 
-// runOnce starts a task that must not run twice, such as a backup, and waits for it. typ is its PVE
+// RunOnce starts a task that must not run twice, such as a backup, and waits for it. typ is its PVE
 // task type. After a lost response, the node's task list shows whether it started.
-func runOnce(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, typ string, progress func(string), call func(*proxmox.Owned) (codec.UPID, error)) error {
+func RunOnce(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, typ string, progress func(string), call func(*proxmox.Owned) (codec.UPID, error)) error {
 	node, filter := own.Node(), proxmox.TaskFilter{VMID: own.VMID(), TypeFilter: typ}
 	before, err := c.Tasks.List(ctx, node, filter)
 	if err != nil {

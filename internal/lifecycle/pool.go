@@ -16,7 +16,7 @@ func JoinPool(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, pool 
 	if joined() {
 		return nil
 	}
-	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		if joined() {
 			return nil // The response to the previous request was lost.
 		}

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
@@ -27,7 +28,7 @@ func TestJoinPool(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if err := JoinPool(t.Context(), script(t, test.steps...), ourGuest(), "new"); (err != nil) != test.fails {
+			if err := JoinPool(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), "new"); (err != nil) != test.fails {
 				t.Error(err)
 			}
 		})

@@ -51,7 +51,7 @@ func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 		used, err := start(ctx, c, guest, own, o)
 		return used.Config(), err
 	case PowerStopped:
-		return stop(ctx, c, guest, own, o)
+		return Stop(ctx, c, guest, own, o)
 	case PowerPaused:
 		if guest.GuestKind() == guestconfig.KindContainer {
 			return nil, ErrNoPause
@@ -108,8 +108,8 @@ func StartNew(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 	return used.Completion(), nil
 }
 
-// stop stops a guest. It ignores PVE's error for a container that is already stopped.
-func stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
+// Stop stops a guest. It ignores PVE's error for a container that is already stopped.
+func Stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	service := c.Guests(guest.GuestKind())
 	halt := service.Stop
 	if o.ShutdownTimeout > 0 {

@@ -89,7 +89,7 @@ func reboot(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, asked bool, o PowerOptions,
 ) (*guestconfig.Config, error) {
 	var lost time.Time
-	return performIdle(ctx, c, limiter.Site{}, guest, own, o.Progress, func(own *proxmox.Owned) error {
+	return PerformIdle(ctx, c, limiter.Site{}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if !lost.IsZero() {
 			if done, err := rebooted(ctx, c, own, lost, o); done || err != nil {
 				return err

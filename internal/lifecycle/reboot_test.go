@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
@@ -39,13 +40,13 @@ func TestRebootNeverRestartsTwice(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if _, err := Reboot(t.Context(), script(t, list...), ourGuest(), nil, PowerOptions{}); err != nil {
+			if _, err := Reboot(t.Context(), clienttest.Script(t, list...), ourGuest(), nil, PowerOptions{}); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	deaf := pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).With("timeout", "60").Data(running), pvetest.TaskSteps(running, stillRunning))
-	_, err := Reboot(t.Context(), script(t, pvetest.Steps(deaf, deaf)...), ourGuest(), nil, PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true})
+	_, err := Reboot(t.Context(), clienttest.Script(t, pvetest.Steps(deaf, deaf)...), ourGuest(), nil, PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true})
 	if !apierrors.IsStillRunning(err) {
 		t.Errorf("a guest that never shuts down: %v", err)
 	}
@@ -79,7 +80,7 @@ func TestRebootWaitsForTheStart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Reboot(t.Context(), script(t, test.steps...), ourGuest(), nil, PowerOptions{})
+			_, err := Reboot(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), nil, PowerOptions{})
 			if test.says == "" && err != nil || test.says != "" && (err == nil || !strings.Contains(err.Error(), test.says)) {
 				t.Errorf("got %v, want %q", err, test.says)
 			}

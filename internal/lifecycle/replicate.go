@@ -21,7 +21,7 @@ const removalPause = 5 * time.Second
 func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, targets []string, build func(has map[string]string) (proxmox.ConfigUpdate, error)) error {
 	for {
 		var leaving []string
-		err := changeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
+		err := ChangeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
 			job, exists := proxmox.ReplicationsTo(all, guest, targets)[target]
 			if exists && job.Removing != "" {
 				leaving = []string{job.ID} // PVE allows only one job per target node.
@@ -39,7 +39,7 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 				return fmt.Errorf("%s is already on that node, and the replication target must be another node", guest)
 			case !exists:
 				return c.Replication.Create(ctx, own, freeNumber(all, guest.VMID), target, update)
-			case isEmptyUpdate(update):
+			case IsEmptyUpdate(update):
 				return nil
 			}
 			return c.Replication.Change(ctx, own, job.Number(), update)
@@ -56,10 +56,10 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	}
 }
 
-// changeJobs calls change with the current list of all jobs. It first sets guest.Node to the node
+// ChangeJobs calls change with the current list of all jobs. It first sets guest.Node to the node
 // where the gate found the guest, because the jobs' targets depend on it.
-func changeJobs(ctx context.Context, c *proxmox.Client, guest *proxmox.Guest, change func(*proxmox.Owned, []proxmox.ReplicationJob) error) error {
-	_, err := perform(ctx, c, *guest, nil, func(own *proxmox.Owned) error {
+func ChangeJobs(ctx context.Context, c *proxmox.Client, guest *proxmox.Guest, change func(*proxmox.Owned, []proxmox.ReplicationJob) error) error {
+	_, err := Perform(ctx, c, *guest, nil, func(own *proxmox.Owned) error {
 		all, err := c.Replication.Jobs(ctx)
 		if err != nil {
 			return err
@@ -84,7 +84,7 @@ func freeNumber(jobs []proxmox.ReplicationJob, vmid int) int {
 func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, to, targets []string) error {
 	var marked []string
 	for _, target := range to {
-		err := changeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
+		err := ChangeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
 			job, exists := proxmox.ReplicationsTo(all, guest, targets)[target]
 			if exists && !slices.Contains(marked, job.ID) {
 				marked = append(marked, job.ID)
@@ -123,7 +123,7 @@ func runJob(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, job pro
 	if job.Disabled {
 		return errors.New("it is disabled")
 	}
-	config, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error { return c.Replication.RunNow(ctx, own, job.Number()) })
+	config, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error { return c.Replication.RunNow(ctx, own, job.Number()) })
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -32,7 +33,7 @@ func newIDs(t *testing.T, version string) *vmidLab {
 	t.Helper()
 
 	lab := labtest.Start(t, pvelab.Options{Version: version, Speed: 500})
-	return &vmidLab{Lab: lab, admin: handOf(t, lab)}
+	return &vmidLab{Lab: lab, admin: clienttest.HandOf(t, lab)}
 }
 
 // template is the VMID of the lab's VM template.

@@ -30,7 +30,7 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 		errors.As(err, &failed)
 		warnings = warningsOf(result)
 	}
-	s, err := awaitSettled(ctx, c, guest, node)
+	s, err := AwaitSettled(ctx, c, guest, node)
 	if err != nil && ctx.Err() != nil {
 		return Created{Guest: guest}, &apierrors.InterruptedError{UPID: upid, Err: ctx.Err()}
 	}
@@ -54,14 +54,14 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 	return newCreated(guest, own, warnings), nil
 }
 
-// awaitSettled polls a guest until PVE has finished creating it, moving it to its node, or destroying
+// AwaitSettled polls a guest until PVE has finished creating it, moving it to its node, or destroying
 // it. node is where that task would run. If no such task is running, the observation is returned as
 // it is.
-func awaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node string) (proxmox.Observation, error) {
+func AwaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node string) (proxmox.Observation, error) {
 	idle := false
 	for {
 		s, err := c.Gate.Observe(ctx, guest)
-		if err != nil || !isUnsettled(s) {
+		if err != nil || !IsUnsettled(s) {
 			return s, err
 		}
 		if s.Node() != "" {
@@ -82,9 +82,9 @@ func awaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, n
 	}
 }
 
-// isUnsettled reports whether a running task could explain the observation. A token with privileges
+// IsUnsettled reports whether a running task could explain the observation. A token with privileges
 // through a pool can read a clone only once it is done.
-func isUnsettled(s proxmox.Observation) bool {
+func IsUnsettled(s proxmox.Observation) bool {
 	if s.Ownership().Owned() {
 		return slices.Contains([]string{"clone", "create", "migrate"}, s.Config().Lock())
 	}

@@ -14,10 +14,10 @@ import (
 // in place if the task is killed, or if a deletion fails.
 func isSnapshotLock(lock string) bool { return lock == "snapshot" || lock == "snapshot-delete" }
 
-// awaitSnapshotLock returns the permission for a guest once it has no snapshot lock. It returns a
+// AwaitSnapshotLock returns the permission for a guest once it has no snapshot lock. It returns a
 // [*StaleLockError] if two checks in a row find the lock and no task. A token that cannot see the
 // tasks of other users has no such proof, and waits until the context ends.
-func awaitSnapshotLock(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*proxmox.Owned, error) {
+func AwaitSnapshotLock(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*proxmox.Owned, error) {
 	wasIdle := false
 	for pause := pollInterval / 4; ; pause = min(2*pause, maxIdlePollInterval) {
 		own, err := c.Gate.Own(ctx, guest)

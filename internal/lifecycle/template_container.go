@@ -52,7 +52,7 @@ func MakeContainerTemplate(ctx context.Context, c *proxmox.Client, guest proxmox
 // convertContainer makes one attempt, and waits for its task.
 func convertContainer(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(line string)) error {
 	asked := false
-	_, failed := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+	_, failed := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		if own.Config().Template() {
 			return nil
 		}

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -53,13 +54,13 @@ func exerciseSnapshot(ctx context.Context, s *subject) error {
 	if err != nil {
 		return err
 	}
-	if _, err := lifecycle.Snapshot(ctx, s.Client, guest, proxmox.SnapshotRequest{Name: "before"}, nil); err != nil {
+	if _, err := volumes.Snapshot(ctx, s.Client, guest, proxmox.SnapshotRequest{Name: "before"}, nil); err != nil {
 		return err
 	}
-	if err := lifecycle.SetSnapshotDescription(ctx, s.Client, guest, "before", "the upgrade"); err != nil {
+	if err := volumes.SetSnapshotDescription(ctx, s.Client, guest, "before", "the upgrade"); err != nil {
 		return err
 	}
-	_, err = lifecycle.DeleteSnapshot(ctx, s.Client, guest, "before", func(proxmox.Snapshot) bool { return true })
+	_, err = volumes.DeleteSnapshot(ctx, s.Client, guest, "before", func(proxmox.Snapshot) bool { return true })
 	return err
 }
 
@@ -75,7 +76,7 @@ func exerciseRollback(ctx context.Context, s *subject) error {
 	if err := s.bench.admin.Power(ctx, s.vmid, "start"); err != nil {
 		return err
 	}
-	return lifecycle.Rollback(ctx, s.Client, guest, "before", nil)
+	return volumes.Rollback(ctx, s.Client, guest, "before", nil)
 }
 
 func exerciseBackup(keep string) func(context.Context, *subject) error {

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/fencing"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/agent"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -37,17 +38,17 @@ func exerciseService(ctx context.Context, s *subject) error {
 }
 
 func exerciseGuestFile(ctx context.Context, s *subject) error {
-	guest, err := lifecycle.FindAgentVM(ctx, s.Client, s.bench.agentVMID, "")
+	guest, err := agent.FindVM(ctx, s.Client, s.bench.agentVMID, "")
 	if err == nil {
-		_, err = lifecycle.ReadFile(ctx, s.Client, guest, lifecycle.FileRequest{Path: benchFile})
+		_, err = agent.ReadFile(ctx, s.Client, guest, agent.FileRequest{Path: benchFile})
 	}
 	return err
 }
 
 func exerciseGuestCommand(ctx context.Context, s *subject) error {
-	guest, err := lifecycle.FindAgentVM(ctx, s.Client, s.bench.agentVMID, "")
+	guest, err := agent.FindVM(ctx, s.Client, s.bench.agentVMID, "")
 	if err == nil {
-		_, err = lifecycle.RunCommand(ctx, s.Client, guest, lifecycle.GuestCommand{Arguments: []string{"true"}})
+		_, err = agent.RunCommand(ctx, s.Client, guest, agent.GuestCommand{Arguments: []string{"true"}})
 	}
 	return err
 }

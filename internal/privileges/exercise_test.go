@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/fencing"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -304,7 +305,7 @@ func exerciseContainer(privileged bool) func(context.Context, *subject) error {
 		}
 		delete(spec.Settings, "mp0")
 		spec.Template, spec.Source = pvetest.NewTemplate, "new"
-		done, err := lifecycle.Reinstall(ctx, s.Client, lifecycle.ReinstallSpec{Guest: guest, Keep: []string{"mp0"}, Power: lifecycle.PowerOptions{ForceStop: true}, New: spec})
+		done, err := ctreinstall.Reinstall(ctx, s.Client, ctreinstall.ReinstallSpec{Guest: guest, Keep: []string{"mp0"}, Power: lifecycle.PowerOptions{ForceStop: true}, New: spec})
 		if err != nil {
 			return err
 		}

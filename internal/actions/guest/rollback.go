@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -57,7 +57,7 @@ var rollback = &operation{
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
 		name := stringAttr(ctx, config, "snapshot")
-		err := lifecycle.Rollback(ctx, client, guest, name, say)
+		err := volumes.Rollback(ctx, client, guest, name, say)
 		if err == nil {
 			say(fmt.Sprintf("%s was rolled back to the snapshot %s", guest, name))
 		}
@@ -75,7 +75,7 @@ func checkRollback(ctx context.Context, client *proxmox.Client, guest proxmox.Gu
 		block, err = client.Guests(guest.GuestKind()).RollbackBlock(ctx, config, all, name)
 	}
 	if err == nil {
-		foreign, err = lifecycle.CheckSnapshotVolumes(ctx, client, config, name, lifecycle.SnapshotRollback)
+		foreign, err = volumes.CheckSnapshotVolumes(ctx, client, config, name, volumes.SnapshotRollback)
 	}
 	explain.AddError(diags, fmt.Sprintf("roll back %s to %q", guest, name), err)
 	for _, volid := range foreign {

@@ -7,7 +7,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -77,10 +78,10 @@ func (g *guest) setDetails(config *guestconfig.Config) {
 	marker, marked := config.Marker()
 	onBoot := config.Wanted("onboot") == "1"
 	g.Marked, g.OnBoot, g.NICs = &marked, &onBoot, map[string]nic{}
-	if vmid, holds := lifecycle.HoldsFor(config); holds {
+	if vmid, holds := ctreinstall.HoldsFor(config); holds {
 		marked, g.HeldFor = false, new(int64(vmid))
 	}
-	if marked = marked && !lifecycle.HoldsVolumes(config); marked {
+	if marked = marked && !volumes.HoldsVolumes(config); marked {
 		g.UID = &marker.UID
 	}
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {

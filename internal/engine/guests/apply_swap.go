@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
@@ -38,14 +39,14 @@ func (a *Apply) ProveReady(ctx context.Context) error {
 // SwapDisks stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
 // the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
 // VM.
-func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, error) {
+func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, error) {
 	config, err := a.Permit(ctx)
 	if err != nil {
-		return lifecycle.Swap{}, err
+		return vmreinstall.Swap{}, err
 	}
-	swap, _ := lifecycle.SwapOf(config)
-	a.staged = lifecycle.StagedVolumes(config)
-	if !lifecycle.HasStaged(config) && !a.Decided.RestoresOldDisks {
+	swap, _ := vmreinstall.SwapOf(config)
+	a.staged = vmreinstall.StagedVolumes(config)
+	if !vmreinstall.HasStaged(config) && !a.Decided.RestoresOldDisks {
 		return swap, nil
 	}
 	if err := a.TakeTurn(ctx); err != nil {
@@ -53,30 +54,30 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
 	// started.
-	wasUp, err := lifecycle.StopIfUp(ctx, a.Client, a.Guest, a.TakePermission(), a.PowerOptions(ctx))
+	wasUp, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, a.TakePermission(), a.PowerOptions(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	swap.Stopped, a.reached = !wasUp && (swap.Stopped || !resumed), PowerStopped
 	if a.Decided.RestoresOldDisks {
-		if err := lifecycle.SwapBack(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
+		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
 		}
 		return swap, nil
 	}
 	if a.Decided.CopiesEFIDisk {
-		if err := lifecycle.UnlinkEFIDisk(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
+		if err := vmreinstall.UnlinkEFIDisk(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("copy the EFI disk: %w", err)
 		}
 	}
-	if err := lifecycle.SwapDisks(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
+	if err := vmreinstall.SwapDisks(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
 		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
 	return swap, nil
 }
 
 // StartAfterSwap brings a reinstalled VM to the planned power state, or else to its previous one.
-func (a *Apply) StartAfterSwap(ctx context.Context, swap lifecycle.Swap) error {
+func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error {
 	want := a.Plan.Power()
 	switch {
 	case changesPower(a.Plan, a.State):
@@ -105,11 +106,11 @@ func (a *Apply) RollBack(ctx context.Context) error {
 	options := a.PowerOptions(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
 	a.permission, a.unspent, a.completion = nil, nil, nil
-	if _, err := lifecycle.StopIfUp(ctx, a.Client, a.Guest, nil, options); err != nil {
+	if _, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, nil, options); err != nil {
 		return fmt.Errorf("stop it: %w", err)
 	}
 	a.reached = PowerStopped
-	if err := lifecycle.SwapBack(ctx, a.Client, a.Guest, false); err != nil {
+	if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, false); err != nil {
 		return fmt.Errorf("attach its old disks: %w", err)
 	}
 	return a.Power(ctx, lifecycle.PowerRunning)
@@ -117,7 +118,7 @@ func (a *Apply) RollBack(ctx context.Context) error {
 
 // FinishSwap deletes the disks that a reinstall has replaced. It is the last call of the apply.
 func (a *Apply) FinishSwap(ctx context.Context) error {
-	config, err := lifecycle.FinishSwap(ctx, a.Client, a.Guest, a.completion, append(proxmox.AsUnused(a.staged...), a.Decided.Deletes...))
+	config, err := vmreinstall.FinishSwap(ctx, a.Client, a.Guest, a.completion, append(proxmox.AsUnused(a.staged...), a.Decided.Deletes...))
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}

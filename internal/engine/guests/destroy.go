@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -185,11 +186,11 @@ func (k *Kind) checkKnown(vmid int, values map[string]string, known []string) er
 // are omitted, because they survive the guest.
 func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
 	var unknown []string
-	swap, _ := lifecycle.SwapOf(&guestconfig.Config{Kind: k.Kind, VMID: vmid, Current: values})
+	swap, _ := vmreinstall.SwapOf(&guestconfig.Config{Kind: k.Kind, VMID: vmid, Current: values})
 	for _, slot := range k.volumeSlots(values) {
 		volid := codec.VolumeIn(values[slot])
 		survives := volid == "" || codec.IsForeign(volid, vmid)
-		unwanted := lifecycle.IsStaged(values[slot]) || isDetached(slot) && (slices.Contains(known, volid) || slices.Contains(swap.Old, volid))
+		unwanted := vmreinstall.IsStaged(values[slot]) || isDetached(slot) && (slices.Contains(known, volid) || slices.Contains(swap.Old, volid))
 		if !survives && !unwanted && (isDetached(slot) || !slices.Contains(known, slot)) {
 			unknown = append(unknown, slot+"="+values[slot])
 		}

@@ -14,7 +14,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -224,9 +225,9 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 	}
 	who := fmt.Sprintf("%s %d %q", s.kind, config.VMID, config.Name())
 	marker, marked := config.Marker()
-	heldFor, holds := lifecycle.HoldsFor(config)
+	heldFor, holds := ctreinstall.HoldsFor(config)
 	switch {
-	case lifecycle.HoldsVolumes(config):
+	case volumes.HoldsVolumes(config):
 		return guest, fmt.Errorf("%s is a holder VM, which exists only to own a volume: import its disk as a proxmox_volume, by the volume's id", who)
 	case holds:
 		return guest, fmt.Errorf("%s holds volumes of container %d, whose reinstall was not finished: apply that container's resource, "+

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -129,7 +129,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Refreshing}
 	if f.Importing {
 		r.Purpose = settings.Importing
-		_, reinstalling := lifecycle.SwapOf(config)
+		_, reinstalling := vmreinstall.SwapOf(config)
 		state.Values["provisioned"] = types.BoolValue(f.Inspection.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/textfile"
@@ -190,6 +190,6 @@ func (f *Refresh) readFleet(state settings.Document) {
 // isFinished reports whether no create or reinstall of the guest is unfinished.
 func (f *Refresh) isFinished() bool {
 	marker, _ := f.Inspection.Config.Marker()
-	swap, _ := lifecycle.SwapOf(f.Inspection.Config)
-	return !marker.Creating || swap.Phase == lifecycle.SwapKept
+	swap, _ := vmreinstall.SwapOf(f.Inspection.Config)
+	return !marker.Creating || swap.Phase == vmreinstall.SwapKept
 }

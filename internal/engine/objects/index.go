@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -101,7 +101,7 @@ func (k *Kind) cachedEntry(ctx context.Context, client *proxmox.Client, d settin
 // isTaken reports whether the object that a document would create already exists. A plan may use
 // cached lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
-	if k.Updates == PutOnly && k.Guests != nil && lifecycle.IsACLRestored(client, k.Guests(d)...) {
+	if k.Updates == PutOnly && k.Guests != nil && ctreinstall.IsACLRestored(client, k.Guests(d)...) {
 		return false, nil // This run restored the entry itself.
 	}
 	if k.Updates == PutOnly {

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -31,7 +32,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 
 // destroyHolders destroys the containers that hold volumes of guest.
 func destroyHolders(ctx context.Context, client *proxmox.Client, guest proxmox.Guest) error {
-	holders, err := lifecycle.Holders(ctx, client, guest)
+	holders, err := ctreinstall.Holders(ctx, client, guest)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -63,18 +64,18 @@ func warnUndeleted(f *guests.Refresh) {
 func awaitsVolumes(ctx context.Context, f *guests.Refresh) bool {
 	guest := f.Guest
 	guest.Node = f.Inspection.Node
-	named, err := lifecycle.MayHaveHolder(ctx, f.Client, guest)
+	named, err := ctreinstall.MayHaveHolder(ctx, f.Client, guest)
 	if err != nil || !named {
 		return false
 	}
-	holders, _ := lifecycle.Holders(ctx, f.Client, guest) // Another node being down must not fail the refresh.
+	holders, _ := ctreinstall.Holders(ctx, f.Client, guest) // Another node being down must not fail the refresh.
 	return len(holders) > 0
 }
 
 // readGone removes a deleted container from the state, unless a holder has its volumes, which means
 // that a reinstall was not finished.
 func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadResponse) {
-	holders, err := lifecycle.Holders(ctx, f.Client, f.Guest)
+	holders, err := ctreinstall.Holders(ctx, f.Client, f.Guest)
 	switch {
 	case err != nil:
 		explain.AddError(f.Diags, "check whether an unfinished reinstall left volumes of "+kind.Describe(f.State)+" in a temporary container", err)

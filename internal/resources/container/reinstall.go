@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -62,7 +63,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err := a.Release(ctx); err != nil {
 		return err
 	}
-	err = a.RecordCreated(lifecycle.Reinstall(ctx, a.Client, lifecycle.ReinstallSpec{
+	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: sourceDigest(a.State),
 		WasRunning:  a.RunsAfterReinstall(),
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
@@ -117,7 +118,7 @@ func (a *containerApply) previousConfig(ctx context.Context) (map[string]string,
 	if inspection.Ownership.Owned() {
 		return guests.EffectiveValues(inspection.Config), a.checkRawLines(ctx, inspection.Config)
 	}
-	holders, err := lifecycle.Holders(ctx, a.Client, a.Guest)
+	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
 	for _, holder := range holders {
 		if holder.OldConfig != nil {
 			return holder.OldConfig, nil

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -20,11 +21,11 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		return
 	}
 	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.VMID(), Node: d.State.Node(), UID: d.State.UID()}
-	if named, err := lifecycle.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
+	if named, err := ctreinstall.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
 		d.planReturn(ctx)
 		return
 	}
-	holders, _ := lifecycle.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
+	holders, _ := ctreinstall.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
 	d.hasHolder = len(holders) > 0
 	if !d.hasHolder {
 		d.planReturn(ctx)
@@ -33,7 +34,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		return
 	}
 	here := settings.At("reinstall")
-	switch intact, err := lifecycle.CanUndoReinstall(ctx, d.Client, guest); {
+	switch intact, err := ctreinstall.CanUndoReinstall(ctx, d.Client, guest); {
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, "check whether the reinstall of "+kind.Describe(d.State)+" can be undone", err)
 	case intact:
@@ -88,7 +89,7 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 
 // isReverted reports whether the configuration asks for the container as it was before the holder's
 // reinstall. The state does not suffice: an interrupted run saves what it planned.
-func (d *containerDraft) isReverted(holder lifecycle.Holder) bool {
+func (d *containerDraft) isReverted(holder ctreinstall.Holder) bool {
 	switch {
 	case settings.IsNull(d.Plan.Values["reinstall"]):
 		return true
@@ -99,9 +100,9 @@ func (d *containerDraft) isReverted(holder lifecycle.Holder) bool {
 }
 
 // undoReinstall restores the old container, and applies the rest of the plan as in any update.
-func (a *containerApply) undoReinstall(ctx context.Context, holders []lifecycle.Holder) error {
+func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstall.Holder) error {
 	for _, holder := range holders {
-		if err := lifecycle.UndoReinstall(ctx, a.Client, a.Guest, holder, a.Plan.Power() != guests.PowerStopped, a.PowerOptions(ctx)); err != nil {
+		if err := ctreinstall.UndoReinstall(ctx, a.Client, a.Guest, holder, a.Plan.Power() != guests.PowerStopped, a.PowerOptions(ctx)); err != nil {
 			return err
 		}
 	}

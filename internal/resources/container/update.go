@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 )
 
 // Update changes the container in place, reinstalls it, or resumes an unfinished run.
@@ -36,9 +36,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // resume finishes a create or reinstall that an earlier run started.
 func (a *containerApply) resume(ctx context.Context) error {
 	if !settings.IsNull(a.Plan.Values["reinstall"]) {
-		lifecycle.NoteACLRestored(a.Client, a.Guest.VMID)
+		ctreinstall.NoteACLRestored(a.Client, a.Guest.VMID)
 	}
-	holders, err := lifecycle.Holders(ctx, a.Client, a.Guest)
+	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/acctest/traffic"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/resources/firewall/traffic"
 )
 
 func TestLockout(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/agent"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -81,11 +81,11 @@ func (c *commandAction) Invoke(ctx context.Context, req action.InvokeRequest, re
 	}
 	ctx, cancel := m.withTimeout(ctx)
 	defer cancel()
-	var result lifecycle.CommandResult
+	var result agent.CommandResult
 	input := m.Input.ValueString()
-	guest, err := lifecycle.FindAgentVM(ctx, client, m.vmid(), m.UID.ValueString())
+	guest, err := agent.FindVM(ctx, client, m.vmid(), m.UID.ValueString())
 	if err == nil {
-		result, err = lifecycle.RunCommand(ctx, client, guest, lifecycle.GuestCommand{Arguments: m.words(), Input: input})
+		result, err = agent.RunCommand(ctx, client, guest, agent.GuestCommand{Arguments: m.words(), Input: input})
 	}
 	switch say := tfbase.Progress(resp); {
 	case err != nil:

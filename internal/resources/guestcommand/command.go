@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/agent"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -98,7 +98,7 @@ func (a *arguments) check(ctx context.Context, data *tfbase.ProviderData, uid st
 	case len(data.Client.View.PlannedGuests(a.vmid())) > 0:
 		use.Scope = scope
 	case !data.LosesSystem(a.vmid()):
-		switch _, err := lifecycle.FindAgentVM(ctx, data.Client, a.vmid(), uid); {
+		switch _, err := agent.FindVM(ctx, data.Client, a.vmid(), uid); {
 		case err == nil:
 			use.Scope = scope
 		case !proxmox.HasOwnership(err, proxmox.Gone) && !data.IsChanging(a.vmid()): // The change may adopt it.
@@ -169,6 +169,6 @@ func (a *arguments) addError(err error, unknown string, diags *diag.Diagnostics)
 }
 
 func isUnknown(err error) bool {
-	var unknown *lifecycle.UnknownResultError
+	var unknown *agent.UnknownResultError
 	return errors.As(err, &unknown)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/agent"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -65,10 +65,10 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 // run runs the command and records its outcome. It reports whether the command may have started.
 // unknown is the remedy for an unknown result.
 func (m *model) run(ctx context.Context, client *proxmox.Client, input, unknown string, diags *diag.Diagnostics) bool {
-	var result lifecycle.CommandResult
-	guest, err := lifecycle.FindAgentVM(ctx, client, m.vmid(), "")
+	var result agent.CommandResult
+	guest, err := agent.FindVM(ctx, client, m.vmid(), "")
 	if err == nil {
-		result, err = lifecycle.RunCommand(ctx, client, guest, lifecycle.GuestCommand{Arguments: m.words(), Input: input})
+		result, err = agent.RunCommand(ctx, client, guest, agent.GuestCommand{Arguments: m.words(), Input: input})
 	}
 	if m.addError(err, unknown, diags); err != nil && !isUnknown(err) {
 		return false
@@ -82,7 +82,7 @@ func (m *model) run(ctx context.Context, client *proxmox.Client, input, unknown 
 
 // installation reads which system the VM has now.
 func (m *model) installation(ctx context.Context, client *proxmox.Client) (string, error) {
-	guest, err := lifecycle.FindAgentVM(ctx, client, m.vmid(), "")
+	guest, err := agent.FindVM(ctx, client, m.vmid(), "")
 	if err != nil {
 		return "", err
 	}
@@ -90,15 +90,15 @@ func (m *model) installation(ctx context.Context, client *proxmox.Client) (strin
 	if err != nil {
 		return "", err
 	}
-	return lifecycle.InstallationOf(own.Config()), nil
+	return agent.InstallationOf(own.Config()), nil
 }
 
 // refreshInstallation is like [model.installation], but makes no call for a VM that this run has
 // refreshed.
 func (m *model) refreshInstallation(ctx context.Context, client *proxmox.Client) (string, error) {
 	if listed, there, _ := client.View.Guest(ctx, m.vmid()); there && listed.Type == string(guestconfig.KindVM) { // The full read reports any error.
-		if config, err := client.View.VMConfig(ctx, listed.Node, m.vmid()); err == nil && lifecycle.InstallationOf(config) != "" {
-			return lifecycle.InstallationOf(config), nil
+		if config, err := client.View.VMConfig(ctx, listed.Node, m.vmid()); err == nil && agent.InstallationOf(config) != "" {
+			return agent.InstallationOf(config), nil
 		}
 	}
 	return m.installation(ctx, client)
@@ -115,7 +115,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	defer cancel()
 	now, err := state.refreshInstallation(ctx, client)
 	switch {
-	case proxmox.HasOwnership(err, proxmox.Gone), errors.Is(err, lifecycle.ErrContainerAgent):
+	case proxmox.HasOwnership(err, proxmox.Gone), errors.Is(err, agent.ErrContainerAgent):
 		resp.State.RemoveResource(ctx)
 		return
 	case err != nil:

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/agent"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -104,7 +104,7 @@ func pendingOutcome() outcome {
 }
 
 // outcomeOf converts the result of a command that was or may have been started.
-func outcomeOf(result lifecycle.CommandResult, diags *diag.Diagnostics) outcome {
+func outcomeOf(result agent.CommandResult, diags *diag.Diagnostics) outcome {
 	o := outcome{Installation: types.StringValue(result.Installation)}
 	if result.Exit == nil {
 		return o

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -27,10 +27,10 @@ func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan mode
 		return // The apply checks the name.
 	}
 	action := "create a snapshot of " + guest.String()
-	taken := &lifecycle.SnapshotExistsError{Guest: guest, Name: name}
+	taken := &volumes.SnapshotExistsError{Guest: guest, Name: name}
 	switch {
 	case !hasSnapshot(ctx, client, config, name):
-		explain.AddAttributeError(diags, at, action, lifecycle.CheckSnapshotName(ctx, client, config, name))
+		explain.AddAttributeError(diags, at, action, volumes.CheckSnapshotName(ctx, client, config, name))
 	case r.Data.IsManaged(plan.managedName()):
 		diags.AddAttributeWarning(at, "An existing snapshot is planned to be created again",
 			taken.Error()+", which is in the Terraform state. If this resource is tainted, the snapshot is deleted and taken again; `terraform untaint` "+
@@ -43,7 +43,7 @@ func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan mode
 
 // hasSnapshot reports whether a guest is known to have a snapshot of that name.
 func hasSnapshot(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, name string) bool {
-	_, exists, _ := lifecycle.FindSnapshot(ctx, client, config, name)
+	_, exists, _ := volumes.FindSnapshot(ctx, client, config, name)
 	return exists
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -101,10 +102,10 @@ func (r *Resource) checkDeletion(ctx context.Context, state model, diags *diag.D
 	if err != nil {
 		return
 	}
-	if found, exists, _ := lifecycle.FindSnapshot(ctx, client, config, name); !exists || !state.matches(found) {
+	if found, exists, _ := volumes.FindSnapshot(ctx, client, config, name); !exists || !state.matches(found) {
 		return
 	}
-	foreign, err := lifecycle.CheckSnapshotVolumes(ctx, client, config, name, lifecycle.SnapshotDeletion)
+	foreign, err := volumes.CheckSnapshotVolumes(ctx, client, config, name, volumes.SnapshotDeletion)
 	explain.AddError(diags, "delete the snapshot "+name, err)
 	for _, volid := range foreign {
 		tfbase.WarnUnseenUsers(ctx, client, volid, "deleting the snapshot can corrupt its data", diags)
@@ -135,10 +136,10 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 		explain.AddError(diags, action, err)
 		return false
 	}
-	made, err := lifecycle.Snapshot(ctx, client, guest, proxmox.SnapshotRequest{
+	made, err := volumes.Snapshot(ctx, client, guest, proxmox.SnapshotRequest{
 		Name: name, Description: m.Description.ValueString(), Memory: m.IncludeRAM.ValueBool(),
 	}, func(line string) { tfbase.LogInfo(ctx, line) })
-	var taken *lifecycle.SnapshotExistsError
+	var taken *volumes.SnapshotExistsError
 	switch {
 	case errors.As(err, &taken):
 		explain.AddError(diags, action, err, notAdopted(vmid, name))
@@ -182,7 +183,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	var found proxmox.Snapshot
 	var exists bool
 	if err == nil {
-		found, exists, err = lifecycle.SeekSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.matches)
+		found, exists, err = volumes.SeekSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.matches)
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasOwnership(err, proxmox.Unreachable):
@@ -247,7 +248,7 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 		return m.create(ctx, client, diags)
 	}
 	if err == nil && redescribed {
-		err = lifecycle.SetSnapshotDescription(ctx, client, guest, name, m.Description.ValueString())
+		err = volumes.SetSnapshotDescription(ctx, client, guest, name, m.Description.ValueString())
 	}
 	explain.AddError(diags, "update the snapshot "+name, err)
 	m.UID, m.Created = state.UID, state.Created
@@ -267,7 +268,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
 	if err == nil {
 		outdated := seedconfig.OnlyInSnapshot(ctx, client, guest, name, diags)
-		if same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, state.matches); err == nil && same {
+		if same, err = volumes.DeleteSnapshot(ctx, client, guest, name, state.matches); err == nil && same {
 			seedconfig.DeleteUnused(ctx, client, guest, outdated, diags)
 		}
 	}
@@ -302,7 +303,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	guest, err := lifecycle.Find(ctx, client, int(id), "")
 	exists := false
 	if err == nil {
-		_, exists, err = lifecycle.FindSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID}, name)
+		_, exists, err = volumes.FindSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID}, name)
 	}
 	if err == nil && !exists {
 		err = fmt.Errorf("%s has no snapshot of that name", guest)

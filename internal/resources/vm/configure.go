@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -87,7 +87,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 		return proxmox.ConfigUpdate{}, err
 	}
 	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.Unprovisioned}
-	if swap, inProgress := lifecycle.SwapOf(config); inProgress {
+	if swap, inProgress := vmreinstall.SwapOf(config); inProgress {
 		marker = swap.Marker(a.Guest)
 	}
 	update, err := a.ConfigUpdate(w, config, marker)

@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -21,7 +22,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	d.BeforeDelete = &heldSnapshotsDeletion{Deletion: d}
 	if loadReinstalls(ctx, req.Private, d.Diags).saved.Copies {
-		if err := lifecycle.DestroyLeftCopies(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
+		if err := vmreinstall.DestroyLeftCopies(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
 			explain.AddError(d.Diags, "destroy "+kind.Describe(d.State), err)
 			return
 		}
@@ -36,13 +37,13 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 type heldSnapshotsDeletion struct {
 	*guests.Deletion
 	// found is nil until the snapshots were read.
-	found *lifecycle.HeldSnapshots
+	found *volumes.HeldSnapshots
 }
 
 // IsDue implements [lifecycle.Preparation].
 func (h *heldSnapshotsDeletion) IsDue(ctx context.Context, config *guestconfig.Config) bool {
 	if h.found == nil {
-		found, err := lifecycle.FindHeldSnapshots(ctx, h.Client, config)
+		found, err := volumes.FindHeldSnapshots(ctx, h.Client, config)
 		h.warn(err)
 		h.found = &found
 	}

@@ -15,7 +15,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -142,9 +142,9 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 
 // checkNewHeld checks a volume that the VM does not have yet.
 func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData, slot, volid string) {
-	v, err := lifecycle.LookUpVolume(ctx, c.Client, volid)
+	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
-		if !errors.Is(err, lifecycle.ErrNotHeld) || !data.IsManaged(volid) { // Otherwise this run adopts it first.
+		if !errors.Is(err, volumes.ErrNotHeld) || !data.IsManaged(volid) { // Otherwise this run adopts it first.
 			explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		}
 		return
@@ -155,8 +155,8 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	d.checkVolumeReachable(ctx, c, slot, volid, v.Holder.Node)
 	d.warnMovedWhileAttached(slot, v)
 	tfbase.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", d.Diags)
-	var inUse *lifecycle.VolumeInUseError
-	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.VMID()); !errors.As(err, &inUse) {
+	var inUse *volumes.VolumeInUseError
+	if err := volumes.CheckVolumeFree(ctx, c.Client, v, d.State.VMID()); !errors.As(err, &inUse) {
 		explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		return
 	}
@@ -172,8 +172,8 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 }
 
 // freeingAdvice explains why a volume cannot be attached, and how to free it.
-func freeingAdvice(inUse *lifecycle.VolumeInUseError) string {
-	if slices.ContainsFunc(inUse.Users, func(user lifecycle.VolumeUser) bool { return user.Slot != "" }) {
+func freeingAdvice(inUse *volumes.VolumeInUseError) string {
+	if slices.ContainsFunc(inUse.Users, func(user volumes.VolumeUser) bool { return user.Slot != "" }) {
 		return "Attaching a volume twice corrupts its data: detach it from the other VM first"
 	}
 	return "A rollback to such a snapshot would erase what this VM writes: delete the snapshot in a separate apply first"
@@ -237,11 +237,11 @@ func (a *vmApply) newHeld() []string {
 // checkHeldFree fails, before anything is changed, if another VM uses one of the volumes.
 func (a *vmApply) checkHeldFree(ctx context.Context) error {
 	for _, volid := range a.newHeld() {
-		v, err := lifecycle.LookUpVolume(ctx, a.Client, volid)
+		v, err := volumes.LookUpVolume(ctx, a.Client, volid)
 		if err == nil {
-			err = lifecycle.CheckVolumeFree(ctx, a.Client, v, a.Guest.VMID)
+			err = volumes.CheckVolumeFree(ctx, a.Client, v, a.Guest.VMID)
 		}
-		var inUse *lifecycle.VolumeInUseError
+		var inUse *volumes.VolumeInUseError
 		if errors.As(err, &inUse) {
 			return fmt.Errorf("%w, so nothing was changed. %s; a VM with a proxmox_volume cannot have create_before_destroy", err, freeingAdvice(inUse))
 		}
@@ -255,7 +255,7 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 // recordVolumeUser records the VM as the user of the volumes that it has attached.
 func (a *vmApply) recordVolumeUser(ctx context.Context) error {
 	for _, volid := range a.newHeld() {
-		if err := lifecycle.NoteVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
+		if err := volumes.NoteVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
 			return fmt.Errorf("cannot record that the VM uses %s: %w", volid, err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -39,8 +39,8 @@ func (d *vmDraft) checkAttachedHeld(ctx context.Context, slot, volid string) {
 		return
 	}
 	const open = " If the VM is running, it may still have the deleted volume open: copy the data that it wrote since before you stop it."
-	v, err := lifecycle.LookUpVolume(ctx, d.Client, volid)
-	if err != nil || v.Holder.Node == node || lifecycle.CheckVolumeExists(ctx, d.Client, v) != nil {
+	v, err := volumes.LookUpVolume(ctx, d.Client, volid)
+	if err != nil || v.Holder.Node == node || volumes.CheckVolumeExists(ctx, d.Client, v) != nil {
 		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("The volume in %s no longer exists", slot),
 			fmt.Sprintf("%s has %s in %s, but the storage does not have it. Restore the volume, or remove %[3]s from the VM's disks attribute.", kind.Describe(d.State), volid, slot)+open)
 		return
@@ -52,7 +52,7 @@ func (d *vmDraft) checkAttachedHeld(ctx context.Context, slot, volid string) {
 
 // warnMovedWhileAttached warns if the VM switches to a copy of the volume that it has, which was
 // made by moving the holder's disk.
-func (d *vmDraft) warnMovedWhileAttached(slot string, v lifecycle.HeldVolume) {
+func (d *vmDraft) warnMovedWhileAttached(slot string, v volumes.HeldVolume) {
 	if had := codec.VolumeIn(d.Device(slot)); codec.VolumeOwner(had) == v.Holder.VMID && !v.HolderHas(had) {
 		d.Diags.AddAttributeWarning(heldAt(slot), "A volume was moved while it was attached",
 			fmt.Sprintf("%s still has %s in %s, and gets the copy %s. The copy lacks what the VM wrote after the move: save that data before you apply.",
@@ -166,14 +166,14 @@ func checkHeldSurvive(ctx context.Context, d *guests.Deletion, private guests.Pr
 // checkAttachable returns an error if the VM that replaces this one could not attach a volume. A
 // volume that this VM does not have may still be adopted, or released by another VM, in this apply.
 func checkAttachable(ctx context.Context, d *guests.Deletion, volid string, has bool) error {
-	v, err := lifecycle.LookUpVolume(ctx, d.Client, volid)
+	v, err := volumes.LookUpVolume(ctx, d.Client, volid)
 	switch {
-	case errors.Is(err, lifecycle.ErrNotHeld):
+	case errors.Is(err, volumes.ErrNotHeld):
 		return nil
 	case err == nil && has:
-		err = lifecycle.CheckVolumeFree(ctx, d.Client, v, d.State.Integer("vmid"))
+		err = volumes.CheckVolumeFree(ctx, d.Client, v, d.State.Integer("vmid"))
 	case err == nil:
-		err = lifecycle.CheckVolumeExists(ctx, d.Client, v)
+		err = volumes.CheckVolumeExists(ctx, d.Client, v)
 	}
 	if err != nil {
 		return fmt.Errorf("the VM is kept, because its replacement could not attach %s: %w", volid, err)

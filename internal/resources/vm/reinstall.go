@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -30,16 +31,16 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	begun, resumed := lifecycle.SwapOf(config)
+	begun, resumed := vmreinstall.SwapOf(config)
 	if begun.Copies {
-		if err := lifecycle.DestroyLeftCopies(ctx, a.Client, a.Guest); err != nil {
+		if err := vmreinstall.DestroyLeftCopies(ctx, a.Client, a.Guest); err != nil {
 			return err
 		}
 	}
 	if err := a.stage(ctx, config); err != nil {
 		return err
 	}
-	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != lifecycle.SwapKept)
+	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != vmreinstall.SwapKept)
 	if err != nil {
 		return a.unstageIfHalted(ctx, err, resumed && (begun.Again || begun.Swapped(config)))
 	}
@@ -50,7 +51,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 }
 
 // serve configures and starts the VM with its new disks, and waits until it is ready.
-func (a *vmApply) serve(ctx context.Context, swap lifecycle.Swap) error {
+func (a *vmApply) serve(ctx context.Context, swap vmreinstall.Swap) error {
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
@@ -76,7 +77,7 @@ func (a *vmApply) finishSwap(ctx context.Context) error {
 
 // boot starts the VM with its new disks. If an earlier run already started it, boot applies the
 // changes as in any update, and the VM is waited for again.
-func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
+func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
 	if a.Status() == guests.PowerStopped {
 		return a.StartAfterSwap(ctx, swap)
 	}
@@ -87,8 +88,8 @@ func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
-	fresh := lifecycle.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State), Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
-	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
+	fresh := vmreinstall.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State), Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
+	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
@@ -102,7 +103,7 @@ func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	return nil
 }
 
-func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh lifecycle.Swap, config *guestconfig.Config) error {
+func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config) error {
 	template, err := reinstallTemplate(ctx, a.Client, a.Managed, a.Plan)
 	if err != nil {
 		return err
@@ -114,7 +115,7 @@ func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh
 	case template != nil && template.Node != config.Node:
 		return a.stageFromElsewhere(ctx, own, fresh, disks, config, template)
 	}
-	return lifecycle.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
+	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
 }
 
 // newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
@@ -155,7 +156,7 @@ func diskSources(config, plan settings.Document, known []string, vm, template *g
 	for slot, disk := range vm.Disks() {
 		given := settings.Fields(config.Disks()[slot])
 		planned := settings.Fields(plan.Disks()[slot])
-		isOwn := disk.Storage() != "" && !codec.IsForeign(disk.Volume, vm.VMID) && !lifecycle.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
+		isOwn := disk.Storage() != "" && !codec.IsForeign(disk.Volume, vm.VMID) && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
 		if !isOwn || given == nil && !slices.Contains(known, slot) || slices.Contains(keptDisks(plan), slot) {
 			continue
 		}

@@ -7,7 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/rolling"
 )
@@ -23,7 +23,7 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) 
 	if !errors.As(err, &halted) || swapped {
 		return err
 	}
-	_, discarded := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, nil, "")
+	_, discarded := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, nil, "")
 	if discarded == nil {
 		discarded = a.finishSwap(ctx)
 	}
@@ -32,7 +32,7 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) 
 
 // goBack handles a VM that did not become ready with its new disks. It rolls the VM back if that is
 // configured, and otherwise tells that the old disks are kept. It returns the apply's error.
-func (a *vmApply) goBack(ctx context.Context, swap lifecycle.Swap, cause error) error {
+func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error) error {
 	var halted *rolling.HaltedError
 	switch {
 	case a.Decided.RestoresOldDisks, swap.From == "": // The record of an earlier release does not name the old disks' slots.

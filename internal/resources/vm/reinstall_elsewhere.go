@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -40,16 +41,16 @@ func findCopyRoute(ctx context.Context, client *proxmox.Client, template, vm *gu
 
 // stageFromElsewhere stages the disks from a temporary clone of the template on the VM's node. disks
 // are those that would be staged from the template itself.
-func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fresh lifecycle.Swap, disks map[string]string, config, template *guestconfig.Config) (err error) {
+func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, disks map[string]string, config, template *guestconfig.Config) (err error) {
 	way, err := findCopyRoute(ctx, a.Client, template, config, config.Node)
 	if err != nil {
 		return err
 	}
-	if needed, err := lifecycle.RecordCopy(ctx, a.Client, a.Guest, own, fresh, disks); err != nil || !needed {
+	if needed, err := vmreinstall.RecordCopy(ctx, a.Client, a.Guest, own, fresh, disks); err != nil || !needed {
 		return err
 	}
 	listed, _, _ := a.Client.View.Guest(ctx, a.Guest.VMID) // Without it, the clone goes into the default pool.
-	clone, copied, err := lifecycle.CopyTemplate(ctx, a.Client, a.Guest, lifecycle.CloneSpec{
+	clone, copied, err := vmreinstall.CopyTemplate(ctx, a.Client, a.Guest, lifecycle.CloneSpec{
 		TemplateNode: template.Node, Template: template.VMID, Node: way.node, Storage: way.storage, Format: way.format, Linked: way.linked,
 		Pool: cmp.Or(listed.Pool, a.Defaults.Pool), Progress: a.Progress(ctx),
 	}, way.landing)
@@ -57,7 +58,7 @@ func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fr
 		defer func() {
 			ctx, cancel := a.Afterwards(ctx)
 			defer cancel()
-			err = errors.Join(err, lifecycle.DestroyCopy(ctx, a.Client, clone))
+			err = errors.Join(err, vmreinstall.DestroyCopy(ctx, a.Client, clone))
 		}()
 	}
 	if err != nil {
@@ -66,7 +67,7 @@ func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fr
 	if disks, err = a.newDisks(config, copied); err != nil {
 		return err
 	}
-	return lifecycle.StageDisks(ctx, a.Client, a.Guest, nil, fresh, disks)
+	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, nil, fresh, disks)
 }
 
 // checkTemplateElsewhere checks that a template on another node can be brought to the VM's.

@@ -11,7 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -35,19 +35,19 @@ func (d *vmDraft) staysLinked(slot string) bool {
 
 // canCopyEFIDisk reports whether the reinstall can turn a linked EFI disk into a full copy.
 func (d *vmDraft) canCopyEFIDisk(ctx context.Context) bool {
-	return !d.reinstalls.hasSwapped(d.Plan) && d.staysLinked(lifecycle.EFISlot) && lifecycle.CanUnlinkEFIDisk(ctx, d.Client, d.vm)
+	return !d.reinstalls.hasSwapped(d.Plan) && d.staysLinked(vmreinstall.EFISlot) && vmreinstall.CanUnlinkEFIDisk(ctx, d.Client, d.vm)
 }
 
 // checkStillLinked warns of the volumes that stay linked to a template, and rejects them if this run
 // destroys that template.
 func (d *vmDraft) checkStillLinked(c *guests.Checker) {
 	here, volumes := settings.At(vmsettings.ReinstallGroup.Name), d.vm.Volumes()
-	swap, _ := lifecycle.SwapOf(d.vm)
+	swap, _ := vmreinstall.SwapOf(d.vm)
 	removed := guests.Removed("disks", d.Applied, d.Config)
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		mayBeReplaced := !d.sourcesKnown && d.vm.Disks()[slot].Volume != "" && !slices.Contains(keptDisks(d.Plan), slot)
 		goes := mayBeReplaced || slices.Contains(swap.Old, volumes[slot]) || slices.Contains(removed, slot)
-		if goes || !d.staysLinked(slot) || slot == lifecycle.EFISlot && d.Decided.CopiesEFIDisk {
+		if goes || !d.staysLinked(slot) || slot == vmreinstall.EFISlot && d.Decided.CopiesEFIDisk {
 			continue
 		}
 		template := codec.Disk{Volume: volumes[slot]}.BaseOwner()

@@ -9,7 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -68,7 +68,7 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 func (d *vmDraft) planUnfinishedDeletions() {
 	resumes := d.Decided.ReplacesVolumes && d.Decided.SourceDigest == d.reinstalls.saved.Source
 	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
-		if lifecycle.IsStaged(d.Device(slot)) && !resumes {
+		if vmreinstall.IsStaged(d.Device(slot)) && !resumes {
 			d.PlanDeletion(slot, "a copy for an unfinished reinstall")
 		}
 	}
@@ -125,7 +125,7 @@ func (a *vmApply) settleOldDisks(ctx context.Context) error {
 	if a.Decided.OldDisks != guests.KeepOldDisks && !unseen {
 		return a.finishSwap(ctx)
 	}
-	err := a.rewriteSwap(ctx, func(swap *lifecycle.Swap) { swap.Phase = lifecycle.SwapKept })
+	err := a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.Phase = vmreinstall.SwapKept })
 	if err != nil {
 		return fmt.Errorf("record that the old disks are kept: %w", err)
 	}
@@ -140,19 +140,19 @@ func (a *vmApply) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, e
 	if err != nil {
 		return nil, err
 	}
-	if swap, _ := lifecycle.SwapOf(config); !swap.Outdated() {
+	if swap, _ := vmreinstall.SwapOf(config); !swap.Outdated() {
 		return config, nil
 	}
-	if err := a.rewriteSwap(ctx, func(*lifecycle.Swap) {}); err != nil {
+	if err := a.rewriteSwap(ctx, func(*vmreinstall.Swap) {}); err != nil {
 		return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 	}
 	return a.Permit(ctx)
 }
 
 // rewriteSwap writes the record of an unfinished reinstall with a change.
-func (a *vmApply) rewriteSwap(ctx context.Context, change func(*lifecycle.Swap)) error {
+func (a *vmApply) rewriteSwap(ctx context.Context, change func(*vmreinstall.Swap)) error {
 	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		swap, inProgress := lifecycle.SwapOf(config)
+		swap, inProgress := vmreinstall.SwapOf(config)
 		if !inProgress {
 			return proxmox.ConfigUpdate{}, nil
 		}

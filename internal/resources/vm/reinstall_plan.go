@@ -14,7 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -65,10 +65,10 @@ type reinstallPrivate struct {
 
 // saveReinstallPrivate saves a [reinstallPrivate] for the plan, which does not read the VM again.
 func saveReinstallPrivate(ctx context.Context, f *guests.Refresh) {
-	swap, inProgress := lifecycle.SwapOf(f.Inspection.Config)
-	if inProgress || lifecycle.HasStaged(f.Inspection.Config) {
+	swap, inProgress := vmreinstall.SwapOf(f.Inspection.Config)
+	if inProgress || vmreinstall.HasStaged(f.Inspection.Config) {
 		saved := reinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
-		saved.Detached, saved.Stopped, saved.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == lifecycle.SwapKept
+		saved.Detached, saved.Stopped, saved.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == vmreinstall.SwapKept
 		if swap.CanReturn(f.Inspection.Config) {
 			saved.From = swap.From
 		}
@@ -179,7 +179,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	}
 	effects, lines := map[string]attr.Value{}, []string{}
 	for _, slot := range slices.Sorted(maps.Keys(d.vm.Disks())) {
-		if lifecycle.IsStaged(d.vm.Get(slot)) || slices.Contains(guests.Removed("disks", d.Applied, d.Config), slot) {
+		if vmreinstall.IsStaged(d.vm.Get(slot)) || slices.Contains(guests.Removed("disks", d.Applied, d.Config), slot) {
 			continue
 		}
 		effect, detail := d.effectOn(slot)
@@ -189,8 +189,8 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
 	if d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
-		d.PlanDeletion(lifecycle.EFISlot, "after its data is copied")
-		effects[lifecycle.EFISlot], lines = types.StringValue(diskCopied), append(lines, "  "+lifecycle.EFISlot+": copied with its data, so that it no longer depends on the template")
+		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
+		effects[vmreinstall.EFISlot], lines = types.StringValue(diskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
 	verb := "may be"
 	if r.wanted {
@@ -239,7 +239,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		}
 	}
 	d.vm = d.WithPriorDrives(d.vm)
-	if swap, _ := lifecycle.SwapOf(d.vm); d.Decided.RestoresOldDisks {
+	if swap, _ := vmreinstall.SwapOf(d.vm); d.Decided.RestoresOldDisks {
 		d.sources, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.sources, func(slot, volid string) bool { return d.vm.Volumes()[slot] == volid })
 		return true
@@ -287,8 +287,8 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		reject("it is protected", "Set protection = false first, in a separate apply.")
 	case d.vm.Lock() == "suspended":
 		reject("it is hibernated", "Start the VM first.")
-	case len(lifecycle.SpareSlots(d.vm)) < len(d.sources) && !lifecycle.HasStaged(d.vm):
-		reject("it has too few free slots", strings.ToUpper(lifecycle.ErrNoSpareSlot.Error()[:1])+lifecycle.ErrNoSpareSlot.Error()[1:]+".")
+	case len(vmreinstall.SpareSlots(d.vm)) < len(d.sources) && !vmreinstall.HasStaged(d.vm):
+		reject("it has too few free slots", strings.ToUpper(vmreinstall.ErrNoSpareSlot.Error()[:1])+vmreinstall.ErrNoSpareSlot.Error()[1:]+".")
 	}
 	for _, slot := range keptDisks(d.Plan) {
 		if _, configured := d.Config.Disks()[slot]; slot != "" && !configured && d.Device(slot) == "" {
@@ -313,7 +313,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 
 // checkNewDisks checks the replacement disks.
 func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
-	swap := lifecycle.Swap{Source: sourceDigest(d.Plan), From: sourceDigest(d.State), Copies: true, Phase: lifecycle.SwapStaging, Originals: d.vm.Volumes()}
+	swap := vmreinstall.Swap{Source: sourceDigest(d.Plan), From: sourceDigest(d.State), Copies: true, Phase: vmreinstall.SwapStaging, Originals: d.vm.Volumes()}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
 		given := settings.Fields(d.Config.Disks()[slot])
@@ -331,7 +331,7 @@ func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject f
 		}
 	}
 	if d.Decided.CopiesEFIDisk {
-		swap.Old = append(swap.Old, d.vm.Volumes()[lifecycle.EFISlot])
+		swap.Old = append(swap.Old, d.vm.Volumes()[vmreinstall.EFISlot])
 	}
 	d.CheckDescription(swap.Encode())
 }

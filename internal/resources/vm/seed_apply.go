@@ -12,7 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -269,19 +269,19 @@ const restoreTimeout = 20 * time.Second
 // moveToTarget moves the VM to its pool and node, and returns its configuration. It precedes every step
 // that creates a volume, as a migration does too.
 func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
-	var swap lifecycle.Swap
+	var swap vmreinstall.Swap
 	if !a.Unprovisioned && a.Moves() {
 		config, err := a.dropOutdatedNames(ctx)
 		if err != nil {
 			return nil, err
 		}
-		swap, _ = lifecycle.SwapOf(config)
+		swap, _ = vmreinstall.SwapOf(config)
 	}
 	if _, err := a.relocateWithSeed(ctx); err != nil {
 		return nil, err
 	}
 	if swap.Rename(a.VolumeNow) {
-		if err := a.rewriteSwap(ctx, func(record *lifecycle.Swap) { *record = swap }); err != nil {
+		if err := a.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
 			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 		}
 	}

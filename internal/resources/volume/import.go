@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -58,25 +58,25 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 }
 
 // findImported finds a volume, and rejects one whose VM is not a holder and cannot become one.
-func findImported(ctx context.Context, client *proxmox.Client, volid string, adopts bool) (lifecycle.HeldVolume, error) {
+func findImported(ctx context.Context, client *proxmox.Client, volid string, adopts bool) (volumes.HeldVolume, error) {
 	owner := proxmox.Guest{Kind: guestconfig.KindVM, VMID: codec.VolumeOwner(volid)}
 	if err := client.Gate.CheckRange(owner); err != nil {
-		return lifecycle.HeldVolume{}, err
+		return volumes.HeldVolume{}, err
 	}
 	s, err := client.Gate.Observe(ctx, owner)
 	if err != nil {
-		return lifecycle.HeldVolume{}, err
+		return volumes.HeldVolume{}, err
 	}
 	config := s.Config()
 	if config == nil {
-		return lifecycle.HeldVolume{}, client.Gate.Refusal(owner, s)
+		return volumes.HeldVolume{}, client.Gate.Refusal(owner, s)
 	}
 	who := proxmox.NameGuest(guestconfig.KindVM, config.VMID, config.Name(), config.Node)
-	v, found := lifecycle.FindVolume(config, volid, "")
+	v, found := volumes.FindVolume(config, volid, "")
 	switch {
 	case !found:
 		return v, fmt.Errorf("it is not a disk of %s", who)
-	case lifecycle.HoldsVolumes(config):
+	case volumes.HoldsVolumes(config):
 		return v, nil
 	case v.Holder.UID != "":
 		return v, fmt.Errorf("it is a disk of %s, a proxmox_vm, and is destroyed with that VM. Reassign the disk to a new, stopped VM "+

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/listing"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -65,10 +65,10 @@ func (r *Resource) List(ctx context.Context, req list.ListRequest, stream *list.
 	}.Stream(ctx, req, stream)
 }
 
-func (f filter) excludes(v lifecycle.HeldVolume) bool {
+func (f filter) excludes(v volumes.HeldVolume) bool {
 	return v.Name == "" || !f.Storage.IsNull() && f.Storage.ValueString() != v.Disk.Storage()
 }
 
-func item(v lifecycle.HeldVolume) *listing.Item {
+func item(v volumes.HeldVolume) *listing.Item {
 	return &listing.Item{Name: fmt.Sprintf("%s (%s)", v.Name, v.ID()), Identity: map[string]attr.Value{"volume_id": types.StringValue(v.ID())}}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -46,7 +46,7 @@ type fallbackIdentity struct {
 	CTime      int64  `json:"ctime"`
 }
 
-// privateFormer is the private state key of [lifecycle.HeldVolume.Former].
+// privateFormer is the private state key of [volumes.HeldVolume.Former].
 const privateFormer = "former"
 
 // reference is what the state knows about where a volume is.
@@ -71,7 +71,7 @@ func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags 
 
 // setFrom copies the actual values from Proxmox VE. It keeps the model's size if the storage only
 // rounded it up.
-func (m *model) setFrom(v lifecycle.HeldVolume) {
+func (m *model) setFrom(v volumes.HeldVolume) {
 	if v.Name != "" {
 		m.Name = types.StringValue(v.Name)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -105,11 +105,11 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 
 // warnUnguarded warns if the token cannot keep bulk actions from a new holder.
 func (r *Resource) warnUnguarded(ctx context.Context, plan *model, diags *diag.Diagnostics) {
-	spec := lifecycle.VolumeSpec{Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(), Pool: r.Data.Defaults.Pool}
-	if _, complete, err := lifecycle.NewGuards(ctx, r.Data.Client, spec); err == nil && !complete {
+	spec := volumes.VolumeSpec{Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(), Pool: r.Data.Defaults.Pool}
+	if _, complete, err := volumes.NewGuards(ctx, r.Data.Client, spec); err == nil && !complete {
 		diags.AddWarning("A bulk action can start or migrate the holder VM of a volume",
 			fmt.Sprintf("That can corrupt %s, or take it from the VM that uses it. To prevent it, the API token needs VM.Config.HWType on the holder VM "+
-				"and, for a local storage, Mapping.Use on %s.", plan, lifecycle.GuardMappingPath))
+				"and, for a local storage, Mapping.Use on %s.", plan, volumes.GuardMappingPath))
 	}
 }
 
@@ -244,7 +244,7 @@ func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref refe
 		explain.AddError(diags, "update "+state.String(), err)
 		return
 	}
-	actual, err := lifecycle.ReadVolume(ctx, r.Data.Client, v)
+	actual, err := volumes.ReadVolume(ctx, r.Data.Client, v)
 	switch {
 	case actual.Missing:
 		plan.VolumeID = types.StringUnknown()
@@ -258,7 +258,7 @@ func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref refe
 }
 
 // checkUpdate checks an in-place update.
-func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual lifecycle.VolumeState, diags *diag.Diagnostics) {
+func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual volumes.VolumeState, diags *diag.Diagnostics) {
 	client, v := r.Data.Client, actual.HeldVolume
 	if actual.Started {
 		tfbase.Use{Capability: "vm.stop", Action: "stop the holder VM of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
@@ -284,7 +284,7 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual l
 }
 
 // checkGrowth rejects shrinking a volume, and resizing one that another running guest has open.
-func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model, diags *diag.Diagnostics) {
+func checkGrowth(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, plan, state *model, diags *diag.Diagnostics) {
 	here, real := path.Root("size_gib"), state.size()
 	if v.Disk.Size != nil {
 		real = *v.Disk.Size
@@ -294,7 +294,7 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVo
 			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", real, settings.InGiB(real)))
 		return
 	}
-	_, err := lifecycle.ResizingUser(ctx, client, v)
+	_, err := volumes.ResizingUser(ctx, client, v)
 	explain.AddAttributeError(diags, here, "grow "+state.String(), err)
 	tfbase.WarnUnseenUsers(ctx, client, v.ID(), "growing it while that guest runs can corrupt its data", diags)
 }
@@ -322,7 +322,7 @@ func (r *Resource) checkDelete(ctx context.Context, state *model, ref reference,
 }
 
 // warnOfRemainder warns of a holder that outlives its last volume.
-func warnOfRemainder(v lifecycle.HeldVolume, diags *diag.Diagnostics) {
+func warnOfRemainder(v volumes.HeldVolume, diags *diag.Diagnostics) {
 	if others := v.Remainder(); len(others) > 0 {
 		diags.AddWarning("The holder VM of a deleted volume is kept",
 			fmt.Sprintf("%s also owns %s, which Terraform does not manage. If you do not need that data, turn off the VM's protection and remove it in Proxmox VE.",
@@ -332,7 +332,7 @@ func warnOfRemainder(v lifecycle.HeldVolume, diags *diag.Diagnostics) {
 
 // checkReplaced is [Resource.checkDelete] for a replacement that the user requested.
 func (r *Resource) checkReplaced(ctx context.Context, volid string, diags *diag.Diagnostics) {
-	v, err := lifecycle.LookUpVolume(ctx, r.Data.Client, volid)
+	v, err := volumes.LookUpVolume(ctx, r.Data.Client, volid)
 	if err == nil { // Otherwise it is already gone, or the deletion reports the error.
 		addDeleteError(diags, &model{Name: types.StringValue(v.Name)}, r.checkUsers(ctx, v, diags))
 	}
@@ -340,18 +340,18 @@ func (r *Resource) checkReplaced(ctx context.Context, volid string, diags *diag.
 
 // checkUsers fails if the volume has users that this run is certain to keep. A managed guest may be
 // destroyed first. If it is not, its own plan fails, or the apply if the guest has no plan.
-func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags *diag.Diagnostics) error {
-	users, err := lifecycle.VolumeUsers(ctx, r.Data.Client, v)
+func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *diag.Diagnostics) error {
+	users, err := volumes.VolumeUsers(ctx, r.Data.Client, v)
 	if err != nil {
 		return err
 	}
 	tfbase.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
 	kept := r.Data.Volumes().Delete(v.ID())
-	users = slices.DeleteFunc(users, func(user lifecycle.VolumeUser) bool { return r.Data.Volumes().Destroys(user.Guest.VMID) })
-	inUse := &lifecycle.VolumeInUseError{Volume: v.ID(), Users: users}
+	users = slices.DeleteFunc(users, func(user volumes.VolumeUser) bool { return r.Data.Volumes().Destroys(user.Guest.VMID) })
+	inUse := &volumes.VolumeInUseError{Volume: v.ID(), Users: users}
 	switch {
 	case len(users) == 0:
-	case kept || slices.ContainsFunc(users, func(user lifecycle.VolumeUser) bool { return user.Guest.UID == "" }):
+	case kept || slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }):
 		return inUse
 	default:
 		diags.AddWarning("A volume to be deleted is still in use", inUse.Error()+". The apply deletes the volume only if that guest is destroyed first.")
@@ -360,7 +360,7 @@ func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags
 }
 
 func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
-	var inUse *lifecycle.VolumeInUseError
+	var inUse *volumes.VolumeInUseError
 	if !errors.As(err, &inUse) {
 		explain.AddError(diags, "delete "+state.String(), err)
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -36,7 +37,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
-	v, warnings, err := lifecycle.CreateVolume(bounded, client, lifecycle.VolumeSpec{
+	v, warnings, err := volumes.CreateVolume(bounded, client, volumes.VolumeSpec{
 		Name: plan.Name.ValueString(), Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(),
 		Format: plan.Format.ValueString(), Pool: r.Data.Defaults.Pool, Size: plan.size(),
 	})
@@ -60,25 +61,25 @@ var errGone = errors.New("the volume no longer exists")
 
 // locate reads the holder in one call, and finds the volume in it. A holder that lost its marker
 // but still has the volume is returned without a uid, so that the data stays in the state.
-func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference) (lifecycle.HeldVolume, error) {
+func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference) (volumes.HeldVolume, error) {
 	holder := ref.holder
 	s, err := client.Gate.Observe(ctx, holder)
 	if err != nil {
-		return lifecycle.HeldVolume{}, err
+		return volumes.HeldVolume{}, err
 	}
 	config := s.Config()
 	if config == nil && !s.Ownership().Lost() || s.Ownership() == proxmox.Stub {
-		return lifecycle.HeldVolume{}, client.Gate.Refusal(holder, s)
+		return volumes.HeldVolume{}, client.Gate.Refusal(holder, s)
 	}
 	if config == nil {
-		return lifecycle.HeldVolume{}, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
+		return volumes.HeldVolume{}, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	}
-	v, found := lifecycle.FindVolume(config, m.VolumeID.ValueString(), m.Name.ValueString())
+	v, found := volumes.FindVolume(config, m.VolumeID.ValueString(), m.Name.ValueString())
 	if v.Former = ref.former; v.ID() != m.VolumeID.ValueString() {
 		v.Former = append(v.Former, m.VolumeID.ValueString())
 	}
 	// The adoption of another volume, or a killed adoption, may have marked it.
-	adopted := holder.UID == "" && lifecycle.HoldsVolumes(config)
+	adopted := holder.UID == "" && volumes.HoldsVolumes(config)
 	// Terraform drops private state when the provider is killed in an update.
 	unproven := !holder.HasFallbackIdentity() && v.Holder.UID == ""
 	switch {
@@ -122,7 +123,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case err != nil:
 		explain.AddError(diags, "read "+state.String(), err)
 	default:
-		actual, err := lifecycle.ReadVolume(ctx, client, v)
+		actual, err := volumes.ReadVolume(ctx, client, v)
 		explain.AddWarning(diags, "check that a volume exists and has its size", err)
 		warnOfState(&state, actual, diags)
 		uid, size := state.UID, state.SizeGiB
@@ -145,7 +146,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 }
 
 // warnOfState warns of a volume that is missing, or whose holder runs.
-func warnOfState(state *model, v lifecycle.VolumeState, diags *diag.Diagnostics) {
+func warnOfState(state *model, v volumes.VolumeState, diags *diag.Diagnostics) {
 	if v.Started {
 		diags.AddWarning("The holder VM of a volume is running",
 			fmt.Sprintf("%s has %s open, which can corrupt its data if another VM uses it. The next apply stops the holder VM; or stop it in Proxmox VE.", v.Holder, state))
@@ -185,18 +186,18 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 }
 
 // change applies the plan to a volume, and returns the holder's uid.
-func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model) (uid types.String, err error) {
+func change(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, plan, state *model) (uid types.String, err error) {
 	if v.Holder.UID == "" {
 		v.Name, v.Holder.UID = plan.Name.ValueString(), state.UID.ValueString()
 		if v.Holder.UID == "" {
 			v.Holder.UID = codec.NewUID()
 		}
-		if v.Holder.UID, err = lifecycle.AdoptVolume(ctx, client, v); err != nil {
+		if v.Holder.UID, err = volumes.AdoptVolume(ctx, client, v); err != nil {
 			return uid, fmt.Errorf("cannot add a marker to the notes of the VM that owns the volume: %w", err)
 		}
 	}
 	resizes := !plan.SizeGiB.Equal(state.SizeGiB)
-	actual, err := lifecycle.ReadVolume(ctx, client, v)
+	actual, err := volumes.ReadVolume(ctx, client, v)
 	if err != nil && resizes {
 		return uid, err
 	}
@@ -206,11 +207,11 @@ func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume,
 			return uid, fmt.Errorf("cannot stop the VM that owns the volume: %w", err)
 		}
 	}
-	if err := lifecycle.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
+	if err := volumes.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
 		return uid, fmt.Errorf("cannot protect the VM that owns the volume: %w", err)
 	}
 	if resizes {
-		if err := lifecycle.GrowVolume(ctx, client, actual.HeldVolume, plan.size()); err != nil {
+		if err := volumes.GrowVolume(ctx, client, actual.HeldVolume, plan.size()); err != nil {
 			return uid, fmt.Errorf("grow it: %w", err)
 		}
 	}
@@ -248,7 +249,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		err = checkStillMissing(ctx, client, v)
 	}
 	if err == nil {
-		err = lifecycle.DeleteVolume(ctx, client, v)
+		err = volumes.DeleteVolume(ctx, client, v)
 	}
 	if addDeleteError(diags, &state, err); err == nil {
 		warnOfRemainder(v, diags)
@@ -256,7 +257,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 }
 
 // checkStillMissing returns an error if a volume that is replaced because it was missing is back.
-func checkStillMissing(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume) error {
+func checkStillMissing(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume) error {
 	listed, err := client.View.Disk(ctx, v.Holder.Node, v.ID())
 	if err == nil && !listed.Missing {
 		return fmt.Errorf("%s was missing during the plan, but exists again. Nothing was deleted: plan again", v.ID())

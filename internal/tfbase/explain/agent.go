@@ -5,34 +5,34 @@ import (
 	"errors"
 	"fmt"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/agent"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// agent explains why a file could not be read or a command run through the guest agent.
-func agent(err error) (explanation, bool) {
+// guestAgent explains why a file could not be read or a command run through the guest agent.
+func guestAgent(err error) (explanation, bool) {
 	var (
-		unknown *lifecycle.UnknownResultError
-		waited  *lifecycle.AgentWaitError
+		unknown *agent.UnknownResultError
+		waited  *agent.WaitError
 	)
 	switch {
 	case errors.As(err, &unknown):
 		return unknownResult(unknown), true
 	case errors.As(err, &waited):
 		return agentWait(waited), true
-	case errors.Is(err, lifecycle.ErrContainerAgent):
+	case errors.Is(err, agent.ErrContainerAgent):
 		return explanation{cause: "it is a container", message: "Only VMs have a guest agent.", remedy: "Proxmox VE has no API for a container's files or commands. Use SSH."}, true
-	case errors.Is(err, lifecycle.ErrTemplateAgent):
+	case errors.Is(err, agent.ErrTemplateAgent):
 		return explanation{cause: "it is a template", message: "A template cannot run.", remedy: "Set vmid to a VM that was cloned from it."}, true
-	case errors.Is(err, lifecycle.ErrAgentOff):
+	case errors.Is(err, agent.ErrAgentOff):
 		return explanation{
 			cause: "the guest agent is not enabled", message: Sentence(err.Error()),
 			remedy: "Set agent = { enabled = true } on the VM and restart it. The guest must also run qemu-guest-agent.",
 		}, true
 	case errors.Is(err, proxmox.ErrFileTruncated):
 		return explanation{cause: "the file is too large", message: Sentence(err.Error()), remedy: "Compress or split it in the guest, or fetch it in another way."}, true
-	case errors.Is(err, lifecycle.ErrVMStopped):
+	case errors.Is(err, agent.ErrVMStopped):
 		return explanation{cause: "the VM is stopped", message: "The guest agent responds only while the VM runs.", remedy: `Start the VM, or set power = "running" on it.`}, true
 	}
 	if command := apierrors.DisabledAgentCommand(err); command != "" {
@@ -45,7 +45,7 @@ func agent(err error) (explanation, bool) {
 	return explanation{}, false
 }
 
-func agentWait(e *lifecycle.AgentWaitError) explanation {
+func agentWait(e *agent.WaitError) explanation {
 	if !errors.Is(e.Ended, context.DeadlineExceeded) {
 		return explanation{cause: "it was interrupted", message: "Nothing was started in the VM."}
 	}
@@ -55,7 +55,7 @@ func agentWait(e *lifecycle.AgentWaitError) explanation {
 		awaited, remedy = "the file", "Check the path, and whatever writes the file. If that is slow, increase timeout."
 	case apierrors.IsAgentVMStopped(e.Last):
 		awaited, remedy = "the stopped VM to start", "Start the VM. If a backup or a migration has stopped it, try again afterwards."
-	case errors.Is(e.Last, lifecycle.ErrFrozen):
+	case errors.Is(e.Last, agent.ErrFrozen):
 		awaited, remedy = "the guest's frozen file systems", "Try again after the backup or snapshot. If none is running, thaw them: qm guest cmd <vmid> fsfreeze-thaw"
 	}
 	message := "Proxmox VE gave no usable response in time."
@@ -65,7 +65,7 @@ func agentWait(e *lifecycle.AgentWaitError) explanation {
 	return explanation{cause: "timed out waiting for " + awaited, message: message, remedy: remedy}
 }
 
-func unknownResult(e *lifecycle.UnknownResultError) explanation {
+func unknownResult(e *agent.UnknownResultError) explanation {
 	const cause = "the result is unknown"
 	if e.PID == 0 {
 		return explanation{cause: cause, message: "The command was sent, but the response was lost, so it may or may not have run. It was not sent again.\n\n" + e.Err.Error()}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -28,7 +28,7 @@ type explanation struct {
 // to least specific.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
-		agent, leftovers, fence, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, contextEnded,
+		guestAgent, leftovers, fence, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, contextEnded,
 	} {
 		if e, ok := find(err); ok {
 			e.message = withLog(err, e.message)
@@ -53,7 +53,7 @@ func withLog(err error, said string) string {
 // keptVolumeMissing explains that a volume to be kept is missing. Only the user may decide to give up its
 // data.
 func keptVolumeMissing(err error) (explanation, bool) {
-	var lost *lifecycle.KeptVolumeMissingError
+	var lost *ctreinstall.KeptVolumeMissingError
 	if !errors.As(err, &lost) {
 		return explanation{}, false
 	}

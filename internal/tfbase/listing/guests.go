@@ -16,7 +16,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -64,7 +65,7 @@ type Guest struct {
 	Name   string
 	Marker codec.Marker
 	// Volumes are the disks of a holder VM.
-	Volumes []lifecycle.HeldVolume
+	Volumes []volumes.HeldVolume
 	// unmanaged is set for a guest that has no marker and is not a template. identifiable is set if
 	// it has the fallback identity that adoption requires.
 	unmanaged, identifiable bool
@@ -163,12 +164,12 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 		guest.Name = name // The cluster's resource list may not have the name yet.
 	}
 	marker, ours := config.Marker()
-	_, holds := lifecycle.HoldsFor(config)
+	_, holds := ctreinstall.HoldsFor(config)
 	guest.Marker = marker
 	guest.unmanaged = !ours && !holds && !config.Template()
 	guest.identifiable = proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), MACs: config.MACs()}.HasFallbackIdentity()
-	if lifecycle.HoldsVolumes(config) {
-		holds, guest.Volumes = true, lifecycle.OwnDisks(config)
+	if volumes.HoldsVolumes(config) {
+		holds, guest.Volumes = true, volumes.OwnDisks(config)
 	}
 	return guest, ours && !holds && (!config.Template() || client.ManagesTemplates()), nil
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/traffic"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
-	"terraform-provider-proxmox/internal/resources/firewall/traffic"
 )
 
 // TestLongListsNeverMoreOpen checks that lists aligned in windows never allow extra traffic either.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/traffic"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
-	"terraform-provider-proxmox/internal/resources/firewall/traffic"
 )
 
 // groups are the security groups of the tests.

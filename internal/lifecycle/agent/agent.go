@@ -1,0 +1,164 @@
+// Package agent reaches into a VM through its guest agent: it waits for the agent, reads files
+// and runs commands.
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Reasons why the guest agent cannot be used.
+var (
+	// ErrContainerAgent reports that the guest is a container.
+	ErrContainerAgent = errors.New("it is a container, which has no guest agent")
+	// ErrTemplateAgent reports that the guest is a template.
+	ErrTemplateAgent = errors.New("it is a template, which cannot run")
+	// ErrAgentOff reports that the VM has no device for the agent.
+	ErrAgentOff = errors.New("the guest agent is not enabled in the VM's configuration")
+	// ErrVMStopped reports that the VM is not running.
+	ErrVMStopped = errors.New("the VM is stopped")
+	// ErrFrozen reports that the guest's file systems are frozen.
+	ErrFrozen = errors.New("the guest's file systems are frozen")
+)
+
+// WaitError reports that the context ended while a call to the guest agent could not be made.
+type WaitError struct {
+	// Ended is the context's error, and Last that of the last complete attempt, or nil.
+	Ended, Last error
+}
+
+func (e *WaitError) Error() string { return errors.Join(e.Ended, e.Last).Error() }
+
+// Unwrap returns the context's error and the last attempt's.
+func (e *WaitError) Unwrap() error { return errors.Join(e.Ended, e.Last) }
+
+const (
+	// stoppedPolls is how often a VM must be found stopped, which takes five seconds. A reboot stops
+	// it for a moment, without a lock.
+	stoppedPolls = 7
+	// disabledPolls is how often the agent must reject a command as disabled. It does the same while
+	// the file systems are frozen, and a short freeze may be over before it is noticed.
+	disabledPolls = 3
+)
+
+// agentPause waits between two calls to the guest agent: 0.1 s at first, doubling up to 2 s.
+func agentPause(ctx context.Context, c *proxmox.Client, attempt int) error {
+	return c.Clock.Sleep(ctx, min(100*time.Millisecond<<min(attempt, 5), 2*time.Second))
+}
+
+// FindVM is [Find] for a guest whose agent is to be used, and rejects containers and templates.
+func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
+	if listed, there, _ := c.View.Guest(ctx, vmid); there && bool(listed.Template) { // Find reports any error.
+		return proxmox.Guest{}, ErrTemplateAgent
+	}
+	guest, err := lifecycle.Find(ctx, c, vmid, uid)
+	if err == nil && guest.GuestKind() != guestconfig.KindVM {
+		return proxmox.Guest{}, ErrContainerAgent
+	}
+	return guest, err
+}
+
+// withAgent passes the gate and makes a call to a VM's agent. It repeats both while the call cannot
+// have had an effect and the VM may only be booting, rebooting, migrating or frozen. A call that
+// returns again is repeated in any case. With hurried, a stopped VM is not waited for.
+func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, hurried bool, call func(*proxmox.Owned) (again bool, err error)) error {
+	var last error
+	var stopped, disabled int
+	for attempt := 0; ; attempt++ {
+		own, err := ownAgentVM(ctx, c, guest)
+		again := false
+		if err == nil {
+			guest.Node = own.Node()
+			again, err = call(own)
+		}
+		var unknown *UnknownResultError
+		switch {
+		case errors.As(err, &unknown), err == nil && !again:
+			return err
+		case ctx.Err() != nil:
+			return &WaitError{Ended: ctx.Err(), Last: last}
+		case own == nil:
+			return err
+		case apierrors.IsAgentVMStopped(err) && (own.Config().Lock() == "" || own.Config().Lock() == "suspended"):
+			if stopped++; hurried || stopped == stoppedPolls {
+				return ErrVMStopped
+			}
+		case apierrors.DisabledAgentCommand(err) != "":
+			if disabled++; c.VMs.IsFrozen(ctx, own) {
+				disabled, err = 0, ErrFrozen
+			}
+			if disabled == disabledPolls {
+				return err
+			}
+		case again, apierrors.IsAgentUnavailable(err), apierrors.CanResendChange(err), apierrors.IsNotFound(err):
+			stopped, disabled = 0, 0
+		default:
+			return err
+		}
+		last = err
+		if ended := agentPause(ctx, c, attempt); ended != nil {
+			return &WaitError{Ended: ended, Last: last}
+		}
+	}
+}
+
+// ownAgentVM passes the gate, and rejects a VM whose agent cannot respond however long it is waited for.
+func ownAgentVM(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*proxmox.Owned, error) {
+	own, err := c.Gate.Own(ctx, guest)
+	switch {
+	case err != nil:
+		return nil, err
+	case own.Config().Template():
+		return nil, ErrTemplateAgent
+	case !own.Config().AgentEnabled():
+		return nil, ErrAgentOff
+	}
+	return own, nil
+}
+
+// FileRequest describes the read of a file in a VM.
+type FileRequest struct {
+	Path string
+	// Wait waits until the file exists. Optional does not wait for a stopped VM to start.
+	Wait, Optional bool
+}
+
+// ReadFile returns the bytes of a file in a VM, and waits for the agent until the context ends. A
+// file that appears during the wait may still be written to, so it is read until it stays the same.
+func ReadFile(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r FileRequest) (string, error) {
+	var content *string
+	missed := false
+	err := withAgent(ctx, c, guest, r.Optional, func(own *proxmox.Owned) (bool, error) {
+		read, err := c.VMs.ReadFile(ctx, own, r.Path)
+		if err != nil {
+			missing := r.Wait && apierrors.IsNoAgentFile(err)
+			missed = missed || missing
+			return missing, err
+		}
+		growing := missed && (content == nil || *content != read)
+		content = &read
+		return growing, nil
+	})
+	if err != nil {
+		return "", err
+	}
+	return *content, nil
+}
+
+// InstallationOf identifies the operating system of a managed VM. It changes when the VM is replaced
+// or reinstalled. It is "" for a guest without a marker.
+func InstallationOf(config *guestconfig.Config) string {
+	marker, marked := config.Marker()
+	if !marked {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d", marker.UID, vmreinstall.Count(config))
+}

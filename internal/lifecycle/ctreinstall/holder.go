@@ -1,0 +1,346 @@
+package ctreinstall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// keepsKey starts the line in a holder's description that identifies the container whose volumes it
+// holds:
+//
+//	terraform-proxmox-keeps=<uuid>/<vmid>[ running]
+const (
+	keepsKey     = "terraform-proxmox-keeps="
+	keepsRunning = " running"
+)
+
+// oldConfigKey starts the line that records the container's old configuration, encoded as a URL query.
+const oldConfigKey = "terraform-proxmox-had="
+
+// oldConfigLine returns the oldConfigKey line. The container's description is omitted if it does not fit; used
+// is the length of the holder's other lines.
+func oldConfigLine(had map[string]string, used int) string {
+	values := url.Values{}
+	for key, value := range had {
+		values.Set(key, value)
+	}
+	const markerRoom = 256
+	if len(values.Encode()) > codec.MaxDescription-markerRoom-used {
+		values.Del("description")
+	}
+	return oldConfigKey + values.Encode()
+}
+
+// parseOldConfig parses the oldConfigKey line. It returns nil if there is none.
+func parseOldConfig(description string) map[string]string {
+	for line := range codec.DescriptionLines(description) {
+		text, ok := strings.CutPrefix(line, oldConfigKey)
+		if values, err := url.ParseQuery(text); ok && err == nil {
+			had := make(map[string]string, len(values))
+			for key := range values {
+				had[key] = values.Get(key)
+			}
+			return had
+		}
+	}
+	return nil
+}
+
+// keepsLine returns the keepsKey line.
+func keepsLine(guest proxmox.Guest, running bool) string {
+	line := keepsKey + guest.UID + "/" + strconv.Itoa(guest.VMID)
+	if running {
+		line += keepsRunning
+	}
+	return line
+}
+
+// parseKeepsLine reports whether a description belongs to a holder of the guest's volumes, and whether
+// the guest was running when the holder was created.
+func parseKeepsLine(guest proxmox.Guest, description string) (running, ok bool) {
+	for line := range codec.DescriptionLines(description) {
+		switch line {
+		case keepsLine(guest, false):
+			return false, true
+		case keepsLine(guest, true):
+			return true, true
+		}
+	}
+	return false, false
+}
+
+// holderName returns the hostname of a guest's holder.
+func holderName(guest proxmox.Guest) string { return fmt.Sprintf("keeps-%d", guest.VMID) }
+
+// Holder is a temporary container that holds the volumes of a container being reinstalled.
+type Holder struct {
+	Guest proxmox.Guest
+	// Slots are the mount points whose volumes it holds.
+	Slots      []string
+	WasRunning bool
+	// OldConfig is the other container's configuration at the start of its reinstall, by key.
+	OldConfig map[string]string
+	// OldSource identifies what the other container was created from before its reinstall, or is "".
+	OldSource string
+	// HasAccess is set if it has a complete copy of the other container's firewall and ACL.
+	HasAccess bool
+
+	replicas []replica
+}
+
+// AmbiguousHolderError reports a container that has a holder's name but lacks the notes that would
+// confirm it. Ignoring it could lose the volumes.
+type AmbiguousHolderError struct {
+	Node string
+	VMID int
+	// Guest is the guest whose volumes it may hold.
+	Guest proxmox.Guest
+}
+
+func (e *AmbiguousHolderError) Error() string {
+	name := holderName(e.Guest)
+	return fmt.Sprintf("%s may hold volumes of %s from an unfinished reinstall: it has the name of the temporary container, but its "+
+		"notes no longer identify it as one. Add the line %q and its ownership marker back to its notes, or rename it if it is unrelated",
+		proxmox.NameGuest(guestconfig.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false))
+}
+
+// Holders finds the containers on any node that hold a guest's volumes. A candidate that cannot be
+// read is an error, because it could be a holder. So is one whose notes were removed
+// ([*AmbiguousHolderError]). The holders that were found are returned even on error.
+func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Holder, error) {
+	resources, err := c.Cluster.Resources(ctx, "vm")
+	if err != nil {
+		return nil, err
+	}
+	var found []Holder
+	var doubt error
+	for _, r := range resources {
+		if !mayHold(c, r, guest) || hasOtherName(ctx, c, r, guest) {
+			continue
+		}
+		config, err := c.Containers.Pending(ctx, r.Node, r.VMID)
+		if apierrors.IsNotFound(err) {
+			config, err = c.ConfigElsewhere(ctx, r)
+		}
+		if err == nil && config == nil {
+			continue
+		}
+		if err != nil {
+			doubt = fmt.Errorf("cannot check whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
+			continue
+		}
+		running, keeps := parseKeepsLine(guest, config.Description())
+		if !keeps && config.Name() == holderName(guest) && !codec.HasMarker(config.Description()) && !proxmox.IsStub(proxmox.Guest{}, config) {
+			doubt = &AmbiguousHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
+		}
+		if marker, marked := config.Marker(); keeps && marked {
+			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
+			found = append(found, Holder{
+				Guest: held, Slots: heldSlots(config), WasRunning: running, HasAccess: !marker.Creating,
+				OldConfig: parseOldConfig(config.Description()), OldSource: parseOldSource(config.Description()), replicas: replicasIn(config.Description()),
+			})
+		}
+	}
+	return found, doubt
+}
+
+// hasOtherName reports whether a container is known not to have the name of the guest's holder.
+// A holder is created on its guest's node, so on that node only the node's own list is trusted.
+func hasOtherName(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
+	if r.Node == guest.Node {
+		if _, err := c.View.LiveGuests(ctx, r.Node, guestconfig.KindContainer); err != nil {
+			return false
+		}
+	}
+	named, err := lifecycle.MayBeNamed(ctx, c, r, holderName(guest))
+	return err == nil && !named
+}
+
+// MayHaveHolder reports whether the shared view has a container named like the guest's holder. It adds no
+// per-guest request to a refresh. If the cluster lists a container without a name, as it does for
+// ten seconds after creation, the node's list is used.
+func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
+	resources, err := c.View.Guests(ctx)
+	if err != nil {
+		return false, err
+	}
+	// A holder is created on its guest's node, and the refresh has already read that node's list.
+	beside, err := c.View.LiveGuests(ctx, guest.Node, guestconfig.KindContainer)
+	name := holderName(guest)
+	return slices.ContainsFunc(resources, func(r proxmox.Resource) bool {
+		if !mayHold(c, r, guest) {
+			return false
+		}
+		if lifecycle.IsUnnamed(r) {
+			current, err := c.View.Current(ctx, r)
+			return err != nil || current.Name == name
+		}
+		return r.Name == name || beside[r.VMID].Name == name
+	}), err
+}
+
+// mayHold reports whether a listed guest could be a holder for guest, regardless of its name.
+func mayHold(c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
+	return r.Type == string(guestconfig.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID
+}
+
+// findHolder takes over the holder of an earlier run.
+func (r *reinstallation) findHolder(ctx context.Context) error {
+	holders, err := Holders(ctx, r.c, r.guest)
+	if err != nil {
+		return err
+	}
+	var empty []proxmox.Guest
+	for _, holder := range holders {
+		r.wasRunning = r.wasRunning || holder.WasRunning
+		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
+			r.holder, r.holdsAccess, r.savedConfig, r.replicas = holder.Guest, holder.HasAccess, holder.OldConfig, holder.replicas
+			continue
+		}
+		if len(holder.Slots) > 0 {
+			return fmt.Errorf("two temporary reinstall containers, %s and %s, both hold volumes of %s", r.holder, holder.Guest, r.guest)
+		}
+		empty = append(empty, holder.Guest)
+	}
+	for _, each := range empty {
+		if err := destroyEmpty(ctx, r.c, each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepareHolder creates the holder if one is needed, and copies the container's firewall and ACL to
+// it. marker is the container's marker.
+func (r *reinstallation) prepareHolder(ctx context.Context, marker codec.Marker) error {
+	if r.holdsAccess && marker.Creating && marker.Source != lifecycle.Reopened {
+		return nil // An interrupted reinstall created this container, so the holder has the original.
+	}
+	access, err := readAccess(ctx, r.c, r.guest)
+	if err != nil {
+		return err
+	}
+	if r.holder.VMID == 0 {
+		if err := r.findReplicas(ctx); err != nil {
+			return err
+		}
+		if len(r.spec.Keep)+len(r.foreign)+len(r.replicas) == 0 && !r.spec.ForceHolder && access.isEmpty() {
+			return nil
+		}
+		if err := r.createHolder(ctx); err != nil {
+			return err
+		}
+	}
+	if access.isEmpty() && !r.holdsAccess {
+		return nil
+	}
+	warnings, err := writeAccess(ctx, r.c, r.holder, access)
+	if err != nil {
+		return err
+	}
+	r.created.Warnings = append(r.created.Warnings, warnings...)
+	_, err = r.c.Complete(ctx, r.holder, nil)
+	r.holdsAccess = err == nil
+	return err
+}
+
+// restoreAccess copies the firewall and the ACL from the holder to the new container.
+func (r *reinstallation) restoreAccess(ctx context.Context) error {
+	if !r.holdsAccess {
+		return nil
+	}
+	access, err := readAccess(ctx, r.c, r.holder)
+	if err != nil {
+		return err
+	}
+	warnings, err := writeAccess(ctx, r.c, r.guest, access)
+	r.created.Warnings = append(r.created.Warnings, warnings...)
+	return err
+}
+
+// createHolder creates the holder in the same pool and on the same node. It gets a root volume like
+// the new container's, because PVE cannot create a container without a template.
+func (r *reinstallation) createHolder(ctx context.Context) error {
+	spec := r.spec.New
+	spec.VMID, spec.UID, spec.Node, spec.Source = 0, codec.NewUID(), r.guest.Node, ""
+	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
+	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled. Do not destroy it.\n\n%s\n",
+		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
+	for _, job := range r.replicas {
+		spec.Description += job.line() + "\n"
+	}
+	if r.spec.OldSource != "" {
+		spec.Description += oldSourceKey + r.spec.OldSource + "\n"
+	}
+	spec.Description += oldConfigLine(r.spec.OldConfig, len(spec.Description))
+	spec.Settings = map[string]string{}
+	maps.Copy(spec.Settings, map[string]string{"rootfs": r.spec.New.Settings["rootfs"], "memory": "16", "swap": "0"})
+	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
+	var begun *lifecycle.UnfinishedError
+	if errors.As(err, &begun) {
+		return r.adoptHolder(ctx, err)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot create a temporary container for the kept volumes: %w", err)
+	}
+	r.holder = created.Guest
+	return nil
+}
+
+// adoptHolder takes over a holder that an earlier run started to create.
+func (r *reinstallation) adoptHolder(ctx context.Context, cause error) error {
+	if err := r.findHolder(ctx); err != nil {
+		return err
+	}
+	if r.holder.VMID == 0 {
+		return cause
+	}
+	return nil
+}
+
+func (r *reinstallation) destroyHolder(ctx context.Context) error {
+	err := destroyEmpty(ctx, r.c, r.holder)
+	if err == nil {
+		r.holder = proxmox.Guest{}
+	}
+	return err
+}
+
+// destroyEmpty destroys a holder, provided that it is empty.
+func destroyEmpty(ctx context.Context, c *proxmox.Client, holder proxmox.Guest) error {
+	_, err := lifecycle.Destroy(ctx, c, holder, lifecycle.DestroyOptions{Check: mustBeEmpty})
+	return err
+}
+
+// HoldsFor reports whether the guest is the holder of a reinstall, and returns the VMID of the
+// container being reinstalled. A holder has its own marker, so that it can be destroyed, but
+// belongs to no resource. A guest with a copy of its description does not count, because the marker
+// is not valid there.
+func HoldsFor(c *guestconfig.Config) (vmid int, holds bool) {
+	if _, marked := c.Marker(); !marked || c.Kind != guestconfig.KindContainer {
+		return 0, false
+	}
+	for line := range codec.DescriptionLines(c.Description()) {
+		rest, ok := strings.CutPrefix(line, keepsKey)
+		if !ok {
+			continue
+		}
+		_, id, _ := strings.Cut(strings.TrimSuffix(rest, keepsRunning), "/")
+		if vmid, err := strconv.Atoi(id); err == nil {
+			return vmid, true
+		}
+	}
+	return 0, false
+}

@@ -1,0 +1,98 @@
+package ctreinstall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// taskMove is the type of the task that reassigns a volume. Its ID names both containers:
+// "20001-mp0>20000-mp0".
+const taskMove = "move_volume"
+
+// errProtectedMove reports that a volume was not moved because a container is protected. PVE
+// removes the volume from the source before the target's protection rejects it, which leaves it in
+// neither. The digests of both configurations guard against protection being enabled concurrently.
+var errProtectedMove = errors.New("the source or target container is protected, so Proxmox VE would lose the volume during the move: turn off protection first")
+
+// misplacedError reports that a slot is filled in both containers or in neither. This is based on
+// two reads, and PVE may have moved the volume between them.
+type misplacedError struct{ text string }
+
+func (e *misplacedError) Error() string { return e.text }
+
+// moveVolume reassigns a volume from one container to the same slot of another. It does nothing if
+// only the target has it.
+func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string) error {
+	idle := false
+	return c.Retry(ctx, func() (again bool, _ error) {
+		err := tryMove(ctx, c, from, to, slot)
+		var misplaced *misplacedError
+		if !errors.As(err, &misplaced) {
+			return apierrors.CanRetryGuardedChange(err), err
+		}
+		moving, readErr := isMoving(ctx, c, from)
+		if readErr != nil {
+			return false, fmt.Errorf("%w: %w", err, readErr)
+		}
+		// A move may have ended between the two reads, so read both again to be sure.
+		again = moving || !idle
+		idle = !moving
+		return again, err
+	})
+}
+
+// isMoving reports whether a volume is being moved from or to the container.
+func isMoving(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
+	running, err := c.Tasks.Running(ctx, guest.Node, taskMove)
+	if err != nil {
+		return false, err
+	}
+	vmid := strconv.Itoa(guest.VMID) + "-"
+	return slices.ContainsFunc(running, func(upid codec.UPID) bool {
+		source, target, _ := strings.Cut(upid.ID, ">")
+		return strings.HasPrefix(source, vmid) || strings.HasPrefix(target, vmid)
+	}), nil
+}
+
+func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string) error {
+	source, err := c.Gate.Own(ctx, from)
+	if err != nil {
+		return err
+	}
+	target, err := c.Gate.Own(ctx, to)
+	if err != nil {
+		return err
+	}
+	here, there := source.Config().Get(slot), target.Config().Get(slot)
+	switch {
+	case here != "" && (lifecycle.IsProtected(source.Config()) || lifecycle.IsProtected(target.Config())):
+		return fmt.Errorf("cannot move %s from %s to %s: %w", slot, from, to, errProtectedMove)
+	case here == "" && there != "":
+		return nil
+	case here == "":
+		return &misplacedError{fmt.Sprintf("%s is in neither %s nor %s", slot, from, to)}
+	case there != "":
+		return &misplacedError{fmt.Sprintf("%s is in %s, but %s already has another volume in that slot", slot, from, to)}
+	}
+	volume, err := c.Gate.OwnVolume(ctx, source, slot)
+	if err != nil {
+		return err
+	}
+	upid, err := c.Containers.Reassign(ctx, volume, target, slot)
+	if err == nil {
+		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
+	}
+	if err != nil {
+		return fmt.Errorf("cannot move %s to %s: %w", slot, to, err)
+	}
+	return nil
+}

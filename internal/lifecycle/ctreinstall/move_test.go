@@ -1,0 +1,125 @@
+package ctreinstall
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// between runs a function once, between the reads of the two containers.
+type between struct {
+	next http.RoundTripper
+	vmid int
+	do   func()
+}
+
+func (b *between) RoundTrip(req *http.Request) (*http.Response, error) {
+	if do := b.do; do != nil && strings.Contains(req.URL.Path, "/lxc/"+strconv.Itoa(b.vmid)+"/") {
+		b.do = nil
+		do()
+	}
+	return b.next.RoundTrip(req)
+}
+
+// pair creates two managed containers. The second has the given mount points.
+func pair(t *testing.T, c *proxmox.Client, mounts map[string]string) (proxmox.Guest, proxmox.Guest) {
+	t.Helper()
+	from := database(t, c)
+	_, err := lifecycle.Power(t.Context(), c, from, nil, lifecycle.PowerStopped, lifecycle.PowerOptions{})
+	pvetest.NoError(t, err)
+	settings := map[string]string{"rootfs": "local-lvm:8"}
+	for slot, value := range mounts {
+		settings[slot] = value
+	}
+	created, err := lifecycle.CreateContainer(t.Context(), c, lifecycle.ContainerSpec{Node: "pve1", Template: pvetest.OldTemplate, Name: "holder", UID: codec.NewUID(), Settings: settings})
+	pvetest.NoError(t, err)
+	return from, created.Guest
+}
+
+// TestMoveVolume_acceptsConcurrentMove has another client move the volume between the two reads, so that both
+// containers appear to have it.
+func TestMoveVolume_acceptsConcurrentMove(t *testing.T) {
+	t.Parallel()
+	lab := clienttest.StartLab(t, "9.2")
+	c := clienttest.OnLab(t, lab)
+	from, to := pair(t, c, nil)
+	content := lab.Contents(from.VMID)["mp0"]
+
+	late := clienttest.OnLab(t, lab, func(next http.RoundTripper) http.RoundTripper {
+		return &between{next: next, vmid: to.VMID, do: func() { pvetest.NoError(t, moveVolume(t.Context(), c, from, to, "mp0")) }}
+	})
+	pvetest.NoError(t, moveVolume(t.Context(), late, from, to, "mp0"))
+	if got := lab.Contents(to.VMID)["mp0"]; got != content || content == "" {
+		t.Errorf("the target has %q, want %q", got, content)
+	}
+	if moves := movesOf(lab); moves != 1 {
+		t.Errorf("got %d moves, want 1", moves)
+	}
+}
+
+// TestMoveVolume_rejectsOccupiedSlot checks that a volume is not moved into an occupied slot.
+func TestMoveVolume_rejectsOccupiedSlot(t *testing.T) {
+	t.Parallel()
+	lab := clienttest.StartLab(t, "9.2")
+	c := clienttest.OnLab(t, lab)
+	from, to := pair(t, c, map[string]string{"mp0": "local-lvm:1,mp=/other"})
+	if err := moveVolume(t.Context(), c, from, to, "mp0"); err == nil || !strings.Contains(err.Error(), "already has another volume in that slot") {
+		t.Errorf("got %v", err)
+	}
+	if err := moveVolume(t.Context(), c, from, to, "mp7"); err == nil || !strings.Contains(err.Error(), "is in neither") {
+		t.Errorf("got %v", err)
+	}
+	if moves := movesOf(lab); moves != 0 {
+		t.Errorf("got %d moves, want 0", moves)
+	}
+}
+
+// TestMoveVolume_rejectsProtectedContainer checks that nothing is moved from or to a protected container. PVE would
+// remove the volume from one and not add it to the other.
+func TestMoveVolume_rejectsProtectedContainer(t *testing.T) {
+	t.Parallel()
+	lab := clienttest.StartLab(t, "9.2")
+	c := clienttest.OnLab(t, lab)
+	from, to := pair(t, c, nil)
+	content := lab.Contents(from.VMID)["mp0"]
+	protect := func(guest proxmox.Guest, value string) {
+		_, err := lifecycle.Configure(t.Context(), c, guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+			return proxmox.ConfigUpdate{Set: map[string]string{"protection": value}}, nil
+		})
+		pvetest.NoError(t, err)
+	}
+	for _, guest := range []proxmox.Guest{from, to} {
+		protect(guest, "1")
+		if err := moveVolume(t.Context(), c, from, to, "mp0"); !errors.Is(err, errProtectedMove) {
+			t.Errorf("%s is protected: %v", guest, err)
+		}
+		protect(guest, "0")
+	}
+	if moves := movesOf(lab); moves != 0 || lab.Contents(from.VMID)["mp0"] != content || content == "" {
+		t.Errorf("got %d moves and %v in the source, want no move and mp0 unchanged", moves, lab.Contents(from.VMID))
+	}
+
+	// The digest catches protection that is enabled after the read.
+	late := clienttest.OnLab(t, lab, func(next http.RoundTripper) http.RoundTripper {
+		return &beforeRequest{next: next, when: isMove, do: func() { protect(to, "1") }}
+	})
+	if err := moveVolume(t.Context(), late, from, to, "mp0"); !errors.Is(err, errProtectedMove) || lab.Contents(from.VMID)["mp0"] != content {
+		t.Errorf("protected meanwhile: got %v and %v in the source, want errProtectedMove and mp0 unchanged", err, lab.Contents(from.VMID))
+	}
+}
+
+func isMove(req *http.Request) bool { return strings.HasSuffix(req.URL.Path, "/move_volume") }
+
+func movesOf(lab *pvelab.Lab) int {
+	return lab.Counters().Snapshot().Requests["POST /nodes/{node}/lxc/{vmid}/move_volume"]
+}

@@ -1,0 +1,431 @@
+// Package ctreinstall reinstalls a container: kept volumes move to a holder, the container is
+// recreated under its VMID, and they move back.
+package ctreinstall
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// PVE has no call that rebuilds a container's root volume: "force" overwrites nothing, a template
+// is not a backup, and the root volume cannot be reassigned to another container. So the kept
+// volumes move to a second container, the holder; the container is destroyed and recreated under
+// its VMID; and the volumes move back. The holder also keeps a copy of the firewall and the ACL
+// entries, which PVE deletes with the container. Its marker contains "creating" until that copy is
+// complete.
+//
+// At every step, each kept volume is in the configuration of a managed container, and the holder's
+// description names the container that it belongs to. The remaining work follows from the two
+// containers alone, so the next run can resume after a kill:
+//
+//	container                         holder   next step
+//	finished, or from another source  missing  create the holder
+//	finished, or from another source  exists   copy the firewall, move the kept volumes out, destroy the container
+//	gone                              exists   create the container
+//	unfinished, from this source      exists   restore the firewall and the kept volumes, destroy the holder
+//	unfinished, from this source      missing  none: the caller configures, starts and completes it
+
+// ReinstallSpec describes how to rebuild a container.
+type ReinstallSpec struct {
+	Guest proxmox.Guest
+	// Keep lists the mount points whose volumes are kept ("mp0"). A volume owned by another guest
+	// is not moved; the new container mounts it again.
+	Keep []string
+	// New is the container to create. It gets the guest's VMID, UID and node. Its settings must
+	// omit the kept mount points.
+	New lifecycle.ContainerSpec
+	// ForceHolder creates a holder even if there is nothing to keep, so that the container's VMID stays in
+	// the state after a killed run. HA rules and replication jobs refer to it.
+	ForceHolder bool
+	// WasRunning is set if the container is known to have been running, regardless of its current state.
+	WasRunning bool
+	// OldConfig is the container's configuration at the start of the reinstall, by key. The holder
+	// records it for a run that finds the container gone.
+	OldConfig map[string]string
+	// OldSource identifies what the container was created from so far. The holder records it, so that
+	// a later run can tell that the configuration was reverted.
+	OldSource string
+	// Tag is called for the holder and for the new container, once each exists. It may be nil.
+	Tag func(context.Context, proxmox.Guest) error
+	// Check is called right before the container is destroyed, with its remaining configuration. An
+	// error aborts the destroy. It may be nil.
+	Check func(*guestconfig.Config) error
+	// Power configures how the container is stopped.
+	Power lifecycle.PowerOptions
+}
+
+// Reinstall rebuilds a container from a template and moves the kept volumes back into it. Until the
+// caller's last write, its marker contains "creating" and records whether the container should stay
+// stopped because it was not running. Reinstall finishes what an earlier run started, and can be
+// repeated after any error.
+func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (lifecycle.Created, error) {
+	spec.New.VMID, spec.New.UID = spec.Guest.VMID, spec.Guest.UID
+	c.IDs.Keep(spec.Guest.VMID)
+	r := &reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.WasRunning}
+	err := r.run(ctx)
+	if err != nil {
+		err = fmt.Errorf("reinstall %s: %w", r.guest, err)
+	}
+	return r.created, err
+}
+
+type reinstallation struct {
+	c    *proxmox.Client
+	spec ReinstallSpec
+	// guest is the container being reinstalled. holder has VMID 0 if there is no holder.
+	guest, holder proxmox.Guest
+	created       lifecycle.Created
+	// wasRunning reports whether the container was running when the reinstall started.
+	wasRunning bool
+	// holdsAccess is set once the holder has a complete copy of the firewall and the ACL.
+	holdsAccess bool
+	// savedConfig and replicas are the configuration and the replication jobs in the holder's notes.
+	savedConfig map[string]string
+	replicas    []replica
+	// foreign are the kept mount points whose volumes another guest owns, in PVE's format.
+	foreign map[string]string
+}
+
+func (r *reinstallation) run(ctx context.Context) error {
+	// The recreated container will not have the old one's MAC addresses.
+	r.guest.MACs = ""
+	r.created.Guest = r.guest
+	if err := r.findHolder(ctx); err != nil {
+		return err
+	}
+	r.excludeForeignVolumes()
+	err := r.resume(ctx)
+	if found, failed := lifecycle.FinishFailedAttempt(ctx, r.c, r.guest, err); failed != nil {
+		return failed
+	} else if found {
+		err = r.resume(ctx)
+	}
+	// After a killed run, PVE may still be destroying the container, so it can disappear between
+	// two reads.
+	if r.holder.VMID != 0 && r.isGone(err) {
+		err = r.resume(ctx)
+	}
+	return err
+}
+
+// tag calls the spec's Tag for a container that exists.
+func (r *reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
+	if r.spec.Tag == nil || guest.VMID == 0 {
+		return nil
+	}
+	return r.spec.Tag(ctx, guest)
+}
+
+// isGone reports whether err means that the container no longer exists.
+func (r *reinstallation) isGone(err error) bool {
+	var refused *proxmox.OwnershipError
+	return apierrors.IsNotFound(err) || errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
+}
+
+// resume performs the remaining steps, based on the state of the two containers.
+func (r *reinstallation) resume(ctx context.Context) error {
+	s, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node)
+	if err != nil {
+		return err
+	}
+	if s.Ownership() != proxmox.Gone && s.Node() != "" {
+		r.guest.Node = s.Node()
+	}
+	switch {
+	case s.Ownership() == proxmox.Unfinished && r.isNew(s.Config()):
+		return r.moveBack(ctx)
+	case s.Ownership().Owned():
+		return r.replace(ctx, s.Config())
+	case s.Ownership() == proxmox.Gone && r.holder.VMID == 0:
+		return r.c.Gate.Refusal(r.guest, s)
+	case s.Ownership() == proxmox.Gone:
+		return r.build(ctx)
+	case lifecycle.IsUnsettled(s):
+		return &lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), Err: r.c.Gate.Refusal(r.guest, s)}
+	}
+	return r.c.Gate.Refusal(r.guest, s)
+}
+
+// isNew reports whether the container was created from the wanted source.
+func (r *reinstallation) isNew(config *guestconfig.Config) bool {
+	marker, _ := config.Marker()
+	return marker.Creating && marker.Source == r.spec.New.Source && r.spec.New.Source != ""
+}
+
+// replace moves the kept volumes out of the container, destroys it and recreates it.
+func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config) error {
+	if lifecycle.IsProtected(config) {
+		return lifecycle.ErrProtected
+	}
+	if err := r.checkKeptVolumes(ctx, config); err != nil {
+		return err
+	}
+	status, err := lifecycle.AwaitIdle(ctx, r.c, r.guest, r.spec.Power.Progress)
+	if err != nil {
+		return err
+	}
+	marker, _ := config.Marker()
+	toRun := marker.Creating && !marker.Stopped // It has not been started yet.
+	r.wasRunning = r.wasRunning || status.Running() || toRun
+	if err := r.prepareHolder(ctx, marker); err != nil {
+		return err
+	}
+	if err := r.tag(ctx, r.holder); err != nil {
+		return err
+	}
+	if err := r.stopReplicas(ctx); err != nil {
+		return err
+	}
+	if err := r.dropPending(ctx, config); err != nil {
+		return err
+	}
+	if _, err := lifecycle.Stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
+		return fmt.Errorf("cannot stop the container: %w", err)
+	}
+	for _, slot := range r.spec.Keep {
+		if err := r.move(ctx, r.guest, r.holder, slot); err != nil {
+			return err
+		}
+	}
+	destroyed, err := lifecycle.Destroy(ctx, r.c, r.guest, lifecycle.DestroyOptions{
+		ShutdownTimeout: r.spec.Power.ShutdownTimeout, ForceStop: r.spec.Power.ForceStop,
+		Check: r.checkDestroyable, Progress: r.spec.New.Progress,
+	})
+	r.created.Warnings = append(r.created.Warnings, destroyed.Warnings...)
+	if err != nil {
+		return err
+	}
+	if destroyed.Unmanaged != nil {
+		return destroyed.Unmanaged
+	}
+	return r.build(ctx)
+}
+
+// dropPending reverts pending changes to the kept mount points. Stopping would apply them, and a
+// pending removal would detach the volume. The new container gets its settings anyway.
+func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Config) error {
+	waiting := func(config *guestconfig.Config) []string {
+		return slices.DeleteFunc(config.PendingKeys(), func(key string) bool { return !slices.Contains(r.spec.Keep, key) })
+	}
+	if len(waiting(config)) == 0 {
+		return nil
+	}
+	_, err := lifecycle.Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return proxmox.ConfigUpdate{Revert: waiting(config)}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot revert the pending changes to %s: %w", strings.Join(waiting(config), ", "), err)
+	}
+	return nil
+}
+
+// checkDestroyable returns an error if the container still has a kept volume.
+func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
+	for _, slot := range r.spec.Keep {
+		if config.Get(slot) != "" || config.Pending[slot] != "" {
+			return fmt.Errorf("%s is in reinstall.keep, but is still attached to the container", slot)
+		}
+	}
+	if r.spec.Check == nil {
+		return nil
+	}
+	return r.spec.Check(config)
+}
+
+// KeptVolumeMissingError reports that a kept volume is in neither container, because it was detached or its
+// container was destroyed.
+type KeptVolumeMissingError struct {
+	// Slot is the mount point, such as mp0.
+	Slot string
+}
+
+func (e *KeptVolumeMissingError) Error() string {
+	return e.Slot + " is in reinstall.keep, but its volume is in neither the container nor the temporary container that holds the kept volumes during a reinstall"
+}
+
+// checkKeptVolumes returns an error if a kept mount point is missing or is not a volume.
+func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconfig.Config) error {
+	held := map[string]codec.Mount{}
+	if r.holder.VMID != 0 {
+		holder, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
+		if err != nil {
+			return err
+		}
+		held = holder.Mounts()
+	}
+	for _, slot := range r.spec.Keep {
+		mount, here := config.Mounts()[slot]
+		_, there := held[slot]
+		switch {
+		case !here && !there:
+			return &KeptVolumeMissingError{Slot: slot}
+		case here && !mount.IsVolume():
+			return fmt.Errorf("%s is in reinstall.keep, but it mounts %s, which is not a storage volume", slot, mount.Volume)
+		case here && mount.IsDirectorySubvolume():
+			return fmt.Errorf("%s is in reinstall.keep, but Proxmox VE cannot reassign the subvolume %s", slot, mount.Volume)
+		}
+	}
+	return nil
+}
+
+// build recreates the container under its VMID.
+func (r *reinstallation) build(ctx context.Context) error {
+	spec := r.spec.New
+	spec.Node, spec.Rests = r.guest.Node, !r.wasRunning
+	// Volumes cannot be moved into a protected container. The caller's last write enables
+	// protection.
+	spec.Settings = maps.Clone(spec.Settings)
+	delete(spec.Settings, "protection")
+	if r.holder.VMID != 0 {
+		spec.Node = r.holder.Node // The volumes are on that node.
+		if err := r.checkHolderVolumes(ctx); err != nil {
+			return err
+		}
+	}
+	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
+	created.Warnings = append(r.created.Warnings, created.Warnings...)
+	r.created = created
+	r.created.Guest.VMID, r.created.Guest.UID = r.guest.VMID, r.guest.UID
+	r.created.Guest.Node = cmp.Or(r.created.Guest.Node, spec.Node) // After a failure, the next run resumes on this node.
+	if err != nil && r.holder.VMID != 0 {
+		return fmt.Errorf("%w. Its kept volumes and settings are safe in container %d, from which the next apply continues", err, r.holder.VMID)
+	}
+	if err != nil {
+		return err
+	}
+	r.guest = created.Guest
+	return r.moveBack(ctx)
+}
+
+// checkHolderVolumes returns an error if the holder lacks a kept volume.
+func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
+	return r.checkKeptVolumes(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
+}
+
+// moveBack restores the firewall, the ACL and the kept volumes, and destroys the holder.
+func (r *reinstallation) moveBack(ctx context.Context) error {
+	if err := r.restoreTags(ctx); err != nil {
+		return err
+	}
+	if err := r.tag(ctx, r.guest); err != nil {
+		return err
+	}
+	r.created.Guest = r.guest
+	if r.holder.VMID != 0 {
+		r.created.Own = nil // The moves below make this permission stale.
+		if err := r.restoreAccess(ctx); err != nil {
+			return err
+		}
+		for _, slot := range r.spec.Keep {
+			if err := r.move(ctx, r.holder, r.guest, slot); err != nil {
+				return err
+			}
+		}
+		if err := r.mountForeign(ctx); err != nil {
+			return err
+		}
+		if err := r.restoreReplicas(ctx); err != nil {
+			return err
+		}
+		if err := r.destroyHolder(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreTags writes the tags, which a container in a pool is created without.
+func (r *reinstallation) restoreTags(ctx context.Context) error {
+	tags := r.spec.New.Settings["tags"]
+	if tags == "" && r.created.Own == nil { // An earlier run has created the container.
+		tags = r.savedConfig["tags"]
+	}
+	if tags == "" || r.spec.New.Pool == "" {
+		return nil
+	}
+	r.created.Own = nil
+	_, err := lifecycle.Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if user, fleet := codec.SplitTags(config.Get("tags")); user == "" {
+			return proxmox.ConfigUpdate{Set: map[string]string{"tags": fleet.Join(tags)}}, nil
+		}
+		return proxmox.ConfigUpdate{}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot restore the tags: %w", err)
+	}
+	return nil
+}
+
+// excludeForeignVolumes excludes volumes owned by other guests from those to move.
+func (r *reinstallation) excludeForeignVolumes() {
+	r.foreign = map[string]string{}
+	r.spec.Keep = slices.DeleteFunc(slices.Clone(r.spec.Keep), func(slot string) bool {
+		line := cmp.Or(r.spec.OldConfig[slot], r.savedConfig[slot])
+		if !codec.IsForeign(codec.VolumeIn(line), r.guest.VMID) {
+			return false
+		}
+		r.foreign[slot] = line
+		return true
+	})
+}
+
+// mountForeign mounts the kept volumes of other guests in the new container.
+func (r *reinstallation) mountForeign(ctx context.Context) error {
+	if len(r.foreign) == 0 {
+		return nil
+	}
+	_, err := lifecycle.Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		missing := maps.Clone(r.foreign)
+		maps.DeleteFunc(missing, func(slot, _ string) bool { return config.Get(slot) != "" })
+		return proxmox.ConfigUpdate{Set: missing}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot mount the volumes of other guests again: %w", err)
+	}
+	return nil
+}
+
+// move reassigns a volume. If a user or HA has started the container in the meantime, it is stopped
+// again.
+func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
+	err := moveVolume(ctx, r.c, from, to, slot)
+	if !apierrors.IsRunning(err) {
+		return err
+	}
+	if _, err := lifecycle.Stop(ctx, r.c, from, nil, r.spec.Power); err != nil {
+		return fmt.Errorf("cannot stop %s: %w", from, err)
+	}
+	return moveVolume(ctx, r.c, from, to, slot)
+}
+
+// errHolderNotEmpty reports that a holder is not empty.
+var errHolderNotEmpty = errors.New("the temporary container of the reinstall still has volumes")
+
+// heldSlots returns the slots of a holder's volumes, except its root volume.
+func heldSlots(config *guestconfig.Config) []string {
+	slots := slices.Sorted(maps.Keys(config.Unused()))
+	for _, slot := range slices.Sorted(maps.Keys(config.Mounts())) {
+		if slot != "rootfs" {
+			slots = append(slots, slot)
+		}
+	}
+	return slots
+}
+
+func mustBeEmpty(config *guestconfig.Config) error {
+	if left := heldSlots(config); len(left) > 0 {
+		return fmt.Errorf("%w: %s", errHolderNotEmpty, strings.Join(left, ", "))
+	}
+	return nil
+}

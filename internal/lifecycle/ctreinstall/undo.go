@@ -1,0 +1,94 @@
+package ctreinstall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// oldSourceKey starts the line in a holder's description that records the source of the container
+// before its reinstall.
+const oldSourceKey = "terraform-proxmox-from="
+
+// parseOldSource parses the oldSourceKey line. It returns "" if there is none.
+func parseOldSource(description string) string {
+	for line := range codec.DescriptionLines(description) {
+		if source, ok := strings.CutPrefix(line, oldSourceKey); ok {
+			return source
+		}
+	}
+	return ""
+}
+
+// CanUndoReinstall reports whether a container that has a holder is still the one from before the
+// reinstall, with all of its volumes. A destroy that failed halfway has deleted some of them.
+func CanUndoReinstall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
+	look, err := c.Inspect(ctx, guest)
+	if err != nil || look.Ownership != proxmox.Ours {
+		return false, err
+	}
+	return hasItsVolumes(ctx, c, look.Config)
+}
+
+// hasItsVolumes reports false if a storage shows that a volume of the guest is missing.
+func hasItsVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (bool, error) {
+	for _, volid := range slices.Sorted(maps.Values(config.Volumes())) {
+		if codec.IsForeign(volid, config.VMID) || !c.View.ShowsVolumes(ctx, codec.Mount{Volume: volid}.Storage(), config.VMID, false) {
+			continue
+		}
+		if _, exists, err := c.Storage.Volume(ctx, config.Node, volid); err != nil || !exists {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// errUndoTooLate reports that the old container of a reinstall has gone since the plan.
+var errUndoTooLate = errors.New("the old container has been destroyed since the plan, in whole or in part: plan again")
+
+// UndoReinstall gives the volumes in a holder back to the old container, recreates its replication
+// jobs, and destroys the holder. If start is set, it starts a container that was running before. It
+// can be repeated after any error.
+func UndoReinstall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, start bool, o lifecycle.PowerOptions) error {
+	r := &reinstallation{c: c, spec: ReinstallSpec{Power: o}, guest: guest, holder: holder.Guest, replicas: holder.replicas}
+	if err := r.undo(ctx, holder.Slots, start && holder.WasRunning); err != nil {
+		return fmt.Errorf("undo the reinstall of %s: %w", guest, err)
+	}
+	return nil
+}
+
+func (r *reinstallation) undo(ctx context.Context, held []string, start bool) error {
+	// After a killed run, PVE may still be destroying the container.
+	if _, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node); err != nil {
+		return err
+	}
+	switch intact, err := CanUndoReinstall(ctx, r.c, r.guest); {
+	case err != nil:
+		return err
+	case !intact:
+		return errUndoTooLate
+	}
+	for _, slot := range held {
+		if err := r.move(ctx, r.holder, r.guest, slot); err != nil {
+			return err
+		}
+	}
+	if err := r.restoreReplicas(ctx); err != nil {
+		return err
+	}
+	// Only the holder records that the container was running.
+	if start {
+		if _, err := lifecycle.Power(ctx, r.c, r.guest, nil, lifecycle.PowerRunning, r.spec.Power); err != nil {
+			return err
+		}
+	}
+	return r.destroyHolder(ctx)
+}

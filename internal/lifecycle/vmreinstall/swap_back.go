@@ -1,0 +1,63 @@
+package vmreinstall
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// CanReturn reports whether a VM still has all disks from before its unfinished reinstall, and at
+// least one of them is detached.
+func (s Swap) CanReturn(config *guestconfig.Config) bool {
+	detached := false
+	for slot, volid := range s.Originals {
+		isUnused := len(lifecycle.UnusedSlotsOf(volid)(config)) > 0
+		if !isUnused && codec.VolumeIn(config.Get(slot)) != volid || config.Get(slot) == "" {
+			return false
+		}
+		detached = detached || isUnused
+	}
+	return detached && s.From != ""
+}
+
+// ErrNoWayBack reports that the disks from before a reinstall are gone.
+var ErrNoWayBack = errors.New("the VM no longer has all of its old disks")
+
+// SwapBack attaches the disks from before an unfinished reinstall to a stopped VM again, in one
+// call. The disks that they replace become unused, and [FinishSwap] deletes them. stopped is stored
+// in the swap record.
+func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
+	var returned string
+	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		swap, _ := SwapOf(config)
+		if returned != "" && swap.Source == returned && swap.Swapped(config) {
+			return proxmox.ConfigUpdate{}, nil // The response to an earlier attempt was lost.
+		}
+		if !swap.CanReturn(config) {
+			return proxmox.ConfigUpdate{}, ErrNoWayBack
+		}
+		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		for slot, volid := range swap.Originals {
+			current, err := codec.ParseDisk(config.Get(slot))
+			if err != nil {
+				return proxmox.ConfigUpdate{}, err
+			}
+			if current.Volume != volid {
+				swap.addOld(current.Volume)
+				update.Set[slot] = withVolume(current, volid)
+			}
+			swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return old == volid })
+		}
+		back := Swap{Source: swap.From, Old: swap.Old, Stopped: stopped, Copies: swap.Copies, Phase: SwapSwapped}
+		returned = back.Source
+		var err error
+		update.Set["description"], err = withMarker(config, back.Marker(guest))
+		return update, err
+	})
+	return err
+}

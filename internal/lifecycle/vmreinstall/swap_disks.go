@@ -1,0 +1,282 @@
+// Package vmreinstall reinstalls a VM in place. New disks are created in spare slots, swapped in
+// while the VM is stopped, and the old ones deleted. The marker records the swap, so a killed run
+// resumes, and the old disks can return.
+package vmreinstall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
+)
+
+// A VM is reinstalled by swapping disks, in three calls between which it always has one bootable
+// system disk:
+//
+//  1. [StageDisks] creates the new disks in spare SATA and IDE slots. These are not hot-plugged,
+//     so a running VM never sees two disks with the same file system labels. The same call notes
+//     the old volumes in the marker.
+//  2. [SwapDisks] moves them into their slots of the stopped VM. The old volumes become unused.
+//  3. [FinishSwap] deletes those, and the note.
+//
+// Each step finds out from the configuration what is left to do, so that a killed run is resumed.
+
+// stagedSerial is the prefix of a staged disk's serial number. Its target slot follows.
+const stagedSerial = "reinstall-"
+
+// stagedFor returns the target slot of a staged disk, or "" for any other drive.
+func stagedFor(value string) string {
+	disk, _ := codec.ParseDisk(value)
+	serial, _ := disk.Get("serial")
+	if slot, staged := strings.CutPrefix(serial, stagedSerial); staged && guestconfig.DiskSlots.Accepts(slot) {
+		return slot
+	}
+	return ""
+}
+
+// IsStaged reports whether a drive is the new disk of a reinstall, waiting in a spare slot.
+func IsStaged(value string) bool { return stagedFor(value) != "" }
+
+// stagingSlots are the slots that PVE never hot-plugs, least commonly used first.
+var stagingSlots = []string{"sata5", "sata4", "sata3", "sata2", "sata1", "sata0", "ide3", "ide1", "ide0", "ide2"}
+
+// stagedDisks maps each target slot to the spare slot that contains its new disk.
+func stagedDisks(config *guestconfig.Config) map[string]string {
+	staged := map[string]string{}
+	for _, spare := range stagingSlots {
+		if slot := stagedFor(config.Wanted(spare)); slot != "" {
+			staged[slot] = spare
+		}
+	}
+	return staged
+}
+
+// SpareSlots returns the free slots in which a new disk can be staged.
+func SpareSlots(config *guestconfig.Config) []string {
+	return slices.DeleteFunc(slices.Clone(stagingSlots), func(slot string) bool { return config.Get(slot) != "" || config.Pending[slot] != "" })
+}
+
+// ErrNoSpareSlot reports that a VM has too few free slots for its new disks.
+var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: free a slot, or add disks to reinstall.keep so that fewer are replaced")
+
+// DiscardStaged removes the disks that an earlier run staged from a different source. It returns
+// own if there was nothing to remove.
+func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string) (*proxmox.Owned, error) {
+	stale := func(config *guestconfig.Config) []string {
+		if swap, _ := SwapOf(config); swap.Source == source && source != "" {
+			return nil
+		}
+		return slices.Sorted(maps.Values(stagedDisks(config)))
+	}
+	if own != nil && len(stale(own.Config())) == 0 {
+		return own, nil
+	}
+	// A pending disk cannot be deleted. Reverting makes it an unused volume, which is deleted at
+	// the end.
+	_, err := lifecycle.Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		pending := slices.DeleteFunc(stale(config), func(spare string) bool { return config.Get(spare) != "" })
+		if len(pending) == 0 {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		swap, _ := SwapOf(config)
+		for _, spare := range pending {
+			swap.addOld(codec.VolumeIn(config.Pending[spare]))
+		}
+		description, err := withMarker(config, swap.Marker(guest))
+		return proxmox.ConfigUpdate{Revert: pending, Set: map[string]string{"description": description}}, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if own, err = c.Gate.Own(ctx, guest); err != nil {
+		return nil, err
+	}
+	// A staged disk is a copy that the reinstall has made, and that the VM has never used.
+	return nil, lifecycle.DeleteVolumes(ctx, c, guest, own, lifecycle.DeletionsIn(own.Config(), stale(own.Config())...))
+}
+
+// StageDisks creates the new disks while the VM keeps running. disks maps each slot to the property
+// string that creates its replacement. fresh is the record to use if the marker has none yet.
+func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string) error {
+	var storages []string
+	for _, value := range disks {
+		storages = append(storages, codec.Disk{Volume: codec.VolumeIn(value)}.Storage())
+	}
+	var tried proxmox.ConfigUpdate
+	t := lifecycle.NewTraces(c, guest)
+	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
+		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks); err != nil || lifecycle.IsEmptyUpdate(tried) {
+			return err
+		}
+		if _, err := c.Gate.OwnVolumes(ctx, own, slices.Sorted(maps.Keys(disks))...); err != nil {
+			return err
+		}
+		if err := checkSwappable(ctx, c, own.Config()); err != nil {
+			return err
+		}
+		return lifecycle.WriteTraced(ctx, t, own, tried)
+	})
+	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
+}
+
+// stagingUpdate returns the update that stages the disks that are not yet staged or swapped.
+func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
+	swap, begun := SwapOf(config)
+	if !begun {
+		swap = fresh
+	}
+	resumes, swapped := begun && swap.Source == fresh.Source, swap.Phase != SwapStaging
+	if swap.Phase == SwapKept {
+		swap.Stopped = fresh.Stopped
+	}
+	if begun && !resumes && swap.Swapped(config) {
+		swap.Again = true
+		if len(swap.Originals) == 0 {
+			swap.From = swap.Source
+		}
+	}
+	swap.Copies = swap.Copies || fresh.Copies
+	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, SpareSlots(config), stagedDisks(config)
+	for _, slot := range slices.Sorted(maps.Keys(disks)) {
+		old := codec.VolumeIn(config.Get(slot))
+		switch {
+		case resumes && (staged[slot] != "" || swapped && !slices.Contains(swap.Old, old)):
+			continue
+		case len(spares) == 0:
+			return proxmox.ConfigUpdate{}, ErrNoSpareSlot
+		}
+		// Exclude the staged disk from backups and replication.
+		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+stagedSerial+slot, spares[1:]
+		swap.addOld(old)
+		if swap.From != "" {
+			swap.addOriginal(slot, old)
+		}
+	}
+	if len(update.Set) == 0 {
+		return update, nil
+	}
+	swap.Source, swap.Phase, swap.swaps = fresh.Source, SwapStaging, swap.unfinished(config)
+	var err error
+	update.Set["description"], err = withMarker(config, swap.Marker(guest))
+	return update, err
+}
+
+// checkSwappable rejects a VM whose old disks could not be deleted.
+func checkSwappable(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
+	if lifecycle.IsProtected(config) {
+		return lifecycle.ErrProtected
+	}
+	if config.Get("parent") == "" {
+		return nil
+	}
+	snapshots, err := c.VMs.Snapshots(ctx, config.Node, config.VMID)
+	if err == nil && len(snapshots) > 0 {
+		err = fmt.Errorf("the VM's snapshots refer to the old disks: delete the snapshots %s first", strings.Join(proxmox.SnapshotNames(snapshots), ", "))
+	}
+	return err
+}
+
+// StagedVolumes returns the IDs of the new disks that are waiting to be swapped in.
+func StagedVolumes(config *guestconfig.Config) (volids []string) {
+	for _, spare := range stagedDisks(config) {
+		volids = append(volids, codec.VolumeIn(config.Wanted(spare)))
+	}
+	return volids
+}
+
+// HasStaged reports whether new disks are waiting to be swapped in.
+func HasStaged(config *guestconfig.Config) bool { return len(stagedDisks(config)) > 0 }
+
+// SwapDisks moves the staged disks of a stopped VM into their slots in one call, keeping the
+// options of the disks that they replace. stopped is stored in the swap record.
+func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
+	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		swap, _ := SwapOf(config)
+		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		for slot, spare := range stagedDisks(config) {
+			old, err := codec.ParseDisk(config.Wanted(slot))
+			if err != nil || !slices.Contains(swap.Old, old.Volume) {
+				return proxmox.ConfigUpdate{}, fmt.Errorf("the disk in %s changed since the reinstall started, so it was not replaced: "+
+					"remove the new disk in slot %s in Proxmox VE and apply again", slot, spare)
+			}
+			update.Set[slot] = withVolume(old, codec.VolumeIn(config.Wanted(spare)))
+			update.Delete = append(update.Delete, spare)
+		}
+		if len(update.Set) == 0 {
+			return update, nil
+		}
+		swap.Stopped = stopped
+		swap.countSwap(config)
+		var err error
+		update.Set["description"], err = withMarker(config, swap.Marker(guest))
+		return update, err
+	})
+	return err
+}
+
+// withVolume returns a disk's options with another volume.
+func withVolume(disk codec.Disk, volid string) string {
+	for _, name := range []string{"", "file", "size", "format"} {
+		disk.Delete(name)
+	}
+	return strings.TrimSuffix(volid+","+disk.Text(), ",")
+}
+
+// FinishSwap deletes the old volumes and the swap record in one call, because other volumes can
+// reuse their names afterward. list must have them all. completion may be nil. It returns the resulting
+// configuration.
+func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions) (*guestconfig.Config, error) {
+	var tried proxmox.ConfigUpdate
+	t := lifecycle.NewTraces(c, guest)
+	before, err := lifecycle.Perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
+		swap, inProgress := SwapOf(own.Config())
+		if tried = (proxmox.ConfigUpdate{}); !inProgress {
+			return nil
+		}
+		description, err := withMarker(own.Config(), codec.Marker{UID: guest.UID, VMID: guest.VMID, Reinstalls: Count(own.Config())})
+		if err != nil {
+			return err
+		}
+		tried = proxmox.ConfigUpdate{Set: map[string]string{"description": description}, Delete: lifecycle.UnusedSlotsOf(swap.Old...)(own.Config())}
+		return lifecycle.DeleteTraced(ctx, t, own, list, tried)
+	})
+	if err := t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err)); err != nil {
+		return nil, err
+	}
+	after := *before
+	after.Current = maps.Clone(before.Current)
+	maps.Copy(after.Current, tried.Set)
+	maps.DeleteFunc(after.Current, func(key, _ string) bool { return slices.Contains(tried.Delete, key) })
+	return &after, nil
+}
+
+// StopIfUp stops a VM unless it is stopped, and reports whether it was running or paused.
+func StopIfUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o lifecycle.PowerOptions) (wasUp bool, _ error) {
+	err := c.Retry(ctx, func() (again bool, err error) {
+		if own == nil {
+			if own, err = c.Gate.Own(ctx, guest); err != nil {
+				return false, err
+			}
+		}
+		status, err := c.VMs.Status(ctx, own.Node(), own.VMID())
+		if err == nil && status.Lock != "" {
+			// The power state reported during a backup may be the backup's doing.
+			own = nil
+			return true, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: guest.VMID, Node: guest.Node, Lock: status.Lock}
+		}
+		wasUp = status.Running()
+		return false, err
+	})
+	if err == nil && wasUp {
+		_, err = lifecycle.Stop(ctx, c, guest, own, o)
+	}
+	return wasUp, err
+}

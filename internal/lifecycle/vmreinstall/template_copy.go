@@ -1,0 +1,118 @@
+package vmreinstall
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// PVE copies a VM's disk only on that VM's node, even from a shared storage. So a VM is reinstalled
+// from a template on another node through a temporary clone of it, which is created as a new VM
+// would be and never starts. The VM's swap record tells that there may be one, and its name and uid
+// follow from the VM's, so that a later run finds it.
+
+func copyName(guest proxmox.Guest) string { return fmt.Sprintf("reinstalls-%d", guest.VMID) }
+
+func copyUID(guest proxmox.Guest) string {
+	b := sha256.Sum256([]byte("template copy of " + guest.UID))
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
+}
+
+// CopyTemplate creates the temporary clone on a VM's node, and returns it with its configuration.
+// spec has the route, and storage is as in [Migrate]. The clone has a VMID whenever it may exist,
+// also after an error, and the caller then destroys it.
+func CopyTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, spec lifecycle.CloneSpec, storage string) (proxmox.Guest, *guestconfig.Config, error) {
+	spec.Name, spec.UID = copyName(guest), copyUID(guest)
+	spec.Description = fmt.Sprintf("A temporary clone from which VM %d is reinstalled. The next apply or destroy of that VM deletes it.", guest.VMID)
+	created, err := lifecycle.CreateClone(ctx, c, spec)
+	if err != nil {
+		return created.Guest, nil, err
+	}
+	clone := created.Guest
+	config, err := lifecycle.Configure(ctx, c, clone, created.Own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return unguarded(config), nil
+	})
+	if err != nil || config.Node == guest.Node {
+		return clone, config, err
+	}
+	if _, err := lifecycle.Migrate(ctx, c, clone, nil, guest.Node, storage, lifecycle.PowerOptions{Progress: spec.Progress}); err != nil {
+		return clone, nil, err
+	}
+	clone.Node = guest.Node
+	config, err = c.VMs.Pending(ctx, clone.Node, clone.VMID)
+	return clone, config, err
+}
+
+// unguarded returns the update that lets a clone be destroyed, and keeps it from starting.
+func unguarded(config *guestconfig.Config) proxmox.ConfigUpdate {
+	var update proxmox.ConfigUpdate
+	for _, key := range []string{"onboot", "protection"} {
+		if config.Get(key) == "1" {
+			update.Delete = append(update.Delete, key)
+		}
+	}
+	return update
+}
+
+// DestroyCopy destroys a temporary clone.
+func DestroyCopy(ctx context.Context, c *proxmox.Client, clone proxmox.Guest) error {
+	_, err := lifecycle.Destroy(ctx, c, clone, lifecycle.DestroyOptions{})
+	if errors.Is(err, lifecycle.ErrProtected) {
+		if _, err = lifecycle.Configure(ctx, c, clone, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) { return unguarded(config), nil }); err == nil {
+			_, err = lifecycle.Destroy(ctx, c, clone, lifecycle.DestroyOptions{})
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("destroy the temporary clone, VM %d: %w", clone.VMID, err)
+	}
+	return nil
+}
+
+// DestroyLeftCopies destroys the temporary clones that earlier runs left for a VM.
+func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+	resources, err := c.Cluster.Resources(c.RequireQuorum(ctx), "vm")
+	if err != nil {
+		return err
+	}
+	for _, r := range resources {
+		if r.Type != string(guestconfig.KindVM) || r.VMID == guest.VMID || !c.VMIDRange().Contains(r.VMID) {
+			continue
+		}
+		if named, err := lifecycle.MayBeNamed(ctx, c, r, copyName(guest)); err == nil && !named {
+			continue
+		}
+		clone := proxmox.Guest{Kind: guestconfig.KindVM, VMID: r.VMID, Node: r.Node, UID: copyUID(guest)}
+		seen, err := lifecycle.AwaitSettled(ctx, c, clone, r.Node)
+		switch {
+		case err != nil:
+			return err
+		case seen.Ownership().Owned():
+			clone.Node = seen.Node()
+			if err := DestroyCopy(ctx, c, clone); err != nil {
+				return err
+			}
+		case seen.Ownership() == proxmox.Unreachable && r.Name == copyName(guest):
+			return fmt.Errorf("destroy the temporary clone: %w", c.Gate.Refusal(clone, seen))
+		}
+	}
+	return nil
+}
+
+// RecordCopy writes the swap record before the temporary clone is created, and reports whether any
+// of the disks still has to be staged. The arguments are those of [StageDisks].
+func RecordCopy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string) (needed bool, _ error) {
+	fresh.Copies = true
+	_, err := lifecycle.Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		staging, err := stagingUpdate(config, guest, fresh, disks)
+		if needed = !lifecycle.IsEmptyUpdate(staging); err != nil || !needed {
+			return proxmox.ConfigUpdate{}, err
+		}
+		return proxmox.ConfigUpdate{Set: map[string]string{"description": staging.Set["description"]}}, checkSwappable(ctx, c, config)
+	})
+	return needed, err
+}

@@ -1,0 +1,75 @@
+package vmreinstall
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
+)
+
+// EFISlot is the slot of a VM's EFI disk.
+const EFISlot = "efidisk0"
+
+// CanUnlinkEFIDisk reports whether [UnlinkEFIDisk] works on a VM's node with this token. Before 9.2.5
+// (qemu-server 9.1.19), a VM that imports one of its own volumes waits for its own lock.
+func CanUnlinkEFIDisk(ctx context.Context, c *proxmox.Client, vm *guestconfig.Config) bool {
+	version, err := c.Nodes.Version(ctx, vm.Node)
+	if err != nil || slices.Compare([]int{version.Major, version.Minor, version.Patch}, []int{9, 2, 5}) < 0 {
+		return false
+	}
+	held, err := c.View.Permissions(ctx)
+	return err == nil && held.Holds(proxmox.GuestACLPath(vm.VMID), "VM.Clone")
+}
+
+// UnlinkEFIDisk replaces the EFI disk of a stopped VM that is being reinstalled with a full copy, if
+// it is a linked clone. PVE does not move a disk within its storage, so the VM imports it. The old
+// volume is noted for [FinishSwap] in the same call, as is stopped. last is the configuration as last
+// read.
+func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, stopped bool) error {
+	storage := codec.Disk{Volume: last.Volumes()[EFISlot]}.Storage()
+	var tried proxmox.ConfigUpdate
+	t := lifecycle.NewTraces(c, guest)
+	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{storage}}, guest, nil, func(own *proxmox.Owned) error {
+		config := own.Config()
+		disk, err := codec.ParseDisk(config.Get(EFISlot))
+		if tried = (proxmox.ConfigUpdate{}); err != nil || !disk.IsLinked() {
+			return err
+		}
+		if _, err := c.Gate.OwnVolume(ctx, own, EFISlot); err != nil {
+			return err
+		}
+		swap, _ := SwapOf(config)
+		swap.addOld(disk.Volume)
+		swap.Stopped = stopped
+		description, err := withMarker(config, swap.Marker(guest))
+		if err != nil {
+			return err
+		}
+		tried.Set = map[string]string{EFISlot: importOf(disk), "description": description}
+		return lifecycle.WriteTraced(ctx, t, own, tried)
+	})
+	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
+}
+
+// importOf returns the value that replaces an EFI disk with a copy of itself. For an import, PVE
+// requires two options that otherwise have defaults.
+func importOf(disk codec.Disk) string {
+	value := fmt.Sprintf("%s:0,import-from=%s,format=%s", disk.Storage(), disk.Volume, disk.VolumeFormat())
+	for _, name := range []string{"", "file", "size", "format"} {
+		disk.Delete(name)
+	}
+	if options := disk.Text(); options != "" {
+		value += "," + options
+	}
+	for _, option := range [][2]string{{"efitype", "2m"}, {"pre-enrolled-keys", "0"}} {
+		if _, set := disk.Get(option[0]); !set {
+			value += "," + option[0] + "=" + option[1]
+		}
+	}
+	return value
+}

@@ -1,0 +1,103 @@
+package volumes
+
+import (
+	"context"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// PVE's bulk start skips only templates, its bulk migration only VMs with devices of their node,
+// and only root@pam can lock a VM. So a holder gets two guards: a machine type that no QEMU can
+// start, and, if its volume is local, a USB device whose mapping exists on no node.
+const (
+	guardMachine = "pc-i440fx-99.0"
+	guardMapping = "terraform-volume-holder"
+	guardDevice  = "mapping=" + guardMapping
+	// GuardMappingPath is the ACL path on which the guard against migration needs Mapping.Use.
+	GuardMappingPath = "/mapping/usb/" + guardMapping
+)
+
+// guardSlots are the USB slots that every machine type has.
+var guardSlots = []string{"usb0", "usb1", "usb2", "usb3", "usb4"}
+
+// guardRights reports which guards the token may set. path is the ACL path of the holder, or of the
+// pool that it is created in; "" stands for any VM. The guards are optional, so that a token
+// without these privileges keeps working.
+func guardRights(ctx context.Context, c *proxmox.Client, path string) (machine, device bool, _ error) {
+	const hardware = "VM.Config.HWType"
+	held, err := c.View.Permissions(ctx)
+	if machine = held.Below("/vms", hardware); !machine && path != "" {
+		machine = held.Holds(path, hardware)
+	}
+	return machine, machine && held.Holds(GuardMappingPath, "Mapping.Use"), err
+}
+
+// NewGuards returns the settings that guard a new holder. complete is false if the token may not
+// set all that it needs.
+func NewGuards(ctx context.Context, c *proxmox.Client, s VolumeSpec) (settings map[string]string, complete bool, _ error) {
+	shared, err := c.View.SharesStorage(ctx, s.Node, s.Storage)
+	if err != nil {
+		return nil, false, err
+	}
+	path := ""
+	if s.Pool != "" {
+		path = "/pool/" + s.Pool
+	}
+	machine, device, err := guardRights(ctx, c, path)
+	settings = map[string]string{}
+	if machine {
+		settings["machine"] = guardMachine
+	}
+	if device && !shared {
+		settings[guardSlots[0]] = guardDevice
+	}
+	return settings, machine && (device || shared), err
+}
+
+// guardUpdate returns the update that gives a volume's holder the guards that it lacks, as far as
+// the token may.
+func guardUpdate(ctx context.Context, c *proxmox.Client, v HeldVolume) (proxmox.ConfigUpdate, error) {
+	update := proxmox.ConfigUpdate{Set: map[string]string{}}
+	local, err := holdsLocal(ctx, c, v.config)
+	guarded := slices.IndexFunc(guardSlots, func(slot string) bool { return v.config.Wanted(slot) == guardDevice })
+	startable := v.config.Wanted("machine") != guardMachine && !startsForBackups(v)
+	if err != nil || !startable && local == (guarded >= 0) {
+		return update, err
+	}
+	machine, device, err := guardRights(ctx, c, proxmox.GuestACLPath(v.Holder.VMID))
+	if machine && startable {
+		update.Set["machine"] = guardMachine
+	}
+	switch free := slices.IndexFunc(guardSlots, func(slot string) bool { return v.config.Wanted(slot) == "" }); {
+	case device && local && guarded < 0 && free >= 0:
+		update.Set[guardSlots[free]] = guardDevice
+	case device && !local && guarded >= 0:
+		update.Delete = []string{guardSlots[guarded]}
+	}
+	return update, err
+}
+
+// holdsLocal reports whether a holder has a disk on a storage that is not shared.
+func holdsLocal(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (bool, error) {
+	for _, v := range OwnDisks(config) {
+		if shared, err := c.View.SharesStorage(ctx, config.Node, v.Disk.Storage()); err != nil || !shared {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// startsForBackups reports whether an adopted holder has other disks that its backups include. PVE
+// has to start it for those.
+func startsForBackups(v HeldVolume) bool {
+	for slot, volid := range v.config.Volumes() {
+		disk, _ := codec.ParseDisk(v.config.Get(slot)) // A disk that cannot be parsed counts as included.
+		if backup, _ := disk.Get("backup"); volid != v.ID() && backup != "0" && !guestconfig.UnusedSlots.Has(slot) {
+			return true
+		}
+	}
+	return false
+}

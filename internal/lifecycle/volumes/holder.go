@@ -1,0 +1,262 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// PVE deletes a volume with the guest whose VMID is in its name. A volume that must outlive the VMs
+// that use it therefore belongs to a holder: a marked, protected VM that never starts. The holder's
+// notes have a line for each such volume:
+//
+//	terraform-proxmox-volume=<slot>/<name>[/new|/<vmid>]
+//
+// "new" marks a volume that was never attached; a VMID is the VM that attached it last.
+const (
+	volumeKey = "terraform-proxmox-volume="
+	volumeNew = "new"
+)
+
+// bootNetwork makes a holder boot only from the network, so that it never boots from the data.
+const bootNetwork = "n"
+
+// HeldVolume is a volume owned by a holder.
+type HeldVolume struct {
+	Holder proxmox.Guest
+	Slot   string
+	Disk   codec.Disk
+	// Name is "" if the holder's notes have no line for the slot.
+	Name string
+	// Secured is set if the holder is configured as [SecureVolume] leaves it, apart from its guards.
+	Secured bool
+	// Former are the IDs that the volume had before its holder's disk was moved, if the caller knows.
+	Former []string
+
+	// user is the last field of the volume's line.
+	user string
+	// config is the holder's configuration.
+	config *guestconfig.Config
+}
+
+// ID returns the volume ID.
+func (v HeldVolume) ID() string { return v.Disk.Volume }
+
+// HolderHas reports whether the volume's holder has a volume among its disks.
+func (v HeldVolume) HolderHas(volid string) bool { return v.config.SlotOf(volid) != "" }
+
+// OldCopies returns the volumes that moves of this one left as unused disks of its holder.
+func (v HeldVolume) OldCopies() []string {
+	var copies []string
+	for _, slot := range lifecycle.UnusedSlotsOf(v.Former...)(v.config) {
+		copies = append(copies, codec.VolumeIn(v.config.Get(slot)))
+	}
+	return copies
+}
+
+// Remainder returns the volumes for which the holder outlives this one, unless another held volume
+// is among them.
+func (v HeldVolume) Remainder() []string {
+	if slices.ContainsFunc(OwnDisks(v.config), func(other HeldVolume) bool { return other.Name != "" && other.Slot != v.Slot }) {
+		return nil
+	}
+	return otherVolumes(v.config, v)
+}
+
+func (v HeldVolume) line() string {
+	return strings.TrimSuffix(volumeKey+v.Slot+"/"+v.Name+"/"+v.user, "/")
+}
+
+// HoldsVolumes reports whether a guest is a volume holder rather than an ordinary VM.
+func HoldsVolumes(config *guestconfig.Config) bool {
+	_, marked := config.Marker()
+	return marked && config.Kind == guestconfig.KindVM && len(volumeLines(config.Description())) > 0
+}
+
+// volumeLines parses the names and users in a holder's notes, by slot.
+func volumeLines(description string) map[string]HeldVolume {
+	noted := map[string]HeldVolume{}
+	for line := range codec.DescriptionLines(description) {
+		if rest, ok := strings.CutPrefix(line, volumeKey); ok {
+			slot, rest, _ := strings.Cut(rest, "/")
+			name, user, _ := strings.Cut(rest, "/")
+			noted[slot] = HeldVolume{Name: name, user: user}
+		}
+	}
+	return noted
+}
+
+// OwnDisks returns the disks whose volumes a VM owns, sorted by slot, whether or not its notes list
+// them.
+func OwnDisks(config *guestconfig.Config) []HeldVolume {
+	marker, marked := config.Marker()
+	holder := proxmox.Guest{
+		Kind: guestconfig.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(),
+	}
+	safe := marked && !marker.Creating && lifecycle.IsProtected(config) && config.Get("onboot") != "1" && config.Wanted("boot") == bootNetwork
+	noted, disks := volumeLines(config.Description()), config.Disks()
+	var volumes []HeldVolume
+	for _, slot := range slices.Sorted(maps.Keys(disks)) {
+		v := noted[slot]
+		v.Holder, v.Slot, v.Disk, v.config = holder, slot, disks[slot], config
+		backup, _ := v.Disk.Get("backup")
+		v.Secured = safe && v.Name != "" && backup == "0"
+		if v.Disk.Storage() != "" && !codec.IsForeign(v.ID(), config.VMID) {
+			volumes = append(volumes, v)
+		}
+	}
+	return volumes
+}
+
+// FindVolume finds a holder's volume by ID, or else by name, because a move to another storage
+// changes the ID. name may be "".
+func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, bool) {
+	volumes := OwnDisks(config)
+	i := slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.ID() == volid })
+	if i < 0 && name != "" {
+		i = slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.Name == name })
+	}
+	if i < 0 {
+		return HeldVolume{}, false
+	}
+	return volumes[i], true
+}
+
+// ErrNotHeld reports a volume whose owner exists but is not its holder.
+var ErrNotHeld = errors.New("is not a proxmox_volume")
+
+// LookUpVolume finds a volume and its holder by volume ID. It fails unless the owner is a managed
+// holder.
+func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVolume, error) {
+	owner := proxmox.Guest{Kind: guestconfig.KindVM, VMID: codec.VolumeOwner(volid)}
+	if owner.VMID == 0 {
+		return HeldVolume{}, fmt.Errorf("%s is not the ID of a VM volume", volid)
+	}
+	if err := c.Gate.CheckRange(owner); err != nil {
+		return HeldVolume{}, fmt.Errorf("%s belongs to an unmanaged guest: %w", volid, err)
+	}
+	s, err := c.Gate.Observe(ctx, owner)
+	switch {
+	case err != nil:
+		return HeldVolume{}, err
+	case s.Config() == nil:
+		return HeldVolume{}, fmt.Errorf("cannot read the VM that owns volume %s: %w", volid, c.Gate.Refusal(owner, s))
+	}
+	v, found := FindVolume(s.Config(), volid, "")
+	if !found || v.Name == "" || !HoldsVolumes(s.Config()) {
+		return HeldVolume{}, fmt.Errorf("%s %w: its owner, VM %d, is not one of the stopped helper VMs that the provider keeps for volumes. Import it as a proxmox_volume first", volid, ErrNotHeld, owner.VMID)
+	}
+	return v, nil
+}
+
+// withLine returns a holder's notes without the marker and with the slot's line replaced. An empty
+// line removes it.
+func withLine(description, slot, line string) string {
+	var lines []string
+	for each := range strings.Lines(codec.SplitDescription(description)) {
+		if each = strings.TrimRight(each, "\r\n"); !strings.HasPrefix(strings.TrimSpace(each), volumeKey+slot+"/") {
+			lines = append(lines, each)
+		}
+	}
+	return strings.TrimSpace(strings.Join(append(lines, line), "\n"))
+}
+
+// noteUpdate returns the update that replaces a slot's line in a holder's notes and writes a
+// finished marker with uid.
+func noteUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
+	update := proxmox.ConfigUpdate{Set: map[string]string{}}
+	description, err := codec.JoinDescription(withLine(config.Description(), slot, line), codec.Marker{UID: uid, VMID: config.VMID})
+	if description != strings.TrimSpace(config.Description()) {
+		update.Set["description"] = description
+	}
+	return update, err
+}
+
+// changeVolume applies the update from build to a holder. build receives the volume as the gate
+// read it.
+func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build func(*guestconfig.Config, HeldVolume) (proxmox.ConfigUpdate, error)) error {
+	_, err := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		now, found := FindVolume(config, v.ID(), "")
+		if !found {
+			return proxmox.ConfigUpdate{}, fmt.Errorf("%s, the helper VM that owned volume %s, no longer has it", v.Holder, v.ID())
+		}
+		return build(config, now)
+	})
+	return err
+}
+
+// withProperty returns a disk's property string with one property set.
+func withProperty(line, name, value string) string {
+	kept := slices.DeleteFunc(strings.Split(line, ","), func(each string) bool { return strings.HasPrefix(each, name+"=") })
+	return strings.Join(append(kept, name+"="+value), ",")
+}
+
+// SecureVolume records a volume's name in its holder's notes, protects and guards the holder, turns
+// off its start at boot, and excludes the volume from the holder's backups, because the VM that
+// uses it backs it up.
+func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name string) error {
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		guards, err := guardUpdate(ctx, c, now)
+		if err != nil || now.Secured && now.Name == name {
+			return guards, err
+		}
+		renames := config.Name() == volumeHolderName(now.Name) && now.Name != name
+		now.Name = name
+		update, err := noteUpdate(config, v.Holder.UID, now.Slot, now.line())
+		maps.Copy(update.Set, guards.Set)
+		update.Set["protection"], update.Delete = "1", guards.Delete
+		if renames {
+			update.Set["name"] = volumeHolderName(name)
+		}
+		if backup, _ := now.Disk.Get("backup"); backup != "0" {
+			update.Set[now.Slot] = withProperty(config.Get(now.Slot), "backup", "0")
+		}
+		if config.Get("onboot") == "1" {
+			update.Delete = append(update.Delete, "onboot")
+		}
+		if config.Get("boot") != bootNetwork {
+			update.Set["boot"] = bootNetwork
+		}
+		return update, err
+	})
+}
+
+// AdoptVolume marks an unmanaged VM as the holder of one of its volumes, in one write. v.Holder has
+// the UID to assign. It returns the holder's actual UID, which differs if another of its volumes
+// was adopted first.
+func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid string, _ error) {
+	s, err := c.Gate.Observe(ctx, v.Holder)
+	if err != nil {
+		return "", err
+	}
+	if config := s.Config(); config != nil && HoldsVolumes(config) && config.SMBIOSUUID() == v.Holder.SMBIOSUUID {
+		marker, _ := config.Marker()
+		return marker.UID, nil
+	}
+	return v.Holder.UID, c.MarkAndEdit(ctx, v.Holder, func(description string) string { return withLine(description, v.Slot, v.line()) })
+}
+
+// NoteVolumeUser records in the holder's notes that a VM has attached a volume. If two VMs do so
+// concurrently, the second gets a [*VolumeInUseError] before it starts.
+func NoteVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid int) error {
+	v, err := LookUpVolume(ctx, c, volid)
+	if err != nil {
+		return err
+	}
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		if err := checkNotedUser(ctx, c, now, vmid); err != nil {
+			return proxmox.ConfigUpdate{}, err
+		}
+		now.user = strconv.Itoa(vmid)
+		return noteUpdate(config, v.Holder.UID, now.Slot, now.line())
+	})
+}

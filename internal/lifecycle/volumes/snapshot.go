@@ -1,0 +1,219 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
+)
+
+// SnapshotExistsError reports that a guest already has a snapshot with that name, which this call
+// did not create.
+type SnapshotExistsError struct {
+	Guest proxmox.Guest
+	Name  string
+}
+
+func (e *SnapshotExistsError) Error() string {
+	return fmt.Sprintf("%s already has a snapshot named %q", e.Guest, e.Name)
+}
+
+// TakenSnapshot is the result of [Snapshot].
+type TakenSnapshot struct {
+	proxmox.Snapshot
+	// Unrecorded is why the holder of one of the guest's volumes has no record of the snapshot.
+	Unrecorded error
+}
+
+// Snapshot creates a snapshot of a guest and returns it as read back from PVE. Its name is recorded
+// first in the holders of the guest's volumes, so that a killed run leaves no unrecorded snapshot.
+func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (TakenSnapshot, error) {
+	own, err := lifecycle.AwaitSnapshotLock(ctx, c, guest)
+	if err != nil {
+		return TakenSnapshot{}, err
+	}
+	config := own.Config()
+	held, unread := heldAmong(ctx, c, guest.VMID, attachedForeign(config))
+	if err := checkSnapshotName(held, config, r.Name); err != nil {
+		return TakenSnapshot{}, err
+	}
+	unrecorded := errors.Join(unread, recordSnapshotsOf(ctx, c, config, held, r.Name))
+	made, err := takeSnapshot(ctx, c, guest, own, r, progress)
+	if err != nil && ctx.Err() == nil {
+		_ = updateSnapshotRecords(ctx, c, config, attachedForeign(config)) // At worst, the name stays recorded.
+	}
+	return TakenSnapshot{Snapshot: made, Unrecorded: unrecorded}, err
+}
+
+func takeSnapshot(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, r proxmox.SnapshotRequest, progress func(string),
+) (proxmox.Snapshot, error) {
+	service := c.Guests(guest.GuestKind())
+	_, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
+		if _, exists, err := FindSnapshot(ctx, c, own.Config(), r.Name); err != nil || exists {
+			return orExists(err, guest, r.Name)
+		}
+		return lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"snapshot", progress, func(own *proxmox.Owned) (codec.UPID, error) { return service.Snapshot(ctx, own, r) })
+	})
+	if err != nil {
+		return proxmox.Snapshot{}, freeSavedMemory(ctx, c, guest, r, err)
+	}
+	own, err = c.Gate.Own(ctx, guest)
+	if err != nil {
+		return proxmox.Snapshot{}, err
+	}
+	made, exists, err := FindSnapshot(ctx, c, own.Config(), r.Name)
+	if err == nil && !exists {
+		err = fmt.Errorf("the snapshot %q of %s was created, but no longer exists", r.Name, guest)
+	}
+	return made, err
+}
+
+func orExists(err error, guest proxmox.Guest, name string) error {
+	if err != nil {
+		return err
+	}
+	return &SnapshotExistsError{Guest: guest, Name: name}
+}
+
+// taskPrefix is the prefix of the task types for each kind of guest.
+var taskPrefix = map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "vz"}
+
+// FindSnapshot finds a snapshot by name, of the guest that config belongs to.
+func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string) (proxmox.Snapshot, bool, error) {
+	all, err := c.Guests(config.Kind).Snapshots(ctx, config.Node, config.VMID)
+	i := slices.IndexFunc(all, func(s proxmox.Snapshot) bool { return s.Name == name })
+	if err != nil || i < 0 {
+		return proxmox.Snapshot{}, false, err
+	}
+	return all[i], true, nil
+}
+
+// SeekSnapshot is like [FindSnapshot], but confirms that the snapshot is really gone or is not the
+// expected one.
+func SeekSnapshot(
+	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isMeant func(proxmox.Snapshot) bool,
+) (found proxmox.Snapshot, exists bool, err error) {
+	_, err = c.FindWithQuorum(ctx, func(ctx context.Context) (_ bool, err error) {
+		found, exists, err = FindSnapshot(ctx, c, config, name)
+		return exists && isMeant(found), err
+	})
+	return found, exists, err
+}
+
+// SetSnapshotDescription changes a snapshot's description.
+func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string) error {
+	_, err := lifecycle.Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+		return c.Guests(guest.GuestKind()).SetSnapshotDescription(ctx, own, name, description)
+	})
+	return err
+}
+
+// DeleteSnapshot deletes a snapshot if isMeant accepts it. It reports false, and deletes nothing,
+// if a different snapshot has the name. It succeeds if there is none.
+func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
+	same = true
+	service := c.Guests(guest.GuestKind())
+	own, err := lifecycle.AwaitSnapshotLock(ctx, c, guest)
+	if err != nil {
+		return same, err
+	}
+	var stale *lifecycle.StaleLockError
+	var foreign []string
+	config, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
+		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
+		if same = !exists || isMeant(found); err != nil || !exists || !same {
+			return err
+		}
+		if foreign, err = CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotDeletion); err != nil {
+			return err
+		}
+		err = lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
+		if stale = lockLeftBy(ctx, c, guest, err); stale != nil {
+			return nil //nolint:nilerr // No retry can succeed, and stale is reported below.
+		}
+		return err
+	})
+	if stale != nil {
+		return same, stale
+	}
+	if err == nil {
+		_ = updateSnapshotRecords(ctx, c, config, foreign) // At worst, the name stays recorded.
+	}
+	return same, err
+}
+
+// lockLeftBy returns nil unless a snapshot's deletion timed out on a storage's lock,
+// and left the guest locked.
+func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) *lifecycle.StaleLockError {
+	var failed *apierrors.TaskError
+	if !errors.As(cause, &failed) || !apierrors.IsLockTimeout(failed) {
+		return nil
+	}
+	if own, err := c.Gate.Own(ctx, guest); err == nil && own.Config().Lock() == "snapshot-delete" {
+		return &lifecycle.StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: own.Node(), Err: cause}
+	}
+	return nil
+}
+
+// freeSavedMemory deletes the volume for the memory that a failed snapshot left, which would fail
+// every later snapshot of that name. It is ours if the task timed out deleting a volume: the task
+// creates no other.
+func freeSavedMemory(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, cause error) error {
+	var failed *apierrors.TaskError
+	if !r.Memory || !errors.As(cause, &failed) {
+		return cause
+	}
+	guest.Node = failed.UPID.Node
+	t := lifecycle.NewTraces(c, guest)
+	for _, storage := range proxmox.TaskLog(failed.Log).Volumes().TimedOut {
+		for _, extension := range []string{"", ".raw"} {
+			t.ExpectNameGone(storage, fmt.Sprintf("vm-%d-state-%s%s", guest.VMID, r.Name, extension))
+		}
+	}
+	return t.CleanUp(ctx, cause)
+}
+
+// Rollback rolls a guest back to a snapshot. PVE stops the guest for that, so it is restarted if it
+// was running. Rollback first waits for any backup or migration.
+func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, progress func(string)) error {
+	service := c.Guests(guest.GuestKind())
+	status, err := lifecycle.AwaitIdle(ctx, c, guest, progress)
+	if err != nil {
+		return err
+	}
+	own, err := lifecycle.AwaitSnapshotLock(ctx, c, guest)
+	if err != nil {
+		return err
+	}
+	_, err = lifecycle.PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, progress, func(own *proxmox.Owned) error {
+		if _, exists, err := FindSnapshot(ctx, c, own.Config(), name); err != nil || !exists {
+			return orMissing(err, guest, name)
+		}
+		if _, err := CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotRollback); err != nil {
+			return err
+		}
+		return lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"rollback", progress, func(own *proxmox.Owned) (codec.UPID, error) { return service.Rollback(ctx, own, name) })
+	})
+	if err != nil || !status.Running() {
+		return err
+	}
+	if _, err = lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, lifecycle.PowerOptions{Progress: progress}); err != nil {
+		return fmt.Errorf("cannot restart the guest: %w", err)
+	}
+	return nil
+}
+
+func orMissing(err error, guest proxmox.Guest, name string) error {
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%s has no snapshot %q", guest, name)
+}

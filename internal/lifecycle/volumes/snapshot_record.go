@@ -1,0 +1,139 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// A VM's snapshots stay inside a held volume when the VM is destroyed, and no API call lists them.
+// A qcow2 file accepts the same name again, and a rollback then applies the older snapshot. So the
+// holder's notes have a line for each VM with snapshots in a volume:
+//
+//	terraform-proxmox-snapshots=<volume id> <the VM's uid> <name>[,<name>...]
+const snapshotsKey = "terraform-proxmox-snapshots="
+
+// snapshotRecord lists the snapshots of one VM that a volume may contain.
+type snapshotRecord struct {
+	volume, uid string
+	names       []string
+}
+
+func parseSnapshotRecord(line string) (_ snapshotRecord, ok bool) {
+	rest, ok := strings.CutPrefix(strings.TrimSpace(line), snapshotsKey)
+	fields := strings.Fields(rest)
+	if !ok || len(fields) != 3 {
+		return snapshotRecord{}, false
+	}
+	return snapshotRecord{volume: fields[0], uid: fields[1], names: strings.Split(fields[2], ",")}, true
+}
+
+func (r snapshotRecord) line() string {
+	return snapshotsKey + r.volume + " " + r.uid + " " + strings.Join(r.names, ",")
+}
+
+// snapshotRecords returns what the holder's notes record of the snapshots in the volume.
+func (v HeldVolume) snapshotRecords() (records []snapshotRecord) {
+	for line := range codec.DescriptionLines(v.config.Description()) {
+		if r, ok := parseSnapshotRecord(line); ok && r.volume == v.ID() {
+			records = append(records, r)
+		}
+	}
+	return records
+}
+
+// recordedSnapshots returns the names that are recorded for the VM with that UID.
+func (v HeldVolume) recordedSnapshots(uid string) (names []string) {
+	for _, r := range v.snapshotRecords() {
+		if r.uid == uid {
+			names = append(names, r.names...)
+		}
+	}
+	return names
+}
+
+// checkSnapshotName returns an error if the volume may contain a snapshot with that name of a VM
+// other than user.
+func (v HeldVolume) checkSnapshotName(user *guestconfig.Config, name string) error {
+	marker, _ := user.Marker()
+	for _, r := range v.snapshotRecords() {
+		if r.uid != marker.UID && slices.Contains(r.names, name) {
+			return fmt.Errorf("%[1]s may still contain the snapshot %[2]q of an earlier VM. A second snapshot with that name fails, or a rollback "+
+				"to it restores the earlier VM's data. Nothing was changed. Use a snapshot with another name. Or stop the VM, delete the old "+
+				"snapshot from the volume on a node (with `qemu-img snapshot -d`, `rbd snap rm`, `zfs destroy` or `lvremove`), and remove %[2]s "+
+				"from the line %[3]q in the notes of VM %[4]d", v.ID(), name, r.line(), v.Holder.VMID)
+		}
+	}
+	return nil
+}
+
+// recordSnapshots replaces the names that are recorded for the VM with that UID.
+func (v HeldVolume) recordSnapshots(ctx context.Context, c *proxmox.Client, uid string, names []string) error {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if slices.Equal(v.recordedSnapshots(uid), names) {
+		return nil
+	}
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, _ HeldVolume) (proxmox.ConfigUpdate, error) {
+		lines := slices.DeleteFunc(strings.Split(codec.SplitDescription(config.Description()), "\n"), func(line string) bool {
+			r, ok := parseSnapshotRecord(line)
+			return ok && (r.volume == v.ID() && r.uid == uid || config.SlotOf(r.volume) == "")
+		})
+		if len(names) > 0 {
+			lines = append(lines, snapshotRecord{volume: v.ID(), uid: uid, names: names}.line())
+		}
+		description, err := codec.JoinDescription(strings.TrimSpace(strings.Join(lines, "\n")), codec.Marker{UID: v.Holder.UID, VMID: config.VMID})
+		return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
+	})
+}
+
+// isNotHeld reports whether an error of [LookUpVolume] proves that the volume has no holder that the
+// provider manages.
+func isNotHeld(c *proxmox.Client, volid string, err error) bool {
+	return errors.Is(err, ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone) || !c.VMIDRange().Contains(codec.VolumeOwner(volid))
+}
+
+// heldAmong returns the held volumes among those that a guest refers to. After an error it still
+// returns those whose holders it could read.
+func heldAmong(ctx context.Context, c *proxmox.Client, vmid int, volids []string) (held []HeldVolume, unread error) {
+	for _, volid := range slices.Compact(slices.Sorted(slices.Values(volids))) {
+		if !codec.IsForeign(volid, vmid) {
+			continue
+		}
+		switch v, err := LookUpVolume(ctx, c, volid); {
+		case err == nil:
+			held = append(held, v)
+		case !isNotHeld(c, volid, err):
+			unread = errors.Join(unread, err)
+		}
+	}
+	return held, unread
+}
+
+// recordSnapshotsOf records in each holder which of a guest's snapshots include its volume, and the
+// names that are about to be added.
+func recordSnapshotsOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, held []HeldVolume, adding ...string) error {
+	if len(held) == 0 {
+		return nil
+	}
+	snapshots, err := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
+	if err != nil {
+		return err
+	}
+	marker, _ := config.Marker()
+	for _, v := range held {
+		err = errors.Join(err, v.recordSnapshots(ctx, c, marker.UID, slices.Concat(snapshots[v.ID()], adding)))
+	}
+	return err
+}
+
+// updateSnapshotRecords is like recordSnapshotsOf, but reads the holders first.
+func updateSnapshotRecords(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string) error {
+	held, unread := heldAmong(ctx, c, config.VMID, volids)
+	return errors.Join(unread, recordSnapshotsOf(ctx, c, config, held))
+}

@@ -1,0 +1,79 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// VolumeState is a volume as its storage and its node report it. The holder's configuration misses
+// whatever happens through the VM that uses the volume: a resize, a rollback, a move.
+type VolumeState struct {
+	// HeldVolume has the actual size. It is Secured only if it exists, and its holder is stopped and
+	// has its guards.
+	HeldVolume
+	// Missing is set if the storage does not have the volume, and Started if the holder is running.
+	Missing, Started bool
+}
+
+// ReadVolume checks a volume against lists that all volumes share. With an error, it still returns
+// what it could read.
+func ReadVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (VolumeState, error) {
+	s := VolumeState{HeldVolume: v}
+	listed, unlisted := c.View.Disk(ctx, v.Holder.Node, v.ID())
+	if apierrors.IsPermission(unlisted) {
+		unlisted = nil // The token may create volumes on a storage without seeing them.
+	}
+	if s.Missing = listed.Missing; listed.Size != 0 && !isRoundedUp(v.Disk, listed.Size) {
+		s.Disk.Size = &listed.Size
+	}
+	guards, err := guardUpdate(ctx, c, v)
+	if err == nil && v.config.Get("machine") != guardMachine && v.config.Lock() == "" { // A backup starts a stopped VM.
+		var live map[int]proxmox.GuestStatus
+		live, err = c.View.LiveGuests(ctx, v.Holder.Node, guestconfig.KindVM)
+		s.Started = live[v.Holder.VMID].Running()
+	}
+	s.Secured = v.Secured && !s.Missing && !s.Started && lifecycle.IsEmptyUpdate(guards)
+	return s, errors.Join(unlisted, err)
+}
+
+// isRoundedUp reports whether a listed size is only the storage's rounding of a disk's size, or
+// includes its overhead, as for qcow2 on LVM.
+func isRoundedUp(disk codec.Disk, listed codec.Size) bool {
+	const (
+		overheadShare = 64
+		maxOverhead   = 64 << 20
+	)
+	if disk.Size == nil || listed < *disk.Size {
+		return false
+	}
+	inBlockDevice := disk.VolumeFormat() == "qcow2" && !strings.Contains(disk.Volume, "/")
+	return inBlockDevice || listed.Satisfies(*disk.Size) || listed-*disk.Size < min(*disk.Size/overheadShare, maxOverhead)
+}
+
+// LastUser returns the VMID of the VM that attached the volume last, or 0.
+func (v HeldVolume) LastUser() int {
+	vmid, _ := strconv.Atoi(v.user)
+	return vmid
+}
+
+// CheckVolumeExists returns an error if a volume is proven to be missing, or its storage cannot be
+// read.
+func CheckVolumeExists(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
+	listed, err := c.View.Disk(ctx, v.Holder.Node, v.ID())
+	if listed.Missing {
+		return fmt.Errorf("%s no longer exists on its storage: it was deleted, or moved through a VM that used it", v.ID())
+	}
+	if err != nil && !apierrors.IsPermission(err) {
+		return fmt.Errorf("cannot check whether %s exists: %w", v.ID(), err)
+	}
+	return nil
+}

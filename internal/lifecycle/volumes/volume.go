@@ -1,0 +1,316 @@
+// Package volumes manages volumes that outlive their VM, each owned by a holder, and takes, deletes
+// and rolls back snapshots, which must not harm such volumes.
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// VolumeSpec describes a new volume with its own holder.
+type VolumeSpec struct {
+	Name, Node, Storage string
+	// Format and Pool may be "".
+	Format, Pool string
+	Size         codec.Size
+}
+
+// volumeSlot is the slot of the volume in a new holder.
+const volumeSlot = "scsi0"
+
+func volumeHolderName(name string) string { return "volume-" + name }
+
+// CreateVolume creates a volume. If a killed run left an unused one with the same name, it takes
+// that over instead and returns a warning.
+func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVolume, []string, error) {
+	v, warnings, err := takeOverVolume(ctx, c, s)
+	if err != nil || v.Secured {
+		return v, warnings, err
+	}
+	v, more, err := createHolder(ctx, c, s)
+	var unfinished *lifecycle.UnfinishedError
+	if errors.As(err, &unfinished) { // PVE was still creating it during the first check.
+		c.View.Drop(unfinished.Node)
+		if v, warnings, again := takeOverVolume(ctx, c, s); again != nil || v.Secured {
+			return v, warnings, again
+		}
+	}
+	return v, append(warnings, more...), err
+}
+
+func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVolume, []string, error) {
+	const gib = 1 << 30
+	disk, err := codec.NewVolume(s.Storage, strconv.FormatFloat(float64(s.Size)/gib, 'f', -1, 64))
+	if err != nil {
+		return HeldVolume{}, nil, err
+	}
+	if s.Format != "" {
+		disk = withProperty(disk, "format", s.Format)
+	}
+	settings, _, err := NewGuards(ctx, c, s)
+	if err != nil {
+		return HeldVolume{}, nil, err
+	}
+	maps.Copy(settings, map[string]string{volumeSlot: withProperty(disk, "backup", "0"), "protection": "1", "boot": bootNetwork})
+	note := HeldVolume{Slot: volumeSlot, Name: s.Name, user: volumeNew}
+	created, err := lifecycle.CreateVM(ctx, c, lifecycle.VMSpec{
+		Node: s.Node, Pool: s.Pool, Name: volumeHolderName(s.Name), UID: codec.NewUID(), Settings: settings,
+		Description: "This VM owns a data volume that another VM uses. Do not start it. Destroying it destroys the data. " +
+			"Its machine type and its USB device, if any, prevent a start and a migration.\n\n" + note.line(),
+	})
+	if err != nil {
+		return HeldVolume{}, created.Warnings, err
+	}
+	var config *guestconfig.Config
+	err = withReceipt(c, created.Guest.UID, func() (err error) {
+		config, err = c.Complete(ctx, created.Guest, created.Own.Completion())
+		return err
+	})
+	if err != nil {
+		return HeldVolume{}, created.Warnings, err
+	}
+	v, found := FindVolume(config, "", s.Name)
+	if !found {
+		return v, created.Warnings, fmt.Errorf("%s was created without its volume", created.Guest)
+	}
+	v.Secured = true
+	return v, created.Warnings, nil
+}
+
+// takeOverVolume finds a volume that a killed run created for the same request, and returns it as
+// Secured. The holder gets a new UID, so that two states never share it.
+func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ HeldVolume, warnings []string, _ error) {
+	listed, err := c.View.Guests(ctx)
+	if err != nil {
+		return HeldVolume{}, nil, err
+	}
+	for _, guest := range listed {
+		if guest.Type != string(guestconfig.KindVM) || !c.VMIDRange().Contains(guest.VMID) || c.IDs.IsOurs(guest.VMID) {
+			continue
+		}
+		// Skip unreadable guests: the creation checks for unfinished guests itself.
+		if named, err := lifecycle.MayBeNamed(ctx, c, guest, volumeHolderName(s.Name)); err != nil || !named {
+			continue
+		}
+		config, err := c.VMs.Pending(ctx, guest.Node, guest.VMID)
+		if err != nil || !HoldsVolumes(config) {
+			continue
+		}
+		v, named := FindVolume(config, "", s.Name)
+		if !named || v.user != volumeNew {
+			continue
+		}
+		marker, _ := config.Marker()
+		if interrupted := takeReceipt(c, marker.UID); !marker.Creating && !interrupted {
+			warnings = append(warnings, fmt.Sprintf("%s has the same name, and was never attached. It is left alone, because it may be in another "+
+				"Terraform state. If an interrupted apply left it, import it and destroy it.", v.ID()))
+			continue
+		}
+		if v, found, err := takeOverHolder(ctx, c, s, v); err != nil {
+			return HeldVolume{}, nil, err
+		} else if found {
+			return v, []string{v.ID() + " was left by an interrupted apply. No VM had used it, so the provider reused it instead of creating another volume."}, nil
+		}
+	}
+	return HeldVolume{}, warnings, nil
+}
+
+// fits reports whether a volume is what the request would create.
+func (s VolumeSpec) fits(v HeldVolume) bool {
+	return v.Holder.Node == s.Node && v.Disk.Storage() == s.Storage && v.Disk.Size != nil && v.Disk.Size.Satisfies(s.Size) &&
+		(s.Format == "" || v.Disk.VolumeFormat() == s.Format)
+}
+
+// takeOverHolder takes over the holder of an interrupted creation if its volume is unused. If the
+// volume does not match the request, it is deleted.
+func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v HeldVolume) (_ HeldVolume, found bool, _ error) {
+	if !s.fits(v) {
+		return HeldVolume{}, false, DeleteVolume(ctx, c, v)
+	}
+	if users, err := VolumeUsers(ctx, c, v); err != nil || len(users) > 0 {
+		return HeldVolume{}, false, err
+	}
+	before, _ := v.config.Marker()
+	uid, wasCreating := codec.NewUID(), before.Creating
+	build := func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		if marker, _ := config.Marker(); now.user != volumeNew || wasCreating && !marker.Creating {
+			return proxmox.ConfigUpdate{}, fmt.Errorf("another run finished or attached %s in the meantime: apply again", now.ID())
+		}
+		guards, err := guardUpdate(ctx, c, now)
+		if err != nil {
+			return guards, err
+		}
+		update, err := noteUpdate(config, uid, now.Slot, now.line())
+		maps.Copy(update.Set, guards.Set)
+		update.Set["protection"] = "1"
+		return update, err
+	}
+	err := withReceipt(c, uid, func() error { return changeVolume(ctx, c, v, build) })
+	if proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stub) {
+		return HeldVolume{}, false, nil // This run was deleting it.
+	}
+	v.Holder.UID, v.Secured = uid, true
+	return v, err == nil, err
+}
+
+// GrowVolume grows a volume through the managed VM that has it attached, so that a running VM sees
+// the new size. If there is none, it uses the holder. v has the actual size, see [ReadVolume].
+func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
+	defer c.View.DropDisks(v.Disk.Storage())
+	user, err := ResizingUser(ctx, c, v)
+	switch {
+	case err != nil:
+	case v.Disk.Size != nil && v.Disk.Size.Satisfies(size):
+	case user == nil:
+		err = growThrough(ctx, c, v, v.Holder, size)
+	default:
+		err = growThrough(ctx, c, v, user.Guest, size)
+	}
+	if err != nil {
+		return err
+	}
+	// PVE updates size= only in the guest used for the resize, so update it in the holder.
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		if now.Disk.Size != nil && now.Disk.Size.Satisfies(size) {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		return proxmox.ConfigUpdate{Set: map[string]string{now.Slot: withProperty(config.Get(now.Slot), "size", size.String())}}, nil
+	})
+}
+
+// ResizingUser returns the VM through which to resize a volume, or nil for its holder. It fails if
+// another running guest has the volume open, because resizing an open image can corrupt it.
+func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*VolumeUser, error) {
+	users, err := VolumeUsers(ctx, c, v)
+	if err != nil {
+		return nil, err
+	}
+	var through *VolumeUser
+	for _, user := range slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Slot == "" }) {
+		if through == nil && user.Guest.UID != "" && user.Guest.GuestKind() == guestconfig.KindVM {
+			through = &user
+			continue
+		}
+		status, err := c.Status(ctx, user.Guest.GuestKind(), user.Guest.Node, user.Guest.VMID)
+		if err != nil {
+			return nil, err
+		}
+		if status.Running() {
+			return nil, fmt.Errorf("%w, which is running and cannot be used to resize the volume: stop that guest first", &VolumeInUseError{Volume: v.ID(), Users: []VolumeUser{user}})
+		}
+	}
+	return through, nil
+}
+
+// growThrough resizes a volume through a VM. Unlike [Grow], it ignores the size in the VM's
+// configuration, which a rollback through another VM leaves too large.
+func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through proxmox.Guest, size codec.Size) error {
+	_, err := lifecycle.Perform(ctx, c, through, nil, func(own *proxmox.Owned) error {
+		slots := guestconfig.SlotsOf(own.Config().Current, v.ID())
+		switch {
+		case len(slots) > 0:
+		case through.VMID == v.Holder.VMID:
+			return fmt.Errorf("%s no longer has %s", v.Holder, v.ID())
+		default: // The attachment is only pending.
+			return growThrough(ctx, c, v, v.Holder, size)
+		}
+		holder, err := c.Gate.Own(ctx, v.Holder)
+		if err != nil {
+			return err
+		}
+		volume, err := c.Gate.OwnAttachedVolume(ctx, own, slots[0], holder)
+		if err != nil {
+			return err
+		}
+		upid, err := c.VMs.Resize(ctx, volume, size)
+		if err == nil {
+			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
+		}
+		if lifecycle.HasSizeAlready(err, v.Disk.Size, size) {
+			return nil
+		}
+		return err
+	})
+	return err
+}
+
+// DeleteVolume deletes a volume that no guest references, its old copies, and its holder unless
+// that has other disks. After a failure, the holder's protection is restored.
+func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
+	for _, volid := range append(v.OldCopies(), v.ID()) {
+		each := v
+		each.Disk = codec.Disk{Volume: volid}
+		users, err := VolumeUsers(ctx, c, each)
+		if err != nil {
+			return err
+		}
+		if len(users) > 0 {
+			return &VolumeInUseError{Volume: volid, Users: users}
+		}
+	}
+	before, err := setProtection(ctx, c, v.Holder, false)
+	if err != nil {
+		return err
+	}
+	if onlyHolds(before, v) == nil {
+		_, err = lifecycle.Destroy(ctx, c, v.Holder, lifecycle.DestroyOptions{Check: func(config *guestconfig.Config) error { return onlyHolds(config, v) }})
+		var left *lifecycle.LeftoverError
+		if err != nil && !errors.As(err, &left) {
+			_, again := setProtection(ctx, c, v.Holder, true)
+			return errors.Join(err, again)
+		}
+		return err
+	}
+	list := append(lifecycle.DeletionsIn(before, guestconfig.SlotsOf(before.Current, v.ID())...), proxmox.AsUnused(v.OldCopies()...)...)
+	err = lifecycle.DeleteVolumes(ctx, c, v.Holder, nil, list)
+	_, again := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		// Keep the last line: without any, the holder would look like an ordinary VM.
+		if config.Get(v.Slot) != "" || len(volumeLines(config.Description())) == 1 {
+			return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
+		}
+		update, err := noteUpdate(config, v.Holder.UID, v.Slot, "")
+		update.Set["protection"] = "1"
+		return update, err
+	})
+	return errors.Join(err, again)
+}
+
+// onlyHolds returns an error if a holder owns any volume other than v and its old copies.
+func onlyHolds(config *guestconfig.Config, v HeldVolume) error {
+	if others := otherVolumes(config, v); len(others) > 0 {
+		return fmt.Errorf("the helper VM that owns the volume is not destroyed, because it also owns %s", others[0])
+	}
+	return nil
+}
+
+// otherVolumes returns the sorted IDs of a holder's own disks, except v and its old copies.
+func otherVolumes(config *guestconfig.Config, v HeldVolume) []string {
+	disks, copies := config.Disks(), v.OldCopies()
+	maps.Copy(disks, config.Unused())
+	var others []string
+	for _, disk := range disks {
+		if disk.Volume != v.ID() && !slices.Contains(copies, disk.Volume) && !codec.IsForeign(disk.Volume, config.VMID) {
+			others = append(others, disk.Volume)
+		}
+	}
+	slices.Sort(others)
+	return others
+}
+
+func setProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, on bool) (*guestconfig.Config, error) {
+	return lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if lifecycle.IsProtected(config) == on {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		return proxmox.ConfigUpdate{Set: map[string]string{"protection": codec.FormatBool(on)}}, nil
+	})
+}
