@@ -65,9 +65,16 @@ func CheckCustomization(content string) error {
 			return &InputError{Problem: "package_reboot_if_required would end the boot before its result is known", Remedy: "Remove it: clones boot the new kernel anyway"}
 		case vendorData != nil && (vendorData.Kind != yaml.MappingNode || valueOf(vendorData, "enabled") != nil && !isTrue(valueOf(vendorData, "enabled"))):
 			return &InputError{Problem: "it disables vendor_data, through which the guest reports its result", Remedy: "Remove the vendor_data key"}
+		case vendorData != nil && mentions(valueOf(vendorData, "disabled_handlers"), typeBoothook):
+			return &InputError{Problem: "it disables the boothook of vendor_data, through which the guest reports its result", Remedy: "Remove " + typeBoothook + " from disabled_handlers"}
 		}
 	}
 	return nil
+}
+
+// mentions reports whether a value, which may be nil, is a text or a list that has a word.
+func mentions(value *yaml.Node, word string) bool {
+	return value != nil && (strings.Contains(value.Value, word) || slices.ContainsFunc(value.Content, func(each *yaml.Node) bool { return each.Value == word }))
 }
 
 // isTrue reports whether cloud-init takes a value, which may be nil, for true.

@@ -28,11 +28,24 @@ SKIPPED = re.compile(
     r"\[(WARNING|ERROR)\]: (Failed loading yaml blob|Unhandled (non-multipart|unknown content-type)"
     r"|Ignoring jinja template|Could not render jinja|Failed at merging in(?!.*empty cloud config$)"
     r"|Boothooks (script|unknown error)|Failed calling handler|Failed at registering"
-    r"|Could not find module named|No content could be loaded|No path provided to write)"
+    r"|No content could be loaded|No path provided to write)"
 )
+
+# The image's own configuration may list a module that cloud-init no longer has, which is harmless.
+NO_MODULE = re.compile(r"\[(WARNING|ERROR)\]: Could not find module named cc_(?P<name>\S+)")
+MODULE_LISTS = re.compile(r"^cloud_\w+_modules:.*\n(?:[- ].*\n)*", re.MULTILINE)
 
 # Nor is it an error to cloud-init if the lists of packages cannot be downloaded.
 NO_PACKAGES = re.compile(r"\[(WARNING|ERROR)\]: Failed to update package using")
+
+# In cloud-init's output, the cause of a failure comes before the first of these lines.
+FAILURE = re.compile(r"\[(WARNING|ERROR)\]: (Failed to run|Running module .* failed)")
+
+# The rest of the output: banners, tables of addresses, and ssh-keygen's fingerprints and randomart.
+NOISE = re.compile(
+    r"Cloud-init v\. |ci-info: |Generating public/private |Your (identification|public key) has been saved"
+    r"|The key fingerprint is|The key's randomart|SHA256:\S{43} |\+[-\[].{15}[-\]]\+$|\|.{17}\|$|\s*$"
+)
 
 # What identifies a machine. Each clone creates its own at its first boot.
 IDENTITY = [
@@ -40,6 +53,8 @@ IDENTITY = [
     "/var/lib/dbus/machine-id",
     "/var/lib/systemd/random-seed",
     "/var/lib/seedrng/*",
+    "/var/lib/misc/random-seed",
+    "/var/lib/zypp/AnonymousUniqueId",
     "/var/lib/systemd/credential.secret",
     "/var/lib/NetworkManager/secret_key",
     "/var/lib/NetworkManager/*.lease",
@@ -52,7 +67,14 @@ IDENTITY = [
     "/etc/network/interfaces.d/50-cloud-init*",
     "/etc/NetworkManager/system-connections/cloud-init-*",
     "/etc/systemd/network/10-cloud-init-*",
+    "/etc/udev/rules.d/70-persistent-net.rules",
+    "/etc/udev/rules.d/85-persistent-net-cloud-init.rules",
 ]
+
+# Network configuration that only its first line shows to be cloud-init's.
+INTERFACES = "/etc/network/interfaces"
+NETWORK = [INTERFACES, "/etc/sysconfig/network*/ifcfg-*", "/etc/sysconfig/network*/*route*-*"]
+GENERATED = re.compile(r"# (Created by cloud-init|This file is generated from information provided by)")
 
 
 def read(path):
@@ -65,20 +87,49 @@ def write(path, text):
         file.write(text)
 
 
-def await_errors():
-    while True:
-        try:
-            return json.loads(read(RESULT))["v1"]["errors"]
-        except (OSError, ValueError):
-            time.sleep(1)
+def follow(path):
+    """Returns a function that reads a file, even after "cloud-init clean" in the user data has deleted it."""
+    try:
+        file = open(path, errors="replace")
+    except OSError:
+        return lambda: ""
+
+    def content():
+        file.seek(0)
+        return file.read()
+
+    return content
+
+
+log = follow("/var/log/cloud-init.log")
+output = follow("/var/log/cloud-init-output.log")
+user_config = follow("/var/lib/cloud/instance/cloud-config.txt")
+
+
+def this_boot(text):
+    return text.split("running 'init-local'")[-1].splitlines()
 
 
 def logged(pattern):
-    try:
-        this_boot = read("/var/log/cloud-init.log").split("running 'init-local'")[-1]
-    except OSError:
-        return []
-    return [line for line in this_boot.splitlines() if pattern.search(line)]
+    return [line for line in this_boot(log()) if pattern.search(line)]
+
+
+def await_errors():
+    while True:
+        ended = "finish: modules-final: " in log().split("running 'init")[-1]
+        try:
+            return json.loads(read(RESULT))["v1"]["errors"]
+        except (OSError, ValueError):
+            if ended:
+                return ['cloud-init ended without a result, as it does after "cloud-init clean" in the user data']
+            time.sleep(1)
+
+
+def missing_modules():
+    """Returns the warnings about modules that the user data lists, and cloud-init does not have."""
+    lists = "".join(MODULE_LISTS.findall(user_config())).replace("-", "_")
+    listed = re.findall(r"(?:cc_)?(\w+)", lists)
+    return [line for line in logged(NO_MODULE) if NO_MODULE.search(line).group("name") in listed]
 
 
 def judge():
@@ -98,15 +149,20 @@ def judge():
             return outcome, errors
     if errors:
         return "module", errors
-    for outcome, pattern in ("packages", NO_PACKAGES), ("skipped", SKIPPED):
-        if logged(pattern):
-            return outcome, logged(pattern)
+    for outcome, lines in ("packages", logged(NO_PACKAGES)), ("skipped", logged(SKIPPED) + missing_modules()):
+        if lines:
+            return outcome, lines
     write(SUCCEEDED, "")
     return "success", []
 
 
 def stop_writers():
     """Stops what would write the identity again: upgrades of packages, and the seed's service."""
+    if not SYSTEMD:
+        # OpenRC saves a random seed when it stops these at shutdown. "zap" makes it forget that they run.
+        for service in ("seedrng", "urandom") if shutil.which("rc-service") else ():
+            subprocess.call(["rc-service", service, "zap"])
+        return
     for unit in "apt-daily*.timer", "dnf-automatic*.timer", "systemd-random-seed.service":
         subprocess.call(["systemctl", "stop", unit])
     upgrades = ["systemctl", "list-units", "--no-legend", "--state=activating", "apt-daily*", "dnf-automatic*"]
@@ -124,11 +180,17 @@ def forget_instance():
     shutil.move(kept, scripts)
 
 
+def files(patterns):
+    found = [path for pattern in patterns for path in glob.glob(pattern)]
+    return [path for path in found if os.path.isfile(path) and not os.path.islink(path)]
+
+
 def forget_identity():
-    for pattern in IDENTITY:
-        for path in glob.glob(pattern):
-            if os.path.isfile(path) and not os.path.islink(path):
-                os.remove(path)
+    generated = [path for path in files(NETWORK) if GENERATED.match(read(path))]
+    for path in set(files(IDENTITY) + generated):
+        os.remove(path)
+    if INTERFACES in generated:
+        write(INTERFACES, "auto lo\niface lo inet loopback\n")  # The network's service fails without it.
     if " /etc/machine-id " in read("/proc/mounts"):
         subprocess.check_call(["umount", "/etc/machine-id"])
     if SYSTEMD:
@@ -138,12 +200,15 @@ def forget_identity():
     os.sync()
 
 
+def output_before_failure():
+    lines = [line for line in this_boot(output())[1:] if not NOISE.match(line)]
+    end = next((i for i, line in enumerate(lines) if FAILURE.search(line)), len(lines))
+    return lines[:end][-12:]
+
+
 def show(lines):
     """Shows a failure above the login prompt, where it is seen whenever a console is opened."""
-    try:
-        lines = read("/var/log/cloud-init-output.log").splitlines()[-12:] + lines
-    except OSError:
-        pass
+    lines = output_before_failure() + lines
     with open("/etc/issue", "a", errors="replace") as issue:
         issue.write("\n".join(["Customization failed:"] + lines + ["", ""]).replace("\\", "\\\\"))
     subprocess.call("agetty --reload", shell=True)
@@ -169,8 +234,7 @@ def main():
     if outcome == "success":
         try:
             time.sleep(2)  # cloud-init writes its result just before it exits.
-            if SYSTEMD:
-                stop_writers()
+            stop_writers()
             forget_instance()
             forget_identity()
         except (OSError, subprocess.SubprocessError) as error:

@@ -36,12 +36,17 @@ type inspection struct {
 	unpacked, parts int
 	// configs are the cloud-configs in the order in which cloud-init merges them.
 	configs []*yaml.Node
+	// shellScripts and templates are the shell scripts and the Jinja templates.
+	shellScripts, templates []partText
 	// keys maps their top-level keys, and scripts the file names of scripts, to the part that
 	// defines them.
 	keys, scripts map[string]string
 	// handler is set once a part handler has been seen, since it may accept any content type.
 	handler bool
 }
+
+// partText is the text of a named part.
+type partText struct{ part, text string }
 
 func newInspection() *inspection {
 	return &inspection{keys: map[string]string{}, scripts: map[string]string{}}
@@ -85,12 +90,13 @@ func inspectUserData(content string) *inspection {
 
 // The content types that cloud-init handles.
 const (
-	typeConfig  = "text/cloud-config"
-	typeArchive = "text/cloud-config-archive"
-	typePatch   = "text/cloud-config-jsonp"
-	typeScript  = "text/x-shellscript"
-	typeJinja   = "text/jinja2"
-	typeHandler = "text/part-handler"
+	typeConfig   = "text/cloud-config"
+	typeArchive  = "text/cloud-config-archive"
+	typePatch    = "text/cloud-config-jsonp"
+	typeScript   = "text/x-shellscript"
+	typeJinja    = "text/jinja2"
+	typeHandler  = "text/part-handler"
+	typeBoothook = "text/cloud-boothook"
 )
 
 // typesByHeader maps headers to content types. Longer headers come before their prefixes.
@@ -101,7 +107,7 @@ var typesByHeader = [][2]string{
 	{"#!", typeScript},
 	{"## template: jinja", typeJinja},
 	{"#part-handler", typeHandler},
-	{"#cloud-boothook", "text/cloud-boothook"},
+	{"#cloud-boothook", typeBoothook},
 	{"#include-once", "text/x-include-once-url"},
 	{"#include", "text/x-include-url"},
 }
@@ -150,6 +156,7 @@ func (in *inspection) content(contentType, content, mergeType string) {
 
 // template inspects a Jinja template as far as possible without rendering it.
 func (in *inspection) template(content string) {
+	in.templates = append(in.templates, partText{in.part, content})
 	_, body, _ := strings.Cut(content, "\n")
 	switch contentType := typeOf(body); {
 	case strings.HasPrefix(strings.TrimSpace(body), "{"):

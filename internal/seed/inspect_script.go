@@ -43,6 +43,7 @@ func (in *inspection) script(content string) {
 
 // shellScript finds what joining or pasting has done to a shell script.
 func (in *inspection) shellScript(content string) {
+	in.shellScripts = append(in.shellScripts, partText{in.part, content})
 	var reader shellReader
 	exits := false
 	for i, line := range strings.Split(content, "\n") {

@@ -52,6 +52,17 @@ func fileOn(t *testing.T, disk, path string) string {
 	return string(content)
 }
 
+// putFile adds a file to a stopped guest.
+func putFile(t *testing.T, disk, path, content string) {
+	t.Helper()
+	local := filepath.Join(t.TempDir(), "file")
+	must(t, os.WriteFile(local, []byte(content), 0o600))
+	must(t, exec.CommandContext(t.Context(), "debugfs", "-w", "-R", "write "+local+" "+path, disk).Run())
+	if fileOn(t, disk, path) != content {
+		t.Fatalf("debugfs has not written %s", path)
+	}
+}
+
 // guest is a VM without a network, whose disk and CD-ROM drive are attached as Proxmox VE 9 does it.
 type guest struct {
 	console string
@@ -60,7 +71,15 @@ type guest struct {
 	replies *json.Decoder
 }
 
+// hardware is a machine type, and the device of the seed's drive.
+type hardware struct{ machine, drive string }
+
 func boot(t *testing.T, disk string, files seed.Files, kernelArguments string) *guest {
+	t.Helper()
+	return hardware{"pc", "ide-cd,bus=ide.1"}.boot(t, disk, files, kernelArguments)
+}
+
+func (h hardware) boot(t *testing.T, disk string, files seed.Files, kernelArguments string) *guest {
 	t.Helper()
 	dir, image := t.TempDir(), os.Getenv(imageVariable)
 	built, err := seed.NewImage(files)
@@ -73,11 +92,11 @@ func boot(t *testing.T, disk string, files seed.Files, kernelArguments string) *
 	defer listener.Close()
 
 	g := &guest{console: dir + "/console", exited: make(chan struct{})}
-	qemu := exec.CommandContext(t.Context(), "qemu-system-x86_64", "-nodefaults", "-display", "none", "-nic", "none", "-m", "768",
+	qemu := exec.CommandContext(t.Context(), "qemu-system-x86_64", "-machine", h.machine, "-nodefaults", "-display", "none", "-nic", "none", "-m", "768",
 		"-kernel", image+"/vmlinuz", "-initrd", image+"/initrd.img", "-append", commonArguments+kernelArguments,
 		"-serial", "file:"+g.console, "-qmp", "tcp:"+listener.Addr().String(), "-device", "virtio-rng-pci", "-device", "virtio-scsi-pci",
 		"-blockdev", "node-name=drive-scsi0,driver=file,filename="+disk, "-device", "scsi-hd,id=scsi0,drive=drive-scsi0",
-		"-blockdev", "node-name=drive-ide2,driver=file,read-only=on,filename="+dir+"/seed.iso", "-device", "ide-cd,id=ide2,bus=ide.1,drive=drive-ide2")
+		"-blockdev", "node-name=drive-seed,driver=file,read-only=on,filename="+dir+"/seed.iso", "-device", h.drive+",id=seed,drive=drive-seed")
 	qemu.Stderr = os.Stderr
 	must(t, qemu.Start())
 	go func() {
@@ -133,7 +152,7 @@ func (g *guest) listen(t *testing.T, done func() bool) seed.Outcome {
 			return 0
 		}
 		for _, drive := range drives {
-			if drive.QDev != "ide2" {
+			if drive.QDev != "seed" {
 				continue
 			}
 			if outcome := listener.Observe(seed.Reads(drive.Stats)); outcome != 0 {
@@ -147,8 +166,8 @@ func (g *guest) listen(t *testing.T, done func() bool) seed.Outcome {
 }
 
 func (g *guest) eject() {
-	g.ask(`{"execute": "blockdev-open-tray", "arguments": {"id": "ide2", "force": true}}`)
-	g.ask(`{"execute": "blockdev-remove-medium", "arguments": {"id": "ide2"}}`)
+	g.ask(`{"execute": "blockdev-open-tray", "arguments": {"id": "seed", "force": true}}`)
+	g.ask(`{"execute": "blockdev-remove-medium", "arguments": {"id": "seed"}}`)
 }
 
 func (g *guest) awaitPowerOff(t *testing.T) {
@@ -210,6 +229,34 @@ runcmd:
 	}
 }
 
+// TestQEMUStaleModule customizes an image whose own configuration lists a module that cloud-init
+// does not have.
+func TestQEMUStaleModule(t *testing.T) {
+	t.Parallel()
+	disk := copyDisk(t, "")
+	putFile(t, disk, "/etc/cloud/cloud.cfg.d/91_stale.cfg", "cloud_config_modules: [refresh_rmc_and_interface, no-such-module, runcmd]\n")
+	g := boot(t, disk, customization("#cloud-config\nusers: []\nruncmd: [cp /var/log/cloud-init.log /etc/built]\n"), "")
+	if outcome := g.listen(t, nil); outcome != seed.Success {
+		t.Fatalf("the outcome is %q, want success", outcome)
+	}
+	g.eject()
+	g.awaitPowerOff(t)
+	if !strings.Contains(fileOn(t, disk, "/etc/built"), "Could not find module named cc_no_such_module") {
+		t.Error("cloud-init has not warned of the module")
+	}
+}
+
+// TestQEMUSeedOnSCSI customizes an image on q35, whose IDE slots a cloud kernel may not see.
+func TestQEMUSeedOnSCSI(t *testing.T) {
+	t.Parallel()
+	g := hardware{"q35", "scsi-cd,scsi-id=0,lun=30"}.boot(t, copyDisk(t, ""), customization("#cloud-config\nusers: []\n"), "")
+	if outcome := g.listen(t, nil); outcome != seed.Success {
+		t.Fatalf("the outcome is %q, want success", outcome)
+	}
+	g.eject()
+	g.awaitPowerOff(t)
+}
+
 // TestQEMUFailures checks that no failure of real cloud-init looks like success.
 func TestQEMUFailures(t *testing.T) {
 	t.Parallel()
@@ -217,10 +264,11 @@ func TestQEMUFailures(t *testing.T) {
 		name, userData string
 		want           seed.Outcome
 	}{
-		{"script", "#cloud-config\nruncmd: [exit 3]\n", seed.FailedScript},
+		{"script", "#cloud-config\nusers: []\nruncmd: [set -e, ls /no/such/thing]\n", seed.FailedScript},
 		{"packages", "#cloud-config\npackages: [qemu-guest-agent]\n", seed.FailedPackages},
 		{"early module", "#cloud-config\nbootcmd: [exit 3]\n", seed.FailedModule},
 		{"invalid YAML", "#cloud-config\nruncmd: [\n", seed.SkippedUserData},
+		{"misspelled module", "#cloud-config\ncloud_config_modules: [run-cmd]\n", seed.SkippedUserData},
 		{"reboot", "#cloud-config\nruncmd: [reboot, sleep 600]\n", seed.Rebooted},
 		{"power off", "#cloud-config\nruncmd: [poweroff]\n", 0},
 	} {
@@ -233,8 +281,16 @@ func TestQEMUFailures(t *testing.T) {
 				return
 			}
 			g.eject()
-			if g.listen(t, func() bool { return strings.Contains(g.screen(t), "Customization failed") }); g.ask(`{"execute": "query-status"}`) == nil {
+			var shown string
+			g.listen(t, func() bool {
+				_, shown, _ = strings.Cut(g.screen(t), "Customization failed")
+				return strings.Contains(shown, "login:")
+			})
+			if g.ask(`{"execute": "query-status"}`) == nil {
 				t.Error("the guest has powered off, want it to keep running and show the failure")
+			}
+			if shown, _, _ = strings.Cut(shown, "login:"); !strings.Contains(shown, "/no/such/thing") || strings.Contains(shown, "[SHA256]") {
+				t.Errorf("the console shows %q, want the error of ls and no randomart", shown)
 			}
 		})
 	}

@@ -36,6 +36,10 @@ func (o Outcome) String() string { return outcomes[o].text }
 // Reads are the totals of a drive since the VM was started.
 type Reads struct{ Operations, Bytes int64 }
 
+// BySystem reports whether anything but firmware has read the drive. Firmware looks for a boot
+// record in every CD-ROM, one sector at a time.
+func (r Reads) BySystem() bool { return r.Bytes > r.Operations*sector }
+
 // A signal is this many spans in a row, each with at least this many reads. The average of other
 // reads may match in one span by chance.
 const (

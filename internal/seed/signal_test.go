@@ -73,9 +73,50 @@ func TestCheckCustomization(t *testing.T) {
 		"#cloud-config\npackage_reboot_if_required: yes\n": "package_reboot_if_required",
 		"#cloud-config\nvendor_data: {enabled: False}\n":   "vendor_data",
 		"#cloud-config\napt_reboot_if_required: true\n":    "reboot_if_required",
+
+		"#cloud-config\nvendor_data: {disabled_handlers: [text/cloud-boothook]}\n": "disabled_handlers",
+		"#cloud-config\nvendor_data: {disabled_handlers: text/cloud-boothook}\n":   "disabled_handlers",
+		"#cloud-config\nvendor_data: {disabled_handlers: [text/x-shellscript]}\n":  "",
 	} {
 		if err := seed.CheckCustomization(content); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want an error with %q", content, err, want)
+		}
+	}
+}
+
+func TestFirmwareIsNoReader(t *testing.T) {
+	t.Parallel()
+	for reads, want := range map[seed.Reads]bool{{}: false, {Operations: 1, Bytes: 2048}: false, {Operations: 10, Bytes: 20480}: false, {Operations: 37, Bytes: 155648}: true} {
+		if reads.BySystem() != want {
+			t.Errorf("%+v: got %t, want %t", reads, !want, want)
+		}
+	}
+}
+
+func TestCustomizationRisks(t *testing.T) {
+	t.Parallel()
+	const config = "#cloud-config\n"
+	for content, want := range map[string]string{
+		config + "runcmd:\n- ls\n- cloud-init status --wait\n":         "waits for itself",
+		config + "runcmd:\n- [/usr/bin/cloud-init, status, -l, -w]\n":  "waits for itself",
+		config + "bootcmd:\n- sudo cloud-init status --wait || true\n": "waits for itself",
+		config + "runcmd:\n- cloud-init clean --logs\n":                "cloud-init clean",
+		config + "runcmd:\n- apt-get -y upgrade && reboot\n":           "reboots or powers off",
+		config + "runcmd:\n- [shutdown, -h, now]\n":                    "reboots or powers off",
+		"#!/bin/sh\nif true; then systemctl poweroff; fi\n":            "reboots or powers off",
+
+		"## template: jinja\n" + config + "hostname: {{ v1.distro }}\npower_state: {mode: reboot}\n": "power_state",
+		"## template: jinja\n" + config + "runcmd:\n  - echo {{ v1.distro }}\n  - reboot\n":          "reboots or powers off",
+		"## template: jinja\n#!/bin/sh\necho {{ v1.distro }}\nreboot\n":                              "reboots or powers off",
+
+		config + "runcmd:\n- cloud-init status\n- echo reboot\n- shutdown -c\n- 'true # ; reboot'\n": "",
+		config + "runcmd:\n- cloud-init status --wait &\n- [echo, a; reboot]\n":                      "",
+		config + "write_files:\n- {path: /a, content: reboot}\n":                                     "",
+		"#!/bin/sh\ncat >/a <<EOF\nreboot\nEOF\necho 'a\nreboot\n'\nreboot_needed=1\n":               "",
+	} {
+		risks := seed.CustomizationRisks(content)
+		if len(risks) != min(len(want), 1) || want != "" && !strings.Contains(risks[0].Error(), want) {
+			t.Errorf("%q: got %v, want %q", content, risks, want)
 		}
 	}
 }

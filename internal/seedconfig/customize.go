@@ -36,8 +36,8 @@ func CustomizeAttributes() map[string]schema.Attribute {
 	interfaces.MarkdownDescription = "The IP configuration for this one boot, keyed by the template's network device, such as `net0`. Defaults to DHCP on the first device."
 	return map[string]schema.Attribute{
 		"user_data": schema.StringAttribute{
-			Required: true, Validators: []validator.String{fileValidator{userData.what, seed.CheckCustomization, seed.InspectUserData}},
-			MarkdownDescription: "The cloud-init user data: a `#cloud-config` document or a script. It must not reboot or power off the guest. " +
+			Required: true, Validators: []validator.String{fileValidator{userData.what, seed.CheckCustomization, seed.InspectUserData}, buildRisks{}},
+			MarkdownDescription: "The cloud-init user data: a `#cloud-config` document or a script. It must not reboot or power off the guest, or run `cloud-init clean` or `cloud-init status --wait`. " +
 				"`runcmd` fails only if its last command does, so begin it with `set -e`.",
 		},
 		"storage": ofSeed["storage"], "interfaces": interfaces, "dns": ofSeed["dns"],
@@ -45,6 +45,23 @@ func CustomizeAttributes() map[string]schema.Attribute {
 			Optional: true, Validators: []validator.String{validators.Timeout()},
 			MarkdownDescription: "How long the boot and cloud-init may take, in addition to `timeouts.create`. Defaults to `\"20m\"`.",
 		},
+	}
+}
+
+// buildRisks warns of commands that would spoil a customization. They are no errors, because a
+// script may never reach them.
+type buildRisks struct{}
+
+func (buildRisks) Description(context.Context) string { return "should let cloud-init finish" }
+
+func (v buildRisks) MarkdownDescription(ctx context.Context) string { return v.Description(ctx) }
+
+func (buildRisks) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+	if len(req.ConfigValue.ValueString()) > seed.MaxContent {
+		return
+	}
+	for _, risk := range seed.CustomizationRisks(req.ConfigValue.ValueString()) {
+		resp.Diagnostics.AddAttributeWarning(req.Path, "The user data may keep the template from being built", fmt.Sprintf("%s: %v.", req.Path, risk))
 	}
 }
 
