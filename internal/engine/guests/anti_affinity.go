@@ -6,9 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -69,7 +68,7 @@ func (d *Draft) freeNode(ctx context.Context, group string, planned map[int]stri
 		taken[node] = true
 	}
 	for _, guest := range listed {
-		if _, isPlanned := planned[guest.VMID]; !isPlanned && isMember(d.Client, guest, group) {
+		if _, isPlanned := planned[guest.VMID]; !isPlanned && placement.IsMember(d.Client, guest, group) {
 			taken[guest.Node] = true
 		}
 	}
@@ -84,40 +83,4 @@ func (d *Draft) freeNode(ctx context.Context, group string, planned map[int]stri
 		return ""
 	}
 	return slices.Min(free)
-}
-
-// isMember reports whether a listed guest belongs to an anti-affinity group.
-func isMember(client *proxmox.Client, guest proxmox.Resource, group string) bool {
-	_, tags := codec.SplitTags(guest.Tags)
-	return group != "" && tags.AntiAffinity == group && client.VMIDRange().Contains(guest.VMID)
-}
-
-// members counts the members of an anti-affinity group on each node, with those that this run creates.
-func (p *placements) members(ctx context.Context, client *proxmox.Client, group string) (map[string]int, error) {
-	counts := map[string]int{}
-	if group == "" {
-		return counts, nil
-	}
-	listed, err := client.View.Guests(ctx)
-	for _, guest := range listed {
-		if isMember(client, guest, group) && !p.vmids[guest.VMID] {
-			counts[guest.Node]++
-		}
-	}
-	for _, guest := range p.created {
-		if guest.group == group {
-			counts[guest.node]++
-		}
-	}
-	return counts, err
-}
-
-// recordCreated records the VMID of a guest that is counted in created.
-func (p *placements) recordCreated(vmid int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.vmids == nil {
-		p.vmids = map[int]bool{}
-	}
-	p.vmids[vmid] = true
 }

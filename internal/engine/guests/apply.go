@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -39,7 +41,7 @@ type Apply struct {
 	result   *tfsdk.State
 	identity *tfsdk.ResourceIdentity
 	// placements is shared by the whole run. It is nil in an update.
-	placements *placements
+	placements *placement.Run
 	// interrupted is closed if the user interrupts the run.
 	interrupted <-chan struct{}
 }
@@ -91,7 +93,7 @@ type Outcome struct {
 	// it.
 	reached string
 	// found caches the addresses if they were read before the apply ended.
-	found *FoundAddresses
+	found *guestnet.FoundAddresses
 	// staysStopped is set if a recreated guest stays stopped because, according to its marker, it was not
 	// running before.
 	staysStopped bool
@@ -126,7 +128,7 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 	if a == nil {
 		return nil
 	}
-	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placements](r.Data.Facts)
+	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placement.Run](r.Data.Facts)
 	a.Unprovisioned = true
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
@@ -300,7 +302,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	}
 	a.permission = created.Own
 	if a.placements != nil {
-		a.placements.recordCreated(a.Guest.VMID)
+		a.placements.RecordCreated(a.Guest.VMID)
 	}
 	var interrupted *apierrors.InterruptedError
 	switch {

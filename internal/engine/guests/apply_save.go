@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -73,7 +74,7 @@ func (a *Apply) saveUnread(state settings.Document) {
 		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, a.State.Devices()))
 	}
 	if planned := state.Addresses(); planned != nil {
-		state.Values["addresses"] = types.MapValueMust(addressType, settleAddresses(planned, a.State.Addresses()))
+		state.Values["addresses"] = types.MapValueMust(guestnet.ElementType, guestnet.Settle(planned, a.State.Addresses()))
 	}
 }
 
@@ -91,7 +92,7 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 
 // findAddresses queries a running guest for its addresses. It skips the query if the guest was just
 // started without a wait, since it has none yet.
-func (a *Apply) findAddresses(ctx context.Context) FoundAddresses {
+func (a *Apply) findAddresses(ctx context.Context) guestnet.FoundAddresses {
 	asks := a.Status() == PowerRunning && (Waits(a.Plan) || !a.Started)
 	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -96,8 +97,8 @@ func TestVolumesToGrow(t *testing.T) {
 func gib(size float64) attr.Value { return types.Float64Value(size) }
 
 func nic(mac string, ipv4, ipv6 []string) attr.Value {
-	return types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{
-		"mac": types.StringValue(mac), interfaceName: types.StringNull(),
+	return types.ObjectValueMust(guestnet.ElementType.AttrTypes, map[string]attr.Value{
+		"mac": types.StringValue(mac), guestnet.InterfaceName: types.StringNull(),
 		"ipv4": types.ListValueMust(types.StringType, settings.Texts(ipv4)),
 		"ipv6": types.ListValueMust(types.StringType, settings.Texts(ipv6)),
 	})
@@ -105,12 +106,12 @@ func nic(mac string, ipv4, ipv6 []string) attr.Value {
 
 func TestAddressOrderAndStaleFallback(t *testing.T) {
 	t.Parallel()
-	told := FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes("10.0.0.10/24", "10.0.0.9/24", "10.0.0.2/32", "127.0.0.1/8", "fe80::1/64", "ff02::1/128", "2001:db8::5/64")}}
-	configured := FoundAddresses{Slots: told.Slots, Given: map[string]Addressing{"net0": ParseAddressing("10.0.0.9/24", "")}}
-	stale := ConfiguredAddresses(map[string]Addressing{"net0": ParseAddressing("10.0.0.7/24", "auto")})
+	told := guestnet.FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes("10.0.0.10/24", "10.0.0.9/24", "10.0.0.2/32", "127.0.0.1/8", "fe80::1/64", "ff02::1/128", "2001:db8::5/64")}}
+	configured := guestnet.FoundAddresses{Slots: told.Slots, Given: map[string]guestnet.Addressing{"net0": guestnet.ParseAddressing("10.0.0.9/24", "")}}
+	stale := guestnet.ConfiguredAddresses(map[string]guestnet.Addressing{"net0": guestnet.ParseAddressing("10.0.0.7/24", "auto")})
 	stale.Stale = true
 	for name, test := range map[string]struct {
-		found      FoundAddresses
+		found      guestnet.FoundAddresses
 		last, want attr.Value
 	}{
 		"reported addresses in order, floating ones last": {
@@ -120,7 +121,7 @@ func TestAddressOrderAndStaleFallback(t *testing.T) {
 		"stale: last known addresses":             {stale, nic("AA", []string{"10.0.0.5"}, nil), nic("AA", []string{"10.0.0.5"}, nil)},
 		"stale, none known: configured addresses": {stale, nic("AA", nil, nil), nic("AA", []string{"10.0.0.7"}, nil)},
 	} {
-		if got := test.found.device("net0", "AA", test.last); !got.Equal(test.want) {
+		if got := test.found.Element("net0", "AA", test.last); !got.Equal(test.want) {
 			t.Errorf("%s: %s, want %s", name, got, test.want)
 		}
 	}
@@ -130,9 +131,9 @@ func TestSettleAddressesFillsOnlyUnknowns(t *testing.T) {
 	t.Parallel()
 	unknown := types.ListUnknown(types.StringType)
 	before, now := nic("AA", []string{"10.0.0.5"}, nil), nic("BB", []string{"10.0.0.6"}, []string{"2001:db8::6"})
-	partly := types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{"mac": types.StringValue("AA"), interfaceName: types.StringUnknown(), "ipv4": unknown, "ipv6": unknown})
-	nothing := types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{
-		"mac": types.StringValue("AA"), interfaceName: types.StringNull(), "ipv4": types.ListNull(types.StringType), "ipv6": types.ListNull(types.StringType),
+	partly := types.ObjectValueMust(guestnet.ElementType.AttrTypes, map[string]attr.Value{"mac": types.StringValue("AA"), guestnet.InterfaceName: types.StringUnknown(), "ipv4": unknown, "ipv6": unknown})
+	nothing := types.ObjectValueMust(guestnet.ElementType.AttrTypes, map[string]attr.Value{
+		"mac": types.StringValue("AA"), guestnet.InterfaceName: types.StringNull(), "ipv4": types.ListNull(types.StringType), "ipv6": types.ListNull(types.StringType),
 	})
 	for name, test := range map[string]struct{ planned, real, want map[string]attr.Value }{
 		"planned values are kept": {
@@ -145,8 +146,8 @@ func TestSettleAddressesFillsOnlyUnknowns(t *testing.T) {
 			map[string]attr.Value{"net0": partly}, map[string]attr.Value{"net1": now}, map[string]attr.Value{"net0": nothing},
 		},
 	} {
-		got := types.MapValueMust(addressType, settleAddresses(test.planned, test.real))
-		if want := types.MapValueMust(addressType, test.want); !got.Equal(want) {
+		got := types.MapValueMust(guestnet.ElementType, guestnet.Settle(test.planned, test.real))
+		if want := types.MapValueMust(guestnet.ElementType, test.want); !got.Equal(want) {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
@@ -178,9 +179,9 @@ func TestAddressesAreComplete(t *testing.T) {
 		"another address":                {"10.0.0.6/24", "", "10.0.0.5/24", false},
 		"the static address":             {"10.0.0.5/24", "", "10.0.0.5/24", true},
 	} {
-		found := FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes(test.told)}}
+		found := guestnet.FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes(test.told)}}
 		if test.ipv4 != "" || test.ipv6 != "" {
-			found.Given = map[string]Addressing{"net0": ParseAddressing(test.ipv4, test.ipv6)}
+			found.Given = map[string]guestnet.Addressing{"net0": guestnet.ParseAddressing(test.ipv4, test.ipv6)}
 		}
 		if got := found.Complete(); got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)

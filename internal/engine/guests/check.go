@@ -215,9 +215,9 @@ func (c *Checker) checkRoot() {
 				"Log in that way, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged.")
 	}
 	c.draft.eachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
-	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, granted attr.Value) {
-		if !s.Form.Same(s.None(), granted) { // A value equal to PVE's default is most likely not stored.
-			refuse("remove", s, at, granted)
+	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
+		if !s.Form.Same(s.None(), prior) { // A value equal to PVE's default is most likely not stored.
+			refuse("remove", s, at, prior)
 		}
 	})
 }

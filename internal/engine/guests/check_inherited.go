@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -49,10 +50,10 @@ func (c *Checker) CheckSourceAccess(ctx context.Context, source *guestconfig.Con
 	if slices.ContainsFunc(strings.Split(source.Get("rng0"), ","), func(property string) bool { return strings.TrimPrefix(property, "source=") == "/dev/hwrng" }) {
 		needs = append(needs, privileges.Need{Path: "/mapping/hwrng", Privilege: "Mapping.Use", Why: "inherit the node's source of random numbers"})
 	}
-	var ports []port
+	var ports []guestnet.Port
 	for key, value := range source.Current {
 		if guestconfig.NetworkSlots.Has(key) {
-			ports = append(ports, portOf(value))
+			ports = append(ports, guestnet.PortOf(value))
 		}
 	}
 	c.require(ctx, action, needs, ports)
@@ -84,7 +85,7 @@ func (c *Checker) checkInheritedAccess(ctx context.Context) {
 			needs = append(needs, needSpace(codec.Disk{Volume: codec.VolumeIn(d.Device(slot))}.Storage(), "recreate "+slot))
 		}
 	}
-	var ports []port
+	var ports []guestnet.Port
 	configured := d.Config.Network()
 	d.EachChange(func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
 		steps := at.Steps()
@@ -94,7 +95,7 @@ func (c *Checker) checkInheritedAccess(ctx context.Context) {
 		key, _ := steps[1].(path.PathStepElementKeyString)
 		slot := string(key)
 		p, known := d.plannedPort(slot)
-		isDefault := p.bridge == d.Defaults.Bridge && d.Device(slot) == "" // It is checked like a configured one.
+		isDefault := p.Bridge == d.Defaults.Bridge && d.Device(slot) == "" // It is checked like a configured one.
 		if known && !isDefault && settings.IsNull(settings.Fields(configured[slot])["bridge"]) {
 			ports = append(ports, p)
 		}
@@ -124,7 +125,7 @@ func needSpace(storage, why string) privileges.Need {
 }
 
 // require rejects the plan if the token lacks one of needs, or may not use one of ports.
-func (c *Checker) require(ctx context.Context, action string, needs []privileges.Need, ports []port) {
+func (c *Checker) require(ctx context.Context, action string, needs []privileges.Need, ports []guestnet.Port) {
 	needs = slices.DeleteFunc(needs, func(need privileges.Need) bool { return need.Path == storagesPath }) // Not a volume.
 	if len(needs) == 0 && len(ports) == 0 {
 		return
@@ -135,8 +136,8 @@ func (c *Checker) require(ctx context.Context, action string, needs []privileges
 		return
 	}
 	for _, each := range ports {
-		if lacking := each.forbiddenPath(granted); lacking != "" {
-			needs = append(needs, privileges.Need{Path: lacking, Privilege: useNetwork, Why: "attach a guest to the bridge"})
+		if lacking := each.ForbiddenPath(granted); lacking != "" {
+			needs = append(needs, privileges.Need{Path: lacking, Privilege: guestnet.UsePrivilege, Why: "attach a guest to the bridge"})
 		}
 	}
 	slices.SortFunc(needs, func(a, b privileges.Need) int { return strings.Compare(a.Path+" "+a.Why, b.Path+" "+b.Why) })

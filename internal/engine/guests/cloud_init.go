@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -87,7 +88,7 @@ func (p *pendingCloudInit) observe(node string, status proxmox.GuestStatus) {
 
 // observeAddresses forgets the changes if the agent reports a pending static address that the VM did
 // not have in the last state. That is the only sign of a reboot from inside the VM.
-func (p *pendingCloudInit) observeAddresses(found FoundAddresses, last settings.Document) {
+func (p *pendingCloudInit) observeAddresses(found guestnet.FoundAddresses, last settings.Document) {
 	for slot := range p.Addresses {
 		prior := settings.Fields(last.Addresses()[slot])
 		had := slices.Concat(settings.ItemsOf(prior["ipv4"]), settings.ItemsOf(prior["ipv6"]))
@@ -103,7 +104,7 @@ func (p *pendingCloudInit) observeAddresses(found FoundAddresses, last settings.
 
 // withhold removes the configured addresses that the VM does not have yet, so that its last known ones
 // are reported as stale.
-func (p *pendingCloudInit) withhold(found FoundAddresses) FoundAddresses {
+func (p *pendingCloudInit) withhold(found guestnet.FoundAddresses) guestnet.FoundAddresses {
 	if found.FromAgent {
 		return found
 	}

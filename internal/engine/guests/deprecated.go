@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
@@ -18,9 +19,6 @@ const macAddresses = "mac_addresses"
 
 // Deprecated returns the prefix for the description of a deprecated attribute.
 func Deprecated(instead string) string { return "**Deprecated**: use " + instead + " instead. " }
-
-// families are the IP versions, as the attributes of "addresses" name them.
-var families = []string{"ipv4", "ipv6"}
 
 // DeprecatedAddresses returns the network device setting that lists its addresses of one family,
 // "ipv4" or "ipv6".
@@ -38,7 +36,7 @@ func (d *Draft) planDeprecated() {
 		value := settings.Fields(addresses[slot])[name]
 		return d.Plan.Values["addresses"].IsUnknown() || value != nil && value.IsUnknown()
 	}
-	if slices.ContainsFunc(append(SortedSlots(addresses), ""), func(slot string) bool { return isOpen(slot, "mac") }) {
+	if slices.ContainsFunc(append(guestnet.SortedSlots(addresses), ""), func(slot string) bool { return isOpen(slot, "mac") }) {
 		d.Plan.SetUnknown(macAddresses)
 	}
 	d.Kind.mapNetwork(d.Plan, d.Config.Values["network"], func(slot, family string, planned attr.Value) attr.Value {
@@ -55,7 +53,7 @@ func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 	settle := planned != nil
 	if !settle || state.Values[macAddresses].IsUnknown() {
 		macs := map[string]attr.Value{}
-		for slot, mac := range MACs(state) {
+		for slot, mac := range guestnet.MACs(state) {
 			macs[slot] = types.StringValue(mac)
 		}
 		state.Values[macAddresses] = types.MapValueMust(types.StringType, macs)
@@ -77,7 +75,7 @@ func (k *Kind) mapNetwork(d settings.Document, config attr.Value, change func(sl
 		if fields == nil {
 			return device
 		}
-		for _, family := range families {
+		for _, family := range guestnet.Families {
 			if list, exists := fields[family+"_addresses"]; exists {
 				fields[family+"_addresses"] = change(slot, family, list)
 			}

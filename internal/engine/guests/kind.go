@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -41,7 +42,7 @@ type Kind struct {
 	Content string
 	// Addresses returns the addresses of a guest's network devices. If asks is set, it queries the
 	// guest once, without waiting. d is the guest's plan or state.
-	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) FoundAddresses
+	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guestnet.FoundAddresses
 	// Awaited tests a value of wait_for once. d is the guest's plan, or empty if that is not known.
 	Awaited func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (bool, error)
 	// AddressInputs returns the values that a network device's addresses depend on, apart from

@@ -3,11 +3,9 @@ package guests
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -17,8 +15,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 )
 
 const placementName = "placement"
@@ -37,22 +35,6 @@ func placementAttribute(kind string) schema.Attribute {
 
 // spreads reports whether a new guest's node is chosen during the apply.
 func spreads(config settings.Document) bool { return !settings.IsNull(config.Values[placementName]) }
-
-// placements tracks the node choices of one run.
-type placements struct {
-	mu sync.Mutex
-	// created lists the guests that this run is creating or has created. The cluster lists a new
-	// guest late, and at first with its template's node and memory.
-	created []*placement
-	// vmids is the set of their VMIDs, once they have one.
-	vmids map[int]bool
-}
-
-// placement is a guest, its node, its anti-affinity group and its memory in bytes.
-type placement struct {
-	name, node, group string
-	memory            int64
-}
 
 // memoryOf returns the memory in a guest's settings in bytes, or 0 if it is not known.
 func memoryOf(values map[string]attr.Value) int64 {
@@ -130,85 +112,23 @@ func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) er
 		err = work(ctx)
 	}
 	if a.Guest.VMID == 0 {
-		a.placements.forget(guest)
+		a.placements.Forget(guest)
 	}
 	return err
 }
 
 // place chooses the node of a new guest with placement. Any new guest whose node and memory are
 // known is counted in later choices.
-func (a *Apply) place(ctx context.Context) (*placement, error) {
-	run := a.placements
-	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Node(), group: a.Plan.Text(antiAffinityName), memory: memoryOf(a.Plan.Values)}
-	run.mu.Lock()
-	defer run.mu.Unlock()
-	if spreads(a.Managed) {
-		guest.memory = a.Decided.Memory
-		var err error
-		if guest.node, err = run.leastLoaded(ctx, a.Client, a.Decided, guest.group); err != nil {
-			return nil, fmt.Errorf("choose its node: %w", err)
-		}
-		a.Plan.SetNode(guest.node)
+func (a *Apply) place(ctx context.Context) (*placement.Guest, error) {
+	guest := &placement.Guest{Name: a.Plan.Text(a.Kind.NameAttribute), Node: a.Plan.Node(), Group: a.Plan.Text(antiAffinityName), Memory: memoryOf(a.Plan.Values)}
+	if !spreads(a.Managed) {
+		a.placements.Add(guest)
+		return guest, nil
 	}
-	if guest.node != "" && (guest.memory != 0 || guest.group != "") {
-		run.created = append(run.created, guest)
+	guest.Memory = a.Decided.Memory
+	if err := a.placements.Spread(ctx, a.Client, guest, a.Decided.Nodes); err != nil {
+		return nil, fmt.Errorf("choose its node: %w", err)
 	}
+	a.Plan.SetNode(guest.Node)
 	return guest, nil
-}
-
-// forget stops counting a guest that was not created.
-func (p *placements) forget(guest *placement) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.created = slices.DeleteFunc(p.created, func(other *placement) bool { return other == guest })
-}
-
-// leastLoaded returns the candidate with the fewest members of the group and, among those, the lowest
-// share of its memory allocated once it has the guest. If the token cannot read the memory of all nodes, they are treated as equal in size.
-func (p *placements) leastLoaded(ctx context.Context, client *proxmox.Client, of Decision, group string) (string, error) {
-	nodes, err := client.View.Nodes(ctx)
-	if err != nil {
-		return "", err
-	}
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n proxmox.Node) bool { return !n.Online() || !slices.Contains(of.Nodes, n.Node) })
-	if len(nodes) == 0 {
-		return "", errors.New("no online node in allowed_nodes has the storages and bridges that the guest needs; plan again")
-	}
-	configured, err := p.configuredMemory(ctx, client)
-	if err != nil {
-		return "", err
-	}
-	members, err := p.members(ctx, client, group)
-	if err != nil {
-		return "", err
-	}
-	sized := !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.MaxMem == 0 })
-	load := func(n proxmox.Node) float64 {
-		if sized {
-			return float64(configured[n.Node]+of.Memory) / float64(n.MaxMem)
-		}
-		return float64(configured[n.Node])
-	}
-	return slices.MinFunc(nodes, func(a, b proxmox.Node) int {
-		return cmp.Or(cmp.Compare(members[a.Node], members[b.Node]), cmp.Compare(load(a), load(b)), cmp.Compare(a.Node, b.Node))
-	}).Node, nil
-}
-
-// configuredMemory adds up the memory of the guests on each node, running or not, without templates.
-func (p *placements) configuredMemory(ctx context.Context, client *proxmox.Client) (map[string]int64, error) {
-	listed, err := client.View.Guests(ctx)
-	if err != nil {
-		return nil, err
-	}
-	memory, counted := map[string]int64{}, map[string]bool{}
-	for _, guest := range p.created {
-		memory[guest.node] += guest.memory
-		counted[guest.name] = guest.memory != 0
-	}
-	for _, guest := range listed {
-		if isCounted := client.IDs.IsOurs(guest.VMID) && (counted[guest.Name] || guest.Lock != ""); !isCounted && !bool(guest.Template) {
-			memory[guest.Node] += int64(guest.MaxMem)
-		}
-	}
-	return memory, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
@@ -20,34 +21,34 @@ func (d *Draft) planAddresses() {
 	}
 	starts, devices, changed := d.changesPower() || d.reinstallChangesPower(), d.Plan.Addresses(), false
 	for slot, device := range devices {
-		fields, open := settings.Fields(device), families
+		fields, open := settings.Fields(device), guestnet.Families
 		reconfigured := d.changesCloudInitOf(slot)
 		switch {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
 		case starts, d.addressesMayChange(slot), (reconfigured || d.addressIsPending(slot)) && !d.isNotRestarted():
 		case d.RunsReinstall && d.State.Status() != PowerStopped:
-			open = slices.DeleteFunc(slices.Clone(families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
+			open = slices.DeleteFunc(slices.Clone(guestnet.Families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
 		case reconfigured, d.RunsReinstall:
 			open = nil
 		default:
 			continue
 		}
 		if open != nil {
-			fields[interfaceName] = types.StringUnknown()
+			fields[guestnet.InterfaceName] = types.StringUnknown()
 		}
 		for _, family := range open {
 			fields[family] = types.ListUnknown(types.StringType)
 		}
-		devices[slot], changed = types.ObjectValueMust(addressType.AttrTypes, fields), true
+		devices[slot], changed = types.ObjectValueMust(guestnet.ElementType.AttrTypes, fields), true
 	}
 	if !changed {
 		return
 	}
 	d.Plan.SetUnknown("addresses_stale")
-	d.Plan.Values["addresses"] = types.MapValueMust(addressType, devices)
-	for _, family := range families {
-		d.Plan.Values[family+"_address"] = firstAddress(devices, family)
+	d.Plan.Values["addresses"] = types.MapValueMust(guestnet.ElementType, devices)
+	for _, family := range guestnet.Families {
+		d.Plan.Values[family+"_address"] = guestnet.FirstAddress(devices, family)
 	}
 }
 
@@ -92,5 +93,5 @@ func (d *Draft) isNotRestarted() bool {
 // isOnlyStatic reports whether a list of addresses contains just the device's configured one.
 func (d *Draft) isOnlyStatic(slot string, list attr.Value) bool {
 	prior := settings.ItemsOf(list)
-	return len(prior) == 1 && slices.ContainsFunc(staticAddresses(d.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
+	return len(prior) == 1 && slices.ContainsFunc(guestnet.StaticAddresses(d.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
 }

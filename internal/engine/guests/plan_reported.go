@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -185,7 +186,7 @@ func (d *Draft) nicsChange() bool {
 // newMAC returns the new MAC address of a network device, or null if it does not change.
 func (d *Draft) newMAC(slot string) attr.Value {
 	mac := settings.Fields(d.Plan.Network()[slot])["mac_address"]
-	if settings.IsNull(mac) || strings.EqualFold(settings.TextOf(mac), MACs(d.State)[slot]) {
+	if settings.IsNull(mac) || strings.EqualFold(settings.TextOf(mac), guestnet.MACs(d.State)[slot]) {
 		return types.StringNull()
 	}
 	return mac

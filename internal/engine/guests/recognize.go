@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -33,7 +34,7 @@ func (k *Kind) Inspect(
 	if _, marked := config.Marker(); marked {
 		return guest, inspection, nil
 	}
-	macs := MACs(state)
+	macs := guestnet.MACs(state)
 	if len(macs) == 0 {
 		if state.Provisioned() && config.Name() == state.Text(k.NameAttribute) {
 			err = fmt.Errorf("it has no marker, and no network device by which to recognize it, so it is left alone and stays in the state. "+
@@ -42,7 +43,7 @@ func (k *Kind) Inspect(
 		return guest, inspection, err
 	}
 	seen := state.Clone()
-	if k.reportAddresses(seen, config, FoundAddresses{}, nil, false); !maps.Equal(MACs(seen), macs) {
+	if k.reportAddresses(seen, config, guestnet.FoundAddresses{}, nil, false); !maps.Equal(guestnet.MACs(seen), macs) {
 		return guest, inspection, nil
 	}
 	guest.SMBIOSUUID, guest.CTime, guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/tfbase/computed"
@@ -96,10 +97,10 @@ func Attributes(w SchemaTexts) map[string]schema.Attribute {
 		"addresses": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"mac":         computed.String("The device's MAC address."),
-				interfaceName: computed.String("The device's name inside the guest, such as `eth0` or `ens18`. For a VM it is null until the guest agent has reported it."),
-				"ipv4":        computed.StringList("The device's IPv4 addresses, without prefix length, the configured one first."),
-				"ipv6":        computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
+				"mac":                  computed.String("The device's MAC address."),
+				guestnet.InterfaceName: computed.String("The device's name inside the guest, such as `eth0` or `ens18`. For a VM it is null until the guest agent has reported it."),
+				"ipv4":                 computed.StringList("The device's IPv4 addresses, without prefix length, the configured one first."),
+				"ipv6":                 computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
 			}},
 		},
 		macAddresses:   computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -14,17 +15,17 @@ import (
 
 // findAddresses returns the configured static addresses. Dynamic addresses are read from the
 // running container, in one API call.
-func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guests.FoundAddresses {
+func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guestnet.FoundAddresses {
 	found := configuredAddresses(config)
 	if !hasDynamicAddresses(found.Given) {
 		return found
 	}
-	return found.OrReported(asks, func() (guests.FoundAddresses, error) { return queryAddresses(ctx, client, config) })
+	return found.OrReported(asks, func() (guestnet.FoundAddresses, error) { return queryAddresses(ctx, client, config) })
 }
 
 // configuredAddresses returns the static addresses, and the names of the interfaces.
-func configuredAddresses(config *guestconfig.Config) guests.FoundAddresses {
-	found := guests.ConfiguredAddresses(addressing(config))
+func configuredAddresses(config *guestconfig.Config) guestnet.FoundAddresses {
+	found := guestnet.ConfiguredAddresses(addressing(config))
 	for key, value := range guests.EffectiveValues(config) {
 		if networkGroup.Has(key) {
 			found.Interfaces[key], _ = settings.Prop{Name: "name"}.Get(value)
@@ -34,7 +35,7 @@ func configuredAddresses(config *guestconfig.Config) guests.FoundAddresses {
 }
 
 // queryAddresses returns the addresses that a running container reports, plus the configured ones.
-func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guests.FoundAddresses, error) {
+func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guestnet.FoundAddresses, error) {
 	found, slots := configuredAddresses(config), map[string]string{}
 	for key, value := range guests.EffectiveValues(config) {
 		if mac, ok := (settings.Prop{Name: "hwaddr"}).Get(value); ok && networkGroup.Has(key) {
@@ -47,10 +48,10 @@ func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestco
 }
 
 // addressing returns the addressing of each interface that configures any.
-func addressing(config *guestconfig.Config) map[string]guests.Addressing {
-	given := map[string]guests.Addressing{}
+func addressing(config *guestconfig.Config) map[string]guestnet.Addressing {
+	given := map[string]guestnet.Addressing{}
 	for key, value := range guests.EffectiveValues(config) {
-		if how := guests.AddressingOf(value); networkGroup.Has(key) && (how.Dynamic || len(how.Static) > 0) {
+		if how := guestnet.AddressingOf(value); networkGroup.Has(key) && (how.Dynamic || len(how.Static) > 0) {
 			given[key] = how
 		}
 	}
@@ -58,7 +59,7 @@ func addressing(config *guestconfig.Config) map[string]guests.Addressing {
 }
 
 // hasDynamicAddresses reports whether any interface has addresses that only the container can report.
-func hasDynamicAddresses(given map[string]guests.Addressing) bool {
+func hasDynamicAddresses(given map[string]guestnet.Addressing) bool {
 	for _, each := range given {
 		if each.Dynamic {
 			return true

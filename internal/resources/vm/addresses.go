@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -23,13 +24,13 @@ const agentTimeout = 5 * time.Second
 // findAddresses queries the agent of a running guest once, without waiting for it. Without a
 // response, it returns the addresses configured in the seed or in cloud-init, marked as stale if
 // the agent is enabled.
-func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guests.FoundAddresses {
+func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guestnet.FoundAddresses {
 	values := guests.EffectiveValues(config)
-	found := guests.ConfiguredAddresses(addressing(values, d))
+	found := guestnet.ConfiguredAddresses(addressing(values, d))
 	if !agentEnabled(values) {
 		return found
 	}
-	return found.OrReported(asks, func() (guests.FoundAddresses, error) {
+	return found.OrReported(asks, func() (guestnet.FoundAddresses, error) {
 		ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 		defer cancel()
 		return agentAddresses(ctx, client, config, d)
@@ -37,7 +38,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 }
 
 // agentAddresses returns the addresses that the guest agent reports.
-func agentAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guests.FoundAddresses, error) {
+func agentAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guestnet.FoundAddresses, error) {
 	interfaces, err := client.VMs.AgentInterfaces(ctx, config.Node, config.VMID)
 	values := guests.EffectiveValues(config)
 	return addressesByMAC(values, addressing(values, d), interfaces), err
@@ -50,8 +51,8 @@ func agentEnabled(values map[string]string) bool {
 
 // addressing returns how each network device is configured to get its addresses: by the VM's seed
 // if it has one, otherwise by PVE's cloud-init.
-func addressing(values map[string]string, d settings.Document) map[string]guests.Addressing {
-	given := map[string]guests.Addressing{}
+func addressing(values map[string]string, d settings.Document) map[string]guestnet.Addressing {
+	given := map[string]guestnet.Addressing{}
 	seeded := settings.Entries(d.Seed()["interfaces"])
 	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
 		down, _ := settings.Prop{Name: "link_down"}.Get(values[slot])
@@ -62,31 +63,31 @@ func addressing(values map[string]string, d settings.Document) map[string]guests
 		case isSeeded:
 			given[slot] = seededAddressing(device)
 		case isGiven && settings.IsNull(d.Values["seed"]):
-			given[slot] = guests.AddressingOf(value)
+			given[slot] = guestnet.AddressingOf(value)
 		}
 	}
 	return given
 }
 
 // seededAddressing returns the addressing of one of a seed's interfaces.
-func seededAddressing(device attr.Value) guests.Addressing {
+func seededAddressing(device attr.Value) guestnet.Addressing {
 	how := func(family string) string {
 		fields := settings.Fields(settings.Fields(device)[family])
 		return cmp.Or(settings.TextOf(fields["address"]), settings.TextOf(fields["method"]))
 	}
-	return guests.ParseAddressing(how("ipv4"), how("ipv6"))
+	return guestnet.ParseAddressing(how("ipv4"), how("ipv6"))
 }
 
 // addressesByMAC assigns the addresses that the agent reports to the network devices, by MAC
 // address.
-func addressesByMAC(values map[string]string, given map[string]guests.Addressing, interfaces []proxmox.AgentInterface) guests.FoundAddresses {
+func addressesByMAC(values map[string]string, given map[string]guestnet.Addressing, interfaces []proxmox.AgentInterface) guestnet.FoundAddresses {
 	slots := map[string]string{}
 	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
 		if mac, ok := (vmsettings.NICMAC{}).Get(values[slot]); ok {
 			slots[strings.ToUpper(mac)] = slot
 		}
 	}
-	found := guests.FoundAddresses{FromAgent: true, Slots: map[string][]netip.Prefix{}, Interfaces: map[string]string{}, Given: given}
+	found := guestnet.FoundAddresses{FromAgent: true, Slots: map[string][]netip.Prefix{}, Interfaces: map[string]string{}, Given: given}
 	found.AddByMAC(slots, interfaces)
 	return found
 }

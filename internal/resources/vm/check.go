@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -150,7 +151,7 @@ func (d *vmDraft) checkRemovals() {
 		return
 	}
 	for _, slot := range guests.Removed("network", d.Applied, d.Config) {
-		if all := guests.SortedSlots(d.State.Addresses()); len(all) > 0 && slot == all[0] {
+		if all := guestnet.SortedSlots(d.State.Addresses()); len(all) > 0 && slot == all[0] {
 			d.Diags.AddAttributeError(settings.At("network"), slot+" cannot be removed: it is the VM's first network device", "The VM's address and cloud-init data belong to this device. "+
 				"Keep it unchanged with network = { "+slot+" = {} }, or set link_down to disconnect it.")
 		}

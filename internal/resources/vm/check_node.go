@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -110,7 +111,7 @@ func (d *vmDraft) checkPrerequisites(has attr.Value) {
 	if isUnknown(d.Config.Values["network"]) || isUnknown(devices) {
 		return
 	}
-	actual := guests.MACs(d.State)
+	actual := guestnet.MACs(d.State)
 	for slot := range settings.Entries(settings.Fields(d.Config.Values["cloud_init"])["interfaces"]) {
 		_, given := configured[slot]
 		_, inState := settings.Entries(devices)[slot]

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -92,7 +93,7 @@ func cloudInitUpdate(config *guestconfig.Config, update proxmox.ConfigUpdate) gu
 		before, after := config.Wanted(key), update.Set[key]
 		changes.Keys[key] = guests.CloudInitChange{Before: before, After: after}
 		if number, ok := strings.CutPrefix(key, vmsettings.InterfaceSlots.Key); ok {
-			changes.Addresses["net"+number] = guests.CloudInitChange{Before: fmt.Sprint(guests.AddressingOf(before)), After: fmt.Sprint(guests.AddressingOf(after))}
+			changes.Addresses["net"+number] = guests.CloudInitChange{Before: fmt.Sprint(guestnet.AddressingOf(before)), After: fmt.Sprint(guestnet.AddressingOf(after))}
 		}
 	}
 	return changes

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -59,12 +60,12 @@ func TestAddresses(t *testing.T) {
 	nics := map[string]string{"net0": "virtio=BC:24:11:00:00:01", "net1": "virtio=BC:24:11:00:00:02", "ipconfig0": "ip=10.0.0.7/24,gw=10.0.0.1,ip6=auto", "ipconfig1": "ip=dhcp"}
 	seed := o{"storage": "local", "interfaces": o{"net1": o{"ipv4": o{"address": "10.0.1.8/24"}}}}
 	for name, test := range map[string]struct {
-		found guests.FoundAddresses
+		found guestnet.FoundAddresses
 		want  map[string]string
 	}{
 		"from the agent, by MAC": {agent, map[string]string{"net0": "[10.0.0.9/24 2001:db8::5/64]"}},
-		"from cloud-init":        {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
-		"from the seed":          {guests.ConfiguredAddresses(addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
+		"from cloud-init":        {guestnet.ConfiguredAddresses(addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
+		"from the seed":          {guestnet.ConfiguredAddresses(addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
 	} {
 		got := map[string]string{}
 		for slot, addresses := range test.found.Slots {

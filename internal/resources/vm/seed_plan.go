@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/seedconfig"
@@ -67,7 +68,7 @@ func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 		return nil
 	}
 	uid := d.Plan.UID() // The state has none until an adopted VM is marked.
-	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guests.MACs(d.State)}
+	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guestnet.MACs(d.State)}
 }
 
 // checkSeed checks the storage for the seed's image, and the interfaces that the seed configures.
@@ -84,7 +85,7 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	if d.Creates() || !settings.IsKnown(d.Plan.Values["network"]) {
 		return
 	}
-	devices, macs := d.Plan.Network(), guests.MACs(d.State)
+	devices, macs := d.Plan.Network(), guestnet.MACs(d.State)
 	for slot := range given.Interfaces.Elements() {
 		if _, configured := devices[slot]; !configured && macs[slot] == "" {
 			d.Diags.AddAttributeError(settings.At("seed").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,

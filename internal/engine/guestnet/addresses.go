@@ -1,0 +1,175 @@
+// Package guestnet describes the network of a guest: the addresses that it is given and reports, and
+// the ports that its devices are plugged into.
+package guestnet
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// FoundAddresses contains the IP addresses of a guest's network devices, by slot.
+type FoundAddresses struct {
+	// Stale is set if the guest was not queried or did not respond. Slots then contains at most the
+	// configured addresses.
+	Stale bool
+	// FromAgent is set if Slots contains only what a VM's agent reported.
+	FromAgent bool
+	Slots     map[string][]netip.Prefix
+	// Interfaces are the names of the devices inside the guest.
+	Interfaces map[string]string
+	// Given is the configured addressing of each device.
+	Given map[string]Addressing
+}
+
+// OrReported returns what the guest reports to query if asks is set. Without a response it returns
+// the configured addresses in f, marked as stale.
+func (f FoundAddresses) OrReported(asks bool, query func() (FoundAddresses, error)) FoundAddresses {
+	if asks {
+		if reported, err := query(); err == nil {
+			return reported
+		}
+	}
+	f.Stale = true
+	return f
+}
+
+// AddByMAC adds the addresses that a guest reports to the matching devices. slots maps uppercase
+// MAC addresses to slots. Bridges and VLANs inside the guest share the MAC address of a device, which
+// is listed before them.
+func (f FoundAddresses) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInterface) {
+	for _, each := range interfaces {
+		if slot, ours := slots[strings.ToUpper(each.MAC)]; ours {
+			f.Slots[slot] = append(f.Slots[slot], each.IPs...)
+			f.Interfaces[slot] = cmp.Or(f.Interfaces[slot], each.Name)
+		}
+	}
+}
+
+// Complete reports whether every device has its configured addresses. If none are configured, it
+// reports whether any device has an IPv4 address.
+func (f FoundAddresses) Complete() bool {
+	for slot, given := range f.Given {
+		ipv4, ipv6 := f.reachable(slot)
+		for _, address := range given.Static {
+			if !slices.Contains(ipv4, address) && !slices.Contains(ipv6, address) {
+				return false
+			}
+		}
+		awaits4, awaits6 := given.Leases4 && len(ipv4) == 0, given.Leases6 && len(ipv6) == 0
+		if awaits4 || awaits6 {
+			return false
+		}
+	}
+	if len(f.Given) > 0 {
+		return true
+	}
+	for slot := range f.Slots {
+		if ipv4, _ := f.reachable(slot); len(ipv4) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// reachable returns a slot's addresses by family, omitting those that cannot be reached from
+// outside. Configured addresses come first, then the rest in reported order. Host addresses (/32,
+// /128) come last, because they are usually floating addresses such as keepalived's.
+func (f FoundAddresses) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
+	rank := func(prefix netip.Prefix) int {
+		switch {
+		case slices.Contains(f.Given[slot].Static, prefix.Addr()):
+			return 0
+		case !prefix.IsSingleIP():
+			return 1
+		}
+		return 2
+	}
+	ordered := slices.SortedStableFunc(slices.Values(f.Slots[slot]), func(a, b netip.Prefix) int { return cmp.Compare(rank(a), rank(b)) })
+	for _, prefix := range ordered {
+		switch address := prefix.Addr(); {
+		case slices.Contains(ipv4, address), slices.Contains(ipv6, address):
+		case address.IsLinkLocalUnicast() || address.IsLoopback() || address.IsMulticast() || address.IsUnspecified():
+		case address.Is4():
+			ipv4 = append(ipv4, address)
+		default:
+			ipv6 = append(ipv6, address)
+		}
+	}
+	return ipv4, ipv6
+}
+
+// Element returns the addresses element for a slot. If f is stale, the last known addresses are
+// kept.
+func (f FoundAddresses) Element(slot, mac string, last attr.Value) attr.Value {
+	list := func(family string, addresses []netip.Addr) attr.Value {
+		var texts []string
+		for _, address := range addresses {
+			texts = append(texts, address.String())
+		}
+		if known := settings.Fields(last)[family]; f.Stale && settings.IsKnown(known) && len(settings.ItemsOf(known)) > 0 {
+			return known
+		}
+		return types.ListValueMust(types.StringType, settings.Texts(texts))
+	}
+	four, six := f.reachable(slot)
+	name := f.Interfaces[slot]
+	if f.Stale {
+		name = cmp.Or(name, settings.TextOf(settings.Fields(last)[InterfaceName]))
+	}
+	inside := types.StringNull()
+	if name != "" {
+		inside = types.StringValue(name)
+	}
+	return types.ObjectValueMust(ElementType.AttrTypes, map[string]attr.Value{
+		"mac": types.StringValue(mac), InterfaceName: inside, "ipv4": list("ipv4", four), "ipv6": list("ipv6", six),
+	})
+}
+
+// Addressing describes how a network device gets its addresses.
+type Addressing struct {
+	Static []netip.Addr
+	// Leases4 and Leases6 are set if the device gets an address by DHCP or SLAAC.
+	Leases4, Leases6 bool
+	// Dynamic is set if the device has addresses that only the guest can report.
+	Dynamic bool
+}
+
+// AddressingOf parses the "ip" and "ip6" properties of a PVE property string.
+func AddressingOf(value string) Addressing {
+	ipv4, _ := settings.Prop{Name: "ip"}.Get(value)
+	ipv6, _ := settings.Prop{Name: "ip6"}.Get(value)
+	return ParseAddressing(ipv4, ipv6)
+}
+
+// ParseAddressing parses the setting of each address family: a CIDR address, or a method such as
+// "dhcp".
+func ParseAddressing(ipv4, ipv6 string) Addressing {
+	a := Addressing{Leases4: ipv4 == "dhcp", Leases6: ipv6 == "dhcp" || ipv6 == "auto"}
+	for _, text := range []string{ipv4, ipv6} {
+		if prefix, err := netip.ParsePrefix(text); err == nil {
+			a.Static = append(a.Static, prefix.Addr())
+		} else if text != "" {
+			a.Dynamic = true
+		}
+	}
+	return a
+}
+
+// ConfiguredAddresses returns the static addresses in the configuration.
+func ConfiguredAddresses(given map[string]Addressing) FoundAddresses {
+	found := FoundAddresses{Slots: map[string][]netip.Prefix{}, Interfaces: map[string]string{}, Given: given}
+	for slot, addressing := range given {
+		for _, address := range addressing.Static {
+			found.Slots[slot] = append(found.Slots[slot], netip.PrefixFrom(address, address.BitLen()))
+		}
+	}
+	return found
+}

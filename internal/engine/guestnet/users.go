@@ -1,0 +1,62 @@
+package guestnet
+
+import (
+	"fmt"
+	"net/netip"
+	"sync"
+
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Users contains the first guest that this run planned with each static address.
+type Users struct {
+	mu    sync.Mutex
+	users map[NetworkAddress]User
+}
+
+// Claim records a user of an address, and returns the one before it. predecessor is the VMID of the
+// guest that user replaces, or 0.
+func (a *Users) Claim(address NetworkAddress, user User, predecessor int) (other User, shared bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	other, taken := a.users[address]
+	isPredecessor := predecessor != 0 && other.VMID == predecessor
+	if taken && !other.mayBe(user) && !isPredecessor {
+		return other, true
+	}
+	if a.users == nil {
+		a.users = map[NetworkAddress]User{}
+	}
+	a.users[address] = user
+	return User{}, false
+}
+
+// NetworkAddress is an address in the network that a bridge and a VLAN form.
+type NetworkAddress struct {
+	Bridge, VLAN string
+	Address      netip.Addr
+}
+
+// User is a planned guest. VMID is 0 while it is unknown.
+type User struct {
+	Kind guestconfig.Kind
+	Name string
+	VMID int
+	// IsNew is set if this plan gives the guest the address.
+	IsNew bool
+}
+
+func (u User) String() string {
+	if u.VMID == 0 {
+		return fmt.Sprintf("the new %s %q", u.Kind, u.Name)
+	}
+	return fmt.Sprintf("%s %d %q", u.Kind, u.VMID, u.Name)
+}
+
+// mayBe reports whether two plans may be of the same guest, or of a guest and its replacement.
+func (u User) mayBe(other User) bool {
+	if u.VMID != 0 && other.VMID != 0 {
+		return u.VMID == other.VMID
+	}
+	return u.Kind == other.Kind && u.Name == other.Name && u.Name != ""
+}
