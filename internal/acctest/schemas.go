@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/provider"
-	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 // allSchemas are built once for the test process.
@@ -22,13 +22,13 @@ var allSchemas = sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, e
 // inProcess is the provider that a test serves to the CLI. Every command asks for the schemas, and
 // building and decoding all of them would be a tenth of its cost.
 type inProcess struct {
-	packed.Server
+	rawvalue.Server
 	// used limits the schemas, unless it is nil.
 	used *usedTypes
 }
 
 func newInProcess(ctx context.Context, used *usedTypes) tfprotov6.ProviderServer {
-	server, _ := provider.Serve(ctx, "test").(packed.Server)
+	server, _ := provider.Serve(ctx, "test").(rawvalue.Server)
 
 	return inProcess{server, used}
 }

@@ -61,16 +61,12 @@ func NewOver(version string, transport http.RoundTripper) provider.Provider {
 
 // Serve returns the provider's protocol server.
 func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
-	return serve(ctx, New(version)())
+	return server.Serve(ctx, New(version)())
 }
 
 // ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each alias.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
-	return serve(ctx, &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid()})
-}
-
-func serve(ctx context.Context, p provider.Provider) tfprotov6.ProviderServer {
-	return &hinting{Server: server.Serve(ctx, p)}
+	return server.Serve(ctx, &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid()})
 }
 
 // Metadata sets the provider's version and its name, which prefixes all type names.

@@ -1,4 +1,6 @@
-// Package server stacks the wrappers around the Plugin Framework's protocol server.
+// Package server stacks the wrappers around the Plugin Framework's protocol server. Each works around
+// the CLI or the framework, and its comment has the symptom, the upstream issue, the test that
+// notices a change, and when it can be removed.
 package server
 
 import (
@@ -6,19 +8,25 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 
-	"terraform-provider-proxmox/internal/server/contract"
 	"terraform-provider-proxmox/internal/server/decoys"
+	"terraform-provider-proxmox/internal/server/messages"
 	"terraform-provider-proxmox/internal/server/moves"
 	"terraform-provider-proxmox/internal/server/packed"
-	"terraform-provider-proxmox/internal/server/printable"
+	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/server/replan"
 )
 
-// Serve returns the protocol server of a provider.
-func Serve(ctx context.Context, p provider.Provider) packed.Server {
-	return decoys.Wrap(ctx, ServeWithoutDecoys(ctx, p))
+// Serve returns the protocol server of a provider. A request passes messages, decoys, replan, moves
+// and packed before it reaches the framework.
+func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
+	return messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p)))
 }
 
 // ServeWithoutDecoys returns a server whose schemas have only real attributes.
-func ServeWithoutDecoys(ctx context.Context, p provider.Provider) packed.Server {
-	return printable.Wrap(contract.Wrap(writeOnlyActions{moves.Serve(ctx, packed.Serve(ctx, p))}))
+func ServeWithoutDecoys(ctx context.Context, p provider.Provider) rawvalue.Server {
+	return messages.Wrap(ctx, serveResources(ctx, p))
+}
+
+func serveResources(ctx context.Context, p provider.Provider) rawvalue.Server {
+	return replan.Wrap(moves.Serve(ctx, packed.Serve(ctx, p)))
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/server/decoys"
-	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 // AddDecoys serves the schemas as the CLI sees them, with decoys. Other tests see only real
@@ -14,7 +14,7 @@ import (
 func (s *Server) AddDecoys(t testing.TB) {
 	t.Helper()
 
-	s.server = decoys.Wrap(t.Context(), s.server.(packed.Server))
+	s.server = decoys.Wrap(t.Context(), s.server.(rawvalue.Server))
 	var err error
 	s.Schemas, err = s.server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
 	Must(t, err)

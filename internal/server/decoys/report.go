@@ -6,6 +6,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 // A use is a decoy that a configuration sets.
@@ -14,42 +16,42 @@ type use struct {
 	// at and label are the path of its object.
 	at    *tftypes.AttributePath
 	label string
-	value encoded
+	value rawvalue.Value
 	// superseded is set if the attribute to use instead is set too.
 	superseded bool
 }
 
 // uses returns the decoys that are set in a value.
-func (o *object) uses(at *tftypes.AttributePath, label string, value encoded) []use {
+func (o *object) uses(at *tftypes.AttributePath, label string, value rawvalue.Value) []use {
 	if !o.many {
 		return o.usesInOne(at, label, value)
 	}
 	var found []use
-	for i, entry := range value.members() {
-		if value.isList() {
-			found = append(found, o.usesInOne(at.WithElementKeyInt(i), fmt.Sprintf("%s[%d]", label, i), entry.value)...)
+	for i, entry := range value.Members() {
+		if value.IsList() {
+			found = append(found, o.usesInOne(at.WithElementKeyInt(i), fmt.Sprintf("%s[%d]", label, i), entry.Value)...)
 		} else {
-			found = append(found, o.usesInOne(at.WithElementKeyString(entry.key), fmt.Sprintf("%s[%q]", label, entry.key), entry.value)...)
+			found = append(found, o.usesInOne(at.WithElementKeyString(entry.Key), fmt.Sprintf("%s[%q]", label, entry.Key), entry.Value)...)
 		}
 	}
 	return found
 }
 
-func (o *object) usesInOne(at *tftypes.AttributePath, label string, value encoded) []use {
+func (o *object) usesInOne(at *tftypes.AttributePath, label string, value rawvalue.Value) []use {
 	var found []use
-	attributes := value.members()
+	attributes := value.Members()
 	for _, d := range o.decoys {
-		given := valueOf(attributes, d.name)
-		if typed := given.members(); d.anyType && len(typed) == 2 {
-			given = typed[1].value // A dynamic value follows its type.
+		given := rawvalue.Find(attributes, d.name)
+		if typed := given.Members(); d.anyType && len(typed) == 2 {
+			given = typed[1].Value // A dynamic value follows its type.
 		}
-		if !given.isNull() {
-			found = append(found, use{d, at, label, given, !d.lacksAttribute() && !value.at(d.instead).isEmpty()})
+		if !given.IsNull() {
+			found = append(found, use{d, at, label, given, !d.lacksAttribute() && !value.At(d.instead).IsEmpty()})
 		}
 	}
 	for _, each := range attributes {
-		if nested := o.nested[each.key]; nested != nil {
-			found = append(found, nested.uses(at.WithAttributeName(each.key), strings.TrimPrefix(label+"."+each.key, "."), each.value)...)
+		if nested := o.nested[each.Key]; nested != nil {
+			found = append(found, nested.uses(at.WithAttributeName(each.Key), strings.TrimPrefix(label+"."+each.Key, "."), each.Value)...)
 		}
 	}
 	return found
@@ -59,16 +61,8 @@ func (o *object) usesInOne(at *tftypes.AttributePath, label string, value encode
 // has an action.
 func (d decoy) lacksAttribute() bool { return d.instead == "action" }
 
-// at returns the value at a path of attribute names.
-func (e encoded) at(path string) encoded {
-	for name := range strings.SplitSeq(path, ".") {
-		e = valueOf(e.members(), name)
-	}
-	return e
-}
-
 // losesCondition reports whether a rule would match more than its configuration says.
-func (u use) losesCondition() bool { return u.condition && !u.superseded && !u.value.isEmpty() }
+func (u use) losesCondition() bool { return u.condition && !u.superseded && !u.value.IsEmpty() }
 
 // diagnostic reports the use. It does not quote the value, which may be sensitive.
 func (u use) diagnostic() *tfprotov6.Diagnostic {
@@ -91,10 +85,10 @@ func (u use) diagnostic() *tfprotov6.Diagnostic {
 // report returns the diagnostics for the decoys in a configuration. A rule's condition that is
 // unknown may still turn out null during validation, so it is reported only in the plan, and nothing
 // else is reported there again.
-func (o *object) report(config encoded, planning bool) []*tfprotov6.Diagnostic {
+func (o *object) report(config rawvalue.Value, planning bool) []*tfprotov6.Diagnostic {
 	var found []*tfprotov6.Diagnostic
 	for _, each := range o.uses(tftypes.NewAttributePath(), "", config) {
-		if deferred := each.losesCondition() && each.value.isUnknown(); deferred == planning {
+		if deferred := each.losesCondition() && each.value.IsUnknown(); deferred == planning {
 			found = append(found, each.diagnostic())
 		}
 	}

@@ -4,6 +4,11 @@
 //
 // [Wrap] declares these names, reports them, and removes them from every request, so that no
 // resource knows them. It returns their values in plans and states, as the CLI requires.
+//
+//   - Symptom: an unknown key inside { } gets no error and has no effect.
+//   - Upstream: https://github.com/hashicorp/terraform/issues/33570
+//   - Canary: TestAccExtraKeys fails once the CLI rejects such a key.
+//   - Remove: when every supported CLI does, and at a major version, because states have these names.
 package decoys
 
 import (
@@ -12,17 +17,17 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 type server struct {
-	packed.Server
+	rawvalue.Server
 	// schemas are needed only once a decoy is set.
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
 }
 
 // Wrap returns a server whose resources have decoys.
-func Wrap(ctx context.Context, inner packed.Server) packed.Server {
+func Wrap(ctx context.Context, inner rawvalue.Server) rawvalue.Server {
 	s := &server{Server: inner}
 	s.schemas = sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
 		return s.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
@@ -32,7 +37,7 @@ func Wrap(ctx context.Context, inner packed.Server) packed.Server {
 
 // strip removes the decoys from a value of a request. It returns the original if any of them is
 // set, and otherwise nil.
-func strip(resource string, value **tfprotov6.DynamicValue) encoded {
+func strip(resource string, value **tfprotov6.DynamicValue) rawvalue.Value {
 	o := resources[resource]
 	if o == nil || *value == nil {
 		return nil
@@ -47,22 +52,19 @@ func strip(resource string, value **tfprotov6.DynamicValue) encoded {
 }
 
 // fill adds the decoys to a value of a response, with the values that they have in from.
-func fill(resource string, value **tfprotov6.DynamicValue, from encoded) {
+func fill(resource string, value **tfprotov6.DynamicValue, from rawvalue.Value) {
 	if o := resources[resource]; o != nil && *value != nil {
 		*value = &tfprotov6.DynamicValue{MsgPack: o.fill((*value).MsgPack, from), JSON: (*value).JSON}
 	}
 }
 
-// ValidateResourceConfig reports the decoys that are set, and explains values that mean unset elsewhere.
+// ValidateResourceConfig reports the decoys that are set.
 func (s *server) ValidateResourceConfig(
 	ctx context.Context, req *tfprotov6.ValidateResourceConfigRequest,
 ) (*tfprotov6.ValidateResourceConfigResponse, error) {
 	sent := *req
 	config := strip(req.TypeName, &sent.Config)
 	resp, err := s.Server.ValidateResourceConfig(ctx, &sent)
-	if err == nil {
-		s.hintAtNull(req.TypeName, req.Config, resp.Diagnostics)
-	}
 	if err == nil && config != nil {
 		resp.Diagnostics = append(resources[req.TypeName].report(config, false), resp.Diagnostics...)
 	}
@@ -114,30 +116,30 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 
 // keepUnchanged plans the state's value for each top-level attribute in which only decoys differ.
 // The CLI accepts that as an equivalent value, so a decoy alone causes no diff.
-func (s *server) keepUnchanged(resource string, planned, state encoded) (encoded, error) {
-	attributes, held := planned.members(), state.members()
+func (s *server) keepUnchanged(resource string, planned, state rawvalue.Value) (rawvalue.Value, error) {
+	attributes, held := planned.Members(), state.Members()
 	if attributes == nil || held == nil {
 		return planned, nil
 	}
 	for i, each := range attributes {
-		o, before := resources[resource].nested[each.key], valueOf(held, each.key)
-		if o == nil || before.isNull() {
+		o, before := resources[resource].nested[each.Key], rawvalue.Find(held, each.Key)
+		if o == nil || before.IsNull() {
 			continue
 		}
-		typ, err := s.typeOf(resource, each.key)
+		typ, err := s.typeOf(resource, each.Key)
 		if err != nil {
 			return nil, err
 		}
-		stripped, _ := o.strip(each.value)
+		stripped, _ := o.strip(each.Value)
 		after, err := tfprotov6.DynamicValue{MsgPack: o.fill(stripped, before)}.Unmarshal(typ)
 		if err != nil {
 			return nil, err
 		}
 		if was, err := (tfprotov6.DynamicValue{MsgPack: before}).Unmarshal(typ); err == nil && was.Equal(after) {
-			attributes[i].value = before
+			attributes[i].Value = before
 		}
 	}
-	return join(attributes, false), nil
+	return rawvalue.Join(attributes, false), nil
 }
 
 // ApplyResourceChange stores the planned decoys.

@@ -7,13 +7,15 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 // lenient ignores attributes that the schema lacks, as the framework does.
 var lenient = tfprotov6.UnmarshalOpts{ValueFromJSONOpts: tftypes.ValueFromJSONOpts{IgnoreUndefinedAttributes: true}}
 
 // stored returns those top-level attributes of a stored state in which a decoy is set.
-func (s *server) stored(resource string, state *tfprotov6.RawState) (encoded, error) {
+func (s *server) stored(resource string, state *tfprotov6.RawState) (rawvalue.Value, error) {
 	if state == nil || !resources[resource].maySet(state.JSON) {
 		return nil, nil
 	}
@@ -21,7 +23,7 @@ func (s *server) stored(resource string, state *tfprotov6.RawState) (encoded, er
 	if err := json.Unmarshal(state.JSON, &attributes); err != nil {
 		return nil, fmt.Errorf("reading the state: %w", err)
 	}
-	var found []member
+	var found []rawvalue.Member
 	for name, o := range resources[resource].nested {
 		if !o.maySet(attributes[name]) {
 			continue
@@ -38,9 +40,9 @@ func (s *server) stored(resource string, state *tfprotov6.RawState) (encoded, er
 		if err != nil {
 			return nil, fmt.Errorf("encoding %s: %w", name, err)
 		}
-		found = append(found, member{name, packed.MsgPack})
+		found = append(found, rawvalue.Member{Key: name, Value: packed.MsgPack})
 	}
-	return join(found, false), nil
+	return rawvalue.Join(found, false), nil
 }
 
 // maySet reports whether JSON has a key that is named like a decoy, is not null, and follows the key

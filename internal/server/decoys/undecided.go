@@ -2,43 +2,36 @@ package decoys
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
-	"github.com/vmihailenco/msgpack/v5/msgpcode"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
-
-var unknown = encoded{msgpcode.FixExt1, 0, 0}
-
-// hasUnknown reports whether a value is unknown, or contains an unknown one.
-func (e encoded) hasUnknown() bool {
-	return e.isUnknown() || slices.ContainsFunc(e.members(), func(each member) bool { return each.value.hasUnknown() })
-}
 
 // leaveUndecided plans a changed decoy as unknown if it is in one attribute with an unknown value.
 // The plan that the apply repeats keeps the state's decoy if that value turns out unchanged, and
 // otherwise has the configured one.
 func (o *object) leaveUndecided(req *tfprotov6.PlanResourceChangeRequest, resp *tfprotov6.PlanResourceChangeResponse) {
-	attributes, held := encoded(resp.PlannedState.MsgPack).members(), encoded(req.PriorState.MsgPack).members()
-	if attributes == nil || held == nil || !encoded(req.Config.MsgPack).hasUnknown() {
+	attributes, held := rawvalue.Value(resp.PlannedState.MsgPack).Members(), rawvalue.Value(req.PriorState.MsgPack).Members()
+	if attributes == nil || held == nil || !rawvalue.Value(req.Config.MsgPack).HasUnknown() {
 		return
 	}
 	departs := false
-	open := func(o *object, planned, before []member) []member {
+	open := func(o *object, planned, before []rawvalue.Member) []rawvalue.Member {
 		for i, each := range planned {
-			if before != nil && o.isDecoy(each.key) && !each.value.isUnknown() && !bytes.Equal(each.value, valueOf(before, each.key)) {
-				planned[i].value, departs = unknown, true
+			if before != nil && o.isDecoy(each.Key) && !each.Value.IsUnknown() && !bytes.Equal(each.Value, rawvalue.Find(before, each.Key)) {
+				planned[i].Value, departs = rawvalue.Unknown, true
 			}
 		}
 		return planned
 	}
 	for i, each := range attributes {
-		if nested := o.nested[each.key]; nested != nil && each.value.hasUnknown() {
-			attributes[i].value = nested.rewrite(each.value, valueOf(held, each.key), open)
+		if nested := o.nested[each.Key]; nested != nil && each.Value.HasUnknown() {
+			attributes[i].Value = nested.rewrite(each.Value, rawvalue.Find(held, each.Key), open)
 		}
 	}
 	if departs {
-		resp.PlannedState.MsgPack = join(attributes, false)
+		resp.PlannedState.MsgPack = rawvalue.Join(attributes, false)
 		resp.UnsafeToUseLegacyTypeSystem = true //nolint:staticcheck // Nothing else makes the CLI accept a configured value as unknown.
 	}
 }

@@ -3,6 +3,12 @@
 // A moved block becomes an import whose ID comes from the old state. The provider may be
 // unconfigured when the CLI requests the move, so the move only records that ID in private state.
 // The next refresh imports it and checks that a guest is still the one in the old state.
+//
+//   - Symptom: the framework gives a move no configured provider, and moves each resource type by
+//     itself. Under a type name that we share, another provider's state is taken for ours.
+//   - Upstream: none is filed.
+//   - Canary: TestAccMoveInOneApply fails if the CLI no longer refreshes after a move.
+//   - Remove: with the support for moved blocks from other providers.
 package moves
 
 import (
@@ -15,18 +21,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 type server struct {
-	packed.Server
+	rawvalue.Server
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
 	// deferred is set once a refresh was deferred because the provider's configuration is unknown.
 	deferred atomic.Bool
 }
 
 // Serve wraps a server with support for moves from other providers.
-func Serve(ctx context.Context, inner packed.Server) packed.Server {
+func Serve(ctx context.Context, inner rawvalue.Server) rawvalue.Server {
 	return &server{Server: inner, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
 		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
 	})}

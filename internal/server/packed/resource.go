@@ -10,9 +10,11 @@
 // not run for such a resource, so it must plan in ModifyPlan. TestPackedSchemasAreSupported rejects
 // them, and nested sets, in its schema.
 //
-// Without packing, the plan of an unchanged VM allocates several times as much. The package can be
-// removed once the framework looks up paths without copying. TestPackedMatchesUnpacked checks that both ways
-// behave the same.
+//   - Symptom: without packing, the plan of an unchanged VM allocates several times as much.
+//   - Upstream: none is filed for this cause. The framework's slow plans of large sets are
+//     https://github.com/hashicorp/terraform-plugin-framework/issues/775
+//   - Canary: TestPackedMatchesUnpacked fails if the framework treats the two forms differently.
+//   - Remove: when the framework looks up paths without copying.
 package packed
 
 import (

@@ -13,24 +13,19 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
-// Server is the set of protocol interfaces that the framework's server implements.
-type Server interface {
-	tfprotov6.ProviderServer
-	tfprotov6.ListResourceServer
-	tfprotov6.ActionServer
-}
-
 type server struct {
-	Server
+	rawvalue.Server
 	// variants contains the packed variants by resource name.
 	variants map[string]*variant
 }
 
 // Serve returns a protocol server for a provider that hides its packed variants.
-func Serve(ctx context.Context, p provider.Provider) Server {
-	all, complete := providerserver.NewProtocol6(p)().(Server)
+func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
+	all, complete := providerserver.NewProtocol6(p)().(rawvalue.Server)
 	if !complete {
 		panic("the plugin framework serves no list resources or actions")
 	}

@@ -1,5 +1,5 @@
 // Package handover gives resources the parts of the plugin protocol that the Plugin Framework does
-// not pass on. Package server/contract puts them into the context of each call.
+// not pass on. Package server/replan puts them into the context of each call.
 package handover
 
 import (

@@ -1,4 +1,4 @@
-package decoys
+package messages
 
 import (
 	"slices"

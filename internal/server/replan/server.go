@@ -1,6 +1,13 @@
-// Package contract connects a plan with its apply, and a new template with its clones, where the
+// Package replan connects a plan with its apply, and a new template with its clones, where the
 // Plugin Framework cannot.
-package contract
+//
+//   - Symptom: the plan that the apply repeats gets nothing of the first one, and the framework gives
+//     Create no planned private state and has no flag for a plan that departs from its configuration.
+//   - Upstream: none is filed. Terraform 1.16 sends the first plan's private state to the repeated
+//     plan, but terraform-plugin-go 0.31 does not decode it.
+//   - Canary: TestAccContractHarness fails if the CLI repeats a plan otherwise than our tests do.
+//   - Remove: when every supported CLI sends that state, and the framework passes it on.
+package replan
 
 import (
 	"context"
@@ -12,7 +19,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/runfacts/notes"
-	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -22,10 +29,10 @@ import (
 // the cause instead. On another machine the note is missing, and the CLI's error is shown. Either
 // way nothing is changed.
 type server struct {
-	packed.Server
+	rawvalue.Server
 	notes notes.Store
 	// endpoint is the provider's encoded endpoint, which separates the notes of clusters.
-	endpoint atomic.Pointer[[]byte]
+	endpoint atomic.Pointer[rawvalue.Value]
 	// refreshed is set once a resource was refreshed, which an apply never does.
 	refreshed atomic.Bool
 	// openTofu is set if the CLI may be OpenTofu.
@@ -33,15 +40,15 @@ type server struct {
 }
 
 // Wrap returns a server that fills the context as package handover describes.
-func Wrap(inner packed.Server) packed.Server {
+func Wrap(inner rawvalue.Server) rawvalue.Server {
 	s := &server{Server: inner}
-	s.endpoint.Store(new([]byte))
+	s.endpoint.Store(new(rawvalue.Value))
 	return s
 }
 
 // ConfigureProvider starts a plan or an apply.
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
-	s.endpoint.Store(new(attributeOf(req.Config, "endpoint")))
+	s.endpoint.Store(new(rawvalue.Of(req.Config).At("endpoint")))
 	s.notes = notes.StoreOf(ctx)
 	s.refreshed.Store(false)
 	s.openTofu.Store(mayBeOpenTofu(req.TerraformVersion))
@@ -50,6 +57,12 @@ func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.Configure
 
 // mayBeOpenTofu reports whether a version is one that OpenTofu sends. The protocol does not name
 // the CLI. OpenTofu sent its own version until it began to claim Terraform 1.13.0.
+//
+//   - Symptom: OpenTofu crashes on a plan that has a null entry in a map of objects.
+//   - Upstream: none is filed with OpenTofu. Terraform had such a crash:
+//     https://github.com/hashicorp/terraform/issues/35083
+//   - Canary: TestAccVM_nullEntries fails if OpenTofu sends another version and still crashes.
+//   - Remove: when no supported version of OpenTofu crashes.
 func mayBeOpenTofu(version string) bool {
 	return strings.HasPrefix(version, "1.11.") || strings.HasPrefix(version, "1.12.") || version == "1.13.0"
 }
@@ -64,7 +77,7 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	note := func(fact string) string { return s.note(req.TypeName, req.PriorState, fact) }
 	plan := &handover.Plan{
-		IsNewTemplate: func(attribute string) bool { return isNewTemplate(attributeOf(req.Config, attribute)) },
+		IsNewTemplate: func(attribute string) bool { return isNewTemplate(rawvalue.Of(req.Config).At(attribute)) },
 		Noted:         func(fact string) bool { return s.take(note(fact)) },
 
 		OmitsNullEntries: s.openTofu.Load(),
@@ -75,12 +88,12 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	}
 	resp.UnsafeToUseLegacyTypeSystem = plan.Departs //nolint:staticcheck // Nothing else makes the CLI accept other keys.
 	switch {
-	case isNull(req.PriorState) && plan.NewTemplate:
+	case rawvalue.Of(req.PriorState).IsNull() && plan.NewTemplate:
 		markNewTemplate(resp.PlannedState, "vmid")
-	case isNull(req.PriorState), isNull(req.ProposedNewState):
-	case len(resp.RequiresReplace) > 0 && !hasUnknown(req.Config) && s.take(note("")):
+	case rawvalue.Of(req.PriorState).IsNull(), rawvalue.Of(req.ProposedNewState).IsNull():
+	case len(resp.RequiresReplace) > 0 && !rawvalue.Of(req.Config).HasUnknown() && s.take(note("")):
 		resp.Diagnostics = []*tfprotov6.Diagnostic{unplannedReplacement(resp.RequiresReplace)}
-	case len(resp.RequiresReplace) == 0 && hasUnknown(req.Config):
+	case len(resp.RequiresReplace) == 0 && rawvalue.Of(req.Config).HasUnknown():
 		for _, fact := range append(plan.Notes, "") {
 			_ = s.notes.Add(notes.Undecided, note(fact))
 		}
@@ -90,7 +103,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 
 // ApplyResourceChange passes the plan's private state to the resource.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
-	if !isNull(req.PriorState) {
+	if !rawvalue.Of(req.PriorState).IsNull() {
 		s.notes.Take(notes.Undecided, s.note(req.TypeName, req.PriorState, ""))
 	}
 	return s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, req.PlannedPrivate), req)
@@ -121,12 +134,4 @@ func unplannedReplacement(paths []*tftypes.AttributePath) *tfprotov6.Diagnostic 
 		Detail: fmt.Sprintf("The plan kept this resource, but the change of %s turned out to force its replacement. The resource was not changed. "+
 			"Plan and apply again: the next plan shows the replacement.", strings.Join(names, ", ")),
 	}
-}
-
-func isNull(value *tfprotov6.DynamicValue) bool {
-	if value == nil {
-		return true
-	}
-	null, err := value.IsNull()
-	return err != nil || null
 }

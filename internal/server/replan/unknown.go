@@ -1,4 +1,4 @@
-package contract
+package replan
 
 import (
 	"bytes"
@@ -7,13 +7,19 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/vmihailenco/msgpack/v5"
-	"github.com/vmihailenco/msgpack/v5/msgpcode"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 // A guest whose template is unknown is replaced only if the template is certain to differ, as the
 // VMID of a template that the run creates is. So the value itself has to tell where it comes from.
 // The protocol lets an unknown value carry bounds, which the CLI keeps through variables, locals,
 // outputs and maps. The framework cannot read or write them, so this file does it in the encoding.
+//
+//   - Symptom: a clone follows a new template only in a second apply.
+//   - Upstream: https://github.com/hashicorp/terraform-plugin-framework/pull/1062, which was closed.
+//   - Canary: TestAccTemplate_unknownVMIDs fails if the CLI no longer passes the bounds on.
+//   - Remove: when the framework has refinements of unknown values.
 
 const (
 	// refinedUnknown is the MessagePack extension type of an unknown value with refinements, and
@@ -36,8 +42,9 @@ type bound struct {
 
 // markNewTemplate gives an unknown attribute of a planned state the bounds of a new template's VMID.
 func markNewTemplate(planned *tfprotov6.DynamicValue, attribute string) {
-	start, end := locate(planned.MsgPack, attribute)
-	if start == end || !msgpcode.IsExt(planned.MsgPack[start]) {
+	attributes := rawvalue.Of(planned).Members()
+	i := slices.IndexFunc(attributes, func(each rawvalue.Member) bool { return each.Key == attribute })
+	if i < 0 || !attributes[i].Value.IsUnknown() {
 		return
 	}
 	var refinements, value bytes.Buffer
@@ -46,11 +53,12 @@ func markNewTemplate(planned *tfprotov6.DynamicValue, attribute string) {
 	_ = e.EncodeMapLen(3)
 	_ = e.EncodeMulti(keyIsNull, false, keyLowerBound, bound{Limit: leastVMID, Inclusive: true}, keyUpperBound, bound{Limit: mostVMID, Inclusive: true})
 	_ = msgpack.NewEncoder(&value).EncodeExtHeader(refinedUnknown, refinements.Len())
-	planned.MsgPack = slices.Concat(planned.MsgPack[:start], value.Bytes(), refinements.Bytes(), planned.MsgPack[end:])
+	attributes[i].Value = slices.Concat(value.Bytes(), refinements.Bytes())
+	planned.MsgPack = rawvalue.Join(attributes, false)
 }
 
 // isNewTemplate reports whether an encoded value is unknown, with the bounds of a new template's VMID.
-func isNewTemplate(value []byte) bool {
+func isNewTemplate(value rawvalue.Value) bool {
 	d := msgpack.NewDecoder(bytes.NewReader(value))
 	if extension, _, err := d.DecodeExtHeader(); err != nil || extension != refinedUnknown {
 		return false
@@ -60,60 +68,6 @@ func isNewTemplate(value []byte) bool {
 	return d.Decode(&refinements) == nil &&
 		msgpack.Unmarshal(refinements[keyLowerBound], &lower) == nil && lower.Limit == leastVMID &&
 		msgpack.Unmarshal(refinements[keyUpperBound], &upper) == nil && upper.Limit == mostVMID
-}
-
-// attributeOf returns an encoded attribute of an object, or nothing.
-func attributeOf(object *tfprotov6.DynamicValue, attribute string) []byte {
-	if object == nil {
-		return nil
-	}
-	start, end := locate(object.MsgPack, attribute)
-	return object.MsgPack[start:end]
-}
-
-// locate returns the position of an attribute in an encoded object, or an empty range.
-func locate(object []byte, attribute string) (start, end int) {
-	reader := bytes.NewReader(object)
-	d := msgpack.NewDecoder(reader)
-	count, _ := d.DecodeMapLen()
-	for range count {
-		name, err := d.DecodeString()
-		start = len(object) - reader.Len()
-		if err != nil || d.Skip() != nil {
-			break
-		}
-		if name == attribute {
-			return start, len(object) - reader.Len()
-		}
-	}
-	return 0, 0
-}
-
-// hasUnknown reports whether an encoded value contains an unknown one.
-func hasUnknown(value *tfprotov6.DynamicValue) bool {
-	return value != nil && nextHasUnknown(msgpack.NewDecoder(bytes.NewReader(value.MsgPack)))
-}
-
-func nextHasUnknown(d *msgpack.Decoder) bool {
-	var count int
-	switch code, err := d.PeekCode(); {
-	case err != nil:
-	case msgpcode.IsExt(code):
-		return true
-	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
-		count, _ = d.DecodeMapLen()
-		count *= 2
-	case msgpcode.IsFixedArray(code), code == msgpcode.Array16, code == msgpcode.Array32:
-		count, _ = d.DecodeArrayLen()
-	default:
-		_ = d.Skip() // The framework reports a value that cannot be decoded.
-	}
-	for range count {
-		if nextHasUnknown(d) {
-			return true
-		}
-	}
-	return false
 }
 
 // canonical returns a known value in an encoding that does not depend on the order of its keys.

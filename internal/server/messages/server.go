@@ -1,0 +1,98 @@
+// Package messages edits the diagnostics of all resources: it makes them safe to print, adds two
+// hints, and drops two false errors of the framework.
+//
+//   - Symptom: diagnostics quote text from guests, tasks and Proxmox VE, which the CLI prints verbatim,
+//     so it could move the cursor, hide other output, flood the screen, or show a URL's secret.
+//   - Upstream: none is filed.
+//   - Canary: TestDiagnosticsArePrintable fails if such text gets through.
+//   - Remove: when the framework has a hook for all diagnostics.
+package messages
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
+)
+
+type server struct {
+	rawvalue.Server
+	// schemas are needed only once a configuration is invalid.
+	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
+	// hasState is set once the CLI has refreshed a resource in its state.
+	hasState atomic.Bool
+}
+
+// Wrap returns a server with edited diagnostics.
+func Wrap(ctx context.Context, inner rawvalue.Server) rawvalue.Server {
+	return &server{Server: inner, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
+		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
+	})}
+}
+
+// ConfigureProvider starts a run, and sanitizes the response's diagnostics.
+func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+	s.hasState.Store(false)
+	resp, err := s.Server.ConfigureProvider(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// ValidateResourceConfig drops false errors, and explains values that mean unset elsewhere.
+func (s *server) ValidateResourceConfig(
+	ctx context.Context, req *tfprotov6.ValidateResourceConfigRequest,
+) (*tfprotov6.ValidateResourceConfigResponse, error) {
+	resp, err := s.Server.ValidateResourceConfig(ctx, req)
+	if err != nil {
+		return resp, err
+	}
+	resp.Diagnostics = withoutFalseRequired(resp.Diagnostics, rawvalue.Of(req.Config))
+	s.hintAtNull(req.TypeName, req.Config, resp.Diagnostics)
+	clean(resp.Diagnostics)
+	return resp, nil
+}
+
+// ReadResource records that the state contains a resource, and sanitizes the diagnostics.
+func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
+	s.hasState.Store(true)
+	resp, err := s.Server.ReadResource(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// PlanResourceChange sanitizes the diagnostics, and hints at a destroy if there is anything to destroy.
+func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
+	resp, err := s.Server.PlanResourceChange(ctx, req)
+	if err != nil {
+		return resp, err
+	}
+	clean(resp.Diagnostics)
+	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.hasState.Load() && !destroys {
+		hintAtDestroy(resp.Diagnostics)
+	}
+	return resp, nil
+}
+
+// hintAtDestroy adds a workaround to the last error of a plan.
+//
+//   - Symptom: before it plans a destroy, the CLI plans the configuration without telling the provider
+//     why, so an error in a resource's plan also blocks `terraform destroy`.
+//   - Upstream: none is filed.
+//   - Canary: TestAccVM_destroyDespitePlanError fails once such an error no longer blocks a destroy.
+//   - Remove: when that holds for every supported CLI.
+func hintAtDestroy(diagnostics []*tfprotov6.Diagnostic) {
+	for _, each := range slices.Backward(diagnostics) {
+		if each.Severity == tfprotov6.DiagnosticSeverityError {
+			each.Detail += "\n\nIf this error blocks `terraform destroy`, which plans the configuration first, run `terraform destroy -refresh=false`."
+			return
+		}
+	}
+}
