@@ -69,6 +69,8 @@ type localVolume struct {
 	// mirrored means that QEMU copies it while the VM runs, to any storage and in that storage's
 	// format. replicated means that the target node already has it on the same storage.
 	mirrored, replicated bool
+	// mirroredSlot is the slot of a mirrored volume.
+	mirroredSlot string
 }
 
 // scan lists the volumes that must be copied, and logs the reason for each one that cannot be.
@@ -117,13 +119,18 @@ func (m *migration) local(g *guest, u *volumeUse) (localVolume, error) {
 	}
 	replicated := s.kind == typeZFS && u.replicate && !u.cdrom && l.replicatesTo(g.vmid, m.to)
 	mirrored := m.online && u.attached && !u.cloudInit && u.slot != "tpmstate0" && !replicated
-	return localVolume{volume: v, mirrored: mirrored, replicated: replicated}, nil
+	local := localVolume{volume: v, mirrored: mirrored, replicated: replicated}
+	if mirrored {
+		local.mirroredSlot = u.slot
+	}
+	return local, nil
 }
 
 // transfer copies the volumes to the target node and then points the guest at the copies. On
 // failure it removes the copies.
 func (m *migration) transfer(t *task, locals []localVolume) error {
-	slices.SortStableFunc(locals, func(a, b localVolume) int { return boolInt(a.mirrored) - boolInt(b.mirrored) })
+	// The mirrored ones come last, and get their names in the alphabetical order of their slots.
+	slices.SortStableFunc(locals, func(a, b localVolume) int { return strings.Compare(a.mirroredSlot, b.mirroredSlot) })
 	var copies []*volume
 	err := func() error {
 		for _, v := range locals {

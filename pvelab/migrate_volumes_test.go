@@ -111,3 +111,16 @@ func TestImportResumesPausedSource(t *testing.T) {
 	}
 	a.wantError("POST /nodes/pve2/qemu vmid=102&"+disk, "owner VM 100 not on local node")
 }
+
+// The target node allocates the disks of a running VM in the alphabetical order of their slots, after it
+// has received the others under their own names.
+func TestLiveMigrationNamesDisksBySlot(t *testing.T) {
+	a := newStorageAdmin(t, "9.2")
+	a.must("POST qemu vmid=100&virtio0=local-lvm:1", "PUT qemu/100/config scsi9=local-lvm:2", "PUT qemu/100/config delete=scsi9",
+		"PUT qemu/100/config scsi2=local-lvm:3", "PUT qemu/100/config scsi10=local-lvm:4", "POST qemu/100/status/start",
+		"POST qemu/100/migrate target=pve2&online=1&with-local-disks=1")
+	a.wantLine(100, "scsi10", "local-lvm:vm-100-disk-0,size=4G")
+	a.wantLine(100, "unused0", "local-lvm:vm-100-disk-1")
+	a.wantLine(100, "scsi2", "local-lvm:vm-100-disk-2,size=3G")
+	a.wantLine(100, "virtio0", "local-lvm:vm-100-disk-3,size=1G")
+}
