@@ -215,8 +215,8 @@ func reconcileCertificate(known settings.Document, found proxmox.Object) {
 }
 
 // awaitsOrder reports whether the node still has the known certificate although its ACME settings have
-// another account or fewer domains, as after a failed order. None of the domains then counts as ordered
-// until there is a new certificate.
+// another account, fewer domains or another challenge, as after a failed order. None of the domains then
+// counts as ordered until there is a new certificate.
 func awaitsOrder(known settings.Document, found proxmox.Object) bool {
 	if known.Text("fingerprint") != found["fingerprint"] {
 		return false
@@ -226,13 +226,11 @@ func awaitsOrder(known settings.Document, found proxmox.Object) bool {
 	if ordered.IsNull() || !isSameAccount(acme, found) {
 		return true
 	}
-	var configured []string
-	for line := range strings.SplitSeq(found["domains"], "\n") {
-		configured = append(configured, domainOf(line))
-	}
-	return slices.ContainsFunc(ordered.Elements(), func(each attr.Value) bool {
-		domain := strings.ToLower(settings.TextOf(settings.Fields(each)["domain"]))
-		return slices.Contains(strings.Fields(found[certifiedNames]), domain) && !slices.Contains(configured, domain)
+	form := settings.Items{Of: &certificateDomain}
+	actual, _ := form.Parse(found["domains"]) // The refresh reports what cannot be parsed.
+	configured := strings.Split(strings.ToLower(form.Print(actual)), "\n")
+	return slices.ContainsFunc(strings.Split(strings.ToLower(form.Print(ordered)), "\n"), func(line string) bool {
+		return slices.Contains(strings.Fields(found[certifiedNames]), domainOf(line)) && !slices.Contains(configured, line)
 	})
 }
 

@@ -15,6 +15,7 @@ func TestFailedOrderIsRepeated(t *testing.T) {
 	one, two := o{"domain": "pve2.example.com"}, o{"domain": "pve.example.com"}
 	config := o{"node": "pve2", "acme": o{"domains": []any{one, two}}}
 	otherAccount, fewerDomains := config.With(t, "acme.account", "work"), config.With(t, "acme.domains", []any{one})
+	otherChallenge := config.With(t, "acme.domains", []any{one, two.With(t, "alias", "challenges.example.com")})
 	for name, each := range map[string]struct {
 		failed o
 		lost   bool
@@ -22,6 +23,7 @@ func TestFailedOrderIsRepeated(t *testing.T) {
 	}{
 		"another account":   {otherAccount, false, protocol.Step{Config: otherAccount}},
 		"a removed domain":  {fewerDomains, false, protocol.Step{Config: fewerDomains}},
+		"another challenge": {otherChallenge, false, protocol.Step{Config: otherChallenge}},
 		"a lost response":   {otherAccount, true, protocol.Step{Config: otherAccount}},
 		"without a refresh": {fewerDomains, false, protocol.Step{Config: fewerDomains, NoRefresh: true}},
 		"taken back":        {fewerDomains, false, protocol.Step{Config: config}},
