@@ -61,15 +61,23 @@ func (j ReplicationJob) Settings() map[string]string {
 	return settings
 }
 
-// KnownJobs maps configured targets to job IDs, as a URL query. PVE rewrites a job's target when
-// its guest migrates there, and keeps its ID.
+// KnownJobs maps configured targets to the ID, source and target of their jobs, as a URL query. PVE
+// rewrites a job's target when its guest migrates there, and keeps its ID.
 type KnownJobs string
 
-// JobsTo returns the IDs of the jobs that [ReplicationsTo] finds.
+// isKnownAs reports whether the job is that of an entry of [KnownJobs]. PVE gives an ID out again, and
+// only a migration changes a job's target: from the same source, another target means another job.
+func (j ReplicationJob) isKnownAs(entry string) bool {
+	id, route, _ := strings.Cut(entry, " ")
+	source, target, _ := strings.Cut(route, " ")
+	return id == j.ID && (source != j.Source || target == j.Target)
+}
+
+// JobsTo returns the jobs that [ReplicationsTo] finds.
 func JobsTo(jobs []ReplicationJob, guest Guest, targets []string) KnownJobs {
 	ids := url.Values{}
 	for target, job := range ReplicationsTo(jobs, guest, targets) {
-		ids.Set(target, job.ID)
+		ids.Set(target, job.ID+" "+job.Source+" "+job.Target)
 	}
 	return KnownJobs(ids.Encode())
 }
@@ -82,7 +90,7 @@ func ReplicationsTo(jobs []ReplicationJob, guest Guest, targets []string) map[st
 	known, _ := url.ParseQuery(string(guest.Jobs))
 	var unknown, others []ReplicationJob
 	for _, job := range jobs {
-		switch i := slices.IndexFunc(targets, func(target string) bool { return known.Has(target) && known.Get(target) == job.ID }); {
+		switch i := slices.IndexFunc(targets, func(target string) bool { return job.isKnownAs(known.Get(target)) }); {
 		case int(job.Guest) != guest.VMID:
 		case i >= 0:
 			found[targets[i]] = job

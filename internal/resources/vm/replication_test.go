@@ -67,6 +67,19 @@ func TestReversedReplicationJobIsToldFromAnother(t *testing.T) {
 	d.wantJobs(t, 2)
 }
 
+// PVE gives a job's ID out again.
+func TestJobWithTheIDOfADeletedOneIsNotTakenOver(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.converge(t, replicated(nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodDelete, "/cluster/replication/20000-0", byhand.Params{"force": 1}, nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/replication", byhand.Params{"id": "20000-0", "type": "local", "target": "pve3"}, nil))
+	d.converge(t, replicated(nil))
+	d.wantJobs(t, 2)
+	d.converge(t, replicated(block{"replication": nil}))
+	d.wantJobs(t, 1)
+}
+
 func TestReplicaIsGoneBeforeItsNameIsUsedAgain(t *testing.T) {
 	t.Parallel()
 	trigger := func(value string) block { return block{"reinstall": block{"trigger": value}} }
