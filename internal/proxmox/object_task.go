@@ -27,7 +27,7 @@ const taskSends = 3
 // list, and sends again only if there is none. It never returns a lost response, which a caller would
 // try to resolve by reading the object.
 func (s *ObjectService) RunTask(ctx context.Context, task NodeTask) error {
-	before, err := s.tasksOf(ctx, task)
+	before, err := s.TasksOf(ctx, task)
 	if err != nil {
 		return fmt.Errorf("cannot list the tasks of node %s: %w", task.Node, err)
 	}
@@ -48,9 +48,16 @@ func (s *ObjectService) RunTask(ctx context.Context, task NodeTask) error {
 	}
 }
 
-func (s *ObjectService) tasksOf(ctx context.Context, task NodeTask) ([]Task, error) {
+// TasksOf lists the node's recent tasks of that type and ID: the running ones, and then the last to end first.
+func (s *ObjectService) TasksOf(ctx context.Context, task NodeTask) ([]Task, error) {
 	all, err := s.c.Tasks.List(ctx, task.Node, TaskFilter{TypeFilter: task.Type})
 	return slices.DeleteFunc(all, func(each Task) bool { return each.UPID.ID != task.ID }), err
+}
+
+// TasksOf is the cached form of [ObjectService.TasksOf]. The result is shared and must not be modified.
+func (v *View) TasksOf(ctx context.Context, task NodeTask) ([]Task, error) {
+	key := viewKey[[]Task]{viewID{what: objectsRead, node: task.Node, id: task.Type + ":" + task.ID}}
+	return shared(ctx, v, key, func(ctx context.Context) ([]Task, error) { return v.c.Objects.TasksOf(ctx, task) })
 }
 
 // tasksSince returns the tasks that an earlier list lacks, after a pause in which PVE lists a new worker.
@@ -58,7 +65,7 @@ func (s *ObjectService) tasksSince(ctx context.Context, task NodeTask, before []
 	if err := s.c.wire.Backoff(ctx, attempt); err != nil {
 		return nil, err
 	}
-	now, err := s.tasksOf(ctx, task)
+	now, err := s.TasksOf(ctx, task)
 	return slices.DeleteFunc(now, func(each Task) bool {
 		return slices.ContainsFunc(before, func(old Task) bool { return old.UPID.String() == each.UPID.String() })
 	}), err

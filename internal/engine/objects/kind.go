@@ -288,3 +288,6 @@ func isAlwaysSent(s *settings.Setting) bool { return s.AlwaysSent }
 
 // IsRefresh reports whether [Kind.Inspect] runs after a refresh rather than a change.
 func (c *Change) IsRefresh() bool { return c.found != nil }
+
+// Found returns the object as a refresh has just read it, or nil after a change.
+func (c *Change) Found() proxmox.Object { return c.found }

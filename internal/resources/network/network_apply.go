@@ -37,8 +37,8 @@ type interfaceChange struct {
 }
 
 // writeInterface writes an interface, applies the node's network configuration, and reverts the
-// change if that fails. Without parameters it applies what a killed run left pending.
-func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.Document, _ proxmox.Object, params url.Values) error {
+// change if that fails. Without parameters it applies what a killed run left pending or failed to reload.
+func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error {
 	w, end, err := beginInterfaceChange(ctx, client, plan)
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.D
 		err = w.send(ctx, http.MethodPost, params)
 	case len(params) > 0:
 		err = w.send(ctx, http.MethodPut, w.withCurrentValues(was, params))
-	case w.before.PendingDiff == "" && !isDown(was):
+	case w.before.PendingDiff == "" && !isDown(was) && found["applied"] != "0":
 		return nil
 	}
 	if err != nil {
@@ -209,7 +209,7 @@ func (w *interfaceChange) apply(ctx context.Context) error {
 
 // reload applies the node's pending changes. PVE no longer lists them as pending even if that fails.
 func (w *interfaceChange) reload(ctx context.Context) error {
-	return w.client.Objects.RunTask(ctx, proxmox.NodeTask{Method: http.MethodPut, Path: networkPath, Node: w.names["node"], Type: "srvreload", ID: "networking"})
+	return w.client.Objects.RunTask(ctx, reloadOf(w.names["node"]))
 }
 
 // waitUntilUp waits until no changes are pending, and an interface with autostart is up.

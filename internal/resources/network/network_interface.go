@@ -29,123 +29,126 @@ var networkInterface = objects.Kind{
 		"A plan that might cut the provider off from the node, or the node off from its cluster (a corosync link), is refused. " +
 		"Name other interfaces by a reference to their resource, such as `proxmox_network_interface.uplink.name`, so that Terraform creates them first.",
 	List: networkPath, Item: interfacePath, Scopes: map[string]string{"node": "node"},
-	Types: []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"},
+	Types: typeGroups, Settings: interfaceSettings,
 	Calls: &objects.Calls{Read: readInterfaces, Write: writeInterface, Delete: deleteInterface},
 	HideInQuery: func(each proxmox.Object) bool {
 		return !slices.Contains(slices.Collect(maps.Values(interfaceTypes)), each["type"])
 	},
-	Check: checkInterface, Deletion: interfaceDeletion,
-	Settings: settings.Group{
-		Settings: []settings.Setting{
-			rows.NodeSetting,
-			{
-				Name: "name", Key: "iface", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(interfaceName, "a name of 2 to 15 letters, digits and underscores, beginning with a letter; a VLAN's may end with a dot and its number")}},
-				Doc:  "The interface's name, such as `vmbr1`. Bonds are named `bond0`, `bond1` and so on.",
-			},
-			{Name: "comment", Key: "comments", Place: settings.Whole{}, Form: settings.Text{Stored: settings.NotZero, Fold: trimLines}, Doc: "What the interface is for."},
-			{
-				Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 1280, Most: 65520},
-				Doc: "The MTU in bytes. It cannot exceed that of the underlying interface.",
-			},
-			{
-				Name: "autostart", Key: "autostart", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-				Doc: "Whether the interface is brought up, both by the apply and when the node boots.",
-			},
-			{
-				Name: "allow_lockout", Source: settings.Local, Form: settings.Boolean{},
-				Doc: "Allows a change that may cut the provider off from the node or take down one of its corosync links. To destroy " +
-					"such an interface, first set this to `true` and apply.",
-			},
-			{
-				Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
-				Doc: "Whether to also apply pending network changes that someone else made on the node. Otherwise such changes block " +
-					"every change to this interface.",
-			},
-			{
-				Name: "applied", Key: "applied", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Boolean{},
-				Doc: "Whether the configuration is active on the node. If not, for example after an interrupted run, the next apply activates it.",
-			},
+	Reconcile: reconcileApplied, Inspect: warnOfReload, Check: checkInterface, Deletion: interfaceDeletion,
+}
+
+var typeGroups = []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"}
+
+var interfaceSettings = settings.Group{
+	Settings: []settings.Setting{
+		rows.NodeSetting,
+		{
+			Name: "name", Key: "iface", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(interfaceName, "a name of 2 to 15 letters, digits and underscores, beginning with a letter; a VLAN's may end with a dot and its number")}},
+			Doc:  "The interface's name, such as `vmbr1`. Bonds are named `bond0`, `bond1` and so on.",
 		},
-		Groups: []*settings.Group{
-			addressGroup("ipv4", "", "10.0.0.2/24", validators.IPv4CIDR(), validators.IPv4()),
-			addressGroup("ipv6", "6", "2a01:4f8::2/64", validators.IPv6CIDR(), validators.IPv6()),
-			{
-				Name: "bridge", Doc: "A Linux bridge, to which guests are attached.",
-				Settings: []settings.Setting{
-					portsSetting("ports", "bridge_ports", "The bridge's ports."),
-					{
-						Name: "vlan_aware", Key: "bridge_vlan_aware", Place: settings.Whole{}, Form: presenceFlag{}, Absent: types.BoolValue(false),
-						Doc: "Whether the bridge is VLAN-aware, so that guests can use VLAN tags. Defaults to `false`.",
-					},
-					{
-						Name: "vlans", Key: "bridge_vids", Place: settings.Whole{}, Absent: settings.TextSetOf("2-4094"), Form: rows.SetOf(settings.BlankList, vlanRange),
-						Doc: "The VLAN ids allowed on a bridge with `vlan_aware = true`, such as `[\"10\", \"20-29\"]`. Defaults to all.",
-					},
-				},
-			},
-			{
-				Name: "bond", Doc: "A Linux bond.",
-				Settings: []settings.Setting{
-					portsSetting("slaves", "slaves", "The bond's member interfaces."),
-					{
-						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("balance-rr"),
-						Form: settings.Choice("balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"),
-						Doc: "The bonding mode: `balance-rr`, `active-backup`, `balance-xor`, `broadcast`, `802.3ad` (LACP), " +
-							"`balance-tlb` or `balance-alb`.",
-					},
-					{
-						Name: "hash_policy", Key: "bond_xmit_hash_policy", Place: settings.Whole{}, Form: settings.Choice("layer2", "layer2+3", "layer3+4"),
-						Doc: "The transmit hash policy: `layer2`, `layer2+3` or `layer3+4`. Only for the modes `balance-xor` and `802.3ad`.",
-					},
-					{
-						Name: "primary", Key: "bond-primary", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine, Formats: otherInterface.Formats},
-						Doc: "The preferred member, for the mode `active-backup`.",
-					},
-				},
-			},
-			{
-				Name: "vlan", Doc: "A Linux VLAN interface.",
-				Settings: []settings.Setting{
-					{
-						Name: "interface", Key: "vlan-raw-device", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
-						Doc: "The parent interface (VLAN raw device).",
-					},
-					{
-						Name: "id", Key: "vlan-id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Integer{Least: 1, Most: 4094},
-						Doc: "The VLAN id. If the interface's name contains an id, as in `eno1.20` or `vlan20`, the two must match.",
-					},
-				},
-			},
-			{
-				Name: "ovs_bridge", Doc: "An Open vSwitch bridge. The node needs the package `openvswitch-switch`.",
-				Settings: []settings.Setting{
-					portsSetting("ports", "ovs_ports", "The bridge's physical ports. An `ovs_bond` or `ovs_port` is added through its "+
-						"own `bridge` attribute instead."),
-					{
-						Name: "options", Key: "ovs_options", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Comment | settings.ASCII, Validators: ovsOptionsLength},
-						Doc: "Additional Open vSwitch options, in the syntax of `ovs-vsctl`.",
-					},
-				},
-			},
-			{
-				Name: "ovs_bond", Doc: "An Open vSwitch bond.",
-				Settings: []settings.Setting{
-					ovsBridge,
-					portsSetting("slaves", "ovs_bonds", "The bond's member interfaces."),
-					{
-						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("active-backup"),
-						Form: settings.Choice("active-backup", "balance-slb", "lacp-balance-slb", "lacp-balance-tcp"),
-						Doc:  "The bonding mode: `active-backup`, `balance-slb`, `lacp-balance-slb` or `lacp-balance-tcp`.",
-					},
-					ovsTag, ovsOptions,
-				},
-			},
-			{Name: "ovs_port", Doc: "An internal port of the node on an Open vSwitch bridge (OVS IntPort).", Settings: []settings.Setting{ovsBridge, ovsTag, ovsOptions}},
+		{Name: "comment", Key: "comments", Place: settings.Whole{}, Form: settings.Text{Stored: settings.NotZero, Fold: trimLines}, Doc: "What the interface is for."},
+		{
+			Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 1280, Most: 65520},
+			Doc: "The MTU in bytes. It cannot exceed that of the underlying interface.",
 		},
-		// An apply always activates the configuration.
-		Arrange: func(_, planned, _ map[string]attr.Value) { planned["applied"] = types.BoolValue(true) },
+		{
+			Name: "autostart", Key: "autostart", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
+			Doc: "Whether the interface is brought up, both by the apply and when the node boots.",
+		},
+		{
+			Name: "allow_lockout", Source: settings.Local, Form: settings.Boolean{},
+			Doc: "Allows a change that may cut the provider off from the node or take down one of its corosync links. To destroy " +
+				"such an interface, first set this to `true` and apply.",
+		},
+		{
+			Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
+			Doc: "Whether to also apply pending network changes that someone else made on the node. Otherwise such changes block " +
+				"every change to this interface.",
+		},
+		{
+			Name: "applied", Key: "applied", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Boolean{},
+			Doc: "Whether the configuration is active on the node. If not, for example because a run was interrupted or its reload failed, the next apply activates it.",
+		},
 	},
+	Groups: []*settings.Group{
+		addressGroup("ipv4", "", "10.0.0.2/24", validators.IPv4CIDR(), validators.IPv4()),
+		addressGroup("ipv6", "6", "2a01:4f8::2/64", validators.IPv6CIDR(), validators.IPv6()),
+		{
+			Name: "bridge", Doc: "A Linux bridge, to which guests are attached.",
+			Settings: []settings.Setting{
+				portsSetting("ports", "bridge_ports", "The bridge's ports."),
+				{
+					Name: "vlan_aware", Key: "bridge_vlan_aware", Place: settings.Whole{}, Form: presenceFlag{}, Absent: types.BoolValue(false),
+					Doc: "Whether the bridge is VLAN-aware, so that guests can use VLAN tags. Defaults to `false`.",
+				},
+				{
+					Name: "vlans", Key: "bridge_vids", Place: settings.Whole{}, Absent: settings.TextSetOf("2-4094"), Form: rows.SetOf(settings.BlankList, vlanRange),
+					Doc: "The VLAN ids allowed on a bridge with `vlan_aware = true`, such as `[\"10\", \"20-29\"]`. Defaults to all.",
+				},
+			},
+		},
+		{
+			Name: "bond", Doc: "A Linux bond.",
+			Settings: []settings.Setting{
+				portsSetting("slaves", "slaves", "The bond's member interfaces."),
+				{
+					Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("balance-rr"),
+					Form: settings.Choice("balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"),
+					Doc: "The bonding mode: `balance-rr`, `active-backup`, `balance-xor`, `broadcast`, `802.3ad` (LACP), " +
+						"`balance-tlb` or `balance-alb`.",
+				},
+				{
+					Name: "hash_policy", Key: "bond_xmit_hash_policy", Place: settings.Whole{}, Form: settings.Choice("layer2", "layer2+3", "layer3+4"),
+					Doc: "The transmit hash policy: `layer2`, `layer2+3` or `layer3+4`. Only for the modes `balance-xor` and `802.3ad`.",
+				},
+				{
+					Name: "primary", Key: "bond-primary", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine, Formats: otherInterface.Formats},
+					Doc: "The preferred member, for the mode `active-backup`.",
+				},
+			},
+		},
+		{
+			Name: "vlan", Doc: "A Linux VLAN interface.",
+			Settings: []settings.Setting{
+				{
+					Name: "interface", Key: "vlan-raw-device", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
+					Doc: "The parent interface (VLAN raw device).",
+				},
+				{
+					Name: "id", Key: "vlan-id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Integer{Least: 1, Most: 4094},
+					Doc: "The VLAN id. If the interface's name contains an id, as in `eno1.20` or `vlan20`, the two must match.",
+				},
+			},
+		},
+		{
+			Name: "ovs_bridge", Doc: "An Open vSwitch bridge. The node needs the package `openvswitch-switch`.",
+			Settings: []settings.Setting{
+				portsSetting("ports", "ovs_ports", "The bridge's physical ports. An `ovs_bond` or `ovs_port` is added through its "+
+					"own `bridge` attribute instead."),
+				{
+					Name: "options", Key: "ovs_options", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Comment | settings.ASCII, Validators: ovsOptionsLength},
+					Doc: "Additional Open vSwitch options, in the syntax of `ovs-vsctl`.",
+				},
+			},
+		},
+		{
+			Name: "ovs_bond", Doc: "An Open vSwitch bond.",
+			Settings: []settings.Setting{
+				ovsBridge,
+				portsSetting("slaves", "ovs_bonds", "The bond's member interfaces."),
+				{
+					Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("active-backup"),
+					Form: settings.Choice("active-backup", "balance-slb", "lacp-balance-slb", "lacp-balance-tcp"),
+					Doc:  "The bonding mode: `active-backup`, `balance-slb`, `lacp-balance-slb` or `lacp-balance-tcp`.",
+				},
+				ovsTag, ovsOptions,
+			},
+		},
+		{Name: "ovs_port", Doc: "An internal port of the node on an Open vSwitch bridge (OVS IntPort).", Settings: []settings.Setting{ovsBridge, ovsTag, ovsOptions}},
+	},
+	// An apply always activates the configuration.
+	Arrange: func(_, planned, _ map[string]attr.Value) { planned["applied"] = types.BoolValue(true) },
 }
 
 // interfaceName matches the names that both Proxmox VE and Linux accept.
@@ -231,10 +234,16 @@ func readInterfaces(ctx context.Context, client *proxmox.Client, names map[strin
 			read = client.View.NetworkConfig
 		}
 		network, err := read(ctx, node)
+		var problem string
+		if err == nil && names["iface"] != "" {
+			problem, err = readReloadProblem(ctx, client, node, refresh)
+		}
 		var all []proxmox.Object
 		pending := pendingChanges(network)
 		for _, each := range network.Interfaces {
-			all = append(all, decodeInterface(network, pending, each))
+			seen := decodeInterface(network, pending, each)
+			seen[reloadProblemKey] = problem
+			all = append(all, seen)
 		}
 		return all, err
 	})
