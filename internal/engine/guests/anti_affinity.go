@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -20,7 +21,7 @@ type plannedNodes struct {
 
 // checkAntiAffinity warns if the guest shares its node with another member although a node is free.
 func (r *Resource) checkAntiAffinity(ctx context.Context, d *Draft) {
-	group, here := d.Plan.Text(antiAffinityName), settings.At(antiAffinityName)
+	group, here := d.Plan.Text(guestschema.AntiAffinityName), settings.At(guestschema.AntiAffinityName)
 	if group == "" || len(d.Replaces) > 0 {
 		return
 	}

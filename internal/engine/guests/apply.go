@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -222,10 +223,6 @@ func (e *lastWriteError) Error() string {
 
 func (e *lastWriteError) Unwrap() error { return e.err }
 
-// OnTimeoutFail is the value of on_wait_timeout that makes a failed wait an
-// error.
-const OnTimeoutFail = "fail"
-
 // Run calls work within the resource's timeout, and reports whether the guest is finished.
 //
 // Terraform saves state only when Create returns, and taints the resource if it returns an error.
@@ -265,16 +262,16 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	case errors.As(err, &unwritten):
 		a.Diags.AddWarning("The guest is not fully provisioned: its marker could not be updated",
 			unfinished+"its marker could not be updated. The guest is in the state with provisioned = false; the next apply writes the marker, the provider's ownership line in the guest's notes.\n\n"+unwritten.err.Error())
-	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail && !a.Unprovisioned:
+	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail && !a.Unprovisioned:
 		a.Diags.AddWarning("The guest was started, but the provider "+waited.outcome(),
 			fmt.Sprintf("%s %d was started, but the provider %s. ", a.Kind.title(), a.Guest.VMID, waited.outcome())+
 				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
 		return true
-	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail:
+	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail:
 		a.Diags.AddWarning("The guest is not fully provisioned: "+waited.outcome(),
 			unfinished+waited.outcome()+". "+
 				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
-					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", OnTimeoutFail, a.Kind, waited.Err))
+					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, a.Kind, waited.Err))
 	case begun && waited == nil && errors.Is(err, context.DeadlineExceeded):
 		a.Diags.AddWarning(fmt.Sprintf("The guest is not fully provisioned: timed out after %s", a.timeout),
 			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+

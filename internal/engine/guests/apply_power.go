@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -56,7 +57,7 @@ func (a *Apply) start(ctx context.Context) error {
 // stopped: because the plan starts it, or because HA or an earlier run may have stopped it.
 func (a *Apply) RunsAfterReinstall() bool {
 	starts := changesPower(a.Plan, a.State) && a.Plan.Power() == PowerRunning
-	return starts || a.State.Status() == PowerRunning && (a.Unprovisioned || !settings.IsNull(a.State.Values[haGroup.Name]))
+	return starts || a.State.Status() == PowerRunning && (a.Unprovisioned || !settings.IsNull(a.State.Values[guestschema.HA.Name]))
 }
 
 // ChangeStopped stops a running guest, calls change, and starts the guest again even if change

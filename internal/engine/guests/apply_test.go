@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -46,8 +45,8 @@ func TestApplyOutcomes(t *testing.T) {
 		"timeout before a VMID is allocated":   {first: true, err: context.DeadlineExceeded, fails: true},
 		"timeout in an update":                 {guest: known, err: context.DeadlineExceeded, fails: true},
 		"wait timeout is a warning":            {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
-		"the last write fails":                 {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{guestconfig.KindVM, failed}, warns: "marker"},
-		"wait timeout is an error":             {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
+		"the last write fails":                 {guest: known, first: true, onTimeout: guestschema.OnTimeoutFail, err: &lastWriteError{guestconfig.KindVM, failed}, warns: "marker"},
+		"wait timeout is an error":             {guest: known, first: true, onTimeout: guestschema.OnTimeoutFail, err: waited, fails: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -96,103 +95,10 @@ func TestVolumesToGrow(t *testing.T) {
 
 func gib(size float64) attr.Value { return types.Float64Value(size) }
 
-func nic(mac string, ipv4, ipv6 []string) attr.Value {
-	return types.ObjectValueMust(guestnet.ElementType.AttrTypes, map[string]attr.Value{
-		"mac": types.StringValue(mac), guestnet.InterfaceName: types.StringNull(),
-		"ipv4": types.ListValueMust(types.StringType, settings.Texts(ipv4)),
-		"ipv6": types.ListValueMust(types.StringType, settings.Texts(ipv6)),
-	})
-}
-
-func TestAddressOrderAndStaleFallback(t *testing.T) {
-	t.Parallel()
-	told := guestnet.FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes("10.0.0.10/24", "10.0.0.9/24", "10.0.0.2/32", "127.0.0.1/8", "fe80::1/64", "ff02::1/128", "2001:db8::5/64")}}
-	configured := guestnet.FoundAddresses{Slots: told.Slots, Given: map[string]guestnet.Addressing{"net0": guestnet.ParseAddressing("10.0.0.9/24", "")}}
-	stale := guestnet.ConfiguredAddresses(map[string]guestnet.Addressing{"net0": guestnet.ParseAddressing("10.0.0.7/24", "auto")})
-	stale.Stale = true
-	for name, test := range map[string]struct {
-		found      guestnet.FoundAddresses
-		last, want attr.Value
-	}{
-		"reported addresses in order, floating ones last": {
-			told, nic("", []string{"10.0.0.1"}, nil), nic("AA", []string{"10.0.0.10", "10.0.0.9", "10.0.0.2"}, []string{"2001:db8::5"}),
-		},
-		"configured address first":                {configured, nil, nic("AA", []string{"10.0.0.9", "10.0.0.10", "10.0.0.2"}, []string{"2001:db8::5"})},
-		"stale: last known addresses":             {stale, nic("AA", []string{"10.0.0.5"}, nil), nic("AA", []string{"10.0.0.5"}, nil)},
-		"stale, none known: configured addresses": {stale, nic("AA", nil, nil), nic("AA", []string{"10.0.0.7"}, nil)},
-	} {
-		if got := test.found.Element("net0", "AA", test.last); !got.Equal(test.want) {
-			t.Errorf("%s: %s, want %s", name, got, test.want)
-		}
-	}
-}
-
-func TestSettleAddressesFillsOnlyUnknowns(t *testing.T) {
-	t.Parallel()
-	unknown := types.ListUnknown(types.StringType)
-	before, now := nic("AA", []string{"10.0.0.5"}, nil), nic("BB", []string{"10.0.0.6"}, []string{"2001:db8::6"})
-	partly := types.ObjectValueMust(guestnet.ElementType.AttrTypes, map[string]attr.Value{"mac": types.StringValue("AA"), guestnet.InterfaceName: types.StringUnknown(), "ipv4": unknown, "ipv6": unknown})
-	nothing := types.ObjectValueMust(guestnet.ElementType.AttrTypes, map[string]attr.Value{
-		"mac": types.StringValue("AA"), guestnet.InterfaceName: types.StringNull(), "ipv4": types.ListNull(types.StringType), "ipv6": types.ListNull(types.StringType),
-	})
-	for name, test := range map[string]struct{ planned, real, want map[string]attr.Value }{
-		"planned values are kept": {
-			map[string]attr.Value{"net0": before}, map[string]attr.Value{"net0": now}, map[string]attr.Value{"net0": before},
-		},
-		"unknown values are filled in": {
-			map[string]attr.Value{"net0": partly}, map[string]attr.Value{"net0": now}, map[string]attr.Value{"net0": nic("AA", []string{"10.0.0.6"}, []string{"2001:db8::6"})},
-		},
-		"a removed device has no addresses, an added one is left out": {
-			map[string]attr.Value{"net0": partly}, map[string]attr.Value{"net1": now}, map[string]attr.Value{"net0": nothing},
-		},
-	} {
-		got := types.MapValueMust(guestnet.ElementType, guestnet.Settle(test.planned, test.real))
-		if want := types.MapValueMust(guestnet.ElementType, test.want); !got.Equal(want) {
-			t.Errorf("%s: %s, want %s", name, got, want)
-		}
-	}
-}
-
-func prefixes(texts ...string) []netip.Prefix {
-	var all []netip.Prefix
-	for _, text := range texts {
-		all = append(all, netip.MustParsePrefix(text))
-	}
-	return all
-}
-
-func TestAddressesAreComplete(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		ipv4, ipv6 string
-		told       string
-		want       bool
-	}{
-		"nothing configured or reported": {"", "", "fe80::1/64", false},
-		"nothing configured":             {"", "", "10.0.0.5/24", true},
-		"no lease yet":                   {"dhcp", "", "2001:db8::5/64", false},
-		"leased":                         {"dhcp", "", "10.0.0.5/24", true},
-		"one family is missing":          {"dhcp", "auto", "10.0.0.5/24", false},
-		"SLAAC, link-local only":         {"", "auto", "fe80::1/64", false},
-		"SLAAC, IPv4 only":               {"", "auto", "10.0.0.5/24", false},
-		"SLAAC":                          {"", "auto", "2001:db8::5/64", true},
-		"another address":                {"10.0.0.6/24", "", "10.0.0.5/24", false},
-		"the static address":             {"10.0.0.5/24", "", "10.0.0.5/24", true},
-	} {
-		found := guestnet.FoundAddresses{Slots: map[string][]netip.Prefix{"net0": prefixes(test.told)}}
-		if test.ipv4 != "" || test.ipv6 != "" {
-			found.Given = map[string]guestnet.Addressing{"net0": guestnet.ParseAddressing(test.ipv4, test.ipv6)}
-		}
-		if got := found.Complete(); got != test.want {
-			t.Errorf("%s: got %t, want %t", name, got, test.want)
-		}
-	}
-}
-
 func TestStopOptionsAndDefaults(t *testing.T) {
 	t.Parallel()
 	stop := func(timeout string, force attr.Value) attr.Value {
-		return StopGroup("VM", "it").Object(map[string]attr.Value{"shutdown_timeout": types.StringValue(timeout), "force": force})
+		return guestschema.StopGroup("VM", "it").Object(map[string]attr.Value{"shutdown_timeout": types.StringValue(timeout), "force": force})
 	}
 	for name, test := range map[string]struct {
 		stop    attr.Value

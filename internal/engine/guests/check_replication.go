@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -15,8 +16,8 @@ import (
 // checkReplicatedVolumes rejects a new replication job for an existing guest with the volumes that it
 // keeps, as PVE would: one volume that cannot be replicated fails the job, and so does having none.
 func (c *Checker) checkReplicatedVolumes(ctx context.Context) {
-	d, here := c.draft, settings.At(replicationGroup.Name)
-	prior := settings.Entries(d.State.Values[replicationGroup.Name])
+	d, here := c.draft, settings.At(guestschema.Replication.Name)
+	prior := settings.Entries(d.State.Values[guestschema.Replication.Name])
 	addsJob := slices.ContainsFunc(replicas(d.Config), func(target string) bool { return prior[target] == nil })
 	if !addsJob || !d.updatesInPlace() || d.recreates() || devicesIn(d.State) == nil {
 		return

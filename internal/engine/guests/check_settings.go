@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -71,7 +72,7 @@ func (d *Draft) eachRemoval(visit settings.Visitor) {
 func (d *Draft) CheckTexts() {
 	d.Kind.Table.CheckTexts(d.Config, d.State, d.Diags)
 	if hasServices(d.Config) {
-		clusterServices.CheckTexts(d.Config, d.State, d.Diags)
+		guestschema.Services.CheckTexts(d.Config, d.State, d.Diags)
 	}
 }
 
@@ -88,7 +89,7 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 	var goes []string
 	for _, slot := range removed {
 		volume, _, _ := strings.Cut(d.Device(slot), ",")
-		if !DestroysOnRemoval(prior[slot]) {
+		if !guestschema.DestroysOnRemoval(prior[slot]) {
 			goes = append(goes, fmt.Sprintf("%s (%s) is detached and keeps its data", slot, volume))
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -136,7 +137,7 @@ func (c *Checker) RejectAllShared(ctx context.Context, names []string) {
 		names = slices.DeleteFunc(names, func(name string) bool { return name == s.Storage && bool(s.Shared) && !s.Features().Replicates })
 	}
 	if len(names) == 0 {
-		d.Diags.AddAttributeError(settings.At(replicationGroup.Name), "Cannot replicate the guest: there is nothing to replicate",
+		d.Diags.AddAttributeError(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate",
 			"All its volumes are on shared storage, which HA can reach from every node. Remove the replication attribute.")
 	}
 }

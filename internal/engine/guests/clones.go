@@ -14,11 +14,6 @@ import (
 
 const linkedClone = "linked_clone"
 
-// LinkedCloneChanges ends the description of linked_clone.
-func LinkedCloneChanges(kind string) string {
-	return "Defaults to `false`. " + Recreates(kind) + " Removing it changes nothing."
-}
-
 // PlanLinked plans linked_clone, which matters only at creation. forces tells whether another value
 // forces replacement, which it does not if the guest's source is unknown.
 func (d *Draft) PlanLinked(forces bool) {

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -42,12 +43,12 @@ func NewDataSource(k *Kind) *DataSource {
 // Schema returns the settings of the resource's table, plus the computed attributes.
 func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := map[string]schema.Attribute{}
-	for _, table := range []*settings.Group{d.table, clusterServices.Effective()} {
+	for _, table := range []*settings.Group{d.table, guestschema.Services.Effective()} {
 		for name, attribute := range table.ComputedAttributes() {
 			attributes[name] = attribute
 		}
 	}
-	for name, attribute := range Attributes(SchemaTexts{}) {
+	for name, attribute := range guestschema.Attributes(guestschema.Texts{}) {
 		if slices.Contains([]string{"addresses", "ipv4_address", "ipv6_address", "reboot_required"}, name) {
 			attributes[name] = attribute
 		}

@@ -7,27 +7,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
 // The attributes in this file duplicate "addresses" in the form that older configurations read.
 // They are deprecated only in their descriptions, because the schema's flag makes Terraform 1.15
 // warn about every output that contains a whole guest.
-
-// macAddresses is the attribute that maps slots to MAC addresses.
-const macAddresses = "mac_addresses"
-
-// Deprecated returns the prefix for the description of a deprecated attribute.
-func Deprecated(instead string) string { return "**Deprecated**: use " + instead + " instead. " }
-
-// DeprecatedAddresses returns the network device setting that lists its addresses of one family,
-// "ipv4" or "ipv6".
-func DeprecatedAddresses(family string) settings.Setting {
-	return settings.Setting{
-		Name: family + "_addresses", Source: settings.Reported, Form: settings.TextList{Spelling: settings.BlankList},
-		Doc: Deprecated("`addresses[slot]."+family+"`") + "The same addresses, sorted as text.",
-	}
-}
 
 // planDeprecated marks the attributes as unknown wherever "addresses" is.
 func (d *Draft) planDeprecated() {
@@ -37,7 +23,7 @@ func (d *Draft) planDeprecated() {
 		return d.Plan.Values["addresses"].IsUnknown() || value != nil && value.IsUnknown()
 	}
 	if slices.ContainsFunc(append(guestnet.SortedSlots(addresses), ""), func(slot string) bool { return isOpen(slot, "mac") }) {
-		d.Plan.SetUnknown(macAddresses)
+		d.Plan.SetUnknown(guestschema.MACAddressesName)
 	}
 	d.Kind.mapNetwork(d.Plan, d.Config.Values["network"], func(slot, family string, planned attr.Value) attr.Value {
 		if isOpen(slot, family) {
@@ -51,12 +37,12 @@ func (d *Draft) planDeprecated() {
 // is the plan of "network", whose known values are kept. A refresh passes nil.
 func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 	settle := planned != nil
-	if !settle || state.Values[macAddresses].IsUnknown() {
+	if !settle || state.Values[guestschema.MACAddressesName].IsUnknown() {
 		macs := map[string]attr.Value{}
 		for slot, mac := range guestnet.MACs(state) {
 			macs[slot] = types.StringValue(mac)
 		}
-		state.Values[macAddresses] = types.MapValueMust(types.StringType, macs)
+		state.Values[guestschema.MACAddressesName] = types.MapValueMust(types.StringType, macs)
 	}
 	addresses := state.Addresses()
 	k.mapNetwork(state, nil, func(slot, family string, prior attr.Value) attr.Value {

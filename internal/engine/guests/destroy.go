@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
@@ -146,7 +147,7 @@ func onDestroy(state settings.Document, option string) bool {
 
 // destroysUnknownDisks reports whether on_destroy allows destroying unknown volumes.
 func destroysUnknownDisks(d settings.Document) bool {
-	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == unknownDestroy
+	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == guestschema.UnknownDestroy
 }
 
 // checkVolumes rejects destroying unknown volumes. The attached volumes of an unfinished guest come

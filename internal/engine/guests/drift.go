@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -30,7 +31,7 @@ func (e *ChangedError) Error() string {
 
 func (e *ChangedError) report(action string, diags *diag.Diagnostics) {
 	diags.AddError("Cannot "+action+": it has changed since the plan",
-		bullets(e.Changes)+"\n\nPlan again, without -refresh=false, and check that the new plan does what you want.")
+		losses.Bullets(e.Changes)+"\n\nPlan again, without -refresh=false, and check that the new plan does what you want.")
 }
 
 func changedError(changes []string) error {

@@ -7,10 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
-	"github.com/hashicorp/terraform-plugin-framework/types"
-
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -18,23 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-const (
-	dropName = "drop_inherited"
-	// dropCloudInit stands for the cloud-init drive, whatever its slot.
-	dropCloudInit = "cloud_init"
-	// maxDropped exceeds the number of slots that a guest has.
-	maxDropped = 1024
-)
-
-// DropInherited returns the drop_inherited setting. items describes what it can contain.
-func DropInherited(kind, items string) settings.Setting {
-	return settings.Setting{
-		Name: dropName, Source: settings.Local, Absent: types.SetNull(types.StringType),
-		Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.SizeAtMost(maxDropped)}},
-		Doc: fmt.Sprintf("The devices that a cloned or restored %s does not keep from its source: %s A slot that the source lacks is ignored. "+
-			"They are removed before the first start, volumes with their data. It applies only at creation.", kind, items),
-	}
-}
+// dropCloudInit stands for the cloud-init drive, whatever its slot.
+const dropCloudInit = "cloud_init"
 
 // configuresSlot reports whether a document configures a device in a slot.
 func (k *Kind) configuresSlot(d settings.Document, slot string) bool {
@@ -45,7 +27,7 @@ func (k *Kind) configuresSlot(d settings.Document, slot string) bool {
 
 // dropped returns the sorted keys of a guest's values that drop_inherited removes.
 func (k *Kind) dropped(config settings.Document, values map[string]string) []string {
-	items := config.List(dropName)
+	items := config.List(guestschema.DropName)
 	if len(items) == 0 {
 		return nil
 	}
@@ -71,14 +53,14 @@ func (k *Kind) dropped(config settings.Document, values map[string]string) []str
 // CheckDropped rejects what drop_inherited cannot remove, and warns that a change does not affect an
 // existing guest.
 func (d *Draft) CheckDropped() {
-	here := settings.At(dropName)
+	here := settings.At(guestschema.DropName)
 	var groups []string
 	for _, g := range d.Kind.Table.Groups {
 		if g.Slots != nil && g.Volume == nil || g.Name == dropCloudInit {
 			groups = append(groups, g.Name)
 		}
 	}
-	for _, item := range d.Config.List(dropName) {
+	for _, item := range d.Config.List(guestschema.DropName) {
 		isSlot := slices.ContainsFunc(d.Kind.Table.Groups, func(g *settings.Group) bool { return g.Has(item) && !g.NeverRemoved })
 		switch {
 		case item == "": // It is unknown.
@@ -86,10 +68,10 @@ func (d *Draft) CheckDropped() {
 			d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot drop %q", item),
 				"Name a device by its slot, such as net1, or use one of these: "+strings.Join(groups, ", ")+". Volumes are dropped only by their slots, and the root volume never.")
 		case d.Kind.configuresSlot(d.Config, item), item == dropCloudInit && settings.IsKnown(d.Config.Values[item]):
-			d.Diags.AddAttributeError(here, item+" is both dropped and configured", "Remove it from "+dropName+", or from the rest of the configuration.")
+			d.Diags.AddAttributeError(here, item+" is both dropped and configured", "Remove it from "+guestschema.DropName+", or from the rest of the configuration.")
 		}
 	}
-	if d.Creates() || len(d.Replaces) > 0 || !d.Differs(dropName) {
+	if d.Creates() || len(d.Replaces) > 0 || !d.Differs(guestschema.DropName) {
 		return
 	}
 	devices := map[string]string{}
@@ -109,7 +91,7 @@ func (d *Draft) Inherited(source *guestconfig.Config) *guestconfig.Config {
 		return source
 	}
 	if err := checkBootDiskStays(d.Config, source, dropped); err != nil {
-		d.Diags.AddAttributeError(settings.At(dropName), "Cannot drop the boot disk", err.Error()+".")
+		d.Diags.AddAttributeError(settings.At(guestschema.DropName), "Cannot drop the boot disk", err.Error()+".")
 	}
 	kept := *source
 	kept.Current = maps.Clone(source.Current)
@@ -119,14 +101,14 @@ func (d *Draft) Inherited(source *guestconfig.Config) *guestconfig.Config {
 
 func checkBootDiskStays(config settings.Document, source *guestconfig.Config, dropped []string) error {
 	if boot, found := source.BootDisk(); found && slices.Contains(dropped, boot) && settings.IsNull(config.Values["boot_order"]) {
-		return fmt.Errorf("the source boots from %s: remove it from %s, or set boot_order to another device", boot, dropName)
+		return fmt.Errorf("the source boots from %s: remove it from %s, or set boot_order to another device", boot, guestschema.DropName)
 	}
 	return nil
 }
 
 // dropInherited removes the devices in drop_inherited from a guest that has not been configured yet.
 func (a *Apply) dropInherited(ctx context.Context) error {
-	if !a.Unprovisioned || len(a.Applied) > 0 || a.Configured || len(a.Managed.List(dropName)) == 0 {
+	if !a.Unprovisioned || len(a.Applied) > 0 || a.Configured || len(a.Managed.List(guestschema.DropName)) == 0 {
 		return nil
 	}
 	config, err := a.Permit(ctx)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -37,7 +38,7 @@ func (c *Checker) checkHAMove(ctx context.Context, target string) (how, refusal 
 // its configuration allows that node or an HA rule keeps it there.
 func (a *Apply) returnToNode(ctx context.Context) error {
 	allowed, target := a.Plan.AllowedNodes(), a.Plan.Node()
-	movedByHA := a.isElsewhere() && !a.hadMoved && (a.Started || a.writtenServices[haGroup.Name] != nil)
+	movedByHA := a.isElsewhere() && !a.hadMoved && (a.Started || a.writtenServices[guestschema.HA.Name] != nil)
 	anyNode := len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"])
 	if !movedByHA || anyNode || slices.Contains(allowed, a.Guest.Node) {
 		return nil

@@ -6,98 +6,29 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// clusterServices groups the settings that PVE stores outside a guest's configuration: HA and replication.
-// They have their own API calls, and are read only for guests that have them in the state.
-var clusterServices = &settings.Group{Groups: []*settings.Group{haGroup, replicationGroup}}
-
-var haGroup = &settings.Group{
-	Name: "ha", Device: "ha",
-	Doc: "Puts the guest under high availability (HA): when its node fails, the HA manager restarts it on another. `{}` is enough. " +
-		"Removing this takes the guest out of HA without starting or stopping it. Its volumes must be on shared storage, or covered by `replication`. " +
-		"Changing HA requires `Sys.Console` on `/`.",
-	Settings: []settings.Setting{
-		{
-			Name: "state", Key: "state", Place: settings.Whole{}, Form: settings.Choice(proxmox.HAStarted, proxmox.HAStopped, proxmox.HADisabled, proxmox.HAIgnored),
-			Absent: types.StringValue(proxmox.HAStarted), Kept: true, Default: settings.NoDefault,
-			Doc: "The requested HA state: `started`; `stopped`; `disabled` (stopped, and not relocated when its node fails); " +
-				"or `ignored` (HA leaves the guest alone). If omitted, HA keeps the guest's current power state, and follows `power` and manual starts and stops. " +
-				"If set, every apply restores this state, so `started` also starts a guest that the `proxmox_fence` action stopped.",
-		},
-		{
-			Name: "max_restart", Key: "max_restart", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
-			Doc: "How many times HA retries a failed start on the same node.",
-		},
-		{
-			Name: "max_relocate", Key: "max_relocate", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
-			Doc: "How many other nodes HA tries to start the guest on, once the `max_restart` retries have failed.",
-		},
-		{
-			Name: "failback", Key: "failback", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Since: "9.0",
-			Doc: "Whether the guest moves back to the node that its HA rule prefers when that node returns. Requires PVE 9.",
-		},
-		{
-			Name: "comment", Key: "comment", Place: settings.Whole{},
-			Form: settings.Text{Stored: settings.Comment | settings.Latin1, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
-			Doc:  "A comment on the HA resource.",
-		},
-		{
-			Name: "group", Key: "group", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine},
-			Doc: "The HA group that selects the guest's nodes. PVE 8 only: PVE 9 replaces groups with HA rules, and rejects this.",
-		},
-	},
-}
-
-var replicationGroup = &settings.Group{
-	Name: "replication", Slots: &settings.Slots{Keys: validators.NodeName()},
-	Doc: "Storage replication jobs, by target node, such as `{ pve2 = {} }`. Only ZFS volumes are replicated. Removing a target deletes its replicas. " +
-		"When the guest migrates to a target, PVE reverses the job to replicate to the previous node, which causes no diff.",
-	Settings: []settings.Setting{
-		{
-			Name: "schedule", Key: "schedule", Place: settings.Whole{}, Absent: types.StringValue("*/15"),
-			Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{settings.CalendarEvent}, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}},
-			Doc:  "The replication schedule, as a PVE calendar event such as `*/5` (every five minutes) or `mon..fri 22:00`.",
-		},
-		{
-			Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1},
-			Doc: "The bandwidth limit in MB/s. Unlimited by default.",
-		},
-		{
-			Name: "comment", Key: "comment", Place: settings.Whole{},
-			Form: settings.Text{Stored: settings.Comment, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
-			Doc:  "A comment on the replication job.",
-		},
-		{
-			Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
-			Doc: "Whether the replication job runs.",
-		},
-	},
-}
-
 // hasServices reports whether a document has HA and replication attributes. A template has none.
-func hasServices(d settings.Document) bool { return d.Types[haGroup.Name] != nil }
+func hasServices(d settings.Document) bool { return d.Types[guestschema.HA.Name] != nil }
 
 // configuredPaths returns the paths that are set in a configuration.
 func (k *Kind) configuredPaths(config settings.Document) settings.Applied {
 	given := k.Table.ConfiguredPaths(config)
 	if hasServices(config) {
-		maps.Copy(given, clusterServices.ConfiguredPaths(config))
+		maps.Copy(given, guestschema.Services.ConfiguredPaths(config))
 	}
 	return given
 }
 
 // replicas returns a document's replication target nodes.
 func replicas(d settings.Document) []string {
-	return slices.Sorted(maps.Keys(settings.Entries(d.Values[replicationGroup.Name])))
+	return slices.Sorted(maps.Keys(settings.Entries(d.Values[guestschema.Replication.Name])))
 }
 
 // readServices reads a guest's HA and replication settings into its state. Unless all is set, it
@@ -111,7 +42,7 @@ func readServices(ctx context.Context, client *proxmox.Client, state settings.Do
 }
 
 func readHA(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, r *settings.Reader) error {
-	prior := state.Values[haGroup.Name]
+	prior := state.Values[guestschema.HA.Name]
 	if settings.IsNull(prior) {
 		if r.Purpose != settings.Importing {
 			return nil
@@ -125,15 +56,15 @@ func readHA(ctx context.Context, client *proxmox.Client, state settings.Document
 		return err
 	}
 	r.Values = status.Services[proxmox.HASID(guest.GuestKind(), guest.VMID)].Settings()
-	state.Values[haGroup.Name] = types.ObjectNull(haGroup.ObjectType().AttrTypes)
+	state.Values[guestschema.HA.Name] = types.ObjectNull(guestschema.HA.ObjectType().AttrTypes)
 	if r.Values != nil {
-		state.Values[haGroup.Name] = r.Object(haGroup, "", prior)
+		state.Values[guestschema.HA.Name] = r.Object(guestschema.HA, "", prior)
 	}
 	return nil
 }
 
 func readReplication(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, r *settings.Reader) error {
-	prior := state.Values[replicationGroup.Name]
+	prior := state.Values[guestschema.Replication.Name]
 	if settings.IsNull(prior) && r.Purpose != settings.Importing {
 		return nil
 	}
@@ -151,11 +82,11 @@ func readReplication(ctx context.Context, client *proxmox.Client, state settings
 	for target, job := range proxmox.ReplicationsTo(jobs, guest, targets) {
 		if job.Removing == "" {
 			r.Values = job.Settings()
-			found[target] = r.Object(replicationGroup, "", settings.Entries(prior)[target])
+			found[target] = r.Object(guestschema.Replication, "", settings.Entries(prior)[target])
 		}
 	}
 	if len(found) > 0 || r.Purpose != settings.Importing {
-		state.Values[replicationGroup.Name] = replicationGroup.Mapping(found)
+		state.Values[guestschema.Replication.Name] = guestschema.Replication.Mapping(found)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -18,20 +19,20 @@ import (
 // applyServices applies the planned replication and HA settings. It runs once the guest has its volumes
 // and power state, because HA takes over the guest as it is.
 func (a *Apply) applyServices(ctx context.Context) error {
-	if a.serviceChanged(replicationGroup) {
+	if a.serviceChanged(guestschema.Replication) {
 		if err := a.replicate(ctx); err != nil {
 			return err
 		}
-		a.recordService(replicationGroup)
+		a.recordService(guestschema.Replication)
 	}
-	if !a.serviceChanged(haGroup) {
+	if !a.serviceChanged(guestschema.HA) {
 		return nil
 	}
-	if settings.IsNull(a.Managed.Values[haGroup.Name]) {
+	if settings.IsNull(a.Managed.Values[guestschema.HA.Name]) {
 		if err := lifecycle.ReleaseHA(ctx, a.Client, a.Guest); err != nil {
 			return err
 		}
-		a.recordService(haGroup)
+		a.recordService(guestschema.HA)
 		return nil
 	}
 	return a.setHA(ctx)
@@ -68,14 +69,14 @@ func (a *Apply) setHA(ctx context.Context) error {
 		a.recordPower(own)
 	}
 	power, err := lifecycle.SetHA(ctx, a.Client, a.Guest, func(has map[string]string) (proxmox.ConfigUpdate, error) {
-		update, err := a.diffService(haGroup, settings.At(haGroup.Name), has, a.Managed.Values[haGroup.Name], a.Plan.Values[haGroup.Name])
+		update, err := a.diffService(guestschema.HA, settings.At(guestschema.HA.Name), has, a.Managed.Values[guestschema.HA.Name], a.Plan.Values[guestschema.HA.Name])
 		if has == nil && update.Set["state"] == "" {
 			update.Set["state"] = proxmox.HAStarted
 			if a.Status() == PowerStopped {
 				update.Set["state"] = proxmox.HAStopped
 			}
 		}
-		a.recordService(haGroup)
+		a.recordService(guestschema.HA)
 		return update, err
 	}, a.PowerOptions(ctx))
 	if err != nil {
@@ -95,8 +96,8 @@ func (a *Apply) recordPower(power lifecycle.PowerState) {
 // replicate applies the planned replication jobs. Removed jobs are deleted first, because PVE
 // allows only one job per target node.
 func (a *Apply) replicate(ctx context.Context) error {
-	here := settings.At(replicationGroup.Name)
-	config, planned := settings.Entries(a.Managed.Values[replicationGroup.Name]), settings.Entries(a.Plan.Values[replicationGroup.Name])
+	here := settings.At(guestschema.Replication.Name)
+	config, planned := settings.Entries(a.Managed.Values[guestschema.Replication.Name]), settings.Entries(a.Plan.Values[guestschema.Replication.Name])
 	wanted, removed := slices.Sorted(maps.Keys(config)), a.Decided.Removed.Slots(here)
 	if err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, removed, slices.Concat(wanted, removed)); err != nil {
 		return err
@@ -108,7 +109,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 	}
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
-			return a.diffService(replicationGroup, here.AtMapKey(target), has, config[target], planned[target])
+			return a.diffService(guestschema.Replication, here.AtMapKey(target), has, config[target], planned[target])
 		})
 		if err != nil {
 			return err
@@ -135,7 +136,7 @@ func (a *Apply) Release(ctx context.Context) error {
 	a.released = true
 	targets := replicas(a.State)
 	err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, targets, targets)
-	if err == nil && !settings.IsNull(a.State.Values[haGroup.Name]) {
+	if err == nil && !settings.IsNull(a.State.Values[guestschema.HA.Name]) {
 		err = lifecycle.SuspendHA(ctx, a.Client, a.Guest)
 	}
 	var refused *proxmox.OwnershipError

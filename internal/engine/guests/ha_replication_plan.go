@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -19,13 +20,13 @@ import (
 // planServices plans HA and replication.
 func (d *Draft) planServices(p settings.Planner, config, state attr.Value) {
 	if hasServices(d.Plan) {
-		d.Plan.Put(p.Object(clusterServices, path.Empty(), config, state))
+		d.Plan.Put(p.Object(guestschema.Services, path.Empty(), config, state))
 	}
 }
 
 // haPower returns the power state that ha.state enforces, or "".
 func haPower(d settings.Document) string {
-	switch settings.TextOf(settings.Fields(d.Values[haGroup.Name])["state"]) {
+	switch settings.TextOf(settings.Fields(d.Values[guestschema.HA.Name])["state"]) {
 	case proxmox.HAStarted:
 		return PowerRunning
 	case proxmox.HAStopped, proxmox.HADisabled:
@@ -42,7 +43,7 @@ func (d *Draft) serviceChanged(g *settings.Group) bool {
 // haChangesPower reports whether the new HA settings will make HA start or stop the guest.
 func (d *Draft) haChangesPower() bool {
 	want := haPower(d.Plan)
-	return d.State.Exists() && d.serviceChanged(haGroup) && want != "" && (want == PowerStopped) != (d.State.Status() == PowerStopped)
+	return d.State.Exists() && d.serviceChanged(guestschema.HA) && want != "" && (want == PowerStopped) != (d.State.Status() == PowerStopped)
 }
 
 // checkHAPower rejects a power that conflicts with ha.state.
@@ -51,7 +52,7 @@ func (d *Draft) checkHAPower() {
 	if power == "" || want == "" || (power == PowerStopped) == (want == PowerStopped) {
 		return
 	}
-	d.Diags.AddAttributeError(settings.At(haGroup.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
+	d.Diags.AddAttributeError(settings.At(guestschema.HA.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
 		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows the power attribute.", power))
 }
 
@@ -63,8 +64,8 @@ func (d *Draft) warnHAPowerChange() {
 	at, want := settings.At("power"), ""
 	switch {
 	case d.haChangesPower():
-		at, want = settings.At(haGroup.Name).AtName("state"), haPower(d.Plan)
-	case !settings.IsNull(d.State.Values[haGroup.Name]):
+		at, want = settings.At(guestschema.HA.Name).AtName("state"), haPower(d.Plan)
+	case !settings.IsNull(d.State.Values[guestschema.HA.Name]):
 		want = d.Plan.Power()
 	}
 	if verb := haVerbs[want]; verb != "" {
@@ -77,10 +78,10 @@ func (d *Draft) warnHAPowerChange() {
 // serviceUses returns the capabilities that the HA and replication changes require.
 func (d *Draft) serviceUses() []tfbase.Use {
 	var uses []tfbase.Use
-	if d.serviceChanged(haGroup) {
+	if d.serviceChanged(guestschema.HA) {
 		uses = append(uses, tfbase.Use{Capability: "guest.ha", Action: "configure HA for the " + d.Kind.String()})
 	}
-	if d.serviceChanged(replicationGroup) {
+	if d.serviceChanged(guestschema.Replication) {
 		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "replicate the " + d.Kind.String()})
 	}
 	return uses
@@ -88,10 +89,10 @@ func (d *Draft) serviceUses() []tfbase.Use {
 
 // checkServices checks the HA and replication settings against the cluster.
 func (c *Checker) checkServices(ctx context.Context) {
-	if c.draft.serviceChanged(haGroup) && !settings.IsNull(c.draft.Config.Values[haGroup.Name]) {
+	if c.draft.serviceChanged(guestschema.HA) && !settings.IsNull(c.draft.Config.Values[guestschema.HA.Name]) {
 		c.checkHA(ctx)
 	}
-	if c.draft.serviceChanged(replicationGroup) {
+	if c.draft.serviceChanged(guestschema.Replication) {
 		c.checkReplication(ctx)
 		c.checkReplicatedVolumes(ctx)
 	}
@@ -103,8 +104,8 @@ func (c *Checker) checkServices(ctx context.Context) {
 // checkHA rejects settings that the cluster's version does not support. It warns if the guest is
 // already under HA, or if its group will move it.
 func (c *Checker) checkHA(ctx context.Context) {
-	d, here := c.draft, settings.At(haGroup.Name)
-	config := settings.Fields(d.Config.Values[haGroup.Name])
+	d, here := c.draft, settings.At(guestschema.HA.Name)
+	config := settings.Fields(d.Config.Values[guestschema.HA.Name])
 	version, err := c.Client.Cluster.Version(ctx)
 	if err != nil {
 		explain.AddError(d.Diags, "read the cluster's version", err)
@@ -122,7 +123,7 @@ func (c *Checker) checkHA(ctx context.Context) {
 	case group != "":
 		c.checkGroup(ctx, group)
 	}
-	if d.Creates() || !settings.IsNull(d.State.Values[haGroup.Name]) {
+	if d.Creates() || !settings.IsNull(d.State.Values[guestschema.HA.Name]) {
 		return
 	}
 	if listed, ok, err := c.Client.View.Guest(ctx, d.State.VMID()); err == nil && ok && listed.HAState != "" {
@@ -134,7 +135,7 @@ func (c *Checker) checkHA(ctx context.Context) {
 
 // checkGroup rejects an HA group that does not exist, and warns if the group will move the guest.
 func (c *Checker) checkGroup(ctx context.Context, name string) {
-	d, here := c.draft, settings.At(haGroup.Name).AtName("group")
+	d, here := c.draft, settings.At(guestschema.HA.Name).AtName("group")
 	groups, err := c.Client.HA.Groups(ctx)
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, "list the HA groups", err)
@@ -158,8 +159,8 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 // checkReplication rejects invalid replication targets, and warns about existing jobs that the
 // apply will take over.
 func (c *Checker) checkReplication(ctx context.Context) {
-	d, here := c.draft, settings.At(replicationGroup.Name)
-	prior := settings.Entries(d.State.Values[replicationGroup.Name])
+	d, here := c.draft, settings.At(guestschema.Replication.Name)
+	prior := settings.Entries(d.State.Values[guestschema.Replication.Name])
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, "list the replication jobs", err)

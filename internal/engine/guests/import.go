@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
@@ -125,7 +127,7 @@ func (k *Kind) importedVolumes(state settings.Document, config *guestconfig.Conf
 	if !isAdopting(state) {
 		return slots
 	}
-	data := dataDisks(config)
+	data := losses.DataDisks(config)
 	return slices.DeleteFunc(slots, func(slot string) bool { return data[slot] != "" })
 }
 
@@ -267,7 +269,7 @@ func (r *Resource) OmitDefaults(ctx context.Context, config *tfsdk.State, diags 
 	}
 	d.Put(r.Kind.Table.OmitDefaults(d.Object()))
 	if hasServices(d) {
-		d.Put(clusterServices.OmitDefaults(d.Object()))
+		d.Put(guestschema.Services.OmitDefaults(d.Object()))
 	}
 	if template, ok := d.Values["template"].(types.Int64); ok && template.ValueInt64() == 0 {
 		d.Values["template"] = types.Int64Null() // An import cannot know the template.

@@ -7,34 +7,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-const placementName = "placement"
-
-func placementAttribute(kind string) schema.Attribute {
-	return schema.StringAttribute{
-		Optional: true,
-		Validators: []validator.String{
-			stringvalidator.OneOf("spread"), stringvalidator.AlsoRequires(path.MatchRoot("allowed_nodes")), stringvalidator.ConflictsWith(path.MatchRoot("node")),
-		},
-		MarkdownDescription: fmt.Sprintf("How the node of a new %[1]s is chosen. The only value, `spread`, chooses during the apply: of the `allowed_nodes` that are online and have "+
-			"the %[1]s's storages and bridges, it takes the node with the least configured guest memory relative to its total memory. "+
-			"With `anti_affinity`, the node with the fewest members comes first. Guests that the same apply creates are counted. It never moves an existing %[1]s.", kind),
-	}
-}
-
 // spreads reports whether a new guest's node is chosen during the apply.
-func spreads(config settings.Document) bool { return !settings.IsNull(config.Values[placementName]) }
+func spreads(config settings.Document) bool {
+	return !settings.IsNull(config.Values[guestschema.PlacementName])
+}
 
 // memoryOf returns the memory in a guest's settings in bytes, or 0 if it is not known.
 func memoryOf(values map[string]attr.Value) int64 {
@@ -104,7 +89,7 @@ func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
 
 // withPlacement calls work, after choosing the node if the guest is new.
 func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) error) error {
-	if _, isGuest := a.Managed.Values[placementName]; !isGuest || a.State.Exists() {
+	if _, isGuest := a.Managed.Values[guestschema.PlacementName]; !isGuest || a.State.Exists() {
 		return work(ctx)
 	}
 	guest, err := a.place(ctx)
@@ -120,7 +105,7 @@ func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) er
 // place chooses the node of a new guest with placement. Any new guest whose node and memory are
 // known is counted in later choices.
 func (a *Apply) place(ctx context.Context) (*placement.Guest, error) {
-	guest := &placement.Guest{Name: a.Plan.Text(a.Kind.NameAttribute), Node: a.Plan.Node(), Group: a.Plan.Text(antiAffinityName), Memory: memoryOf(a.Plan.Values)}
+	guest := &placement.Guest{Name: a.Plan.Text(a.Kind.NameAttribute), Node: a.Plan.Node(), Group: a.Plan.Text(guestschema.AntiAffinityName), Memory: memoryOf(a.Plan.Values)}
 	if !spreads(a.Managed) {
 		a.placements.Add(guest)
 		return guest, nil

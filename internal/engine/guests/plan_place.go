@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -18,7 +19,7 @@ import (
 // any other node it is migrated back.
 func (d *Draft) planNode(ctx context.Context) {
 	config, state := d.Config.Values["node"], d.State.Values["node"]
-	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
+	d.Plan.Values["allowed_nodes"], d.Plan.Values[guestschema.PlacementName] = d.Config.Values["allowed_nodes"], d.Config.Values[guestschema.PlacementName]
 	allowed := d.Config.AllowedNodes()
 	if settings.IsKnown(config) && len(allowed) > 0 && !d.hasUnknownAllowedNodes() && !slices.Contains(allowed, settings.TextOf(config)) {
 		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", d.Kind))

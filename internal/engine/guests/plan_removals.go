@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -30,7 +32,7 @@ func (d *Draft) removals() (all []removal) {
 	add := func(slot string, configured, prior attr.Value) {
 		exists := d.Device(slot) != "" || d.Kind.OnlyTemplates && !settings.IsNull(prior) // A template's state has no devices attribute.
 		if undecided := configured != nil && configured.IsUnknown(); exists && (undecided || settings.IsNull(configured)) {
-			all = append(all, removal{slot: slot, destroys: DestroysOnRemoval(prior), undecided: undecided})
+			all = append(all, removal{slot: slot, destroys: guestschema.DestroysOnRemoval(prior), undecided: undecided})
 		}
 	}
 	for _, g := range d.Kind.Table.Groups {
@@ -133,7 +135,7 @@ func (d *Draft) warnDeletions(ctx context.Context) {
 		}
 		lines = append(lines, strings.TrimSuffix(line+", "+deletion.When, ", "))
 	}
-	d.Diags.AddWarning("The update deletes volumes with their data", d.Kind.Describe(d.State)+":\n"+bullets(lines))
+	d.Diags.AddWarning("The update deletes volumes with their data", d.Kind.Describe(d.State)+":\n"+losses.Bullets(lines))
 }
 
 // sizeOf returns a volume's size, or 0 if it cannot be read. Only its storage has that of an unused one.

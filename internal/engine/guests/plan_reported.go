@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -210,7 +211,7 @@ func changesPower(plan, state settings.Document) bool {
 // changesPower reports whether the plan may change the power state, including through an unknown value or
 // HA.
 func (d *Draft) changesPower() bool {
-	ha := d.Plan.Values[haGroup.Name]
+	ha := d.Plan.Values[guestschema.HA.Name]
 	for _, value := range []attr.Value{d.Plan.Values["power"], d.Plan.Values["enforce_power"], ha, settings.Fields(ha)["state"]} {
 		if value != nil && value.IsUnknown() {
 			return true

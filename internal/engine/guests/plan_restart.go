@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -15,7 +16,7 @@ import (
 // Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
 	stops := plan.Power() == PowerStopped && changesPower(plan, state)
-	if plan.Text("reboot") != rebootAuto && !rebootsForCloudInit(plan) || state.Status() != PowerRunning || stops {
+	if plan.Text("reboot") != guestschema.RebootAuto && !rebootsForCloudInit(plan) || state.Status() != PowerRunning || stops {
 		return false
 	}
 	return len(k.rebootsFor(plan, state.RebootRequired())) > 0 || len(k.changesToRebootFor(plan, state)) > 0
@@ -23,7 +24,7 @@ func (k *Kind) Restarts(plan, state settings.Document) bool {
 
 // rebootsForCloudInit reports whether the plan may allow a reboot for changes of cloud-init.
 func rebootsForCloudInit(plan settings.Document) bool {
-	return plan.Text("reboot") == rebootCloudInit || plan.Values["reboot"].IsUnknown()
+	return plan.Text("reboot") == guestschema.RebootCloudInit || plan.Values["reboot"].IsUnknown()
 }
 
 // rebootsFor returns the pending keys that count for the plan's reboot setting.
@@ -113,9 +114,9 @@ func (k *Kind) warnPending(diags *diag.Diagnostics, vmid int, waiting []string) 
 	if len(waiting) == 0 {
 		return
 	}
-	mode := rebootAuto
+	mode := guestschema.RebootAuto
 	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.isCloudInitKey) {
-		mode = rebootCloudInit
+		mode = guestschema.RebootCloudInit
 	}
 	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
 		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE, or set reboot = %q to let the apply do that.",

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
@@ -39,7 +40,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		return
 	}
 	guest := r.Kind.managed(ctx, state, req.Private, diags)
-	l := loss{guest: guest, replaced: config.Exists(), keepsID: config.VMID() == guest.VMID}
+	l := losses.Loss{Guest: guest, Replaced: config.Exists(), KeepsID: config.VMID() == guest.VMID}
 	if r.Ready() {
 		if !r.Data.RequireQuorum(ctx, diags) {
 			return
@@ -51,7 +52,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 			return
 		}
 	}
-	l.reject(r.Kind.refusals(guest, lastKnown(state, guest)), diags)
+	rejectLoss(l, r.Kind.refusals(guest, lastKnown(state, guest)), diags)
 }
 
 // lastKnown returns what a state has of a guest's configuration, for when that cannot be read.
@@ -68,13 +69,13 @@ func lastKnown(state settings.Document, guest tfbase.ManagedGuest) *guestconfig.
 
 // checkLoss rejects a destroy that would fail during the apply, or else warns about what is deleted
 // with the guest. It reports whether the guest could be read.
-func (r *Resource) checkLoss(ctx context.Context, l loss, diags *diag.Diagnostics) bool {
-	client, guest := r.Data.Client, l.guest
+func (r *Resource) checkLoss(ctx context.Context, l losses.Loss, diags *diag.Diagnostics) bool {
+	client, guest := r.Data.Client, l.Guest
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
 	if err != nil {
 		return false // It is gone or unreachable, which the refresh reports.
 	}
-	l.data, l.config = r.Data, config
+	l.Data, l.Config = r.Data, config
 	var refusals []refusal
 	switch ownership := proxmox.OwnershipOf(guest.Guest, config); {
 	case ownership == proxmox.Damaged:
@@ -93,23 +94,17 @@ func (r *Resource) checkLoss(ctx context.Context, l loss, diags *diag.Diagnostic
 			refusals = append(refusals, refusal{"its storage does not exist", explain.Sentence(err.Error())})
 		}
 	}
-	if l.reject(refusals, diags); len(refusals) == 0 {
-		l.warnLosses(ctx, diags)
+	rejectLoss(l, refusals, diags)
+	if len(refusals) == 0 {
+		l.Warn(ctx, diags)
 	}
 	return true
 }
 
-// reject reports the refusals.
-func (l loss) reject(refusals []refusal, diags *diag.Diagnostics) {
-	var more string
-	if l.tainted {
-		more = "\n\nA tainted guest cannot be updated: run `terraform untaint` with its address first, and replace it later with -replace."
-	}
-	if l.guessed {
-		more += guessedTainted
-	}
+// rejectLoss reports the refusals.
+func rejectLoss(l losses.Loss, refusals []refusal, diags *diag.Diagnostics) {
 	for _, refused := range refusals {
-		refused.report(l.who(), more, diags)
+		refused.report(l.Who(), l.Advice(), diags)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -26,7 +28,7 @@ func (k *Kind) managed(ctx context.Context, state settings.Document, private tfb
 	_, known := appliedIn(ctx, state, private, diags)
 	return tfbase.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: onDestroy(state, "purge"),
-		Known: known, AnyDisks: destroysUnknownDisks(state), HA: !settings.IsNull(state.Values[haGroup.Name]), Replicas: replicas(state),
+		Known: known, AnyDisks: destroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: replicas(state),
 		Adopting: isAdopting(state), Unfinished: !state.Provisioned(),
 	}
 }
@@ -63,7 +65,7 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 	}
 	if old, second := tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags); second {
 		r.Data.NoteReplaced(old)
-		if guest, unchecked := run.Take(old); unchecked && r.checkLoss(ctx, loss{guest: guest, replaced: true, keepsID: vmid == old}, &found) {
+		if guest, unchecked := run.Take(old); unchecked && r.checkLoss(ctx, losses.Loss{Guest: guest, Replaced: true, KeepsID: vmid == old}, &found) {
 			saveUsesChecked(ctx, resp.Private, d.Diags)
 		}
 		d.Diags.Append(found.Errors()...)
@@ -93,7 +95,7 @@ func (r *Resource) checkTainted(ctx context.Context, d *Draft, vmid int) {
 			continue
 		}
 		var found diag.Diagnostics
-		r.checkLoss(ctx, loss{guest: guest, replaced: true, keepsID: !byName, tainted: true, guessed: byName}, &found)
+		r.checkLoss(ctx, losses.Loss{Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName}, &found)
 		if byName && found.HasError() && r.getsPlanned(ctx, guest.VMID) || !run.TakeUnplanned(guest.VMID) {
 			continue
 		}

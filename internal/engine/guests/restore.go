@@ -8,8 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
@@ -20,38 +19,22 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// restoreFrom is the attribute that names the backup to restore a guest from.
-const restoreFrom = "restore_from"
-
-// RestoreFrom returns the restore_from attribute. instead names the attributes that it takes
-// precedence over.
-func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
-	return schema.StringAttribute{
-		Optional: true, Computed: true,
-		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
-			"It takes precedence over %[3]s, which may stay configured. "+
-			"The restored guest gets its own MAC addresses and `uid`, so it can run beside the original; settings that are not configured come from the backup. "+
-			"%[4]s Removing it changes nothing, and setting it on an imported guest does not force replacement.",
-			kind, map[guestconfig.Kind]string{
-				guestconfig.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", guestconfig.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
-			}[kind], instead, Recreates(kind.String())),
-	}
-}
-
 // IsRestored reports whether a guest was or will be restored from a backup.
-func IsRestored(d settings.Document) bool { return !settings.IsNull(d.Values[restoreFrom]) }
+func IsRestored(d settings.Document) bool {
+	return !settings.IsNull(d.Values[guestschema.RestoreFromName])
+}
 
 // PlanRestore plans restore_from, which only matters at creation. known reports whether the state
 // records the guest's source, which it does unless the guest was imported.
 func (d *Draft) PlanRestore(known bool) {
-	config, here := d.Config.Values[restoreFrom], settings.At(restoreFrom)
+	config, here := d.Config.Values[guestschema.RestoreFromName], settings.At(guestschema.RestoreFromName)
 	switch {
 	case d.Creates():
-		d.Plan.Values[restoreFrom] = config
-	case settings.IsNull(config), d.KeepUndecided(restoreFrom, known || IsRestored(d.State)):
+		d.Plan.Values[guestschema.RestoreFromName] = config
+	case settings.IsNull(config), d.KeepUndecided(guestschema.RestoreFromName, known || IsRestored(d.State)):
 	default:
-		d.Plan.Values[restoreFrom] = config
-		if config.Equal(d.State.Values[restoreFrom]) {
+		d.Plan.Values[guestschema.RestoreFromName] = config
+		if config.Equal(d.State.Values[guestschema.RestoreFromName]) {
 			return
 		}
 		if known || IsRestored(d.State) {
@@ -71,11 +54,11 @@ func (d *Draft) PlanRestore(known bool) {
 // configuration in it. storage is the target for the volumes; "" means their original storages. It
 // returns nil on error, and while the backup is unknown.
 func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.Config {
-	d, here := c.draft, settings.At(restoreFrom)
-	if !c.CheckNodeOfNew(ctx) || !settings.IsKnown(d.Config.Values[restoreFrom]) {
+	d, here := c.draft, settings.At(guestschema.RestoreFromName)
+	if !c.CheckNodeOfNew(ctx) || !settings.IsKnown(d.Config.Values[guestschema.RestoreFromName]) {
 		return nil
 	}
-	volid := d.Config.Text(restoreFrom)
+	volid := d.Config.Text(guestschema.RestoreFromName)
 	if kind := proxmox.BackupKind(volid); kind != d.Kind.Kind {
 		found := fmt.Sprintf("%q is not a backup", volid)
 		if kind != "" {
@@ -115,14 +98,14 @@ func (c *Checker) checkOriginalStorages(ctx context.Context, backup *guestconfig
 	}
 	delete(names, "")
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.draft.Kind.Content, settings.At(restoreFrom), c.draft.Diags)
+		tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.draft.Kind.Content, settings.At(guestschema.RestoreFromName), c.draft.Diags)
 	}
 }
 
 // WarnMissingFromBackup warns about configured volumes that are missing from the backup.
 func (c *Checker) WarnMissingFromBackup(slots []string) {
 	if len(slots) > 0 {
-		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for some volumes",
+		c.draft.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The backup has no data for some volumes",
 			"The backup has no data for "+strings.Join(slots, ", ")+". Each of these volumes was excluded from the backup or added later, and is created empty.")
 	}
 }
@@ -140,7 +123,7 @@ func (c *Checker) useOfBackup(volid string) tfbase.Use {
 // Restore creates the guest from its backup. storage is the target for the volumes; "" means their
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
-	node, volid := a.Plan.Node(), a.Plan.Text(restoreFrom)
+	node, volid := a.Plan.Node(), a.Plan.Text(guestschema.RestoreFromName)
 	backup, err := a.Client.Storage.BackupConfig(ctx, node, volid)
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)
@@ -152,12 +135,6 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 	return a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
-		LimitKiB: a.Plan.Integer(CopyLimit.Name), UID: codec.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
+		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), UID: codec.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}))
-}
-
-// CopyLimit is the bandwidth_kib setting.
-var CopyLimit = settings.Setting{
-	Name: "bandwidth_kib", Source: settings.Local, Form: settings.Integer{Least: 1},
-	Doc: "The bandwidth limit in KiB/s for the full clone or the restore that creates the guest. Defaults to the limit of the storage or the cluster.",
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -260,7 +261,7 @@ func (a *Apply) IsNotReady() bool { return a.turn.notReady }
 // fleetTags returns the tags for the guest's planned groups. current are those that it has.
 func (a *Apply) fleetTags(current codec.FleetTags) codec.FleetTags {
 	policy := policyOf(a.Plan)
-	tags := codec.FleetTags{AntiAffinity: a.Plan.Text(antiAffinityName)}
+	tags := codec.FleetTags{AntiAffinity: a.Plan.Text(guestschema.AntiAffinityName)}
 	if policy.Group == "" {
 		return tags
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -38,7 +39,7 @@ type sharedSetting struct{ value, member string }
 
 // planGroups plans rolling_update and anti_affinity, except for what [Draft.planReadiness] adds.
 func (d *Draft) planGroups() {
-	d.Plan.Values[rollingName], d.Plan.Values[antiAffinityName] = d.Config.Values[rollingName], d.Config.Values[antiAffinityName]
+	d.Plan.Values[guestschema.RollingName], d.Plan.Values[guestschema.AntiAffinityName] = d.Config.Values[guestschema.RollingName], d.Config.Values[guestschema.AntiAffinityName]
 	// An update waits for a member that an earlier one left not ready, unless it is stopped.
 	prior := rollingFields(d.State)["ready"]
 	setRolling(d.Plan, "ready", types.BoolValue(!settings.IsFalse(prior) || d.State.Status() != PowerStopped || !shouldRun(d.Plan)))
@@ -91,7 +92,7 @@ func (d *Draft) checkReservedTags() {
 
 // checkReadyCommand rejects a command that no agent can run.
 func (d *Draft) checkReadyCommand() {
-	here := settings.At(rollingName).AtName("ready_command")
+	here := settings.At(guestschema.RollingName).AtName("ready_command")
 	switch {
 	case settings.IsNull(rollingFields(d.Config)["ready_command"]) || !d.Changes():
 	case d.Kind.Kind == guestconfig.KindContainer:
@@ -113,7 +114,7 @@ func (d *Draft) rollingUses() []tfbase.Use {
 func (d *Draft) checkAgreement(group string, planned *plannedGroup) {
 	running := d.Config.Clone()
 	running.SetNullAt("power")
-	running.SetNullAt(haGroup.Name)
+	running.SetNullAt(guestschema.HA.Name)
 	fields, policy := rollingFields(d.Config), policyOf(running)
 	member := fmt.Sprintf("%s %q", d.Kind, d.Plan.Text(d.Kind.NameAttribute))
 	for _, setting := range [][2]string{
@@ -125,7 +126,7 @@ func (d *Draft) checkAgreement(group string, planned *plannedGroup) {
 		case !exists:
 			planned.shared[name] = sharedSetting{value, member}
 		case first.value != value:
-			d.Diags.AddAttributeError(settings.At(rollingName).AtName(name), fmt.Sprintf("The members of the group %q disagree on %s", group, name),
+			d.Diags.AddAttributeError(settings.At(guestschema.RollingName).AtName(name), fmt.Sprintf("The members of the group %q disagree on %s", group, name),
 				fmt.Sprintf("It is %s for %s, and %s for %s. Set the same value for all members, for example from a local value.", value, member, first.value, first.member))
 		}
 	}
@@ -149,7 +150,7 @@ func (d *Draft) announceTurn() {
 	if rollingFields(d.Plan)["max_unavailable"].IsUnknown() {
 		limit = "max_unavailable"
 	}
-	d.Diags.AddAttributeWarning(settings.At(rollingName), fmt.Sprintf("Members of the group %q go down %s at a time", policy.Group, limit),
+	d.Diags.AddAttributeWarning(settings.At(guestschema.RollingName), fmt.Sprintf("Members of the group %q go down %s at a time", policy.Group, limit),
 		fmt.Sprintf("If its update needs downtime, %s waits for its turn. A member is ready again when %s. The first one that does not become ready halts the group.", d.Kind.Describe(d.State), ready))
 }
 
@@ -176,7 +177,7 @@ func (d *Draft) checkReplaced(ctx context.Context, group string, planned *planne
 		if len(unavailable) > 0 {
 			detail += " These are already unavailable: " + strings.Join(unavailable, ", ") + "."
 		}
-		d.Diags.AddAttributeError(settings.At(rollingName), fmt.Sprintf("The plan replaces too many members of the group %q", group), detail+"\n\n"+replaceRemedy)
+		d.Diags.AddAttributeError(settings.At(guestschema.RollingName), fmt.Sprintf("The plan replaces too many members of the group %q", group), detail+"\n\n"+replaceRemedy)
 		return
 	}
 	d.checkMixed(group, planned)
@@ -187,7 +188,7 @@ func (d *Draft) checkReplaced(ctx context.Context, group string, planned *planne
 func (d *Draft) checkMixed(group string, planned *plannedGroup) {
 	for replaced := range planned.replaced {
 		for _, restarted := range planned.restarted {
-			d.Diags.AddAttributeError(settings.At(rollingName), fmt.Sprintf("The plan replaces a member of the group %q while it takes others down", group),
+			d.Diags.AddAttributeError(settings.At(guestschema.RollingName), fmt.Sprintf("The plan replaces a member of the group %q while it takes others down", group),
 				fmt.Sprintf("It replaces guest %d, and may take %s down at the same time.\n\n%s", replaced, restarted, replaceRemedy))
 			return
 		}
@@ -213,7 +214,7 @@ func sameValue(a, b attr.Value) bool { return a != nil && b != nil && a.Equal(b)
 
 // ChecksReadiness reports whether a plan or a state tells a guest that works from one that only runs.
 func ChecksReadiness(d settings.Document) bool {
-	checks := []attr.Value{d.Values["wait_for"], d.Values[rollingName], rollingFields(d)["ready_command"], rollingFields(d)["ready_url"]}
+	checks := []attr.Value{d.Values["wait_for"], d.Values[guestschema.RollingName], rollingFields(d)["ready_command"], rollingFields(d)["ready_url"]}
 	undecided := slices.ContainsFunc(checks, func(check attr.Value) bool { return check != nil && check.IsUnknown() })
 	return Waits(d) || undecided || policyOf(d).Checks.Digest(guestconfig.KindVM) != ""
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -101,7 +102,7 @@ func (d *containerDraft) checkAsTemplate() {
 		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove the attribute, or set it on the clones.")
 	}
 	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone", "rolling_update", "anti_affinity"} {
-		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guests.WaitNone)) {
+		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guestschema.WaitNone)) {
 			refuse(name, "A template never runs, and its volumes are full copies that never change.")
 		}
 	}

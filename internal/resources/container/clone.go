@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -35,7 +36,7 @@ func (a *containerApply) clone(ctx context.Context) error {
 	}
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
-		Storage: storageOfClone(a.Managed, a.Defaults), Pool: a.Pool(), LimitKiB: a.Plan.Integer(guests.CopyLimit.Name),
+		Storage: storageOfClone(a.Managed, a.Defaults), Pool: a.Pool(), LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name),
 		Name: cmp.Or(a.Plan.Text("hostname"), source.Name()), Description: a.DescriptionFrom(source), UID: codec.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
@@ -51,7 +52,7 @@ func warnUndeleted(f *guests.Refresh) {
 	mounts := f.State.MountPoints()
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		volid := codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))
-		if unused := lifecycle.UnusedSlotsOf(volid)(f.Inspection.Config); len(unused) > 0 && guests.DestroysOnRemoval(mounts[slot]) {
+		if unused := lifecycle.UnusedSlotsOf(volid)(f.Inspection.Config); len(unused) > 0 && guestschema.DestroysOnRemoval(mounts[slot]) {
 			f.Diags.AddWarning("A detached volume is kept despite on_removal",
 				fmt.Sprintf("%s has %s as %s: it was detached from %s in Proxmox VE, or by an apply that was killed. If you do not need it, remove it in Proxmox VE.",
 					kind.Describe(f.State), volid, unused[0], slot))

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 )
@@ -19,7 +20,7 @@ import (
 // Schema returns the settings of the table, plus the attributes that are not container settings.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := table.WithEffects().Attributes()
-	maps.Copy(attributes, guests.Attributes(guests.SchemaTexts{
+	maps.Copy(attributes, guestschema.Attributes(guestschema.Texts{
 		Kind: "container", ProvisioningSteps: "created (or cloned, restored or reinstalled), configured and started", DefaultNode: "the provider's `defaults.node`, else the node of `clone_from`, else the alphabetically first of `allowed_nodes`",
 		Migration: "together with its volumes on local storages; a running container is shut down and started again on the target node",
 	}))
@@ -52,24 +53,24 @@ func sourceAttributes() map[string]schema.Attribute {
 			MarkdownDescription: "The VMID of a container to clone, instead of `template`: a template (see `as_template`) or a stopped container, outside the provider's " +
 				"`vmid_range`. The clone inherits what is not configured: settings, interfaces, mount points with their data, and the users and keys inside. " +
 				"Volumes are copied to `root_volume.storage`, else the provider's `defaults.storage`, else the source's storages; mount points then move to their " +
-				"own `storage`. If `node` is not the source's node, the clone is migrated before its first start. The attribute can be removed once the container exists, and is null after an import. " + guests.Recreates("container"),
+				"own `storage`. If `node` is not the source's node, the clone is migrated before its first start. The attribute can be removed once the container exists, and is null after an import. " + guestschema.Recreates("container"),
 		},
 		"linked_clone": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether the clone shares the volumes of `clone_from` instead of copying them. " +
 				"The source must be a template on LVM-thin, ZFS or Ceph; the clone stays on the template's storage, and on the template's node unless the storage is shared. " +
-				guests.LinkedCloneChanges("container"),
+				guestschema.LinkedCloneChanges("container"),
 		},
 		asTemplate: schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. Its VMID is in the provider's `template_range`. " +
 				"Defaults to `false`. Changing this **destroys and recreates** the container, as does changing the node or volumes of a container that is a template.",
 		},
-		"restore_from": guests.RestoreFrom(kind.Kind, "`template` and `clone_from`"),
+		"restore_from": guestschema.RestoreFrom(kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether user ids in the container are mapped to unprivileged ids on the node, so that root inside is not root on the node. " +
-				"Defaults to `true`. `false` requires `Sys.Modify` on `/`. " + guests.Recreates("container"),
+				"Defaults to `true`. `false` requires `Sys.Modify` on `/`. " + guestschema.Recreates("container"),
 		},
 		"power": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{powerValidator{}},

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -30,8 +30,8 @@ var table = &settings.Group{
 			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The container's host name, a DNS name. It does not have to be unique. Defaults to the name of the container that is cloned or restored, or to `CT<vmid>`.",
 		},
-		guests.Description("container"),
-		guests.Tags("container"), guests.OnBoot("container"), guests.Protection("the container and its volumes (also in a reinstall)"),
+		guestschema.Description("container"),
+		guestschema.Tags("container"), guestschema.OnBoot("container"), guestschema.Protection("the container and its volumes (also in a reinstall)"),
 		{
 			Name: "timezone", Key: "timezone", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{timeZone}},
 			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's time zone. Defaults to the time zone of the OS template.",
@@ -48,7 +48,7 @@ var table = &settings.Group{
 			Doc: "The architecture of the system inside: `amd64`, `arm64`, `armhf`, `i386`, `riscv32` or `riscv64`. " +
 				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`. Removing the attribute keeps the current value.",
 		},
-		guests.HookScript("The volume id of a hook script (content type `snippets`) that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
+		guestschema.HookScript("The volume id of a hook script (content type `snippets`) that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
 		{
 			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: rawLine}, Since: "9.1",
 			Doc: "The command that runs as the container's init process. Requires PVE 9.1. Defaults to the entrypoint of an OCI image, or `/sbin/init`.",
@@ -72,13 +72,13 @@ var table = &settings.Group{
 			Doc: "The root password inside the container. Write-only: it is never stored in the state or the plan. " +
 				"It is set only when the container is created or reinstalled.",
 		},
-		guests.WaitFor("container", "the addresses are then in the state after the first apply.", nil),
-		guests.OnWaitTimeout("container"),
-		guests.DropInherited("container", "slots such as `net1` or `mp0`; or `network` or `passthrough`, for all of their slots that are not configured."),
-		guests.CopyLimit,
-		guests.Reboot("container"),
-		guests.EnforcePower("container"),
-		guests.RestoreMarker("container", fallbackIdentity),
+		guestschema.WaitFor("container", "the addresses are then in the state after the first apply.", nil),
+		guestschema.OnWaitTimeout("container"),
+		guestschema.DropInherited("container", "slots such as `net1` or `mp0`; or `network` or `passthrough`, for all of their slots that are not configured."),
+		guestschema.CopyLimit,
+		guestschema.Reboot("container"),
+		guestschema.EnforcePower("container"),
+		guestschema.RestoreMarker("container", fallbackIdentity),
 	},
 	Groups: []*settings.Group{
 		cpuGroup, memoryGroup, rootGroup, mountGroup, networkGroup, featuresGroup, dnsGroup, consoleGroup, startupGroup, deviceGroup, stopGroup, reinstallGroup, destroyGroup,
@@ -187,9 +187,9 @@ var consoleGroup = &settings.Group{
 	},
 }
 
-var startupGroup = guests.StartupGroup("container", "")
+var startupGroup = guestschema.StartupGroup("container", "")
 
-var stopGroup = guests.StopGroup("container", "the container")
+var stopGroup = guestschema.StopGroup("container", "the container")
 
 var reinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
@@ -208,5 +208,5 @@ var reinstallGroup = &settings.Group{
 	},
 }
 
-var destroyGroup = guests.OnDestroyGroup("container", "destroyed, replaced or reinstalled",
+var destroyGroup = guestschema.OnDestroyGroup("container", "destroyed, replaced or reinstalled",
 	"Volumes that this configuration did not create, such as `unused0` or a mount point added manually")

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -30,7 +30,7 @@ var networkGroup = &settings.Group{
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
 			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
 		},
-		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
+		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
 		{
 			Name: "mac_address", Live: settings.Immediate, Place: settings.Prop{Name: "hwaddr"}, Kept: true, Filled: true,
 			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
@@ -42,7 +42,7 @@ var networkGroup = &settings.Group{
 			Doc:  "The bridge or VNet to attach to. Defaults to the provider's `defaults.bridge`.",
 		},
 		{
-			Name: "vlan", Live: settings.Immediate, Place: settings.Prop{Name: "tag"}, Form: guests.VLAN,
+			Name: "vlan", Live: settings.Immediate, Place: settings.Prop{Name: "tag"}, Form: guestschema.VLAN,
 			Doc: "The VLAN tag, or `0` for none. If it is omitted, a clone keeps the tag of its source.",
 		},
 		{
@@ -73,8 +73,8 @@ var networkGroup = &settings.Group{
 				"Proxmox VE enables it on the initial interfaces of a container created from an OCI image. SLAAC is not supported.",
 		},
 	},
-	Groups: guests.AddressGroups(settings.Immediate,
-		guests.Methods{Names: []string{methodDHCP, methodManual}, Doc: "`dhcp`, or `manual` to configure the address inside the container."},
-		guests.Methods{Names: []string{methodDHCP, methodAuto, methodManual}, Doc: "`dhcp`, `auto` (SLAAC), or `manual`."},
+	Groups: guestschema.AddressGroups(settings.Immediate,
+		guestschema.Methods{Names: []string{methodDHCP, methodManual}, Doc: "`dhcp`, or `manual` to configure the address inside the container."},
+		guestschema.Methods{Names: []string{methodDHCP, methodAuto, methodManual}, Doc: "`dhcp`, `auto` (SLAAC), or `manual`."},
 	),
 }

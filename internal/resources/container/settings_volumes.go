@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -72,7 +72,7 @@ var mountGroup = &settings.Group{
 			Name: "keep_attributes", Place: settings.Prop{Name: "keepattrs"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.1",
 			Doc: "Whether a new volume inherits owner, group and mode from the directory that it is mounted on, if that exists. Requires PVE 9.1.",
 		},
-		guests.OnRemoval("What happens to the volume when the mount point is removed from the configuration: `detach` keeps it as an unused volume of the " +
+		guestschema.OnRemoval("What happens to the volume when the mount point is removed from the configuration: `detach` keeps it as an unused volume of the " +
 			"container, `destroy` deletes it with its data. Defaults to `detach`. A container that keeps running during the apply only detaches the volume, at its next start."),
 	}, volumeSettings...),
 }

@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -118,7 +119,7 @@ func (d *vmDraft) checkWait() {
 func (d *vmDraft) checkAddressConfigured() {
 	cloudInit := d.Config.Values[vmsettings.CloudInitGroup.Name]
 	given := settings.Fields(cloudInit)
-	if d.Plan.WaitFor() != guests.WaitAddresses || d.Plan.Power() == guests.PowerStopped || !settings.IsNull(d.Config.Values["seed"]) ||
+	if d.Plan.WaitFor() != guestschema.WaitAddresses || d.Plan.Power() == guests.PowerStopped || !settings.IsNull(d.Config.Values["seed"]) ||
 		isUnknown(cloudInit) || !settings.IsNull(given["interfaces"]) || !settings.IsNull(given["custom"]) {
 		return
 	}

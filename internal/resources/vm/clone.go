@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -45,7 +46,7 @@ func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, w
 		Node: way.node, Storage: way.storage, Format: way.format, Pool: a.Pool(), Linked: isLinked(a.Plan),
 		Name: a.Plan.Name(), Description: a.DescriptionFrom(template),
 		UID: codec.NewUID(), VMID: a.Plan.VMID(),
-		LimitKiB: a.Plan.Integer(guests.CopyLimit.Name), Progress: a.Progress(ctx),
+		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), Progress: a.Progress(ctx),
 	}
 }
 

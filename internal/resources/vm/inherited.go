@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -21,7 +22,7 @@ var effectiveGroup = vmsettings.CloudInitGroup.Effective()
 func effectiveAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Computed: true, Attributes: effectiveGroup.ComputedAttributes(),
-		MarkdownDescription: guests.Deprecated("`cloud_init` of the data source `proxmox_vm`") +
+		MarkdownDescription: guestschema.Deprecated("`cloud_init` of the data source `proxmox_vm`") +
 			"The cloud-init settings, configured here or inherited from the template, without the password.",
 	}
 }

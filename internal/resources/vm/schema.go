@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -21,7 +22,7 @@ import (
 // settings.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := vmsettings.Table.WithEffects().Attributes()
-	maps.Copy(attributes, guests.Attributes(guests.SchemaTexts{
+	maps.Copy(attributes, guestschema.Attributes(guestschema.Texts{
 		Kind: "VM", ProvisioningSteps: "created, configured, started and ready according to `wait_for`", DefaultNode: "the provider's `defaults.node`, else the template's node, else the alphabetically first of `allowed_nodes`",
 		Migration: "live if possible, together with its local volumes",
 	}))
@@ -51,14 +52,14 @@ func placeAttributes() map[string]schema.Attribute {
 				"system comes from a disk's `import_from`, an image in `cdrom`, or network boot. Changing `template` destroys and recreates the VM or, if `reinstall` is set, " +
 				"replaces the VM's disks instead. `template` can be omitted once the VM exists, and is 0 after an import, because PVE does not record the source of a clone.",
 		},
-		"restore_from": guests.RestoreFrom(kind.Kind, "`template`"),
+		"restore_from": guestschema.RestoreFrom(kind.Kind, "`template`"),
 		"linked_clone": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether to create a linked clone instead of a full clone. " +
 				"Its disks store only the differences from the template's, so it is created quickly and uses little space. " +
 				"It stays on the template's storage (omit `storage`), and on the template's node unless that storage is shared. " +
 				"PVE does not destroy a template that has linked clones, except on LVM-thin, where the clones stay intact. " +
-				"A disk that moves to another storage or format becomes a full copy. " + guests.LinkedCloneChanges("VM"),
+				"A disk that moves to another storage or format becomes a full copy. " + guestschema.LinkedCloneChanges("VM"),
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.StorageName()},

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -52,20 +53,20 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
-			MarkdownDescription: "The template's VMID, inside the provider's `template_range`. Defaults to the next free VMID in that range. " + guests.Recreates("template"),
+			MarkdownDescription: "The template's VMID, inside the provider's `template_range`. Defaults to the next free VMID in that range. " + guestschema.Recreates("template"),
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
-			MarkdownDescription: "The node to create the template on. Defaults to the provider's `defaults.node`. " + guests.Recreates("template"),
+			MarkdownDescription: "The node to create the template on. Defaults to the provider's `defaults.node`. " + guestschema.Recreates("template"),
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.StorageName()},
 			MarkdownDescription: "The storage for disks and other volumes that do not set their own `storage`. Defaults to the " +
-				"provider's `defaults.storage`, else the `storage` of the first disk that has this attribute. " + guests.Recreates("template"),
+				"provider's `defaults.storage`, else the `storage` of the first disk that has this attribute. " + guestschema.Recreates("template"),
 		},
 		"pool": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.PoolName()},
-			MarkdownDescription: "The pool to create the template in. Defaults to the provider's `defaults.pool`. " + guests.Recreates("template"),
+			MarkdownDescription: "The pool to create the template in. Defaults to the provider's `defaults.pool`. " + guestschema.Recreates("template"),
 		},
 		customizeName: customizeAttribute(),
 		"uid":         computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),

@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -79,7 +80,7 @@ func (a *vmApply) bringUp(ctx context.Context) error {
 
 // awaited names what each value of wait_for waits for.
 var awaited = map[string]string{
-	vmsettings.WaitAgent: "the guest agent", vmsettings.WaitCloudInit: "cloud-init in the guest", guests.WaitAddresses: "the VM's addresses",
+	vmsettings.WaitAgent: "the guest agent", vmsettings.WaitCloudInit: "cloud-init in the guest", guestschema.WaitAddresses: "the VM's addresses",
 }
 
 // wait waits for the condition in wait_for, if the guest was started.

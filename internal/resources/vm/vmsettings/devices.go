@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -47,7 +47,7 @@ var NetworkGroup = &settings.Group{
 			Doc:  "The bridge or VNet to attach the device to. For a new device, defaults to the provider's `defaults.bridge`.",
 		},
 		{
-			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guests.VLAN, Live: settings.Immediate,
+			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guestschema.VLAN, Live: settings.Immediate,
 			Doc: "The VLAN tag of the device's traffic, or `0` for none. If it is omitted, a clone keeps the tag of its template.",
 		},
 		{
@@ -80,7 +80,7 @@ var NetworkGroup = &settings.Group{
 			Name: "host_tunnel", Place: settings.Prop{Name: "host-tunnel"}, Form: settings.Boolean{}, Live: settings.AtRestartUnlisted, Since: "9.2",
 			Doc: "Whether to offload UDP tunnel segmentation to the node; `virtio` only. If omitted, the machine version decides.",
 		},
-		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
+		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
 	},
 }
 
@@ -161,9 +161,9 @@ var CloudInitGroup = &settings.Group{
 		{
 			Name: "interfaces", Slots: InterfaceSlots, Live: settings.AtCloudInit,
 			Doc: "The IP configuration, by network device (`net0` …).",
-			Groups: guests.AddressGroups(settings.AtCloudInit,
-				guests.Methods{Names: []string{methodDHCP}, Doc: "or `dhcp`."},
-				guests.Methods{Names: []string{methodDHCP, methodAuto}, Doc: "`dhcp`, or `auto` (SLAAC)."},
+			Groups: guestschema.AddressGroups(settings.AtCloudInit,
+				guestschema.Methods{Names: []string{methodDHCP}, Doc: "or `dhcp`."},
+				guestschema.Methods{Names: []string{methodDHCP, methodAuto}, Doc: "`dhcp`, or `auto` (SLAAC)."},
 			),
 		},
 	},

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -36,7 +36,7 @@ var DisksGroup = &settings.Group{
 				"For an OVA, add the name of a disk in it (`tar -tf` lists them), such as local:import/app.ova/disk1.vmdk. "+
 				"A file of the content type iso cannot be imported: store it with content = \"import\" and a file_name that ends in .qcow2 or .raw")}},
 			Doc: "The image to import as a new disk: a volume of content type `import`, such as `local:import/debian.qcow2`, a disk in an OVA, such as `local:import/app.ova/disk1.vmdk`, " +
-				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guests.Recreates("VM") + " With `reinstall` it replaces the VM's " +
+				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guestschema.Recreates("VM") + " With `reinstall` it replaces the VM's " +
 				"disks instead. Not needed once the disk exists; null after an import, because PVE does not record the source of a disk.",
 		},
 		{

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -43,7 +43,7 @@ var AgentGroup = &settings.Group{
 }
 
 // StartupGroup is the attribute for the start order.
-var StartupGroup = guests.StartupGroup("VM", "Changing this requires `Sys.Modify` on `/`.",
+var StartupGroup = guestschema.StartupGroup("VM", "Changing this requires `Sys.Modify` on `/`.",
 	settings.Use{Capability: "vm.startup-order", Action: "set the VM's startup order"})
 
 // MigrationGroup is the attribute for live migration.
@@ -362,5 +362,5 @@ var formatSetting = settings.Setting{
 	Doc: "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
 }
 
-var removalSetting = guests.OnRemoval("What happens to the volume when it is removed from the configuration: `detach` keeps it as an unused disk of the VM; " +
+var removalSetting = guestschema.OnRemoval("What happens to the volume when it is removed from the configuration: `detach` keeps it as an unused disk of the VM; " +
 	"`destroy` deletes it and its data.")

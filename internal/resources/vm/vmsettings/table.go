@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -34,8 +34,8 @@ var Table = &settings.Group{
 			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The VM's name, a valid DNS name. It need not be unique, and the provider does not identify the VM by it.",
 		},
-		guests.Description("VM"),
-		guests.Tags("VM"), guests.OnBoot("VM"), guests.Protection("the VM and its disks"),
+		guestschema.Description("VM"),
+		guestschema.Tags("VM"), guestschema.OnBoot("VM"), guestschema.Protection("the VM and its disks"),
 		{
 			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Absent: types.StringValue("other"),
 			Form: settings.Choice("other", "wxp", "w2k", "w2k3", "w2k8", "wvista", "win7", "win8", "win10", "win11", "l24", "l26", "solaris"),
@@ -110,7 +110,7 @@ var Table = &settings.Group{
 			Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 			Doc:  "The storage for the RAM state of snapshots and hibernation. If omitted, PVE chooses one.",
 		},
-		guests.HookScript("The volume id of a hook script, which the node runs before and after the VM starts and stops, such as `local:snippets/hook.pl`."),
+		guestschema.HookScript("The volume id of a hook script, which the node runs before and after the VM starts and stops, such as `local:snippets/hook.pl`."),
 		{
 			Name: "args", Key: "args", Place: settings.Whole{}, Root: settings.Always,
 			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
@@ -120,15 +120,15 @@ var Table = &settings.Group{
 			Name: "architecture", Key: "arch", Place: settings.Whole{}, Root: settings.Always, Form: settings.Choice("x86_64", "aarch64"),
 			Doc: "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's.",
 		},
-		guests.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
+		guestschema.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
 			"Its errors fail the apply, `status` is `installing` meanwhile, and it requires `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),
-		guests.OnWaitTimeout("VM"),
-		guests.DropInherited("VM", "slots such as `net1` or `scsi1`; `cloud_init` for the cloud-init drive; or the name of a map of devices other than `disks`, "+
+		guestschema.OnWaitTimeout("VM"),
+		guestschema.DropInherited("VM", "slots such as `net1` or `scsi1`; `cloud_init` for the cloud-init drive; or the name of a map of devices other than `disks`, "+
 			"such as `network` or `cdrom`, for all of its slots that are not configured."),
-		guests.CopyLimit,
-		guests.RebootOfVM(),
-		guests.EnforcePower("VM"),
-		guests.RestoreMarker("VM", FallbackIdentity),
+		guestschema.CopyLimit,
+		guestschema.RebootOfVM(),
+		guestschema.EnforcePower("VM"),
+		guestschema.RestoreMarker("VM", FallbackIdentity),
 	},
 	Groups: []*settings.Group{
 		cpuGroup, memoryGroup, numaGroup, AgentGroup, stopGroup, onDestroyGroup, ReinstallGroup, StartupGroup, MigrationGroup,
@@ -138,9 +138,9 @@ var Table = &settings.Group{
 	},
 }
 
-var stopGroup = guests.StopGroup("VM", "the guest OS")
+var stopGroup = guestschema.StopGroup("VM", "the guest OS")
 
-var onDestroyGroup = guests.OnDestroyGroup("VM", "destroyed or replaced",
+var onDestroyGroup = guestschema.OnDestroyGroup("VM", "destroyed or replaced",
 	"What to do about disks that come from neither the template nor the configuration, including detached ones (`unused0`)")
 
 // FallbackIdentity describes how a VM is recognized if its marker is lost.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
@@ -20,7 +20,7 @@ var (
 	// The node's hardware RNG requires a separate privilege.
 	hardwareRNG = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: attributeIsOneOf("source", "/dev/hwrng")}
 	waitUses    = []settings.Use{
-		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: attributeIsOneOf("wait_for", WaitAgent, WaitCloudInit, guests.WaitAddresses)},
+		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: attributeIsOneOf("wait_for", WaitAgent, WaitCloudInit, guestschema.WaitAddresses)},
 		{Capability: "vm.cloud-init-status", Action: "wait for cloud-init", If: attributeIsOneOf("wait_for", WaitCloudInit)},
 	}
 )

@@ -1,116 +1,29 @@
-package guests
+package guestschema
 
 import (
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
-
-// Power states of a guest.
-const (
-	PowerRunning = string(lifecycle.PowerRunning)
-	PowerStopped = string(lifecycle.PowerStopped)
-	PowerPaused  = string(lifecycle.PowerPaused)
-)
-
-// StatusGone is the status of a guest that no longer exists but left something behind that
-// its resource must clean up.
-const StatusGone = "gone"
 
 // Values of the settings that all guests have.
 const (
 	rebootNever     = "never"
-	rebootAuto      = "auto"
-	rebootCloudInit = "auto-cloud-init"
+	RebootAuto      = "auto"
+	RebootCloudInit = "auto-cloud-init"
 	unknownRefuse   = "refuse"
-	unknownDestroy  = "destroy"
+	UnknownDestroy  = "destroy"
 	removalDetach   = "detach"
 	removalDestroy  = "destroy"
 )
-
-// SchemaTexts contains the kind-specific phrases for the descriptions of shared attributes.
-type SchemaTexts struct {
-	// Kind is "VM" or "container".
-	Kind string
-	// ProvisioningSteps lists the provisioning steps, as participles.
-	ProvisioningSteps string
-	// DefaultNode describes the default node.
-	DefaultNode string
-	// Migration describes how the guest migrates.
-	Migration string
-}
-
-// Recreates returns the sentence for the description of an attribute that
-// forces replacement. The noun is "VM", "container" or "template".
-func Recreates(noun string) string {
-	return "Changing this destroys and recreates the " + noun + "."
-}
-
-// Attributes returns the shared attributes that are not in a kind's table: the guest's location, HA
-// and replication, and computed values.
-func Attributes(w SchemaTexts) map[string]schema.Attribute {
-	attributes := clusterServices.Attributes()
-	maps.Copy(attributes, map[string]schema.Attribute{
-		"vmid": schema.Int64Attribute{
-			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
-			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next VMID above the highest ever allocated there or, without `defaults.pool`, above the highest in use. " + Recreates(w.Kind),
-		},
-		"node": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
-			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s; a node outside `allowed_nodes` is never chosen. "+
-				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates the guest to `node`, %s. Migration requires `VM.Migrate`.", w.DefaultNode, w.Migration),
-		},
-		"allowed_nodes": schema.SetAttribute{
-			Optional: true, ElementType: types.StringType,
-			Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.NodeName())},
-			MarkdownDescription: fmt.Sprintf("The nodes that the %s may run on. A migration between them, by HA or an operator, causes no diff; "+
-				"`node` then only selects where it is created.", w.Kind),
-		},
-		placementName:    placementAttribute(w.Kind),
-		antiAffinityName: antiAffinityAttribute(w.Kind),
-		rollingName:      rollingAttribute(w.Kind),
-		"pool": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: []validator.String{validators.PoolName()},
-			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +
-				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool.",
-		},
-		"uid": computed.String("The random id in the guest's marker, the line in the guest's notes that proves that this resource owns the guest."),
-		"provisioned": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
-		},
-		"marked": computed.Bool("Whether the guest's notes contain its marker, the line that proves that this resource owns the guest. A guest without the marker stays in the Terraform state but is not changed; see `restore_marker`."),
-		settings.AppliedName: computed.String("Internal bookkeeping. Records the settings last applied from the configuration, " +
-			"so that a removed setting is reset to PVE's default. Also records the slots of the volumes that are destroyed with the guest."),
-		"addresses": schema.MapNestedAttribute{
-			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure.",
-			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"mac":                  computed.String("The device's MAC address."),
-				guestnet.InterfaceName: computed.String("The device's name inside the guest, such as `eth0` or `ens18`. For a VM it is null until the guest agent has reported it."),
-				"ipv4":                 computed.StringList("The device's IPv4 addresses, without prefix length, the configured one first."),
-				"ipv6":                 computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
-			}},
-		},
-		macAddresses:   computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
-		"ipv4_address": computed.String("The first IPv4 address in `addresses`, or null."),
-		"ipv6_address": computed.String("The first IPv6 address in `addresses`, or null."),
-		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start. " +
-			"For a VM these include changes of cloud-init, such as `ipconfig0`, and `seed`."),
-	})
-	return attributes
-}
 
 // Description returns the description setting.
 func Description(kind string) settings.Setting {
@@ -131,9 +44,6 @@ func Tags(kind string) settings.Setting {
 		Doc:  fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
 	}
 }
-
-// VLAN is the form of a network device's VLAN.
-var VLAN = settings.Integer{Most: 4094, ZeroIsUnset: true}
 
 // OnBoot returns the on_boot setting.
 func OnBoot(kind string) settings.Setting {
@@ -178,7 +88,7 @@ func DestroysOnRemoval(device attr.Value) bool {
 // Reboot returns the reboot setting.
 func Reboot(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "reboot", Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, rebootAuto),
+		Name: "reboot", Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, RebootAuto),
 		Doc: fmt.Sprintf("Whether an update may reboot a running %s to apply pending changes. "+
 			"With `never`, `reboot_required` lists them; with `auto`, the plan announces the reboot.", kind),
 	}
@@ -187,7 +97,7 @@ func Reboot(kind string) settings.Setting {
 // RebootOfVM returns the reboot setting of a VM, which also has cloud-init.
 func RebootOfVM() settings.Setting {
 	s := Reboot("VM")
-	s.Form = settings.Choice(rebootNever, rebootAuto, rebootCloudInit)
+	s.Form = settings.Choice(rebootNever, RebootAuto, RebootCloudInit)
 	s.Doc += " `auto-cloud-init` also reboots for changes of `cloud_init` and `seed`, which `auto` leaves pending."
 	return s
 }
@@ -236,7 +146,7 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 		Doc:  fmt.Sprintf("What is deleted with the %s when it is %s. A destroy reads these options from the state, so after changing them, apply before you destroy.", kind, when),
 		Settings: []settings.Setting{
 			{
-				Name: "unknown_disks", Source: settings.Local, Absent: types.StringValue(unknownRefuse), Form: settings.Choice(unknownRefuse, unknownDestroy),
+				Name: "unknown_disks", Source: settings.Local, Absent: types.StringValue(unknownRefuse), Form: settings.Choice(unknownRefuse, UnknownDestroy),
 				Doc: fmt.Sprintf("%s: `refuse` fails with a list of them and destroys nothing; `destroy` deletes them with the %s.", unknown, kind),
 			},
 			{
@@ -267,5 +177,27 @@ func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 			turn("up_seconds", "up", fmt.Sprintf("The delay between the %s's start and the next guest's, in seconds.", kind)),
 			turn("down_seconds", "down", fmt.Sprintf("The %s's shutdown timeout when the node shuts down, in seconds.", kind)),
 		},
+	}
+}
+
+// CopyLimit is the bandwidth_kib setting.
+var CopyLimit = settings.Setting{
+	Name: "bandwidth_kib", Source: settings.Local, Form: settings.Integer{Least: 1},
+	Doc: "The bandwidth limit in KiB/s for the full clone or the restore that creates the guest. Defaults to the limit of the storage or the cluster.",
+}
+
+// DropName is the attribute that lists the devices that a new guest does not keep from its source.
+const DropName = "drop_inherited"
+
+// maxDropped exceeds the number of slots that a guest has.
+const maxDropped = 1024
+
+// DropInherited returns the drop_inherited setting. items describes what it can contain.
+func DropInherited(kind, items string) settings.Setting {
+	return settings.Setting{
+		Name: DropName, Source: settings.Local, Absent: types.SetNull(types.StringType),
+		Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.SizeAtMost(maxDropped)}},
+		Doc: fmt.Sprintf("The devices that a cloned or restored %s does not keep from its source: %s A slot that the source lacks is ignored. "+
+			"They are removed before the first start, volumes with their data. It applies only at creation.", kind, items),
 	}
 }

@@ -1,4 +1,4 @@
-package guests
+package guestschema
 
 import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -8,6 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
+
+// VLAN is the form of a network device's VLAN.
+var VLAN = settings.Integer{Most: 4094, ZeroIsUnset: true}
 
 // Methods are the addressing methods of an interface other than "static".
 type Methods struct {
@@ -61,5 +64,14 @@ func arrangeAddress(config, planned, _ map[string]attr.Value) {
 		if settings.IsNull(config["gateway"]) {
 			planned["gateway"] = types.StringNull()
 		}
+	}
+}
+
+// DeprecatedAddresses returns the network device setting that lists its addresses of one family,
+// "ipv4" or "ipv6".
+func DeprecatedAddresses(family string) settings.Setting {
+	return settings.Setting{
+		Name: family + "_addresses", Source: settings.Reported, Form: settings.TextList{Spelling: settings.BlankList},
+		Doc: Deprecated("`addresses[slot]."+family+"`") + "The same addresses, sorted as text.",
 	}
 }

@@ -1,0 +1,82 @@
+package guests
+
+import (
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// rollingFields returns the attributes of a document's rolling_update, or nil.
+func rollingFields(d settings.Document) map[string]attr.Value {
+	return settings.Fields(d.Values[guestschema.RollingName])
+}
+
+// policyOf returns the rolling update policy of a guest. Its group is "" for a guest that has none
+// or is configured not to run. Unknown values count as not set.
+func policyOf(d settings.Document) rolling.Policy {
+	fields := rollingFields(d)
+	if fields == nil || !shouldRun(d) {
+		return rolling.Policy{}
+	}
+	limit, _ := fields["max_unavailable"].(types.Int64)
+	// These values are validated.
+	pause, _ := time.ParseDuration(settings.TextOf(fields["pause"]))
+	ca, _ := textfile.Certificates(settings.TextOf(fields["ready_ca_pem"]))
+	policy := rolling.Policy{
+		Group: settings.TextOf(fields["group"]), MaxUnavailable: max(1, int(limit.ValueInt64())), Pause: pause,
+		Checks: rolling.Checks{URL: textfile.Value(settings.TextOf(fields["ready_url"])), CA: ca},
+	}
+	command, _ := fields["ready_command"].(types.List)
+	for _, word := range command.Elements() {
+		policy.Checks.Command = append(policy.Checks.Command, settings.TextOf(word))
+	}
+	if Waits(d) {
+		policy.Checks.WaitFor = d.Text("wait_for")
+	}
+	return policy
+}
+
+// shouldRun reports whether a guest is not configured as stopped or paused.
+func shouldRun(d settings.Document) bool {
+	power := d.Text("power")
+	return power != PowerStopped && power != PowerPaused && haPower(d) != PowerStopped
+}
+
+// setRolling sets one attribute of a document's rolling_update, if it has one.
+func setRolling(d settings.Document, name string, value attr.Value) {
+	if fields := rollingFields(d); fields != nil {
+		fields[name] = value
+		d.Values[guestschema.RollingName] = types.ObjectValueMust(d.Types[guestschema.RollingName].(types.ObjectType).AttrTypes, fields)
+	}
+}
+
+// readFleet refreshes the guest's groups from its tags. One that someone has removed shows as drift.
+func (f *Refresh) readFleet(state settings.Document) {
+	_, tags := codec.SplitTags(f.Inspection.Config.Wanted(tagsName))
+	setRolling(state, "ready", types.BoolValue(!tags.NotReady))
+	if f.Inspection.Ownership.Owned() && !f.isFinished() {
+		return
+	}
+	if group := policyOf(state).Group; group != "" && group != tags.Group {
+		setRolling(state, "group", types.StringValue(tags.Group))
+	}
+	if group := state.Text(guestschema.AntiAffinityName); group != "" && group != tags.AntiAffinity {
+		state.Values[guestschema.AntiAffinityName] = tfbase.TextOrNull(tags.AntiAffinity)
+	}
+}
+
+// isFinished reports whether no create or reinstall of the guest is unfinished.
+func (f *Refresh) isFinished() bool {
+	marker, _ := f.Inspection.Config.Marker()
+	swap, _ := vmreinstall.SwapOf(f.Inspection.Config)
+	return !marker.Creating || swap.Phase == vmreinstall.SwapKept
+}

@@ -1,0 +1,134 @@
+// Package guestschema declares the attributes and settings that the resources of guests share.
+package guestschema
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// Texts contains the kind-specific phrases for the descriptions of shared attributes.
+type Texts struct {
+	// Kind is "VM" or "container".
+	Kind string
+	// ProvisioningSteps lists the provisioning steps, as participles.
+	ProvisioningSteps string
+	// DefaultNode describes the default node.
+	DefaultNode string
+	// Migration describes how the guest migrates.
+	Migration string
+}
+
+// Recreates returns the sentence for the description of an attribute that
+// forces replacement. The noun is "VM", "container" or "template".
+func Recreates(noun string) string {
+	return "Changing this destroys and recreates the " + noun + "."
+}
+
+// Deprecated returns the prefix for the description of a deprecated attribute.
+func Deprecated(instead string) string { return "**Deprecated**: use " + instead + " instead. " }
+
+// MACAddressesName is the attribute that maps slots to MAC addresses.
+const MACAddressesName = "mac_addresses"
+
+// Attributes returns the shared attributes that are not in a kind's table: the guest's location, HA
+// and replication, and computed values.
+func Attributes(w Texts) map[string]schema.Attribute {
+	attributes := Services.Attributes()
+	maps.Copy(attributes, map[string]schema.Attribute{
+		"vmid": schema.Int64Attribute{
+			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
+			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next VMID above the highest ever allocated there or, without `defaults.pool`, above the highest in use. " + Recreates(w.Kind),
+		},
+		"node": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
+			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s; a node outside `allowed_nodes` is never chosen. "+
+				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates the guest to `node`, %s. Migration requires `VM.Migrate`.", w.DefaultNode, w.Migration),
+		},
+		"allowed_nodes": schema.SetAttribute{
+			Optional: true, ElementType: types.StringType,
+			Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.NodeName())},
+			MarkdownDescription: fmt.Sprintf("The nodes that the %s may run on. A migration between them, by HA or an operator, causes no diff; "+
+				"`node` then only selects where it is created.", w.Kind),
+		},
+		PlacementName:    placementAttribute(w.Kind),
+		AntiAffinityName: antiAffinityAttribute(w.Kind),
+		RollingName:      rollingAttribute(w.Kind),
+		"pool": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: []validator.String{validators.PoolName()},
+			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +
+				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool.",
+		},
+		"uid": computed.String("The random id in the guest's marker, the line in the guest's notes that proves that this resource owns the guest."),
+		"provisioned": schema.BoolAttribute{
+			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
+		},
+		"marked": computed.Bool("Whether the guest's notes contain its marker, the line that proves that this resource owns the guest. A guest without the marker stays in the Terraform state but is not changed; see `restore_marker`."),
+		settings.AppliedName: computed.String("Internal bookkeeping. Records the settings last applied from the configuration, " +
+			"so that a removed setting is reset to PVE's default. Also records the slots of the volumes that are destroyed with the guest."),
+		"addresses": schema.MapNestedAttribute{
+			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure.",
+			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+				"mac":                  computed.String("The device's MAC address."),
+				guestnet.InterfaceName: computed.String("The device's name inside the guest, such as `eth0` or `ens18`. For a VM it is null until the guest agent has reported it."),
+				"ipv4":                 computed.StringList("The device's IPv4 addresses, without prefix length, the configured one first."),
+				"ipv6":                 computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
+			}},
+		},
+		MACAddressesName: computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
+		"ipv4_address":   computed.String("The first IPv4 address in `addresses`, or null."),
+		"ipv6_address":   computed.String("The first IPv6 address in `addresses`, or null."),
+		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start. " +
+			"For a VM these include changes of cloud-init, such as `ipconfig0`, and `seed`."),
+	})
+	return attributes
+}
+
+const PlacementName = "placement"
+
+func placementAttribute(kind string) schema.Attribute {
+	return schema.StringAttribute{
+		Optional: true,
+		Validators: []validator.String{
+			stringvalidator.OneOf("spread"), stringvalidator.AlsoRequires(path.MatchRoot("allowed_nodes")), stringvalidator.ConflictsWith(path.MatchRoot("node")),
+		},
+		MarkdownDescription: fmt.Sprintf("How the node of a new %[1]s is chosen. The only value, `spread`, chooses during the apply: of the `allowed_nodes` that are online and have "+
+			"the %[1]s's storages and bridges, it takes the node with the least configured guest memory relative to its total memory. "+
+			"With `anti_affinity`, the node with the fewest members comes first. Guests that the same apply creates are counted. It never moves an existing %[1]s.", kind),
+	}
+}
+
+// RestoreFromName is the attribute that names the backup to restore a guest from.
+const RestoreFromName = "restore_from"
+
+// RestoreFrom returns the restore_from attribute. instead names the attributes that it takes
+// precedence over.
+func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
+	return schema.StringAttribute{
+		Optional: true, Computed: true,
+		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
+			"It takes precedence over %[3]s, which may stay configured. "+
+			"The restored guest gets its own MAC addresses and `uid`, so it can run beside the original; settings that are not configured come from the backup. "+
+			"%[4]s Removing it changes nothing, and setting it on an imported guest does not force replacement.",
+			kind, map[guestconfig.Kind]string{
+				guestconfig.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", guestconfig.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
+			}[kind], instead, Recreates(kind.String())),
+	}
+}
+
+// LinkedCloneChanges ends the description of linked_clone.
+func LinkedCloneChanges(kind string) string {
+	return "Defaults to `false`. " + Recreates(kind) + " Removing it changes nothing."
+}

@@ -1,0 +1,43 @@
+package guestschema
+
+import (
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+// Values of wait_for that VMs and containers share.
+const (
+	WaitNone      = "none"
+	WaitAddresses = "addresses"
+)
+
+// onTimeoutWarn is the value of on_wait_timeout that keeps a guest when the wait
+// times out.
+const onTimeoutWarn = "warn"
+
+// OnTimeoutFail is the value of on_wait_timeout that makes a failed wait an
+// error.
+const OnTimeoutFail = "fail"
+
+// WaitFor returns the wait_for setting. words are its values in addition to the shared ones, doc
+// describes them, and uses lists the capabilities that waiting requires.
+func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Setting {
+	return settings.Setting{
+		Name: "wait_for", Source: settings.Local, Absent: types.StringValue(WaitNone), Uses: uses,
+		Form: settings.Choice(append([]string{WaitNone, WaitAddresses}, words...)...),
+		Doc: fmt.Sprintf("What an apply waits for after it starts the %s: `none`; `addresses`, "+
+			"until each network device has its configured static or DHCP addresses or, if none are configured, until one device has an IPv4 address; %s A refresh never waits.", kind, doc),
+	}
+}
+
+// OnWaitTimeout returns the on_wait_timeout setting.
+func OnWaitTimeout(kind string) settings.Setting {
+	return settings.Setting{
+		Name: "on_wait_timeout", Source: settings.Local, Absent: types.StringValue(onTimeoutWarn), Form: settings.Choice(onTimeoutWarn, OnTimeoutFail),
+		Doc: fmt.Sprintf("What happens when `wait_for` reaches the timeout. "+
+			"`warn` keeps the %[1]s with `provisioned = false`, and the next apply continues to wait. `fail` is an error, and the next apply destroys and recreates a new %[1]s. In an update, a member of a `rolling_update` group always fails.", kind),
+	}
+}

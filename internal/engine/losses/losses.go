@@ -1,0 +1,249 @@
+// Package losses warns about what Proxmox VE deletes together with a guest.
+package losses
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Loss is a guest that a plan destroys.
+type Loss struct {
+	Guest tfbase.ManagedGuest
+	// Replaced is set if a new guest takes its place, KeepsID if that guest is configured with the
+	// same VMID.
+	Replaced, KeepsID bool
+	// Tainted is set if the guest is tainted, and Guessed if only its name suggests that.
+	Tainted, Guessed bool
+
+	// Data and Config, the guest's configuration, are required by [Loss.Warn].
+	Data   *tfbase.ProviderData
+	Config *guestconfig.Config
+}
+
+// Warn warns about what PVE deletes with a guest. The summaries name no guest, so that the
+// CLI folds them.
+func (l Loss) Warn(ctx context.Context, diags *diag.Diagnostics) {
+	who, condition := l.Who(), ""
+	if l.Guessed {
+		condition = guessedTainted
+	}
+	if disks := DataDisks(l.Config); len(disks) > 0 {
+		var lines []string
+		for _, slot := range slices.Sorted(maps.Keys(disks)) {
+			lines = append(lines, slot+": "+disks[slot])
+		}
+		diags.AddWarning("A guest has data disks, which are destroyed with it", who+":\n"+Bullets(lines)+"\n\n"+l.diskRemedy()+condition)
+	}
+	snapshots, unread := l.snapshots(ctx)
+	if len(snapshots) > 0 {
+		diags.AddWarning("A guest has snapshots, which are deleted with it", who+": "+strings.Join(snapshots, ", ")+condition)
+	}
+	var lost []string
+	for _, find := range []func(context.Context) ([]string, error){l.firewall, l.aclLines, l.haRules, l.backupJobs} {
+		found, err := find(ctx)
+		lost = append(lost, found...)
+		if !apierrors.IsPermission(err) {
+			unread = errors.Join(unread, err)
+		}
+	}
+	switch {
+	case len(lost) == 0:
+	case l.Replaced:
+		// The CLI refreshes and plans the resources that refer to the guest only after the guest.
+		diags.AddWarning("A replaced guest keeps only the firewall, ACL entries, HA rules and backup jobs that this plan restores", who+":\n"+Bullets(lost)+"\n\n"+restoredIf+condition)
+	default:
+		diags.AddWarning("A guest has a firewall, ACL entries, HA rules or backup jobs, which are deleted with it", who+":\n"+Bullets(lost)+condition)
+	}
+	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
+}
+
+// Advice returns what an error that prevents the destroy adds about a tainted guest, or "".
+func (l Loss) Advice() string {
+	var advice string
+	if l.Tainted {
+		advice = "\n\nA tainted guest cannot be updated: run `terraform untaint` with its address first, and replace it later with -replace."
+	}
+	if l.Guessed {
+		advice += guessedTainted
+	}
+	return advice
+}
+
+// Who names the guest for messages.
+func (l Loss) Who() string { return proxmox.NameGuest(l.Guest.Kind, l.Guest.VMID, l.Guest.Name, "") }
+
+func (l Loss) diskRemedy() string {
+	keep := "put the data on a proxmox_volume, which outlives its VM"
+	if l.Guest.Kind == guestconfig.KindContainer {
+		keep = "mount a volume that the container does not own"
+	}
+	if l.Replaced {
+		return "The new guest does not get their data. To keep data, use the reinstall attribute instead of a replacement, or " + keep + "."
+	}
+	return "To keep their data, back the guest up first, or " + keep + "."
+}
+
+// snapshots returns the names of the guest's snapshots. It makes no API call if the configuration
+// has no parent snapshot.
+func (l Loss) snapshots(ctx context.Context) ([]string, error) {
+	if l.Config.Get("parent") == "" {
+		return nil, nil
+	}
+	snapshots, err := l.Data.Client.Guests(l.Guest.Kind).Snapshots(ctx, l.Guest.Node, l.Guest.VMID)
+	return proxmox.SnapshotNames(snapshots), err
+}
+
+// firewall describes the guest's firewall. That takes two API calls, so a plain destroy skips it
+// unless a network device has the firewall enabled.
+func (l Loss) firewall(ctx context.Context) ([]string, error) {
+	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: l.Guest.VMID, Node: l.Guest.Node}
+	if l.Guest.Kind == guestconfig.KindContainer {
+		scope.Kind = proxmox.FirewallContainer
+	}
+	if !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
+		return nil, nil
+	}
+	var parts []string
+	if !l.Data.IsDestroyed("firewall rules", scope.String()) {
+		list, err := l.Data.Client.Firewall.Rules(ctx, scope)
+		if err != nil {
+			return nil, err
+		}
+		if len(list.Rules) > 0 {
+			parts = append(parts, "rules: "+strconv.Itoa(len(list.Rules)))
+		}
+	}
+	if !l.Data.IsDestroyed("firewall", scope.String()) {
+		options, err := l.Data.Client.Firewall.Options(ctx, scope)
+		if err != nil {
+			return nil, err
+		}
+		for _, key := range slices.Sorted(maps.Keys(options.Values)) {
+			parts = append(parts, key+": "+options.Values[key])
+		}
+	}
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	return []string{fmt.Sprintf("firewall %s (%s)", scope, strings.Join(parts, ", "))}, nil
+}
+
+// aclLines returns the import IDs of the ACL entries on the guest's path that the token can see.
+func (l Loss) aclLines(ctx context.Context) ([]string, error) {
+	lines, err := l.Data.Client.View.List(ctx, "/access/acl", nil, nil)
+	path := "/vms/" + strconv.Itoa(l.Guest.VMID)
+	var found []string
+	for _, line := range lines {
+		if line["path"] != path {
+			continue
+		}
+		id := line["ugid"] + ":" + line["roleid"] + ":" + path
+		if line["type"] == "group" {
+			id = "@" + id
+		}
+		if !l.Data.IsDestroyed("acl", id) {
+			found = append(found, "ACL entry "+id)
+		}
+	}
+	return found, err
+}
+
+// haRules describes the rules that lose the guest when it leaves HA.
+func (l Loss) haRules(ctx context.Context) ([]string, error) {
+	client := l.Data.Client
+	if listed, _, err := client.View.Guest(ctx, l.Guest.VMID); err != nil || listed.HAState == "" {
+		return nil, err
+	}
+	if version, err := client.Cluster.Version(ctx); err != nil || version.Major < firstWithHARules {
+		return nil, err
+	}
+	rules, err := client.View.List(ctx, "/cluster/ha/rules", nil, nil)
+	sid := proxmox.HASID(l.Guest.Kind, l.Guest.VMID)
+	var found []string
+	for _, rule := range rules {
+		members := strings.Split(rule["resources"], ",")
+		if slices.Contains(members, sid) && !l.Data.IsDestroyed("ha_rule", rule["rule"]) {
+			found = append(found, "HA rule "+rule["rule"]+removalEffect(members))
+		}
+	}
+	return found, err
+}
+
+// backupJobs describes the jobs that list the guest's VMID. A purge removes the guest from them,
+// and they do not cover a new guest with another VMID.
+func (l Loss) backupJobs(ctx context.Context) ([]string, error) {
+	getsNewVMID := l.Replaced && !l.KeepsID
+	if !l.Guest.Purge && !getsNewVMID {
+		return nil, nil
+	}
+	jobs, err := l.Data.Client.View.List(ctx, "/cluster/backup", nil, nil)
+	id := strconv.Itoa(l.Guest.VMID)
+	var found []string
+	for _, job := range jobs {
+		switch members := strings.Split(job["vmid"], ","); {
+		case l.Data.IsDestroyed("backup_job", job["id"]):
+		case slices.Contains(members, id) && l.Guest.Purge:
+			found = append(found, "backup job "+job["id"]+removalEffect(members))
+		case slices.Contains(members, id):
+			found = append(found, "backup job "+job["id"]+" (stays, but does not back up the new guest if its VMID differs)")
+		case slices.Contains(strings.Split(job["exclude"], ","), id) && l.Replaced:
+			found = append(found, "backup job "+job["id"]+" (stays, but its exclusion might not apply to the new guest)")
+		}
+	}
+	return found, err
+}
+
+// guessedTainted is added to the diagnostics about a guest that is only presumed to be tainted.
+const guessedTainted = "\n\nThis applies only if this guest is tainted. The provider assumes so because a planned new guest without vmid has the same name."
+
+// Bullets formats lines as a list.
+func Bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  - ") }
+
+const restoredIf = "An item is restored if the plan shows its resource as updated or replaced. Import the others as resources that refer to the guest's vmid, or set them up again afterwards."
+
+// DataDisks returns the guest's own volumes other than its boot disk or root volume, by slot.
+func DataDisks(config *guestconfig.Config) map[string]string {
+	if config.Template() {
+		return nil
+	}
+	volumes := map[string]string{}
+	for slot, disk := range config.Disks() {
+		volumes[slot] = disk.Volume
+	}
+	for slot, disk := range config.Unused() {
+		volumes[slot] = disk.Volume
+	}
+	for slot, mount := range config.Mounts() {
+		volumes[slot] = mount.Volume
+	}
+	boot, _ := config.BootDisk()
+	maps.DeleteFunc(volumes, func(slot, volid string) bool {
+		return slot == boot || slot == "rootfs" || codec.VolumeOwner(volid) != config.VMID
+	})
+	return volumes
+}
+
+// firstWithHARules is the first major version of PVE with HA rules.
+const firstWithHARules = 9
+
+// removalEffect describes what happens to a rule or job with these members when one of them is removed.
+func removalEffect(members []string) string {
+	if len(members) == 1 {
+		return " (deleted: this is its only guest)"
+	}
+	return " (stays, without this guest)"
+}
