@@ -190,6 +190,8 @@ func (ch *ctChange) rewrite(key, value string) (string, error) {
 	switch {
 	case isMount(key):
 		return value, ch.checkMountStorage(key, value)
+	case guestconf.IsNet(key) && checkHostManaged(key, value) != nil:
+		return "", fail("%s.", checkHostManaged(key, value))
 	case key == "unprivileged":
 		return "", fail("unable to modify read-only option: '%s'", key)
 	case key == "nameserver" || key == "searchdomain":

@@ -98,9 +98,20 @@ func (l *Lab) checkCTHardware(g *guest) error {
 		if !guestconf.IsNet(key) {
 			continue
 		}
+		if err := checkHostManaged(key, g.conf[key]); err != nil {
+			return err
+		}
 		if bridge := guestconf.ParseProps(g.conf[key], "")["bridge"]; !l.hasBridge(g.node, bridge) {
 			return fail("bridge '%s' does not exist", bridge)
 		}
+	}
+	return nil
+}
+
+// checkHostManaged rejects SLAAC on a connected interface whose addresses the node configures.
+func checkHostManaged(key, value string) error {
+	if p := guestconf.ParseProps(value, ""); p["host-managed"] == "1" && p["ip6"] == "auto" && p["link_down"] != "1" {
+		return fail("%s: SLAAC is not supported for host-managed network configuration", key)
 	}
 	return nil
 }

@@ -47,6 +47,22 @@ type hotplugPass struct {
 // hotplugFeatureOf maps an option to the hotplug feature that is all it needs to be set or removed.
 var hotplugFeatureOf = map[string]string{"tablet": "usb", "vcpus": "cpu", "memory": "memory"}
 
+// guestReleases reports whether the guest OS gives up a device when it is asked to.
+func (p *hotplugPass) guestReleases() bool {
+	return p.c.lab.isUp(p.g)
+}
+
+// plugVCPUs changes the number of plugged vCPUs.
+func (p *hotplugPass) plugVCPUs(want int64) error {
+	switch has := p.g.conf.vcpus(); {
+	case want > p.g.conf.maxVCPUs():
+		return fail("you can't add more vcpus than maxcpus")
+	case want < has && !p.guestReleases():
+		return fail("400 Parameter verification failed.\nvcpus: error unplugging cpu%d", has)
+	}
+	return nil
+}
+
 // hotplug applies those of the modified options that a running VM supports. Failures are reported
 // per option in failed, and those changes stay pending.
 func (c *call) hotplug(g *guest, modified map[string]bool, failed map[string]string) {
@@ -102,6 +118,9 @@ func (p *hotplugPass) remove(key string, force bool) error {
 		return nil
 	case key == "hotplug":
 		return pendingIf(strings.Contains(p.g.conf["hotplug"], "cpu") || strings.Contains(p.g.conf["hotplug"], "memory"))
+	case key == "memory" && p.features["memory"]:
+		_, err := p.resizeMemory("")
+		return err
 	case hotplugFeatureOf[key] != "":
 		return pendingIf(!p.features[hotplugFeatureOf[key]])
 	case strings.HasPrefix(key, "usb"):
@@ -153,7 +172,7 @@ func (p *hotplugPass) unplug(key string) error {
 	if slices.Contains(p.g.bootDisks(), key) && guestconf.IsDriveSlot(key) {
 		return fail("can't unplug bootdisk '%s'", key)
 	}
-	if p.c.lab.isUp(p.g) {
+	if p.guestReleases() {
 		return nil
 	}
 	if p.c.lab.has(unplugsEarly) {
@@ -179,6 +198,14 @@ func (p *hotplugPass) change(key, value string) error {
 	case key == "hotplug":
 		both := value + old
 		return pendingIf(strings.Contains(both, "cpu") || strings.Contains(both, "memory"))
+	case key == "memory" && p.features["memory"]:
+		plugged, err := p.resizeMemory(value)
+		if err == nil {
+			p.g.pending[key] = plugged
+		}
+		return err
+	case key == "vcpus" && p.features["cpu"]:
+		return p.plugVCPUs(parseCount(value))
 	case hotplugFeatureOf[key] != "":
 		return pendingIf(!p.features[hotplugFeatureOf[key]])
 	case strings.HasPrefix(key, "usb"):

@@ -108,7 +108,7 @@ func (l *Lab) checkHardware(g *guest, t *task) error {
 	if lacksEFI && !l.has(lateEFIWarning) {
 		t.warnf(noEFI)
 	}
-	if err := cmp.Or(checkMachine(g.conf["machine"]), g.checkMachineVersion()); err != nil {
+	if err := cmp.Or(checkMachine(g.conf["machine"]), g.checkMachineVersion(), l.checkCommandLine(g.conf)); err != nil {
 		return err
 	}
 	if err := l.checkVolumes(g); err != nil {

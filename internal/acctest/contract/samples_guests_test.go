@@ -116,7 +116,10 @@ var vmSamples = map[string]sample{
 	"cpu.type": of("host", "x86-64-v3"), "cpu.vcpus": needs(o{"cores": 4}),
 	"memory.balloon_mib": of(256, 384), "memory.hugepages memory.keep_hugepages": needs(o{"/cpu.numa": true}),
 	"numa_nodes":      {keys: []string{"numa0"}, with: o{"/cpu.numa": true}, content: o{"memory_mib": 2048}},
-	"numa_nodes.cpus": of("0", "1"), "numa_nodes.host_nodes": of("0", "1"),
+	"numa_nodes.cpus": of("0", "1"), "numa_nodes.host_nodes": of("0", "1").and(o{"policy": "bind"}),
+	"numa_nodes.memory_mib": of(1024, 2048).and(o{"/cpu.numa": false}), // With NUMA, memory.mib would have to change too.
+	"amd_sev intel_tdx":     needs(o{"/bios": "ovmf"}), "vga.clipboard": needs(o{"type": "std"}),
+	"disks.snapshot": needs(o{"/machine.type": "pc-i440fx-9.0"}), "pci.legacy_igd": needs(o{"host": "0000:00:02.0", "/vga.type": "none"}),
 	"machine.type": of("q35", "pc-i440fx-9.0"), "machine.viommu": needs(o{"type": "q35"}), "machine.aw_bits": of(39, 48).and(o{"type": "q35", "viommu": "intel"}),
 	"smbios.family smbios.manufacturer smbios.product smbios.serial smbios.sku smbios.version shared_memory.name": of("one", "two"),
 

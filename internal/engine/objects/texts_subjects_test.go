@@ -108,9 +108,9 @@ func guestSubjects(t *testing.T) []textSubject {
 	return []textSubject{
 		{kind: "vm", config: objecttest.With(small, o{"replication": o{"pve2": o{}}, "seed": o{"storage": "seeds", "user": "ann", "interfaces": interfaces}})},
 		{kind: "vm", config: textVM, prepare: shares},
-		{kind: "vm", config: objecttest.With(small, o{"rolling_update": rolling, "agent": o{"enabled": true}, "amd_sev": o{"type": "std"}, "intel_tdx": o{"type": "tdx", "attestation": false}})},
+		{kind: "vm", config: objecttest.With(small, o{"rolling_update": rolling, "agent": o{"enabled": true}, "bios": "ovmf", "amd_sev": o{"type": "std"}, "intel_tdx": o{"type": "tdx", "attestation": false}})},
 		{kind: "template", config: textVM, prepare: shares, sampled: true},
-		{kind: "template", config: objecttest.With(small, o{"amd_sev": o{"type": "std"}, "intel_tdx": o{"type": "tdx", "attestation": false}}), sampled: true},
+		{kind: "template", config: objecttest.With(small, o{"bios": "ovmf", "amd_sev": o{"type": "std"}, "intel_tdx": o{"type": "tdx", "attestation": false}}), sampled: true},
 		{kind: "template", sampled: true, config: objecttest.With(small, o{
 			"disks":     o{"scsi0": o{"import_from": "local:import/debian-13-genericcloud-amd64.qcow2", "storage": "local-zfs"}},
 			"customize": o{"storage": "seeds", "user_data": "#!/bin/sh\necho ", "interfaces": interfaces},

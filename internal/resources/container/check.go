@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -36,6 +37,7 @@ func (d *containerDraft) checkSettings() {
 		}
 	}
 	d.CheckSwapped("mount_points", fresh, `volume = "…"`)
+	d.checkStart()
 	d.checkSizes()
 	d.checkMoves()
 	d.CheckProtection()
@@ -65,9 +67,21 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 	case settings.IsKnown(volume) && isHostPath(settings.TextOf(volume)) && settings.IsTrue(mount["backup"]):
 		d.Diags.AddAttributeError(at.AtName("backup"), slot+" cannot be backed up: it is a bind mount or a device", "Proxmox VE never backs up directories or devices of the node. Remove the backup attribute.")
 	}
-	if settings.IsTrue(mount["quota"]) && isUnprivileged(d.Plan) {
-		d.Diags.AddAttributeError(at.AtName("quota"), "An unprivileged container cannot use quotas", "Proxmox VE would not start it. Remove the quota attribute.")
+}
+
+// checkStart rejects the settings with which PVE would not start the container. It runs again once a
+// backup has been read.
+func (d *containerDraft) checkStart() {
+	actual, unprivileged := d.Actual, isUnprivileged(d.Plan)
+	switch {
+	case d.source != nil:
+		unprivileged = d.source.Get("unprivileged") == "1"
+	case d.Creates() && inherits(d.Config):
+		unprivileged = settings.IsTrue(d.Config.Values["unprivileged"])
+	case d.Creates():
+		actual = kind.AllSettings(map[string]string{})
 	}
+	startcheck.Check(d.Draft, actual, startcheck.Facts{Unprivileged: unprivileged}, isTemplate(d.Config))
 }
 
 // checkBackups warns about new mount points that do not set backup.

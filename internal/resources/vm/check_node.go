@@ -27,6 +27,8 @@ func (d *vmDraft) checkNode(ctx context.Context, c *guests.Checker) {
 			d.checkCPUType(ctx, c, at, settings.TextOf(planned))
 		case s.Key == "cores", s.Key == "sockets":
 			d.checkCPUCount(ctx, c)
+		case s.Name == "mdev", s.Name == "mapping" && strings.HasPrefix(at.String(), "pci["):
+			d.checkMediated(ctx, c, at.ParentPath())
 		case s.Key == "cicustom", s.Key == "hookscript":
 			d.checkSnippet(ctx, c, at, settings.TextOf(planned))
 		}
@@ -94,19 +96,9 @@ func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.P
 			"from a computed attribute of that resource.")
 }
 
-// checkPrerequisites rejects settings whose prerequisites the VM lacks. has is what the VM already has,
-// or inherits from its template.
+// checkPrerequisites rejects a cloud-init interface without its network device. has is what the VM already
+// has, or inherits from its template.
 func (d *vmDraft) checkPrerequisites(has attr.Value) {
-	model := settings.Fields(d.Config.Values["machine"])["type"]
-	if settings.IsNull(model) {
-		model = settings.Fields(settings.Fields(has)["machine"])["type"]
-	}
-	for slot, device := range d.Elements("pci") {
-		if settings.IsTrue(device["pcie"]) && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35") {
-			d.Diags.AddAttributeError(settings.At("pci").AtMapKey(slot).AtName("pcie"), "PCI Express requires the q35 machine type",
-				`With another machine type the VM would not start. Set machine = { type = "q35" }, or remove the pcie attribute.`)
-		}
-	}
 	devices, configured := settings.Fields(has)["network"], d.Config.Network()
 	if isUnknown(d.Config.Values["network"]) || isUnknown(devices) {
 		return

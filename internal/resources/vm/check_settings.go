@@ -33,10 +33,7 @@ func (d *vmDraft) checkHardware() {
 		}
 	}
 	d.checkBootOrder()
-	will := d.PlannedSettings()
-	d.checkProcessors(settings.Fields(will["cpu"]))
-	d.checkMachine(settings.Fields(will["machine"]))
-	d.checkBalloon(settings.Fields(will["memory"]))
+	d.checkStart(nil)
 	d.CheckProtection()
 }
 
@@ -96,43 +93,6 @@ func (d *vmDraft) checkMappingOrHost(at path.Path, device map[string]attr.Value)
 		d.Diags.AddAttributeError(at, "Missing mapping or host for a passthrough device", "Set mapping to the name of a resource mapping, or set host to a device of the node.")
 	case !settings.IsNull(mapping) && !settings.IsNull(host):
 		d.Diags.AddAttributeError(at.AtName("host"), "mapping and host are mutually exclusive", "Set only one of them.")
-	}
-}
-
-// checkProcessors rejects more plugged vCPUs than cores times sockets.
-func (d *vmDraft) checkProcessors(cpu map[string]attr.Value) {
-	plugged, cores, sockets := integerOf(cpu["vcpus"]), integerOf(cpu["cores"]), integerOf(cpu["sockets"])
-	configured := settings.Fields(d.Config.Values["cpu"])
-	if settings.IsKnown(configured["vcpus"]) && cores > 0 && sockets > 0 && plugged > cores*sockets {
-		d.Diags.AddAttributeError(settings.At("cpu").AtName("vcpus"), "vcpus exceeds cores times sockets",
-			fmt.Sprintf("vcpus is %d, but cores times sockets is %d. Lower vcpus, or raise cores or sockets.", plugged, cores*sockets))
-	}
-}
-
-// checkMachine rejects an invalid virtual IOMMU. PVE would reject it only after the guest is
-// created.
-func (d *vmDraft) checkMachine(machine map[string]attr.Value) {
-	if settings.IsNull(d.Config.Values["machine"]) {
-		return
-	}
-	here := settings.At("machine")
-	model, viommu, bits := machine["type"], settings.TextOf(machine["viommu"]), integerOf(machine["aw_bits"])
-	switch {
-	case viommu == "intel" && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35"):
-		d.Diags.AddAttributeError(here.AtName("viommu"), "Intel's virtual IOMMU requires the q35 machine type", "Set machine.type to q35, or viommu to virtio.")
-	case viommu == "intel" && bits != 0 && bits != 39 && bits != 48:
-		d.Diags.AddAttributeError(here.AtName("aw_bits"), "Intel's virtual IOMMU supports only 39 and 48 bits", fmt.Sprintf("aw_bits is %d. Set it to 39 or 48.", bits))
-	case viommu == "" && bits != 0 && !isUnknown(machine["viommu"]):
-		d.Diags.AddAttributeError(here.AtName("aw_bits"), "aw_bits needs a virtual IOMMU", "aw_bits is the address width of the virtual IOMMU. Set viommu, or remove aw_bits.")
-	}
-}
-
-// checkBalloon rejects a balloon minimum above the VM's memory.
-func (d *vmDraft) checkBalloon(memory map[string]attr.Value) {
-	configured := settings.Fields(d.Config.Values["memory"])
-	if mib := integerOf(memory["mib"]); settings.IsKnown(configured["balloon_mib"]) && mib > 0 && integerOf(memory["balloon_mib"]) > mib {
-		d.Diags.AddAttributeError(settings.At("memory").AtName("balloon_mib"), "balloon_mib exceeds the VM's memory",
-			fmt.Sprintf("balloon_mib is %d, but memory.mib is %d. Lower balloon_mib, or raise mib.", integerOf(memory["balloon_mib"]), mib))
 	}
 }
 

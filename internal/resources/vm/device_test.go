@@ -139,7 +139,7 @@ var hardware = block{
 		"limit": 1.5, "units": 500, "numa": true,
 	},
 	"memory":     block{"mib": 4096, "balloon_mib": 1024, "shares": 500},
-	"numa_nodes": block{"numa0": block{"cpus": []any{"0-3"}, "memory_mib": 2048.0, "host_nodes": []any{"0"}, "policy": "bind"}},
+	"numa_nodes": block{"numa0": block{"cpus": []any{"0-3"}, "memory_mib": 4096.0, "host_nodes": []any{"0"}, "policy": "bind"}},
 	"agent":      block{"enabled": true, "type": "isa", "fstrim_cloned_disks": true, "freeze_fs": false},
 	"startup":    block{"order": 3, "up_seconds": 30, "down_seconds": 60},
 	"migration":  block{"downtime_seconds": 0.5, "speed_mbps": 100},
@@ -154,7 +154,7 @@ var hardware = block{
 	"serial":     block{"serial1": block{}},
 	"usb":        block{"usb0": block{"host": "spice", "usb3": true}, "usb1": block{"mapping": "dongle"}},
 	"pci":        block{"hostpci0": block{"mapping": "gpu", "pcie": true, "rombar": false, "primary_gpu": true, "vendor_id": "0x10de"}},
-	"virtiofs":   block{"virtiofs0": block{"mapping": "share", "cache": "always", "direct_io": true, "expose_acl": true}},
+	"virtiofs":   block{"virtiofs0": block{"mapping": "share", "cache": "always", "direct_io": true, "expose_xattr": true}},
 	"network": block{"net0": block{
 		"model": "e1000", "mac_address": "BC:24:11:00:00:99", "bridge": "vmbr1", "vlan": 7, "trunks": []any{"10", "20-29"}, "firewall": true,
 		"rate_mbps": 12.5, "mtu": 1400, "queues": 2, "link_down": true,
@@ -173,14 +173,14 @@ var hardwareKeys = map[string]string{
 	"localtime": "1", "startdate": "2006-06-17T16:01:21", "tdf": "1", "acpi": "0", "kvm": "0", "reboot": "0", "freeze": "1", "vmstatestorage": "local-lvm",
 	"protection": "1", "onboot": "1",
 	"cores": "4", "sockets": "2", "vcpus": "6", "cpu": "host,flags=+aes;-pcid,hidden=1,hv-vendor-id=proxmox,phys-bits=40", "cpulimit": "1.5", "cpuunits": "500", "numa": "1",
-	"memory": "4096", "balloon": "1024", "shares": "500", "numa0": "cpus=0-3,memory=2048,hostnodes=0,policy=bind",
+	"memory": "4096", "balloon": "1024", "shares": "500", "numa0": "cpus=0-3,memory=4096,hostnodes=0,policy=bind",
 	"agent": "enabled=1,type=isa,fstrim_cloned_disks=1,freeze-fs-on-backup=0", "startup": "3,up=30,down=60", "migrate_downtime": "0.5", "migrate_speed": "100",
 	"machine": "pc-q35-8.1,viommu=intel,enable-s3=1,enable-s4=0", "smbios1": "base64=1,manufacturer=SG9sZCwgZmFzdA==,serial=Nw==",
 	"efidisk0": "local-lvm:vm-20000-disk-0,efitype=4m,pre-enrolled-keys=1,size=4M", "tpmstate0": "shared-nfs:20000/vm-20000-disk-2.raw,size=4M,version=v2.0",
 	"vga": "virtio,memory=32,clipboard=vnc", "audio0": "device=intel-hda,driver=none", "rng0": "/dev/urandom,max_bytes=2048,period=500",
 	"watchdog": "ib700,action=poweroff", "serial1": "socket", "usb0": "spice,usb3=1", "usb1": "mapping=dongle",
 	"hostpci0":  "mapping=gpu,pcie=1,rombar=0,x-vga=1,vendor-id=0x10de",
-	"virtiofs0": "share,cache=always,direct-io=1,expose-acl=1", "ciuser": "ops", "citype": "configdrive2",
+	"virtiofs0": "share,cache=always,direct-io=1,expose-xattr=1", "ciuser": "ops", "citype": "configdrive2",
 	"cicustom": "user=local:snippets/user.yaml,vendor=local:snippets/vendor.yaml",
 	"net0":     "e1000=BC:24:11:00:00:99,bridge=vmbr1,firewall=1,link_down=1,mtu=1400,queues=2,rate=12.5,tag=7,trunks=10;20-29",
 	"scsi1": "shared-nfs:20000/vm-20000-disk-1.qcow2,aio=threads,backup=0,bps_rd_max_length=5,cache=writeback,detect_zeroes=0,discard=on,iops=100,iops_max=200," +
@@ -257,11 +257,7 @@ func TestInvalidMachineIsRejected(t *testing.T) {
 	} {
 		d.wantPlanError(t, config(block{"machine": refusal.machine}), refusal.word)
 	}
-	// The template's value is not known before the clone.
-	diagnostics := d.try(t, config(block{"machine": block{"aw_bits": 40}}))
-	if !strings.Contains(diagnostics.String(), "cannot set aw-bits if no vIOMMU is configured") {
-		t.Errorf("got %s, want PVE's error about aw-bits", diagnostics)
-	}
+	d.wantPlanError(t, config(block{"machine": block{"aw_bits": 40}}), "aw_bits needs a virtual IOMMU")
 	d.apply(t, config(block{"machine": block{"viommu": "virtio", "aw_bits": 40}}))
 	d.wantPlanError(t, config(block{"cpu": block{"units": 10001}}), "10000")
 	d.wantPlanError(t, config(block{"machine": block{"aw_bits": 40}}), "aw_bits needs a virtual IOMMU")
@@ -305,7 +301,7 @@ func TestRootOnlySettingsAreRejected(t *testing.T) {
 		"cpu": block{"affinity": "0,2-3", "numa": true}, "memory": block{"hugepages": "2"}, "args": "-no-reboot", "usb": block{"usb0": block{"host": "1234:5678"}},
 		"architecture": "x86_64", "parallel": block{"parallel0": block{"device": "/dev/parport0"}}, "shared_memory": block{"size_mib": 16, "name": "ring"},
 		"spice_enhancements": block{"folder_sharing": true, "video_streaming": "filter"}, "amd_sev": block{"type": "snp", "allow_smt": false},
-		"intel_tdx": block{"type": "tdx", "attestation": false, "vsock_port": 4051},
+		"intel_tdx": block{"type": "tdx", "attestation": false, "vsock_port": 4051}, "bios": "ovmf",
 	}
 	owned.apply(t, config(given))
 	owned.has(t, map[string]string{

@@ -285,6 +285,8 @@ func (r *Random) reconcile(config, before o) {
 			delete(device.(o), "pcie")
 		}
 	}
+	reconcileMemory(config, before)
+	reconcileDevices(config)
 	if efi, _ := config["efi_disk"].(o); efi["format"] != nil && efi["storage"] != "shared-nfs" {
 		efi["format"] = "raw" // It may be on LVM, which supports no other format.
 	}

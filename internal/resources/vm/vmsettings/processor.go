@@ -95,7 +95,7 @@ var memoryGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "mib", Key: "memory", Place: memorySize, Absent: types.Int64Value(512), Form: settings.Integer{Least: 16}, Live: settings.HotplugMemory,
-			Doc: "Memory in MiB.",
+			Doc: "Memory in MiB. With `memory` in `hotplug`, at least 1024 and a multiple of 512; above 17 GiB the steps grow, and the plan names the nearest valid sizes.",
 		},
 		{
 			Name: "balloon_mib", Key: "balloon", Place: settings.Whole{}, Form: settings.Integer{}, Live: settings.MostlyImmediate,

@@ -1,0 +1,134 @@
+package startcheck
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Check reports the rules that a plan breaks. actual is [guests.Draft.Actual], or what stands for it. A
+// guest that neverStarts, a template, only gets warnings where its clones can correct the setting.
+func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
+	if len(d.Replaces) > 0 {
+		return // The successor has a plan of its own.
+	}
+	if d.Creates() && d.HasUnknown("drop_inherited") {
+		actual = nil
+	}
+	table, rules := d.Kind.Table, vmRules
+	if d.Kind.Kind == guestconfig.KindContainer {
+		rules = containerRules
+	}
+	planned := settings.Planner{Applied: d.Applied, Whole: true}.Object(table, path.Empty(), d.Config.Object(), actual)
+	after := values{table: table, all: settings.Fields(planned), config: d.Config.Values, complete: actual != nil}
+	var before source
+	switch {
+	case d.Creates():
+	case actual != nil:
+		before = values{table: table, all: settings.Fields(actual), complete: true}
+	default:
+		before = values{table: table, all: d.State.Values}
+	}
+	for _, p := range newProblems(rules, facts, before, after) {
+		at := pathOf(p)
+		switch {
+		case p.rule.then == failsInGuest:
+			d.Diags.AddAttributeWarning(at, p.rule.summary, p.detail)
+		case p.rule.then == failsWrite:
+			d.Diags.AddAttributeError(at, p.rule.summary, p.detail)
+		case neverStarts:
+			d.Diags.AddAttributeWarning(at, p.rule.summary, "Proxmox VE would not start a clone that keeps these settings. "+p.detail)
+		default:
+			d.Diags.AddAttributeError(at, p.rule.summary, fmt.Sprintf("Proxmox VE would not start the %s with these settings, whether they are configured or inherited. %s", d.Kind, p.detail))
+		}
+	}
+}
+
+func pathOf(p problem) path.Path {
+	at, pattern := path.Empty(), strings.Split(p.rule.at, ".")
+	for i, name := range strings.Split(p.path, ".") {
+		if pattern[i] == "*" {
+			at = at.AtMapKey(name)
+		} else {
+			at = at.AtName(name)
+		}
+	}
+	return at
+}
+
+// values is a [source] for the values of a table.
+type values struct {
+	table       *settings.Group
+	all, config map[string]attr.Value
+	// complete is set if all contains the inherited values too.
+	complete bool
+}
+
+func (v values) slots(name string) ([]string, bool) {
+	devices := v.all[name]
+	return slices.Sorted(maps.Keys(settings.Entries(devices))), v.complete && (devices == nil || !devices.IsUnknown())
+}
+
+func (v values) text(at string) (string, bool) {
+	names := strings.Split(at, ".")
+	value, given := v.all[names[0]], v.config[names[0]]
+	for _, name := range names[1:] {
+		given = child(given, name)
+		if value = child(value, name); isUnknown(given) {
+			return "", false
+		}
+	}
+	if isUnknown(value) && v.complete && settings.IsNull(given) {
+		value = defaultOf(v.table, names) // It belongs to a new device.
+	}
+	switch value := value.(type) {
+	case types.String:
+		return value.ValueString(), !value.IsUnknown()
+	case types.Set:
+		return strings.Join(settings.ItemsOf(value), ";"), !value.IsUnknown() && !slices.ContainsFunc(value.Elements(), isUnknown)
+	case types.Float64:
+		return strconv.FormatFloat(value.ValueFloat64(), 'f', -1, 64), !value.IsUnknown()
+	}
+	if !settings.IsKnown(value) {
+		return "", !isUnknown(value)
+	}
+	return value.String(), true
+}
+
+func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
+
+// child returns an attribute of an object or an entry of a map. That of an unknown value is unknown.
+func child(parent attr.Value, name string) attr.Value {
+	if isUnknown(parent) {
+		return parent
+	}
+	if entries := settings.Entries(parent); entries != nil {
+		return entries[name]
+	}
+	return settings.Fields(parent)[name]
+}
+
+// defaultOf returns PVE's default for the setting at a path, whose slot it skips.
+func defaultOf(g *settings.Group, names []string) attr.Value {
+	for _, name := range names[:len(names)-1] {
+		if i := slices.IndexFunc(g.Groups, func(sub *settings.Group) bool { return sub.Name == name }); i >= 0 {
+			g = g.Groups[i]
+		}
+	}
+	for i := range g.Settings {
+		if s := &g.Settings[i]; s.Name == names[len(names)-1] {
+			return s.None()
+		}
+	}
+	return nil
+}

@@ -1,0 +1,152 @@
+// Package startcheck rejects in the plan the combinations of settings with which PVE would not start a
+// guest, on any node. PVE stores most of them, so a guest that is stopped for such a change stays down.
+//
+// The rules are tables over attribute paths. Only plan.go knows Terraform.
+package startcheck
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// source is all settings of a guest, by path, such as "pci.hostpci0.pcie".
+type source interface {
+	// text returns a value: "" if it is not set, "true" or "false", a number, or items joined by ";".
+	text(path string) (value string, known bool)
+	// slots returns the sorted slots of a map of devices. Unless complete is set, there may be more.
+	slots(name string) (slots []string, complete bool)
+}
+
+// consequence is what PVE does about a broken rule.
+type consequence int
+
+const (
+	// failsStart: PVE stores the configuration, and does not start the guest.
+	failsStart consequence = iota
+	// failsWrite: PVE also rejects the change itself, for a template too.
+	failsWrite
+	// failsInGuest: PVE starts the guest, whose operating system may not run.
+	failsInGuest
+)
+
+// rule is one check.
+type rule struct {
+	// at is the path of the attribute to blame. With a "*" for the slot, the rule applies to each device.
+	at string
+	// summary names no object, because it may be that of a warning.
+	summary string
+	then    consequence
+	// check returns the cause and the remedy, or "" if the rule is met.
+	check func(g *guest) string
+}
+
+// Facts are what the rules need beside the settings.
+type Facts struct {
+	// Unprivileged is set for a container that is known to be unprivileged.
+	Unprivileged bool
+	// Running is set if the change is applied to a running guest.
+	Running bool
+	// Major returns PVE's major version, or 0 if it is not known. It may be nil.
+	Major func() int
+}
+
+// guest is what a rule reads. It notes whether the rule has read an unknown value.
+type guest struct {
+	Facts
+
+	source source
+	// before is the guest before the change, or nil.
+	before source
+	// slot replaces the "*" in a path.
+	slot      string
+	undecided bool
+}
+
+func (g *guest) text(path string) string {
+	value, known := g.source.text(strings.Replace(path, "*", g.slot, 1))
+	g.undecided = g.undecided || !known
+	return value
+}
+
+func (g *guest) on(path string) bool { return g.text(path) == "true" }
+
+// number returns 0 for a value that is not set.
+func (g *guest) number(path string) float64 {
+	number, _ := strconv.ParseFloat(g.text(path), 64)
+	return number
+}
+
+func (g *guest) integer(path string) int64 { return int64(g.number(path)) }
+
+func (g *guest) items(path string) []string {
+	return strings.FieldsFunc(g.text(path), func(r rune) bool { return r == ';' })
+}
+
+func (g *guest) has(path, item string) bool { return slices.Contains(g.items(path), item) }
+
+// someSlots returns the slots that a map is known to have.
+func (g *guest) someSlots(name string) []string {
+	slots, _ := g.source.slots(name)
+	return slots
+}
+
+// allSlots returns the slots of a map, for a rule that depends on there being no others.
+func (g *guest) allSlots(name string) []string {
+	slots, complete := g.source.slots(name)
+	g.undecided = g.undecided || !complete
+	return slots
+}
+
+// problem is a broken rule.
+type problem struct {
+	rule *rule
+	// path is the rule's with the slot filled in.
+	path, detail string
+}
+
+// newProblems returns the rules that a change breaks. before is nil for a new guest. What the guest had
+// before is not reported, so that it can still be managed, and neither is what depends on an unknown value.
+func newProblems(rules []rule, facts Facts, before, after source) []problem {
+	var found []problem
+	for i := range rules {
+		r := &rules[i]
+		slots := []string{""}
+		if name, _, each := strings.Cut(r.at, ".*"); each {
+			slots, _ = after.slots(name)
+		}
+		for _, slot := range slots {
+			detail := r.detail(&guest{Facts: facts, source: after, before: before, slot: slot})
+			if detail != "" && (before == nil || detail != r.detailBefore(facts, before, slot)) {
+				found = append(found, problem{r, strings.Replace(r.at, "*", slot, 1), detail})
+			}
+		}
+	}
+	return found
+}
+
+func (r *rule) detail(g *guest) string {
+	if detail := r.check(g); !g.undecided {
+		return detail
+	}
+	return ""
+}
+
+func (r *rule) detailBefore(facts Facts, before source, slot string) string {
+	if name, _, each := strings.Cut(r.at, ".*"); each {
+		if slots, _ := before.slots(name); !slices.Contains(slots, slot) {
+			return ""
+		}
+	}
+	return r.detail(&guest{Facts: facts, source: before, slot: slot})
+}
+
+// when returns the check of a rule whose text is always the same.
+func when(broken func(g *guest) bool, detail string) func(*guest) string {
+	return func(g *guest) string {
+		if broken(g) {
+			return detail
+		}
+		return ""
+	}
+}

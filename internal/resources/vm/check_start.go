@@ -1,0 +1,55 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/engine/startcheck"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// checkStart rejects the settings with which PVE would not start the VM. It runs without the cluster,
+// and again once a new VM's source has been read. major is [startcheck.Facts.Major].
+func (d *vmDraft) checkStart(major func() int) {
+	bootsOnce := d.Creates() && settings.IsKnown(d.Config.Values[customizeName])
+	startcheck.Check(d.Draft, d.Actual, startcheck.Facts{Running: d.changesRunning(), Major: major}, d.Kind.OnlyTemplates && !bootsOnce)
+}
+
+// changesRunning reports whether the update is certain to write to a running VM.
+func (d *vmDraft) changesRunning() bool {
+	mayStop := d.Plan.Power() == guests.PowerStopped || isUnknown(d.Plan.Values["power"]) || d.RunsReinstall || len(d.Replaces) > 0
+	return !d.Creates() && d.State.Status() == guests.PowerRunning && !mayStop
+}
+
+// majorVersion returns a function that reads the major version of the VM's node, or 0 if it cannot.
+func majorVersion(ctx context.Context, c *guests.Checker) func() int {
+	return func() int {
+		if c.Node == "" {
+			return 0
+		}
+		version, _ := proxmox.Remember(ctx, c.Client.View, "version of "+c.Node, func(ctx context.Context) (proxmox.Version, error) {
+			return c.Client.Nodes.Version(ctx, c.Node)
+		})
+		return version.Major
+	}
+}
+
+// checkMediated warns of mdev on a mapping without mediated devices. It is no error, because the same
+// apply may change the mapping.
+func (d *vmDraft) checkMediated(ctx context.Context, c *guests.Checker, at path.Path) {
+	device := settings.Fields(d.Config.At(at))
+	name := settings.TextOf(device["mapping"])
+	if name == "" || !settings.IsKnown(device["mdev"]) {
+		return
+	}
+	mappings, err := c.Client.View.List(ctx, "/cluster/mapping/pci", nil, nil)
+	if err == nil && slices.ContainsFunc(mappings, func(m proxmox.Object) bool { return m["id"] == name && m["mdev"] != "1" }) {
+		d.Diags.AddAttributeWarning(at.AtName("mdev"), "mdev needs a mapping of mediated devices",
+			fmt.Sprintf("The PCI mapping %s is not mediated, so Proxmox VE would not start the VM. Remove mdev, or use a mapping with mediated = true.", name))
+	}
+}
