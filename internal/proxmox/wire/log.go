@@ -14,8 +14,9 @@ const redacted = "(hidden)"
 
 // secretParam matches the parameters whose values must be hidden. It must not match "keyboard",
 // whose values, such as "is", occur in PVE's own messages. "data" contains an ACME plugin's
-// credentials, and the "url" of a download or a webhook may too.
-var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|^url$|user-?data|^eab-`)
+// credentials, and the "url" of a download or a webhook may too. So may the headers and body of a
+// webhook or metric server, and the environment and entrypoint of a container.
+var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|^url$|user-?data|^eab-|headers?$|^body$|^env$|^entrypoint$`)
 
 // contentTypes matches a list of a storage's content types, whose parameter has the same name as
 // that of a file's content.

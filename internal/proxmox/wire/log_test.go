@@ -18,6 +18,7 @@ func TestSecretParams(t *testing.T) {
 	for name, secret := range map[string]bool{
 		"password": true, "cipassword": true, "sshkeys": true, "ssh-public-keys": true, "key": true, "keyring": true,
 		"data": true, "client-key": true, "eab-kid": true, "eab-hmac-key": true,
+		"header": true, "otel-headers": true, "body": true, "env": true, "entrypoint": true,
 		"keyboard": false, "name": false, "description": false,
 	} {
 		params := url.Values{name: {value}}
