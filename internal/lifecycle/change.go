@@ -18,6 +18,18 @@ import (
 // sends no request. PVE leaves a change pending even if it rejects it on a running guest, so
 // Configure reverts it. It returns the configuration from before the change.
 func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
+	return configure(ctx, c, guest, own, build, false)
+}
+
+// ConfigureForRestart is [Configure] for a caller that restarts the guest if changes are pending. A
+// change that the running VM refuses and a restart applies is no error, and stays pending.
+func ConfigureForRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
+	return configure(ctx, c, guest, own, build, true)
+}
+
+func configure(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error), restarts bool,
+) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	t := NewTraces(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
@@ -28,6 +40,9 @@ func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 		tried = update
 		return WriteTraced(ctx, t, own, update)
 	})
+	if restarts && apierrors.NeedsRestart(err) {
+		err = nil
+	}
 	return before, t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
 }
 

@@ -53,8 +53,12 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 		return proxmox.NodeStorage{Storage: name}, true
 	case i < 0 && mayBeHidden(ctx, client, name):
 		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)
-		detail = fmt.Sprintf("If the storage exists, grant the token Datastore.Audit and Datastore.AllocateSpace on /storage/%s. Storages that the "+
-			"token can see there: %s.", name, cmp.Or(strings.Join(storageNames(storages), ", "), "none"))
+		needed := "Datastore.Audit and Datastore.AllocateSpace"
+		if slices.Contains([]string{"iso", "import", "vztmpl"}, content) {
+			needed = "Datastore.Audit" // Files take no space of a guest.
+		}
+		detail = fmt.Sprintf("If the storage exists, grant the token %s on /storage/%s. Storages that the "+
+			"token can see there: %s.", needed, name, cmp.Or(strings.Join(storageNames(storages), ", "), "none"))
 	case i < 0:
 		summary = fmt.Sprintf("There is no storage %q on node %s", name, node)
 		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") + "."

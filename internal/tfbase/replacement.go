@@ -171,8 +171,14 @@ func (r *Replacements) Unplanned() []ManagedGuest {
 func (r *Replacements) Defer(warnings diag.Diagnostics) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.deferred = append(r.deferred, warnings...)
+	for _, warning := range warnings {
+		r.deferred.AddWarning(warning.Summary(), warning.Detail()+shownElsewhere)
+	}
 }
+
+// shownElsewhere ends a deferred warning, which the CLI prints with another resource's address.
+const shownElsewhere = "\n\nThis is not about the resource at the address above. The CLI hides the warnings of a guest that -replace or " +
+	"replace_triggered_by replaces, so they are shown with the next resource of the plan."
 
 func (r *Replacements) takeDeferred() diag.Diagnostics {
 	r.mu.Lock()

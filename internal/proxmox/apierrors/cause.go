@@ -50,8 +50,11 @@ var (
 		`|the source CT is running`)
 	textSameSize     = regexp.MustCompile(`disk is already at specified size`)
 	textStillRunning = regexp.MustCompile(`VM quit/powerdown failed - got timeout`)
-	textStopped      = regexp.MustCompile(`\b(VM|CT) \d+ not running\b`)
-	textAgent        = regexp.MustCompile(`(?i)QEMU guest agent is not running|No QEMU guest agent configured` +
+	// A hotplug that fails only because the VM is running.
+	textNeedsRestart = regexp.MustCompile(`error on hot-unplugging device|error unplug memory module|error unplugging cpu|can't unplug bootdisk` +
+		`|can't add more vcpus than maxcpus`)
+	textStopped = regexp.MustCompile(`\b(VM|CT) \d+ not running\b`)
+	textAgent   = regexp.MustCompile(`(?i)QEMU guest agent is not running|No QEMU guest agent configured` +
 		`|VM \d+ (is )?not running` +
 		// An agent that restarts, as in a package upgrade, leaves a command without a response (PVE
 		// 8 says qmp, PVE 9 qga).
@@ -172,6 +175,16 @@ func IsRunning(err error) bool { return matchesAny(reasons(err), textRunning) }
 
 // IsStillRunning reports whether a VM did not shut down in time.
 func IsStillRunning(err error) bool { return matchesAny(reasons(err), textStillRunning) }
+
+// NeedsRestart reports whether PVE stored a change of a running VM as pending, and everything that
+// failed in its hotplug is applied by a restart: mostly, the guest did not release a device.
+func NeedsRestart(err error) bool {
+	var problems []string
+	for _, text := range reasons(err) {
+		problems = append(problems, strings.Split(text, "hotplug problem - ")[1:]...)
+	}
+	return len(problems) > 0 && !slices.ContainsFunc(problems, func(text string) bool { return !textNeedsRestart.MatchString(text) })
+}
 
 // IsStopped reports whether PVE rejected a call because the guest is not running.
 func IsStopped(err error) bool { return matchesAny(reasons(err), textStopped) }

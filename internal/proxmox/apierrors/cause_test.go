@@ -90,6 +90,11 @@ var unrecorded = []string{
 	`command socket: (Connection reset by peer|Broken pipe)`,
 	`short read on command socket`,
 	`disk is already at specified size`,
+	`error on hot-unplugging device`,
+	`error unplug memory module`,
+	`error unplugging cpu`,
+	`can't unplug bootdisk`,
+	`can't add more vcpus than maxcpus`,
 	`(?i)VM \d+ (qmp|qga) command 'guest-[^']*' failed - `,
 	`(?i)unable to connect to VM \d+ qga socket`,
 	`Agent error: failed to open file '.*': The system cannot find the (file|path) specified`,
@@ -116,7 +121,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	var missing []string
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
-		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
+		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking,
 		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped,
 	} {

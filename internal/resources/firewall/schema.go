@@ -117,7 +117,7 @@ const maxGroupNameLength = 18
 
 // nameLike accepts lowercase names, which PVE stores unchanged.
 func nameLike(what string) validator.String {
-	return stringvalidator.RegexMatches(lowerName, "must be "+what+": lower-case letters, digits, hyphens and underscores, beginning with a letter")
+	return stringvalidator.RegexMatches(lowerName, "must be "+what+": two or more lower-case letters, digits, hyphens and underscores, beginning with a letter")
 }
 
 func optionAttributes() map[string]schema.Attribute {

@@ -119,7 +119,7 @@ func optionValue(m model, name string) attr.Value {
 
 func (v *validation) rules() {
 	for i, each := range v.model.ruleModels() {
-		if !each.known() {
+		if !each.known() || v.model.Rules.Elements()[i].IsNull() { // The schema's validation reports a null.
 			continue
 		}
 		if v.model.Tag.IsNull() { // PVE stores any comment that is followed by a tag.
@@ -142,7 +142,7 @@ func (v *validation) names() {
 	for name, value := range entries(m.IPSets) {
 		at := path.Root("ip_sets").AtMapKey(name)
 		if !setReference.MatchString("+" + name) {
-			v.reject(at, "is not a valid IP set name: use lower-case letters, digits, hyphens and underscores, beginning with a letter")
+			v.reject(at, "is not a valid IP set name: use 2 to 64 lower-case letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestconfig.NetworkSlots.Has(nic) {
 			v.reject(at, "is managed by spoof_protection: configure it there")
@@ -160,7 +160,7 @@ func (v *validation) names() {
 	for name, value := range entries(m.Aliases) {
 		at := path.Root("aliases").AtMapKey(name)
 		if !nameForm.MatchString(name) {
-			v.reject(at, "is not a valid alias name: use letters, digits, hyphens and underscores, beginning with a letter")
+			v.reject(at, "is not a valid alias name: use two or more letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if folded := strings.ToLower(name); seen[folded] {
 			v.reject(path.Root("aliases"), fmt.Sprintf("contains %q more than once: PVE ignores the case of alias names", name))

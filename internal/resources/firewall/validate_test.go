@@ -43,6 +43,8 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		"spoof_protection, no MAC filter": {vm, object{"spoof_protection": object{"net0": []any{"10.0.0.1"}}, "options": object{"mac_filter": false}}, "spoof_protection", "requires the MAC filter"},
 		"spoof_protection on the cluster": {cluster, object{"foreign": true, "spoof_protection": object{"net0": []any{"10.0.0.1"}}}, "spoof_protection", "is only valid for guests"},
 		"sets of a group":                 {group, object{"foreign": true, "ip_sets": object{"a1": []any{}}}, "ip_sets", "are only valid for guests and the cluster"},
+		"a set of one letter":             {vm, object{"ip_sets": object{"a": []any{}}}, "ip_sets.a", "use 2 to 64"},
+		"an alias of one letter":          {vm, object{"aliases": object{"a": "10.0.0.1"}}, "aliases.a", "use two or more"},
 		"a set in capitals":               {vm, object{"ip_sets": object{"Big": []any{}}}, "ip_sets.Big", "is not a valid IP set name"},
 		"reserved set name":               {vm, object{"ip_sets": object{"ipfilter-net0": []any{}}}, "ip_sets.ipfilter-net0", "is managed by spoof_protection"},
 		"invalid set member":              {vm, object{"ip_sets": object{"a1": []any{"10.0.0.300"}}}, "ip_sets.a1", "neither an address nor a network"},

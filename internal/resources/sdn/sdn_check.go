@@ -283,7 +283,8 @@ func validateSubnet(config settings.Document, diags *diag.Diagnostics) {
 		return
 	}
 	// A /32 subnet is point-to-point, and its gateway is outside of it.
-	if gateway, err := netip.ParseAddr(config.Text("gateway")); err == nil && !subnet.Contains(gateway) && (subnet.Bits() != 32 || !gateway.Is4()) {
+	gateway, err := netip.ParseAddr(config.Text("gateway"))
+	if err == nil && !subnet.Contains(gateway) && (subnet.Bits() != 32 || !gateway.Is4()) {
 		diags.AddAttributeError(path.Root("gateway"), "The gateway is outside the subnet", fmt.Sprintf("%s is not in %s.", gateway, subnet))
 	}
 	set, _ := config.Values["dhcp_ranges"].(types.Set)
@@ -305,6 +306,11 @@ func validateSubnet(config settings.Document, diags *diag.Diagnostics) {
 			why = "ends before it begins"
 		case i > 0 && !ranges[i-1][1].Less(each[0]):
 			why = "overlaps another one"
+		case gateway.IsValid() && !gateway.Less(each[0]) && !each[1].Less(gateway):
+			// PVE accepts it, and its own IPAM skips the gateway.
+			diags.AddAttributeWarning(path.Root("dhcp_ranges"), "A DHCP range includes the gateway",
+				fmt.Sprintf("The range from %s to %s includes the gateway %s, which no guest can use. Leave that address out of the range.", each[0], each[1], gateway))
+			continue
 		default:
 			continue
 		}

@@ -99,6 +99,12 @@ func TestInvalidSDNObjectsFailThePlan(t *testing.T) {
 	} {
 		objecttest.PlanOf(t, lab, lab.Manage(t, "proxmox_sdn_"+each.kind), each.config).Errors().WantContains(t, each.says)
 	}
+	for gateway, warns := range map[string]bool{"10.7.0.4": false, "10.7.0.5": true, "10.7.0.9": true, "10.7.0.10": false} {
+		said := lab.Manage(t, "proxmox_sdn_subnet").ValidationWarnings(t, subnet(o{"gateway": gateway, "dhcp_ranges": []any{span("0.5", "0.9")}}))
+		if said.Contains("includes the gateway") != warns {
+			t.Errorf("gateway %s: got %s, want the warning: %t", gateway, said, warns)
+		}
+	}
 }
 
 func TestSDNInUse(t *testing.T) {

@@ -90,6 +90,11 @@ func (c validation) attribute(ctx context.Context, at path.Path, attribute schem
 		}
 	case types.List:
 		for i, element := range value.Elements() {
+			if element.IsNull() {
+				c.diags.AddAttributeError(at.AtListIndex(i), "A list cannot contain null",
+					at.AtListIndex(i).String()+" is null. To make an entry optional, filter the list: [for entry in [...] : entry if entry != null].")
+				continue
+			}
 			validateObject(ctx, c, at.AtListIndex(i), attributes, element)
 		}
 	default:

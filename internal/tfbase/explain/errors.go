@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -110,7 +111,7 @@ func lostResponse(err error) (explanation, bool) {
 	}, true
 }
 
-// connection explains why the client got no response at all.
+// connection explains why the client got no response from Proxmox VE.
 func connection(err error) (explanation, bool) {
 	var (
 		certificate *apierrors.TLSError
@@ -128,6 +129,12 @@ func connection(err error) (explanation, bool) {
 			cause:   "the endpoint belongs to another cluster",
 			message: Sentence(cluster.Error()),
 			remedy:  "No other request was sent to it. Correct endpoint or fallback_endpoints, or update cluster if the cluster was renamed.",
+		}, true
+	case apierrors.HasStatus(err, http.StatusRequestEntityTooLarge):
+		return explanation{
+			cause: "a reverse proxy rejected the request as too large",
+			remedy: "The status 413 comes from a proxy in front of Proxmox VE. Raise its limit (client_max_body_size in nginx), set endpoint to a node " +
+				"itself, or let the node download the file from a url.",
 		}, true
 	case apierrors.IsUnavailable(err):
 		return explanation{
@@ -243,6 +250,12 @@ func conflict(err error) (explanation, bool) {
 			cause: "the guest did not shut down in time",
 			remedy: "Its operating system hangs or ignores the shutdown request. Increase stop.shutdown_timeout, or force a stop in Proxmox VE. " +
 				"If this was a reboot to apply pending changes, start the guest there afterwards.",
+		}, true
+	case apierrors.NeedsRestart(err):
+		return explanation{
+			cause: "the change cannot be applied to the running VM",
+			remedy: `The guest did not release a device, or the change needs a restart. It was reverted. Set reboot = "auto" to let the apply ` +
+				`restart the VM for it, or apply it with power = "stopped".`,
 		}, true
 	case apierrors.IsExists(err):
 		return explanation{

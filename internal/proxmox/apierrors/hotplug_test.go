@@ -1,0 +1,24 @@
+package apierrors
+
+import (
+	"net/http"
+	"testing"
+)
+
+// A restart with any other problem pending could leave the VM down.
+func TestNeedsRestartOnlyIfThatSolvesEveryProblem(t *testing.T) {
+	t.Parallel()
+	const unplug, bridge = "hotplug problem - error on hot-unplugging device 'net1'", "hotplug problem - bridge 'nope' does not exist"
+	response := func(params map[string]string) error { return &Error{Status: http.StatusBadRequest, Params: params} }
+	for err, want := range map[error]bool{
+		response(map[string]string{"net1": unplug}):                    true,
+		response(map[string]string{"net1": unplug, "net2": bridge}):    false,
+		response(map[string]string{"net1": "invalid format"}):          false,
+		&TaskError{ExitStatus: "net1: " + unplug}:                      true,
+		&TaskError{ExitStatus: "net2: " + bridge + " net1: " + unplug}: false,
+	} {
+		if got := NeedsRestart(err); got != want {
+			t.Errorf("NeedsRestart(%v) = %t, want %t", err, got, want)
+		}
+	}
+}

@@ -1,0 +1,19 @@
+package tfbase
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+)
+
+func TestDeferredWarningDisownsTheAddress(t *testing.T) {
+	t.Parallel()
+	var run Replacements
+	run.Defer(diag.Diagnostics{diag.NewAttributeWarningDiagnostic(path.Root("vmid"), "A guest has snapshots", "VM 20000: before")})
+	shown := run.takeDeferred()[0]
+	if _, hasPath := shown.(diag.DiagnosticWithPath); hasPath || !strings.HasPrefix(shown.Detail(), "VM 20000: before\n\nThis is not about the resource at the address above") {
+		t.Errorf("got %+v, want a warning without a path that disowns the address", shown)
+	}
+}
