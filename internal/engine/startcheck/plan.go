@@ -1,6 +1,7 @@
 package startcheck
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,12 +26,7 @@ func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 	if d.Creates() && d.HasUnknown("drop_inherited") {
 		actual = nil
 	}
-	table, rules := d.Kind.Table, vmRules
-	if d.Kind.Kind == guestconfig.KindContainer {
-		rules = containerRules
-	}
-	planned := settings.Planner{Applied: d.Applied, Whole: true}.Object(table, path.Empty(), d.Config.Object(), actual)
-	after := values{table: table, all: settings.Fields(planned), config: d.Config.Values, complete: actual != nil}
+	table := d.Kind.Table
 	var before source
 	switch {
 	case d.Creates():
@@ -39,7 +35,7 @@ func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 	default:
 		before = values{table: table, all: d.State.Values}
 	}
-	for _, p := range newProblems(rules, facts, before, after) {
+	for _, p := range newProblems(rulesOf(d), facts, before, planned(d, actual)) {
 		at := pathOf(p)
 		switch {
 		case p.rule.then == failsInGuest:
@@ -52,6 +48,36 @@ func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 			d.Diags.AddAttributeError(at, p.rule.summary, fmt.Sprintf("Proxmox VE would not start the %s with these settings, whether they are configured or inherited. %s", d.Kind, p.detail))
 		}
 	}
+}
+
+// Actual returns [guests.Draft.Actual]. A plan without a refresh, such as the one that an apply repeats
+// with all values known, lacks it. It is then read if the configuration breaks a rule unless an inherited
+// value makes up for it, so that a valid configuration costs no call.
+func Actual(ctx context.Context, d *guests.Draft) attr.Value {
+	if d.Actual != nil || d.Creates() || d.Client == nil {
+		return d.Actual
+	}
+	if len(newProblems(rulesOf(d), Facts{}, nil, planned(d, d.Kind.AllSettings(map[string]string{})))) == 0 {
+		return nil
+	}
+	config, err := d.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
+	if err != nil {
+		return nil // The checks are left to PVE.
+	}
+	return d.Kind.AllSettings(guests.EffectiveValues(config))
+}
+
+func rulesOf(d *guests.Draft) []rule {
+	if d.Kind.Kind == guestconfig.KindContainer {
+		return containerRules
+	}
+	return vmRules
+}
+
+// planned returns the settings that a guest which has actual will have.
+func planned(d *guests.Draft, actual attr.Value) values {
+	all := settings.Planner{Applied: d.Applied, Whole: true}.Object(d.Kind.Table, path.Empty(), d.Config.Object(), actual)
+	return values{table: d.Kind.Table, all: settings.Fields(all), config: d.Config.Values, complete: actual != nil}
 }
 
 func pathOf(p problem) path.Path {

@@ -53,6 +53,15 @@ func TestVMIsNotStoppedForAChangeThatKeepsItDown(t *testing.T) {
 	wantRejected(t, vm, with(blank, hotplug, memory(1500), o{"reboot": "auto"}), "1024 or 1536")
 }
 
+func TestValueThatIsKnownOnlyInTheApplyIsChecked(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	vm := lab.Manage(t, "proxmox_vm")
+	mustApply(t, vm, with(blank, hotplug, memory(1024)))
+	lab.NextRun(t) // The apply's process plans again, without a refresh.
+	wantRejected(t, vm, with(blank, hotplug, memory(2300)), "2048 or 2560")
+}
+
 func TestInheritedValuesCount(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")

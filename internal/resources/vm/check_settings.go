@@ -33,7 +33,7 @@ func (d *vmDraft) checkHardware() {
 		}
 	}
 	d.checkBootOrder()
-	d.checkStart(nil)
+	d.checkStart(d.Actual, nil)
 	d.CheckProtection()
 }
 

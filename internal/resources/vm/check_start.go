@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -13,17 +14,21 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// checkStart rejects the settings with which PVE would not start the VM. It runs without the cluster,
-// and again once a new VM's source has been read. major is [startcheck.Facts.Major].
-func (d *vmDraft) checkStart(major func() int) {
+// checkStart rejects the settings with which PVE would not start the VM. major is [startcheck.Facts.Major].
+func (d *vmDraft) checkStart(actual attr.Value, major func() int) {
 	bootsOnce := d.Creates() && settings.IsKnown(d.Config.Values[customizeName])
-	startcheck.Check(d.Draft, d.Actual, startcheck.Facts{Running: d.changesRunning(), Major: major}, d.Kind.OnlyTemplates && !bootsOnce)
+	startcheck.Check(d.Draft, actual, startcheck.Facts{Running: d.changesRunning(), Major: major}, d.Kind.OnlyTemplates && !bootsOnce)
 }
 
 // changesRunning reports whether the update is certain to write to a running VM.
 func (d *vmDraft) changesRunning() bool {
 	mayStop := d.Plan.Power() == guests.PowerStopped || isUnknown(d.Plan.Values["power"]) || d.RunsReinstall || len(d.Replaces) > 0
 	return !d.Creates() && d.State.Status() == guests.PowerRunning && !mayStop
+}
+
+// checkStartInCluster is [vmDraft.checkStart] with what only the cluster knows.
+func (d *vmDraft) checkStartInCluster(ctx context.Context, c *guests.Checker) {
+	d.checkStart(startcheck.Actual(ctx, d.Draft), majorVersion(ctx, c))
 }
 
 // majorVersion returns a function that reads the major version of the VM's node, or 0 if it cannot.

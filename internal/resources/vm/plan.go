@@ -131,7 +131,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.relocates = false
 	ok := d.checkSourceOrChanges(ctx, c)
-	d.checkStart(majorVersion(ctx, c))
+	d.checkStartInCluster(ctx, c)
 	c.CheckValues(ctx)
 	if !ok || !c.CheckPlaced(ctx, append(d.uses(), d.usesOfCopy(ctx)...)) {
 		return

@@ -201,7 +201,7 @@ func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guests.Checker) {
 			d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
 		}
 	}
-	d.checkStart(majorVersion(ctx, c))
+	d.checkStartInCluster(ctx, c)
 	c.CheckValues(ctx)
 	if c.CheckPlaced(ctx, d.uses()) && d.Creates() {
 		d.checkVolumes(ctx, c)
