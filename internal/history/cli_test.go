@@ -274,7 +274,11 @@ func (a *walk) visit(n node, delay time.Duration) {
 		saved.dependencies = a.plan.config.dependencies(n.address)
 	}
 	// After an error, a device that is unchanged in the state may not have been read again.
-	if ok || !same(get(saved.State, "devices"), get(change.Before, "devices")) {
+	// Nor has one of a guest that an operator has moved to another node.
+	isRead := ok || !same(get(saved.State, "devices"), get(change.Before, "devices"))
+	was := a.now.guestOf(change.Before)
+	hadMoved := was != nil && isGuest(n.address) && was.node != text(change.Before, "node") && same(get(saved.State, "node"), get(change.Before, "node"))
+	if isRead && !hadMoved {
 		saved.seen = a.lab.Volumes()
 	}
 	a.state[n.address], a.plan.failed[n.address] = saved, !ok

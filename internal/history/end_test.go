@@ -87,6 +87,22 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 	}
 	followed = w.omitTakenVMIDs(errors) || followed
+	for _, g := range w.now.guests {
+		_, isUnmanaged := w.unmanaged[g.vmid]
+		for _, slot := range keys(g.config) {
+			volid := volumeIn(g.config[slot])
+			if isUnmanaged && strings.Contains(errors, "The seed "+volid+" is in use") {
+				w.unmanaged[g.vmid] = nil
+				do(g, "eject the seed of", func(o operator) error {
+					return o.configure(params{"protection": "0", slot: "none,media=cdrom"})
+				})
+			}
+			isLent := g.kind == "lxc" && isDisk(slot, g.config[slot]) && w.now.in(g, slot).VMID == namesake
+			if isLent && strings.Contains(errors, "startup for container '"+strconv.Itoa(g.vmid)) { // A VM's disk has no file system to mount.
+				do(g, "take the lent disk from", func(o operator) error { return o.configure(params{"protection": "0", "delete": slot}) })
+			}
+		}
+	}
 	for _, v := range w.now.orphans() {
 		// The task's error has a path or a name, and not the volume's ID.
 		isInTheWay := strings.Contains(errors, "pvesm free") && strings.Contains(errors, volumeName.FindString(v.ID))
@@ -116,6 +132,10 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 		if g == nil || !w.isEnding {
 			continue
+		}
+		if strings.Contains(errors, "remove the volume attribute from scsi3") && w.config[address] != nil {
+			followed = true
+			w.config = w.config.edited([]edit{set(address, "disks.scsi3", object{})})
 		}
 		if strings.Contains(errors, "remove the guest from HA") && strings.Contains(errors, "HA manager manages it") {
 			sid := map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)

@@ -155,6 +155,9 @@ func (r *run) checkDevices(s said, before, after *guest) {
 			if s.touchesReinstall() && was.Contents.Write == 0 {
 				continue // A reinstall has slots of its own.
 			}
+			if was.ID == "" && before.config[slot] != before.current[slot] && s.mayStop() && !s.changes(s.attributeOf(slot)) {
+				continue // The announced stop has created the volume of an operator's pending change.
+			}
 		}
 		switch {
 		case !changed:

@@ -24,7 +24,8 @@ func (r *run) checkContents() {
 		}
 	}
 	for _, v := range r.before.volumes {
-		if r.before.isAttached(v) { // An earlier plan's word does not cover a disk that is in use again.
+		// An earlier plan's word does not cover a disk that is in use again, or that this plan keeps.
+		if _, kept := r.plan.fateOf(v.Contents.Disk); kept || r.before.isAttached(v) {
 			delete(r.given, v.Contents.Disk)
 		}
 	}

@@ -99,3 +99,7 @@ func TestVolumeThatAKilledApplyHasDetachedIsNamed(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: killedAfter}}},
 	}})
 }
+
+func container(name string) string {
+	return `{"hostname":"` + name + `","root_volume":{"size_gib":1},` + containerTemplate + `}`
+}

@@ -358,7 +358,9 @@ func referencesOf(config *guestconfig.Config) references {
 				refs.attached[keyOf(volid)] = true
 			}
 			disk, _ := codec.ParseDisk(value)
-			if (!disk.IsCDROM() || disk.IsCloudInit()) && !codec.IsForeign(volid, config.VMID) {
+			// A migration may have given the cloud-init drive a disk's name, and PVE then does not delete it.
+			isAllocated := !disk.IsCDROM() || disk.IsCloudInit() || allocatedName.MatchString(keyOf(volid).name)
+			if isAllocated && !codec.IsForeign(volid, config.VMID) {
 				refs.deleted = append(refs.deleted, volid)
 			}
 		}

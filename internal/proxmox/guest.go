@@ -169,6 +169,9 @@ func (s *GuestService) Pending(ctx context.Context, node string, vmid int) (*gue
 		if item.Delete != 0 {
 			config.PendingDelete = append(config.PendingDelete, item.Key)
 		}
+		if item.Delete > 1 {
+			config.PendingDestroy = append(config.PendingDestroy, item.Key)
+		}
 	}
 	slices.Sort(config.PendingDelete)
 	return config, nil

@@ -272,7 +272,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 			unfinished+waited.outcome()+". "+
 				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
 					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, a.Kind, waited.Err))
-	case begun && waited == nil && errors.Is(err, context.DeadlineExceeded):
+	case begun && len(a.Applied) == 0 && waited == nil && errors.Is(err, context.DeadlineExceeded):
 		a.Diags.AddWarning(fmt.Sprintf("The guest is not fully provisioned: timed out after %s", a.timeout),
 			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+
 				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
@@ -358,7 +358,7 @@ func (a *Apply) mark(ctx context.Context) error {
 // Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
 // or was planned to move. A guest that has moved since the plan stays where it is.
 func (a *Apply) Moves() bool {
-	isNew := a.Unprovisioned && len(a.Applied) == 0
+	isNew := a.Unprovisioned && len(a.Applied) == 0 && a.State.Devices() == nil // Its state, if any, has the planned node.
 	return a.isElsewhere() && (isNew || a.Plan.Node() != a.State.Node())
 }
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -89,7 +91,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
 	}
-	if (a.Unprovisioned || changesPower(a.Plan, a.State)) && a.Plan.Power() == PowerStopped {
+	if stops(a.Plan, a.State) {
 		return a.Power(ctx, lifecycle.PowerStopped)
 	}
 	return nil
@@ -131,7 +133,19 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 		return false, err
 	}
 	a.Started, a.cloudInit = true, pendingCloudInit{}
-	return true, a.read(ctx)
+	if err := a.read(ctx); err != nil {
+		return true, err
+	}
+	return true, stillPending(waiting, a.Latest)
+}
+
+// stillPending returns an error if a reboot has left changes pending. PVE only logs those that fail.
+func stillPending(before []string, after *guestconfig.Config) error {
+	left := slices.DeleteFunc(after.PendingKeys(), func(key string) bool { return !slices.Contains(before, key) })
+	if len(left) == 0 {
+		return nil
+	}
+	return fmt.Errorf("it was rebooted, but Proxmox VE could not apply the pending change of %s: the log of its start task has the cause", strings.Join(left, ", "))
 }
 
 // Power changes the guest's power state.

@@ -211,6 +211,9 @@ func (k *Kind) report(state settings.Document, config *guestconfig.Config, cloud
 			devices[key] = types.StringValue(value)
 		}
 	}
+	for key, value := range k.outgoingDevices(config) {
+		devices[key] = types.StringValue(value)
+	}
 	if planned := state.Devices(); settle && planned != nil {
 		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, devices))
 	}

@@ -71,6 +71,7 @@ func (c *Checker) CheckNew(ctx context.Context) bool {
 func (c *Checker) CheckValues(ctx context.Context) {
 	c.checkRoot()
 	c.rejectSnapshottedRemovals(ctx)
+	c.rejectSnapshottedOutgoing(ctx)
 	c.checkSince(ctx)
 }
 

@@ -72,8 +72,7 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	d.reportForgotten(ctx)
 	d.Decided.NeedsRestart = policyOf(d.Plan).Group != "" && d.needsRestart()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
-	d.Decided.Removed = maps.Clone(d.Applied)
-	maps.DeleteFunc(d.Decided.Removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })
+	d.Decided.Removed = d.removedPaths()
 	if d.updatesInPlace() {
 		d.Decided.Touches = d.touchedSlots()
 	}
@@ -92,4 +91,18 @@ func (d *Draft) appliedAfter() settings.Applied {
 		}
 	})
 	return applied
+}
+
+// removedPaths returns the applied paths that are no longer configured. One that the state lacks as well
+// is left alone, since the plan cannot show its removal. Only secrets are never in a state.
+func (d *Draft) removedPaths() settings.Applied {
+	removed := maps.Clone(d.Applied)
+	maps.DeleteFunc(removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })
+	if len(removed) == 0 {
+		return removed
+	}
+	shown := d.Kind.configuredPaths(d.State)
+	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, _, _ attr.Value) { shown[at.String()] = true })
+	maps.DeleteFunc(removed, func(at string, _ bool) bool { return !shown[at] })
+	return removed
 }

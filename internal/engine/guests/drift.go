@@ -132,9 +132,8 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 // would be restarted for a migration, and can neither move nor give up a volume. A stopped one would be
 // started after the move of a volume.
 func (a *Apply) neededPower() string {
-	stopsIt := changesPower(a.Plan, a.State) && a.Plan.Power() == PowerStopped
 	switch {
-	case a.Kind.Kind != guestconfig.KindContainer, stopsIt, a.Unprovisioned:
+	case a.Kind.Kind != guestconfig.KindContainer, stops(a.Plan, a.State), a.Unprovisioned:
 		return ""
 	case a.Decided.StopsToMove:
 		return PowerRunning

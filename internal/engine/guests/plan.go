@@ -39,6 +39,8 @@ type Draft struct {
 	Actual attr.Value
 	// RunsReinstall is set if the update recreates the guest under the same VMID.
 	RunsReinstall bool
+	// ResumesReinstall is set if it destroys the old container of an unfinished reinstall.
+	ResumesReinstall bool
 	// AddsDrive describes a drive outside the table that the update adds, which a running guest
 	// gets only at its next start. It is "" if there is none.
 	AddsDrive string
@@ -89,6 +91,7 @@ func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest,
 	d.keepNullEntries()
 	d.forgetImported(ctx)
 	d.recordListedVolumes()
+	d.forgetVanishedVolumes()
 	if d.Creates() {
 		d.Predecessor, _ = tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags)
 	}

@@ -30,7 +30,7 @@ type removal struct {
 // removals returns the devices that the plan removes, or may remove.
 func (d *Draft) removals() (all []removal) {
 	add := func(slot string, configured, prior attr.Value) {
-		exists := d.Device(slot) != "" || d.Kind.OnlyTemplates && !settings.IsNull(prior) // A template's state has no devices attribute.
+		exists := !settings.IsNull(prior) && (d.Device(slot) != "" || d.Kind.OnlyTemplates) // A template's state has no devices attribute.
 		if undecided := configured != nil && configured.IsUnknown(); exists && (undecided || settings.IsNull(configured)) {
 			all = append(all, removal{slot: slot, destroys: guestschema.DestroysOnRemoval(prior), undecided: undecided})
 		}
@@ -63,8 +63,7 @@ func (d *Draft) updatesInPlace() bool { return !d.Creates() && !d.isGone() && le
 // unmountsLater reports whether the guest is a container that keeps running during the update. PVE
 // removes a mount point only at its next start.
 func (d *Draft) unmountsLater() bool {
-	stops := d.Decided.StopsToMove || changesPower(d.Plan, d.State) && d.Plan.Power() == PowerStopped
-	return d.Kind.Kind == guestconfig.KindContainer && d.State.Status() != PowerStopped && !stops
+	return d.Kind.Kind == guestconfig.KindContainer && d.KeepsRunning() && !d.Decided.StopsToMove
 }
 
 // PlanDeletion adds the volume in a slot to those that the update deletes, if it is the guest's own.
@@ -93,7 +92,7 @@ func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 
 // planRemovals decides what happens to the volumes of removed devices, and warns of those that stay.
 func (d *Draft) planRemovals() {
-	if d.recreates() {
+	if d.recreates() || d.ResumesReinstall {
 		return
 	}
 	var detached []string

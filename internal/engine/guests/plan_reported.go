@@ -208,6 +208,17 @@ func changesPower(plan, state settings.Document) bool {
 	return settings.IsKnown(power) && (!power.Equal(state.Values["power"]) || enforced)
 }
 
+// stops reports whether the update stops the guest, which it does before any other change.
+func stops(plan, state settings.Document) bool {
+	return plan.Power() == PowerStopped && (changesPower(plan, state) || !state.Provisioned())
+}
+
+// KeepsRunning reports whether the guest is certain to be up while the update changes it.
+func (d *Draft) KeepsRunning() bool {
+	mayStop := stops(d.Plan, d.State) || d.Plan.Power() == PowerStopped && d.HasUnknown("enforce_power")
+	return d.State.Exists() && d.State.Status() != PowerStopped && !mayStop
+}
+
 // changesPower reports whether the plan may change the power state, including through an unknown value or
 // HA.
 func (d *Draft) changesPower() bool {

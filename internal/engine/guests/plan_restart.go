@@ -15,8 +15,7 @@ import (
 
 // Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
-	stops := plan.Power() == PowerStopped && changesPower(plan, state)
-	if plan.Text("reboot") != guestschema.RebootAuto && !rebootsForCloudInit(plan) || state.Status() != PowerRunning || stops {
+	if plan.Text("reboot") != guestschema.RebootAuto && !rebootsForCloudInit(plan) || state.Status() != PowerRunning || stops(plan, state) {
 		return false
 	}
 	return len(k.rebootsFor(plan, state.RebootRequired())) > 0 || len(k.changesToRebootFor(plan, state)) > 0
@@ -89,7 +88,7 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 // planPending warns about changes that stay pending on a running guest. The next plan will be
 // empty, as if they were in effect.
 func (d *Draft) planPending(cloudInit []string) {
-	if d.State.Status() != PowerRunning || d.Plan.Power() == PowerStopped {
+	if d.State.Status() != PowerRunning || !d.KeepsRunning() {
 		return
 	}
 	planned, prior, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits

@@ -36,6 +36,7 @@ func (d *Draft) planVolumes(ctx context.Context) {
 		return
 	}
 	d.planRemovals()
+	d.warnRefilledSlots()
 	d.warnDeletions(ctx)
 }
 
@@ -50,6 +51,25 @@ func (d *Draft) recordListedVolumes() {
 		for slot := range settings.Entries(d.Config.Values[g.Name]) {
 			isNew := !slices.Contains(d.Known, slot) && !d.Applied.Has(settings.At(g.Name).AtMapKey(slot))
 			d.forgets = d.forgets || isNew && d.ownVolume(slot) != ""
+		}
+	}
+}
+
+// forgetVanishedVolumes plans an update if a volume has left both the guest and the configuration. The
+// state then stops claiming its slot, which someone else may fill.
+func (d *Draft) forgetVanishedVolumes() {
+	if !d.State.Provisioned() || d.State.Devices() == nil {
+		return
+	}
+	for _, g := range d.Kind.Table.Groups {
+		configured := d.Config.Values[g.Name]
+		if g.Volume == nil || g.Slots == nil || configured.IsUnknown() {
+			continue
+		}
+		for _, slot := range d.Applied.Slots(settings.At(g.Name)) {
+			if settings.Entries(configured)[slot] == nil && d.Device(slot) == "" {
+				d.forgets, d.Decided.Touches = true, append(d.Decided.Touches, slot)
+			}
 		}
 	}
 }

@@ -159,6 +159,11 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 		return HeldVolume{}, false, nil // This run was deleting it.
 	}
 	v.Holder.UID, v.Secured = uid, true
+	if proxmox.HasOwnership(err, proxmox.Unmanaged) {
+		if _, unowned := c.Gate.Own(ctx, v.Holder); unowned == nil { // The write arrived, and its response was lost.
+			return v, true, nil
+		}
+	}
 	return v, err == nil, err
 }
 

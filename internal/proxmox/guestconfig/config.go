@@ -23,6 +23,8 @@ type Config struct {
 	Pending map[string]string
 	// PendingDelete lists the keys that are removed at the next start, sorted.
 	PendingDelete []string
+	// PendingDestroy lists those of them whose volumes are deleted too.
+	PendingDestroy []string
 	// Digest identifies this version of the configuration.
 	Digest string
 }

@@ -76,13 +76,6 @@ func mayStop(plan, state settings.Document) bool {
 	return state.Status() == guests.PowerRunning && plan.Power() != guests.PowerStopped && (settings.TextOf(reboot) == "auto" || reboot.IsUnknown())
 }
 
-// keepsRunning reports whether the container runs, and the plan does not stop it. power = "stopped" acts
-// only when it changes or is enforced, which leaves the status unknown.
-func (d *containerDraft) keepsRunning() bool {
-	stops := d.Plan.Power() == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
-	return d.State.Status() == guests.PowerRunning && !stops
-}
-
 // planStop warns that the container is stopped while its volumes move.
 func (d *containerDraft) planStop() {
 	if d.RunsReinstall || len(d.Replaces) > 0 {
@@ -121,7 +114,7 @@ func (d *containerDraft) checkMoves() {
 		case settings.IsKnown(given):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
 				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", actual.Storage()))
-		case d.keepsRunning() && !stopsToMove(d.Config, d.Plan, d.State):
+		case d.KeepsRunning() && !stopsToMove(d.Config, d.Plan, d.State):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
 				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+
 					"Set reboot = \"auto\" to stop the container for the move and start it again, or power = %q, with enforce_power = true if it was started outside Terraform.",

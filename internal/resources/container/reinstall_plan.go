@@ -66,6 +66,7 @@ func (d *containerDraft) planReinstallDeletions() {
 			d.PlanDeletion(slot, when)
 		}
 	}
+	d.PlanOutgoingDeletions(when)
 }
 
 // volumes iterates over the container's mounted and detached volumes, bind mounts and devices,

@@ -64,6 +64,9 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 	marker, _ := config.Marker()
 	isNew := marker.Creating && marker.Source == sourceDigest(d.Plan)
 	if !isNew && (d.Decided.ReplacesVolumes || d.hasHolder) {
+		d.ResumesReinstall = true
+		d.Diags.AddAttributeWarning(settings.At("reinstall"), "An unfinished reinstall goes on",
+			fmt.Sprintf("Container %d is stopped, destroyed and created again under its VMID, with its kept volumes.", d.State.VMID()))
 		d.planReinstallDeletions()
 	}
 }

@@ -67,6 +67,9 @@ func (d *vmDraft) describeMigration(ctx context.Context, c *guests.Checker) (how
 	if refusal == "" {
 		refusal, err = d.migrationBlocker(ctx, c, migration)
 	}
+	if refusal == "" && err == nil {
+		refusal = d.cloudInitNameTaken(ctx, c, migration)
+	}
 	return how, refusal, err
 }
 
@@ -110,4 +113,21 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 		}
 	}
 	return "", nil
+}
+
+// cloudInitNameTaken returns a refusal if the target node has a volume with the name of the VM's local
+// cloud-init drive, as a migration that could not delete its source leaves it. PVE would rename the copy,
+// which turns the drive into a plain image that is never generated again.
+func (d *vmDraft) cloudInitNameTaken(ctx context.Context, c *guests.Checker, migration proxmox.Migration) string {
+	for _, disk := range migration.LocalDisks {
+		volume := codec.Disk{Volume: disk.VolID}
+		if !volume.IsCloudInit() || d.Unfinished() {
+			continue
+		}
+		listed, _ := c.Client.Storage.VolumesOf(ctx, d.Plan.Node(), volume.Storage(), kind.Kind, d.State.VMID()) // The task reports a storage that fails.
+		if slices.ContainsFunc(listed, func(v proxmox.Volume) bool { return v.VolID == disk.VolID }) {
+			return fmt.Sprintf("that node has an old copy of its cloud-init drive, so run \"pvesm free %s\" there first", disk.VolID)
+		}
+	}
+	return ""
 }

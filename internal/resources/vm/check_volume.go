@@ -118,10 +118,8 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Pa
 
 // keepsRunning reports whether the VM is running while the apply changes it.
 func (d *vmDraft) keepsRunning() bool {
-	runs := d.State.Exists() && d.State.Status() != guests.PowerStopped
-	stops := d.Plan.Power() == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
 	swapsDisksFirst := d.reinstalls.wanted && !d.reinstalls.hasSwapped(d.Plan) && !d.Moves()
-	return runs && !stops && !swapsDisksFirst
+	return d.KeepsRunning() && !swapsDisksFirst
 }
 
 // checkLiveMove rejects a move that Proxmox VE does only while the VM is stopped.

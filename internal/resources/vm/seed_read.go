@@ -26,7 +26,7 @@ import (
 func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	values := guests.EffectiveValues(f.Inspection.Config)
 	prior, ok := seedOf(ctx, state.Values["seed"], f.Diags)
-	if !ok && f.Importing {
+	if !ok && (f.Importing || state.Provisioned()) {
 		findSeed(ctx, f, state, values)
 		return
 	}
@@ -93,12 +93,14 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 	}
 }
 
-// findSeed finds the seed of an imported guest. Its contents cannot be read, but its name
-// identifies them, so an unchanged configuration uploads nothing.
+// findSeed finds a seed that the state lacks: that of an imported guest, or one that a failed apply has
+// inserted. Its contents cannot be read, but its name identifies them, so an unchanged configuration
+// uploads nothing.
 func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, values map[string]string) {
 	for _, slot := range vmsettings.CDROMGroup.Slots.Found(values) {
 		name, ok := seedconfig.ParseName(mediumIn(values[slot]))
-		if !ok || name.UID != f.Guest.UID {
+		isConfiguredImage := !f.Importing && state.CDROMs()[slot] != nil
+		if !ok || name.UID != f.Guest.UID || isConfiguredImage {
 			continue
 		}
 		size, err := seedconfig.Size(ctx, f.Client, f.Inspection.Node, name.String())
@@ -109,6 +111,9 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 		found.Storage = types.StringValue(name.Storage)
 		found.SetImage(name, "", size)
 		state.Values["seed"] = seedValue(ctx, state, found, f.Diags)
+		if !f.Importing {
+			return
+		}
 		drives := settings.Entries(state.Values[vmsettings.CDROMGroup.Name])
 		delete(drives, slot)
 		state.Values[vmsettings.CDROMGroup.Name] = vmsettings.CDROMGroup.Mapping(drives)

@@ -1,0 +1,84 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// A volume is outgoing while a pending change takes it out of its slot. The guest still has it, and it
+// is destroyed with the guest, so the devices attribute lists it under a key of its own.
+
+// untilReboot follows the slot in the key of an outgoing volume.
+const untilReboot = "_until_reboot"
+
+// outgoingDevices returns the entries of the devices attribute for a guest's own outgoing volumes.
+func (k *Kind) outgoingDevices(config *guestconfig.Config) map[string]string {
+	devices := map[string]string{}
+	for _, slot := range config.PendingKeys() {
+		device := config.Get(slot)
+		if k.isOwnVolume(config.VMID, slot, device) && codec.VolumeIn(device) != codec.VolumeIn(config.Wanted(slot)) {
+			devices[slot+untilReboot] = device
+		}
+	}
+	return devices
+}
+
+// outgoing returns the IDs of the outgoing volumes in the prior state, by slot.
+func (d *Draft) outgoing() map[string]string {
+	volumes := map[string]string{}
+	for key, device := range d.State.Devices() {
+		if slot, isOutgoing := strings.CutSuffix(key, untilReboot); isOutgoing {
+			volumes[slot] = codec.VolumeIn(settings.TextOf(device))
+		}
+	}
+	return volumes
+}
+
+// PlanOutgoingDeletions adds the outgoing volumes to those that the update deletes.
+func (d *Draft) PlanOutgoingDeletions(when string) {
+	d.PlanUnusedDeletion(when, slices.Sorted(maps.Values(d.outgoing()))...)
+}
+
+// warnRefilledSlots warns of a new device in a slot whose removal is pending. PVE then forgets the removal,
+// also if that was to delete the volume.
+func (d *Draft) warnRefilledSlots() {
+	outgoing := d.outgoing()
+	for _, slot := range slices.Sorted(maps.Keys(outgoing)) {
+		isRefilled := d.Device(slot) == "" && !settings.IsNull(d.Kind.deviceIn(d.Plan, slot))
+		if isRefilled && d.KeepsRunning() && !d.Decided.Deletes.Has(outgoing[slot]) {
+			d.Diags.AddWarning("A new device takes a slot whose removal is still pending",
+				fmt.Sprintf("%s keeps %s (%s) as an unused disk, whatever its on_removal was. To finish the removal instead, reboot the guest before you apply.",
+					d.Kind.Describe(d.State), slot, outgoing[slot]))
+		}
+	}
+}
+
+// rejectSnapshottedOutgoing rejects a reboot for a pending deletion that a snapshot blocks. PVE would
+// start the VM with the deletion still pending, so every apply would reboot it again.
+func (c *Checker) rejectSnapshottedOutgoing(ctx context.Context) {
+	d := c.draft
+	outgoing := d.outgoing()
+	if !d.Decided.Restarts || len(outgoing) == 0 {
+		return
+	}
+	config, err := c.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
+	if err != nil || len(config.PendingDestroy) == 0 {
+		return // The apply reports a guest that cannot be read.
+	}
+	snapshots, err := c.Client.Guests(d.Kind.Kind).SnapshotsByVolume(ctx, d.State.Node(), d.State.VMID())
+	explain.AddError(d.Diags, "list the snapshots of "+d.Kind.Describe(d.State), err)
+	for _, slot := range config.PendingDestroy {
+		if names := snapshots[outgoing[slot]]; len(names) > 0 {
+			d.Diags.AddError(fmt.Sprintf("Cannot finish the pending deletion of %s of %s: a snapshot refers to the volume", slot, d.Kind.Describe(d.State)),
+				fmt.Sprintf("A reboot would leave it pending. Delete these snapshots first, in an apply of their own: %s. Or revert the pending change in Proxmox VE.", strings.Join(names, ", ")))
+		}
+	}
+}

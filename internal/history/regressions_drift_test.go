@@ -1,0 +1,42 @@
+package history
+
+import "testing"
+
+func TestSlotOfAVanishedMountPointIsForgotten(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "on_destroy.unknown_disks", Value: `"destroy"`}, {Of: "proxmox_container.c", Path: "template"}, {Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`}, {Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "node", Value: `"pve2"`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`}}},
+		{Before: []act{{Do: "detach", On: "proxmox_container.c", Slot: "mp1"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Between: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}}},
+		{Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve1"}}},
+	}})
+}
+
+func TestSlotOfAVanishedDiskIsForgotten(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "on_destroy.unknown_disks", Value: `"destroy"`}, {Of: "proxmox_snapshot.a", Value: `{"name":"before","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"size_gib":2}`}}},
+		{Before: []act{{Do: "detach", On: "proxmox_vm.a", Slot: "scsi2"}}, Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}}, RollBack: "proxmox_vm.a"},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tags", Value: `["one","v4"]`}}},
+	}})
+}
+
+func TestUnfinishedVMThatWasMovedStays(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Between: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve2"}}},
+	}})
+}
+
+func TestReplicatedVMThatRunsDespitePowerIsNotMigrated(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"running"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}},
+	}})
+}
+
+func TestFailedHAMigrationCanBeRepeated(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "ha", Value: "{}"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}}, Troubles: []trouble{{Is: "a task fails"}}},
+	}})
+}

@@ -1,0 +1,35 @@
+package history
+
+import "testing"
+
+func TestVolumeWhoseRemovalIsPendingIsShown(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "on_destroy.unknown_disks", Value: `"destroy"`}}},
+		{Between: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}, {Do: "detach", On: "proxmox_container.c", Slot: "mp0"}}},
+		{Replace: "proxmox_container.c"},
+	}})
+}
+
+func TestRefilledSlotNamesItsOldVolume(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}, {Of: "proxmox_vm.a", Path: "protection", Value: "true"}}},
+		{Between: []act{{Do: "delete", On: "proxmox_vm.a"}}},
+	}})
+}
+
+func TestPendingDeletionOfASnapshottedVolumeIsRefused(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.b", Value: `{"name":"b","template":9000}`}, {Of: "proxmox_vm.b", Path: "tpm", Value: `{"on_removal":"destroy"}`}}},
+		{Edits: []edit{{Of: "proxmox_snapshot.b", Value: `{"name":"before","uid":"${proxmox_vm.b.uid}","vmid":"${proxmox_vm.b.vmid}"}`}, {Of: "proxmox_vm.b", Path: "tpm"}}},
+		{Edits: []edit{{Of: "proxmox_vm.b", Path: "reboot", Value: `"auto"`}}},
+	}})
+}
+
+func TestStopCreatesAnOperatorsPendingVolume(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}, Between: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}}},
+	}})
+}

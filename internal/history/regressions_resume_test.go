@@ -1,0 +1,42 @@
+package history
+
+import "testing"
+
+func TestResumedReinstallKeepsNoRemovedMountPoint(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v4"`}, {Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}}},
+	}})
+}
+
+func TestResumedReinstallThatTimesOutFails(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp1"]`}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v3"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+	}})
+}
+
+func TestSeedOfAFailedApplyIsRemovedByARevert(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed"}}},
+	}})
+}
+
+func TestVolumeIsTakenOverDespiteALostResponse(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`}, {Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"ceph"}`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi3"}}, Troubles: []trouble{{Is: "a response is lost", After: 1}}},
+		{OtherMachine: true},
+	}})
+}
+
+func TestCloudInitDriveIsNotRenamedByAMigration(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}, {Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve1"`}}, Troubles: []trouble{{Is: "a storage's lock times out"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}},
+	}})
+}
