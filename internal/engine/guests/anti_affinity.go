@@ -47,7 +47,8 @@ func (r *Resource) checkAntiAffinity(ctx context.Context, d *Draft) {
 			neighbor = max(neighbor, other)
 		}
 	}
-	if planned[vmid] = node; neighbor == 0 {
+	planned[vmid] = node
+	if neighbor == 0 {
 		return
 	}
 	if free := d.freeNode(ctx, group, planned); free != "" {
@@ -74,9 +75,8 @@ func (d *Draft) freeNode(ctx context.Context, group string, planned map[int]stri
 		}
 	}
 	var free []string
-	allowed := d.Config.AllowedNodes()
 	for _, node := range nodes {
-		if node.Online() && !taken[node.Node] && (len(allowed) == 0 || slices.Contains(allowed, node.Node)) {
+		if node.Online() && !taken[node.Node] && d.allowsNode(node.Node) {
 			free = append(free, node.Node)
 		}
 	}

@@ -58,7 +58,8 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, 
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
-	swap.Stopped, a.reached = !wasUp && (swap.Stopped || !resumed), PowerStopped
+	stoppedByEarlierRun := resumed && !swap.Stopped
+	swap.Stopped, a.reached = !wasUp && !stoppedByEarlierRun, PowerStopped
 	if a.Decided.RestoresOldDisks {
 		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)

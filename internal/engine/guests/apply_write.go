@@ -30,7 +30,8 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 	}
 	values["description"] = codec.SplitDescription(values["description"])
 	if user, fleet := codec.SplitTags(values[tagsName]); fleet != (codec.FleetTags{}) {
-		if values[tagsName] = user; user == "" {
+		values[tagsName] = user
+		if user == "" {
 			delete(values, tagsName)
 		}
 	}
@@ -42,7 +43,8 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
 	own := a.TakePermission()
 	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, own, build)
-	if a.unspent = nil; own != nil && !own.Spent() {
+	a.unspent = nil
+	if own != nil && !own.Spent() {
 		a.unspent = own
 	}
 	if before != nil {
@@ -60,7 +62,7 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 	}}
 	if a.changesOnly() {
 		w.Unchanged = maps.Clone(a.unchanged)
-		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isRebuilt(at) })
+		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isReinstalled(at) })
 	}
 	w.Object(a.Kind.Table, path.Empty(), "", a.Managed.Object(), a.Plan.Object())
 	return w, errors.Join(w.Problems...)
@@ -73,14 +75,15 @@ func (a *Apply) changesOnly() bool { return a.State.Provisioned() }
 // Leaves reports whether the apply leaves a configured value alone, even if someone has changed it
 // since the plan.
 func (a *Apply) Leaves(at path.Path) bool {
-	return a.changesOnly() && a.unchanged.Has(at) && !a.isRebuilt(at.String())
+	return a.changesOnly() && a.unchanged.Has(at) && !a.isReinstalled(at.String())
 }
 
-// isRebuilt reports whether a path belongs to the volumes of a guest that is reinstalled. New volumes
+// isReinstalled reports whether a path belongs to the volumes of a guest that is reinstalled. New volumes
 // get all their managed values.
-func (a *Apply) isRebuilt(at string) bool {
+func (a *Apply) isReinstalled(at string) bool {
 	return a.Decided.RunsReinstall && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
-		return g.Volume != nil && (at == g.Name || strings.HasPrefix(at, g.Name+".") || strings.HasPrefix(at, g.Name+"["))
+		isInGroup := at == g.Name || strings.HasPrefix(at, g.Name+".") || strings.HasPrefix(at, g.Name+"[")
+		return g.Volume != nil && isInGroup
 	})
 }
 

@@ -62,15 +62,18 @@ func (c *Checker) CheckSourceAccess(ctx context.Context, source *guestconfig.Con
 // storageIsUnknown reports whether the storage of a VM or of a container's root volume is unknown.
 func (d *Draft) storageIsUnknown() bool {
 	root := d.Config.Values["root_volume"]
-	return slices.ContainsFunc([]attr.Value{d.Config.Values["storage"], root, settings.Fields(root)["storage"]}, func(value attr.Value) bool {
-		return value != nil && value.IsUnknown()
-	})
+	return slices.ContainsFunc([]attr.Value{d.Config.Values["storage"], root, settings.Fields(root)["storage"]}, settings.IsUnknown)
 }
 
 // checkInheritedAccess checks the storages of existing volumes that grow or are recreated, and the
 // inherited bridges of network devices that change.
 func (c *Checker) checkInheritedAccess(ctx context.Context) {
 	d := c.draft
+	c.require(ctx, "configure the "+d.Kind.String(), d.spaceForExistingVolumes(), d.inheritedPorts())
+}
+
+// spaceForExistingVolumes returns the privileges on the storages of volumes that grow or are recreated.
+func (d *Draft) spaceForExistingVolumes() []privileges.Need {
 	var needs []privileges.Need
 	for slot, given := range d.configuredVolumes() {
 		disk, want := codec.ParseMount(d.Device(slot)), given["size_gib"]
@@ -85,6 +88,11 @@ func (c *Checker) checkInheritedAccess(ctx context.Context) {
 			needs = append(needs, needSpace(codec.Disk{Volume: codec.VolumeIn(d.Device(slot))}.Storage(), "recreate "+slot))
 		}
 	}
+	return needs
+}
+
+// inheritedPorts returns the ports of the changed network devices that do not configure their bridge.
+func (d *Draft) inheritedPorts() []guestnet.Port {
 	var ports []guestnet.Port
 	configured := d.Config.Network()
 	d.EachChange(func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
@@ -100,7 +108,7 @@ func (c *Checker) checkInheritedAccess(ctx context.Context) {
 			ports = append(ports, p)
 		}
 	})
-	c.require(ctx, "configure the "+d.Kind.String(), needs, ports)
+	return ports
 }
 
 // configuredVolumes returns the attributes of the configured volumes, by slot.

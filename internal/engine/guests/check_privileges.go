@@ -20,7 +20,11 @@ import (
 func (d *Draft) uses() []tfbase.Use {
 	var uses []tfbase.Use
 	visit := func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
-		if isOwn := s.Source == settings.Local; isOwn && d.State.Provisioned() || !isOwn && !changes(s, planned, prior) {
+		counts := !d.State.Provisioned()
+		if s.Source != settings.Local {
+			counts = changes(s, planned, prior)
+		}
+		if !counts {
 			return
 		}
 		wanted, device := d.Kind.Table.UsesOf(s, at, d.Plan.Values)
@@ -67,7 +71,8 @@ func (c *Checker) can(ctx context.Context, use tfbase.Use) bool {
 	maps.Copy(scope, use.Scope)
 	use.Scope = scope
 	use.Skip = func(need privileges.Need) bool {
-		return c.skipsNeed(need) || spare != nil && spare(need) || !c.firstCheck(need, scope)
+		isSpared := spare != nil && spare(need)
+		return c.skipsNeed(need) || isSpared || !c.firstCheck(need, scope)
 	}
 	return use.Check(ctx, c.Client, c.draft.Diags)
 }
@@ -75,7 +80,8 @@ func (c *Checker) can(ctx context.Context, use tfbase.Use) bool {
 // skipsNeed reports whether the plan does not require need. Bridges are skipped, because PVE lists
 // only those that the token may use.
 func (c *Checker) skipsNeed(need privileges.Need) bool {
-	return need.OnlyFor != "" && settings.IsNull(c.draft.Config.Values[need.OnlyFor]) || need.Privilege == "SDN.Use"
+	isForUnsetAttribute := need.OnlyFor != "" && settings.IsNull(c.draft.Config.Values[need.OnlyFor])
+	return isForUnsetAttribute || need.Privilege == "SDN.Use"
 }
 
 // firstCheck records that need was checked for the objects in scope, and reports whether that was the
@@ -104,7 +110,8 @@ func (c *Checker) scope(ctx context.Context) privileges.Scope {
 	scope := maps.Clone(c.objects)
 	scope[d.Kind.Content] = slices.DeleteFunc(slices.Sorted(maps.Keys(c.storages)), func(name string) bool { return !c.seesStorage(ctx, name) })
 	// A new guest in an unknown pool may get the privileges on any pool.
-	if settings.IsKnown(d.Plan.Values["vmid"]) && (!d.Creates() || !d.Config.Values["pool"].IsUnknown()) {
+	inUnknownPool := d.Creates() && d.Config.Values["pool"].IsUnknown()
+	if settings.IsKnown(d.Plan.Values["vmid"]) && !inUnknownPool {
 		scope["vmid"] = []string{strconv.Itoa(d.Plan.VMID())}
 	}
 	if pool := pool(d.Plan, d.Defaults); pool != "" {

@@ -27,7 +27,10 @@ func (d *Draft) EachChange(visit settings.Visitor) {
 
 // changes reports whether a setting is known to change.
 func changes(s *settings.Setting, planned, prior attr.Value) bool {
-	return settings.IsKnown(planned) && (!settings.IsKnown(prior) || !s.Form.Same(planned, prior))
+	if !settings.IsKnown(planned) {
+		return false
+	}
+	return !settings.IsKnown(prior) || !s.Form.Same(planned, prior)
 }
 
 // current returns the guest's current settings, as far as they are known.
@@ -55,14 +58,14 @@ func (d *Draft) eachRemoval(visit settings.Visitor) {
 	d.Kind.Table.Walk(path.Empty(), d.Config.Object(), func(at path.Path) { configured[at.String()] = true })
 	removed := func(at path.Path) bool {
 		whole, _ := at.Steps()[0].(path.PathStepAttributeName)
-		value := d.Config.Values[string(whole)]
-		return d.Applied.Has(at) && !configured.Has(at) && (value == nil || !value.IsUnknown())
+		return d.Applied.Has(at) && !configured.Has(at) && !settings.IsUnknown(d.Config.Values[string(whole)])
 	}
 	d.Kind.Table.EachIn(path.Empty(), d.State.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
 		parent := at.ParentPath()
 		step, _ := parent.Steps().LastStep()
 		_, inSlot := step.(path.PathStepElementKeyString)
-		if removed(at) || inSlot && removed(parent) {
+		slotIsRemoved := inSlot && removed(parent)
+		if removed(at) || slotIsRemoved {
 			visit(s, at, planned, prior)
 		}
 	})

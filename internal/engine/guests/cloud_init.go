@@ -31,7 +31,8 @@ var CloudInitKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomai
 
 // isCloudInitKey reports whether an element of reboot_required is a cloud-init change.
 func (k *Kind) isCloudInitKey(key string) bool {
-	return k.Kind == guestconfig.KindVM && (key == SeedKey || CloudInitKey.MatchString(key))
+	isInput := key == SeedKey || CloudInitKey.MatchString(key)
+	return k.Kind == guestconfig.KindVM && isInput
 }
 
 // CloudInitChange is the value of one input of cloud-init before and after an update.
@@ -77,7 +78,8 @@ func (p *pendingCloudInit) keys() []string { return slices.Sorted(maps.Keys(p.Ke
 // observe forgets the changes if the VM was stopped or restarted since. A process on another node proves
 // nothing, because a live migration starts one too.
 func (p *pendingCloudInit) observe(node string, status proxmox.GuestStatus) {
-	restarted := p.PID != 0 && node == p.Node && (int64(status.PID) != p.PID || int64(status.Uptime) < p.Uptime)
+	isOtherProcess := int64(status.PID) != p.PID || int64(status.Uptime) < p.Uptime
+	restarted := p.PID != 0 && node == p.Node && isOtherProcess
 	if restarted || !status.Running() {
 		*p = pendingCloudInit{}
 	}
@@ -149,7 +151,8 @@ func (a *Apply) RecordCloudInit(ctx context.Context, changes CloudInitChanges) {
 	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
 	explain.AddWarning(a.Diags, "read the VM's status, so reboot_required may miss its next reboot", err)
 	if err == nil {
-		if p.observe(a.Guest.Node, status); !status.Running() {
+		p.observe(a.Guest.Node, status)
+		if !status.Running() {
 			return
 		}
 	}

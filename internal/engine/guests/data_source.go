@@ -155,7 +155,13 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 		return proxmox.Resource{}, err
 	}
 	found := slices.DeleteFunc(slices.Clone(all), func(each proxmox.Resource) bool {
-		return each.Type != string(d.kind.Kind) || vmid != 0 && each.VMID != vmid || vmid == 0 && nameOf(ctx, client, each) != name
+		switch {
+		case each.Type != string(d.kind.Kind):
+			return true
+		case vmid != 0:
+			return each.VMID != vmid
+		}
+		return nameOf(ctx, client, each) != name
 	})
 	switch {
 	case len(found) == 1:

@@ -19,8 +19,7 @@ import (
 func (d *Draft) planDeprecated() {
 	addresses := d.Plan.Addresses()
 	isOpen := func(slot, name string) bool {
-		value := settings.Fields(addresses[slot])[name]
-		return d.Plan.Values["addresses"].IsUnknown() || value != nil && value.IsUnknown()
+		return d.Plan.Values["addresses"].IsUnknown() || settings.IsUnknown(settings.Fields(addresses[slot])[name])
 	}
 	if slices.ContainsFunc(append(guestnet.SortedSlots(addresses), ""), func(slot string) bool { return isOpen(slot, "mac") }) {
 		d.Plan.SetUnknown(guestschema.MACAddressesName)
@@ -46,7 +45,8 @@ func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 	}
 	addresses := state.Addresses()
 	k.mapNetwork(state, nil, func(slot, family string, prior attr.Value) attr.Value {
-		if settle && !prior.IsUnknown() && (settings.IsKnown(prior) || settings.IsKnown(planned)) {
+		isPlanned := settings.IsKnown(prior) || settings.IsKnown(planned)
+		if settle && !prior.IsUnknown() && isPlanned {
 			return prior
 		}
 		sorted := slices.Sorted(slices.Values(settings.ItemsOf(settings.Fields(addresses[slot])[family])))

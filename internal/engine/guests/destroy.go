@@ -121,7 +121,8 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 			return err
 		}
 		shown = settings.Document{} // Stopping the guest applies pending changes, which may add unused volumes.
-		if changesFirst := o.HA || len(o.Replicas) > 0 || o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config); !changesFirst {
+		prepares := func() bool { return o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config) }
+		if changesFirst := o.HA || len(o.Replicas) > 0 || prepares(); !changesFirst {
 			return nil
 		}
 		checked, guest.Node = true, config.Node
@@ -191,8 +192,11 @@ func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) 
 	for _, slot := range k.volumeSlots(values) {
 		volid := codec.VolumeIn(values[slot])
 		survives := volid == "" || codec.IsForeign(volid, vmid)
-		unwanted := vmreinstall.IsStaged(values[slot]) || isDetached(slot) && (slices.Contains(known, volid) || slices.Contains(swap.Old, volid))
-		if !survives && !unwanted && (isDetached(slot) || !slices.Contains(known, slot)) {
+		isKnown := slices.Contains(known, slot)
+		if isDetached(slot) {
+			isKnown = slices.Contains(known, volid) || slices.Contains(swap.Old, volid)
+		}
+		if !survives && !isKnown && !vmreinstall.IsStaged(values[slot]) {
 			unknown = append(unknown, slot+"="+values[slot])
 		}
 	}

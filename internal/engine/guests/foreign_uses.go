@@ -31,7 +31,8 @@ func usersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected 
 	explain.AddWarning(diags, "check whether other guests use the volumes that are deleted", err)
 	var kept []string
 	for _, use := range uses {
-		if (selected == nil || slices.Contains(selected, use.Volume)) && !data.IsDestroyed("guest", strconv.Itoa(use.User.VMID)) {
+		isSelected := selected == nil || slices.Contains(selected, use.Volume)
+		if isSelected && !data.IsDestroyed("guest", strconv.Itoa(use.User.VMID)) {
 			kept = append(kept, use.String())
 		}
 	}

@@ -29,7 +29,8 @@ func (c *Checker) checkHAMove(ctx context.Context, target string) (how, refusal 
 			"apply migrates them all back.", move.AlongNames(), target)
 	}
 	power := []string{d.Plan.Power(), haPower(d.Plan)}
-	started := slices.Contains(power, PowerRunning) || status.Running() && !slices.Contains(power, PowerStopped)
+	keepsRunning := status.Running() && !slices.Contains(power, PowerStopped)
+	started := slices.Contains(power, PowerRunning) || keepsRunning
 	refusal, err = move.Reversal(ctx, c.Client, guest, target, started)
 	return how, refusal, err
 }
@@ -38,7 +39,8 @@ func (c *Checker) checkHAMove(ctx context.Context, target string) (how, refusal 
 // its configuration allows that node or an HA rule keeps it there.
 func (a *Apply) returnToNode(ctx context.Context) error {
 	allowed, target := a.Plan.AllowedNodes(), a.Plan.Node()
-	movedByHA := a.isElsewhere() && !a.hadMoved && (a.Started || a.writtenServices[guestschema.HA.Name] != nil)
+	involvedHA := a.Started || a.writtenServices[guestschema.HA.Name] != nil
+	movedByHA := a.isElsewhere() && !a.hadMoved && involvedHA
 	anyNode := len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"])
 	if !movedByHA || anyNode || slices.Contains(allowed, a.Guest.Node) {
 		return nil

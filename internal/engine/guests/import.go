@@ -85,7 +85,9 @@ func (f *Refresh) nameUnnamed(state settings.Document) {
 	if f.kind.Kind == guestconfig.KindContainer {
 		name = "CT" + strconv.Itoa(f.Guest.VMID)
 	}
-	if attribute := f.kind.NameAttribute; state.Text(attribute) == "" && (f.Importing || f.State.Text(attribute) == name) {
+	attribute := f.kind.NameAttribute
+	keepsDefault := f.Importing || f.State.Text(attribute) == name
+	if state.Text(attribute) == "" && keepsDefault {
 		state.Values[attribute] = types.StringValue(name)
 	}
 }

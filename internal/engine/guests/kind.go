@@ -60,7 +60,10 @@ func (k *Kind) title() string {
 
 // isTemplate reports whether a configuration or a state is that of a template.
 func (k *Kind) isTemplate(d settings.Document) bool {
-	return d.Exists() && (k.OnlyTemplates || settings.IsTrue(d.Values[k.TemplateAttribute]))
+	if k.OnlyTemplates {
+		return d.Exists()
+	}
+	return settings.IsTrue(d.Values[k.TemplateAttribute])
 }
 
 // capability returns the name of the kind's capability for an action.
@@ -68,12 +71,14 @@ func (k *Kind) capability(action string) string { return strings.ToLower(k.Strin
 
 // isDevice reports whether a configuration key appears in "devices".
 func (k *Kind) isDevice(key string) bool {
-	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool { return g.InDevices && g.Has(key) })
+	hasDevice := func(g *settings.Group) bool { return g.InDevices && g.Has(key) }
+	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, hasDevice)
 }
 
 // isVolume reports whether a configuration key contains a volume that is destroyed with the guest.
 func (k *Kind) isVolume(key, value string) bool {
-	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool { return g.Volume != nil && g.Has(key) && g.Volume(value) })
+	hasVolume := func(g *settings.Group) bool { return g.Volume != nil && g.Has(key) && g.Volume(value) }
+	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, hasVolume)
 }
 
 // AllSettings reads all settings in a configuration's values into an object of the table's type.

@@ -10,28 +10,23 @@ import (
 func (d *Draft) plannedPort(slot string) (p guestnet.Port, known bool) {
 	all := d.Plan.Values["network"]
 	device := settings.Entries(all)[slot]
-	if all.IsUnknown() || device != nil && device.IsUnknown() || d.Creates() && d.Actual == nil && d.Kind.Clones(d.Config) {
+	sourceIsUnread := d.Creates() && d.Actual == nil && d.Kind.Clones(d.Config)
+	if all.IsUnknown() || settings.IsUnknown(device) || sourceIsUnread {
 		return guestnet.Port{}, false
 	}
 	inherited := settings.Fields(settings.Entries(settings.Fields(d.Actual)["network"])[slot])
 	p = guestnet.PortOf(d.Device(slot))
+	parts := map[string]*string{"bridge": &p.Bridge, "vlan": &p.VLAN, "trunks": &p.Trunks}
 	for i := range d.Kind.Network.Settings {
 		s := &d.Kind.Network.Settings[i]
-		var text *string
-		switch s.Name {
-		case "bridge":
-			text = &p.Bridge
-		case "vlan":
-			text = &p.VLAN
-		case "trunks":
-			text = &p.Trunks
-		default:
+		text := parts[s.Name]
+		if text == nil {
 			continue
 		}
 		switch planned := settings.Fields(device)[s.Name]; {
 		case settings.IsKnown(planned):
 			*text = s.Form.Print(planned)
-		case planned != nil && planned.IsUnknown():
+		case settings.IsUnknown(planned):
 			return guestnet.Port{}, false
 		case d.Creates() && settings.IsKnown(inherited[s.Name]):
 			*text = s.Form.Print(inherited[s.Name])

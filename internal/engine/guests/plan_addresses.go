@@ -23,10 +23,11 @@ func (d *Draft) planAddresses() {
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), guestnet.Families
 		reconfigured := d.changesCloudInitOf(slot)
+		changesAtBoot := reconfigured || d.addressIsPending(slot)
 		switch {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
-		case starts, d.addressesMayChange(slot), (reconfigured || d.addressIsPending(slot)) && !d.isNotRestarted():
+		case starts, d.addressesMayChange(slot), changesAtBoot && !d.isNotRestarted():
 		case d.RunsReinstall && d.State.Status() != PowerStopped:
 			open = slices.DeleteFunc(slices.Clone(guestnet.Families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
 		case reconfigured, d.RunsReinstall:

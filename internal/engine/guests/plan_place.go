@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/types"
-
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -21,16 +19,12 @@ func (d *Draft) planNode(ctx context.Context) {
 	config, state := d.Config.Values["node"], d.State.Values["node"]
 	d.Plan.Values["allowed_nodes"], d.Plan.Values[guestschema.PlacementName] = d.Config.Values["allowed_nodes"], d.Config.Values[guestschema.PlacementName]
 	allowed := d.Config.AllowedNodes()
-	if settings.IsKnown(config) && len(allowed) > 0 && !d.hasUnknownAllowedNodes() && !slices.Contains(allowed, settings.TextOf(config)) {
+	if settings.IsKnown(config) && !d.hasUnknownAllowedNodes() && !d.allowsNode(settings.TextOf(config)) {
 		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", d.Kind))
 	}
 	switch {
-	case d.Creates() && !settings.IsNull(config):
-		d.Plan.Values["node"] = config
-	case d.Creates() && !spreads(d.Config) && !d.hasUnknownAllowedNodes() && d.Defaults.Node != "" && (len(allowed) == 0 || slices.Contains(allowed, d.Defaults.Node)):
-		d.Plan.SetNode(d.Defaults.Node)
 	case d.Creates():
-		d.Plan.Values["node"] = types.StringUnknown()
+		d.planNodeOfNew()
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
 	case d.hasUnknownAllowedNodes() && settings.IsKnown(config):
 		// The CLI accepts only the configured or the prior node here.
@@ -52,10 +46,30 @@ func (d *Draft) planNode(ctx context.Context) {
 // noteStays is left by a plan that keeps the guest's node although allowed_nodes is unknown.
 const noteStays = "node"
 
+// planNodeOfNew plans the configured node of a new guest or the provider's default, and otherwise
+// leaves it unknown.
+func (d *Draft) planNodeOfNew() {
+	isChosenAtApply := spreads(d.Config) || d.hasUnknownAllowedNodes()
+	switch config := d.Config.Values["node"]; {
+	case !settings.IsNull(config):
+		d.Plan.Values["node"] = config
+	case !isChosenAtApply && d.Defaults.Node != "" && d.allowsNode(d.Defaults.Node):
+		d.Plan.SetNode(d.Defaults.Node)
+	default:
+		d.Plan.SetUnknown("node")
+	}
+}
+
+// allowsNode reports whether allowed_nodes contains a node, or is not set.
+func (d *Draft) allowsNode(node string) bool {
+	allowed := d.Config.AllowedNodes()
+	return len(allowed) == 0 || slices.Contains(allowed, node)
+}
+
 // hasUnknownAllowedNodes reports whether allowed_nodes, or one of them, is known only at apply.
 func (d *Draft) hasUnknownAllowedNodes() bool {
 	allowed := d.Config.Values["allowed_nodes"] // A template has no such attribute.
-	return allowed != nil && allowed.IsUnknown() || slices.Contains(settings.ItemsOf(allowed), "")
+	return settings.IsUnknown(allowed) || slices.Contains(settings.ItemsOf(allowed), "")
 }
 
 // needsNode reports whether a new guest has no node yet, and one can be chosen in this plan.

@@ -82,14 +82,16 @@ func (d *Draft) CheckProtection() {
 		return
 	}
 	now, planned := settings.Fields(d.current())[protectionName], d.Plan.Values[protectionName]
-	turnsOff := settings.IsFalse(planned) || planned.IsUnknown() || settings.IsNull(planned) && d.Applied.Has(settings.At(protectionName))
+	isRemoved := settings.IsNull(planned) && d.Applied.Has(settings.At(protectionName))
+	turnsOff := settings.IsFalse(planned) || planned.IsUnknown() || isRemoved
 	if !settings.IsTrue(now) || turnsOff {
 		return
 	}
 	for _, slot := range d.Decided.NeedsUnprotected {
-		verb := "changed"
-		if d.Kind.Kind != guestconfig.KindContainer || !d.Kind.configuresSlot(d.Config, slot) && slot != rootSlot {
-			verb = "removed"
+		verb := "removed"
+		stays := d.Kind.configuresSlot(d.Config, slot) || slot == rootSlot
+		if d.Kind.Kind == guestconfig.KindContainer && stays {
+			verb = "changed"
 		}
 		d.Diags.AddAttributeError(settings.At(protectionName), fmt.Sprintf("%s cannot be %s: the %s is protected", slot, verb, d.Kind),
 			fmt.Sprintf("Proxmox VE does not allow that for a protected %s. Set protection = false, which works in the same apply, or leave %s as it is.", d.Kind, slot))
@@ -99,7 +101,8 @@ func (d *Draft) CheckProtection() {
 // turnsProtectionOff reports whether the plan shows that the guest ends up unprotected.
 func (a *Apply) turnsProtectionOff() bool {
 	at := settings.At(protectionName)
-	return a.Decided.Removed.Has(at) || settings.IsFalse(a.Managed.Values[protectionName]) && !a.Leaves(at)
+	writesFalse := settings.IsFalse(a.Managed.Values[protectionName]) && !a.Leaves(at)
+	return a.Decided.Removed.Has(at) || writesFalse
 }
 
 // RemoveVolumes readies the guest for the main write: it turns protection off if the plan does and

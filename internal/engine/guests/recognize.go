@@ -43,7 +43,8 @@ func (k *Kind) Inspect(
 		return guest, inspection, err
 	}
 	seen := state.Clone()
-	if k.reportAddresses(seen, config, guestnet.FoundAddresses{}, nil, false); !maps.Equal(guestnet.MACs(seen), macs) {
+	k.reportAddresses(seen, config, guestnet.FoundAddresses{}, nil, false)
+	if !maps.Equal(guestnet.MACs(seen), macs) {
 		return guest, inspection, nil
 	}
 	guest.SMBIOSUUID, guest.CTime, guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()

@@ -20,7 +20,7 @@ import (
 type Refresh struct {
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
-	// State is the prior state. Look is the result of inspecting the guest.
+	// State is the prior state. Inspection is the result of inspecting the guest.
 	State      settings.Document
 	Guest      proxmox.Guest
 	Inspection proxmox.Inspection
@@ -120,7 +120,8 @@ func (f *Refresh) GoneReason() string { return f.Inspection.Err(f.Guest).Error()
 // configuration lacks some of them, so the state keeps the planned values.
 func (f *Refresh) isBeingCreated() bool {
 	lock := f.Inspection.Config.Lock()
-	return !f.Importing && (lock == "clone" || lock == "create")
+	isCopying := lock == "clone" || lock == "create"
+	return !f.Importing && isCopying
 }
 
 // Read returns the refreshed state for the attributes that VMs and containers share.

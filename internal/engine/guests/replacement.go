@@ -91,12 +91,14 @@ func (r *Resource) checkTainted(ctx context.Context, d *Draft, vmid int) {
 	name, run := d.Config.Text(r.Kind.NameAttribute), r.Data.Replacements()
 	for _, guest := range run.Unplanned() {
 		byName := vmid == 0 && name != "" && guest.Name == name
-		if guest.Kind != r.Kind.Kind || guest.VMID != vmid && !byName {
+		matches := guest.VMID == vmid || byName
+		if guest.Kind != r.Kind.Kind || !matches {
 			continue
 		}
 		var found diag.Diagnostics
 		r.checkLoss(ctx, losses.Loss{Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName}, &found)
-		if byName && found.HasError() && r.getsPlanned(ctx, guest.VMID) || !run.TakeUnplanned(guest.VMID) {
+		isNotTainted := byName && found.HasError() && r.getsPlanned(ctx, guest.VMID)
+		if isNotTainted || !run.TakeUnplanned(guest.VMID) {
 			continue
 		}
 		d.Diags.Append(found...)

@@ -100,7 +100,8 @@ func leaving(run *rolling.Run, client *proxmox.Client, kind *Kind, state setting
 // loadNotReady finds out whether an earlier apply left the member not ready. The state does not tell
 // if that apply also added rolling_update, or if a container is missing in its reinstall.
 func (a *Apply) loadNotReady(ctx context.Context) (err error) {
-	if a.turn.notReady = settings.IsFalse(rollingFields(a.State)["ready"]); a.turn.notReady || a.turn.member == nil {
+	a.turn.notReady = settings.IsFalse(rollingFields(a.State)["ready"])
+	if a.turn.notReady || a.turn.member == nil {
 		return nil
 	}
 	if a.turn.notReady, err = a.turn.member.WasLeftNotReady(ctx); err != nil {
@@ -129,7 +130,8 @@ func (a *Apply) join(ctx context.Context) {
 
 // admit fails before the first change if the update needs a turn that it cannot get.
 func (a *Apply) admit(ctx context.Context) error {
-	if a.Unprovisioned || !a.Decided.ReplacesVolumes && !a.Decided.NeedsRestart && !a.Decided.StopsToMove && !a.restartsToMigrate() {
+	goesDown := a.Decided.ReplacesVolumes || a.Decided.NeedsRestart || a.Decided.StopsToMove || a.restartsToMigrate()
+	if a.Unprovisioned || !goesDown {
 		return nil
 	}
 	defer a.turn.deadline.Suspend()()
@@ -150,7 +152,8 @@ func (a *Apply) TakeTurn(ctx context.Context) error {
 	resume := a.turn.deadline.Suspend()
 	taken, err := m.TakeTurn(ctx)
 	resume()
-	if a.turn.taken = err == nil; !taken {
+	a.turn.taken = err == nil
+	if !taken {
 		return err
 	}
 	wasReady := !a.turn.notReady
@@ -233,7 +236,8 @@ func (a *Apply) retag(ctx context.Context, change func(*codec.FleetTags)) error 
 func (a *Apply) retagging(config *guestconfig.Config, change func(*codec.FleetTags)) proxmox.ConfigUpdate {
 	user, current := codec.SplitTags(config.Wanted(tagsName))
 	tags := a.fleetTags(current)
-	if change(&tags); tags == current {
+	change(&tags)
+	if tags == current {
 		return proxmox.ConfigUpdate{}
 	}
 	return proxmox.ConfigUpdate{Set: map[string]string{tagsName: tags.Join(user)}}
@@ -247,7 +251,8 @@ func (a *Apply) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 	}
 	_, err := lifecycle.Configure(ctx, a.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return a.retagging(config, func(tags *codec.FleetTags) {
-			if tags.NotReady = true; guest.VMID != a.Guest.VMID {
+			tags.NotReady = true
+			if guest.VMID != a.Guest.VMID {
 				tags.StandsFor, tags.AntiAffinity = a.Guest.VMID, ""
 			}
 		}), nil
@@ -276,7 +281,8 @@ func (a *Apply) fleetTags(current codec.FleetTags) codec.FleetTags {
 func (a *Apply) writeFleetTags(w *settings.Writer, config *guestconfig.Config) {
 	_, current := codec.SplitTags(config.Wanted(tagsName))
 	tags := a.fleetTags(current)
-	if tags == current && (current == codec.FleetTags{} || w.Desired[tagsName] == w.Actual[tagsName]) {
+	wouldKeepThem := current == codec.FleetTags{} || w.Desired[tagsName] == w.Actual[tagsName]
+	if tags == current && wouldKeepThem {
 		return
 	}
 	w.Desired[tagsName], w.Actual[tagsName] = tags.Join(w.Desired[tagsName]), config.Wanted(tagsName)

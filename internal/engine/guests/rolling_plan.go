@@ -135,8 +135,10 @@ func (d *Draft) checkAgreement(group string, planned *plannedGroup) {
 // mayGoDown reports whether the update may take a running member down.
 func (d *Draft) mayGoDown() bool {
 	runs := d.State.Provisioned() && d.State.Status() == PowerRunning && shouldRun(d.Plan) && len(d.Replaces) == 0
-	restarts := d.Kind.Kind == guestconfig.KindContainer && (d.Moves() || d.Plan.Values["provisioned"].IsUnknown())
-	return runs && (d.RunsReinstall || d.Decided.Restarts || restarts)
+	moves := d.Moves() || d.Plan.Values["provisioned"].IsUnknown()
+	stopsToMove := d.Kind.Kind == guestconfig.KindContainer && moves
+	goesDown := d.RunsReinstall || d.Decided.Restarts || stopsToMove
+	return runs && goesDown
 }
 
 // announceTurn warns that the member is taken down in its turn. The CLI folds the warnings of a group.

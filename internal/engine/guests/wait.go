@@ -40,7 +40,7 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error))
 			return nil
 		case ctx.Err() != nil:
 			return &WaitError{What: what, Err: ctx.Err()} // The request that it ended is not the cause.
-		case err != nil && (apierrors.IsPermission(err) || apierrors.IsAgentRefusal(err)):
+		case apierrors.IsPermission(err), apierrors.IsAgentRefusal(err):
 			return &WaitError{What: what, Err: err}
 		case err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err):
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
@@ -112,7 +113,7 @@ func (v readyValidator) ValidateString(_ context.Context, req validator.StringRe
 }
 
 func checkReadyURL(text string) error {
-	if parsed, err := url.Parse(textfile.Value(text)); err != nil || parsed.Hostname() == "" || parsed.Scheme != "http" && parsed.Scheme != "https" {
+	if parsed, err := url.Parse(textfile.Value(text)); err != nil || parsed.Hostname() == "" || !slices.Contains([]string{"http", "https"}, parsed.Scheme) {
 		return fmt.Errorf("it must be an HTTP or HTTPS URL, such as %s", "https://10.0.0.11:2379/health")
 	}
 	return nil

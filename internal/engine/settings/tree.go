@@ -361,6 +361,9 @@ func IsNull(value attr.Value) bool {
 	return value == nil || value.IsNull()
 }
 
+// IsUnknown reports whether a value is unknown until apply. nil is not.
+func IsUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
+
 // IsKnown reports whether a value is known and not null.
 func IsKnown(value attr.Value) bool {
 	return !IsNull(value) && !value.IsUnknown()

@@ -51,7 +51,9 @@ func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestco
 func addressing(config *guestconfig.Config) map[string]guestnet.Addressing {
 	given := map[string]guestnet.Addressing{}
 	for key, value := range guests.EffectiveValues(config) {
-		if how := guestnet.AddressingOf(value); networkGroup.Has(key) && (how.Dynamic || len(how.Static) > 0) {
+		how := guestnet.AddressingOf(value)
+		hasAddress := how.Dynamic || len(how.Static) > 0
+		if networkGroup.Has(key) && hasAddress {
 			given[key] = how
 		}
 	}

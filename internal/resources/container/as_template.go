@@ -110,7 +110,8 @@ func (d *containerDraft) checkAsTemplate() {
 		refuse("power", "A template never runs.")
 	}
 	for slot, mount := range d.Elements(mountGroup.Name) {
-		if volid := settings.TextOf(mount["volume"]); !settings.IsNull(mount["volume"]) && (d.Creates() || volid != codec.VolumeIn(d.Device(slot))) {
+		isMounted := !d.Creates() && settings.TextOf(mount["volume"]) == codec.VolumeIn(d.Device(slot))
+		if !settings.IsNull(mount["volume"]) && !isMounted {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "A container template cannot mount an existing volume or a path of the node",
 				"Proxmox VE converts all of a template's volumes, and cannot clone a bind mount. Mount it in the clones.")
 		}

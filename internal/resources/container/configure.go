@@ -79,7 +79,8 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
-			return otherVolumes.Has(key) && !stays || isFromTemplate(key, a.State.Text("template"))
+			isRemovedVolume := otherVolumes.Has(key) && !stays
+			return isRemovedVolume || isFromTemplate(key, a.State.Text("template"))
 		})
 		planned = settings.Planner{Applied: a.Decided.Removed, Whole: true}.Object(table, path.Empty(), config, kind.AllSettings(had))
 		w.Applied = settings.Applied{}
@@ -105,7 +106,13 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 // isFromTemplate reports whether PVE derived a key from the container's template, so that a reinstall
 // does not carry it over. Only a .tar file can be an OCI image.
 func isFromTemplate(key, template string) bool {
-	return key == "ostype" || key == "arch" || strings.HasSuffix(template, ".tar") && (key == "entrypoint" || key == "env" || key == "cmode")
+	switch key {
+	case "ostype", "arch":
+		return true
+	case "entrypoint", "env", "cmode":
+		return strings.HasSuffix(template, ".tar")
+	}
+	return false
 }
 
 // compare returns all changes to a container's configuration as one update. The marker is kept.

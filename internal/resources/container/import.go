@@ -25,7 +25,8 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		r.Import(ctx, req, resp)
 		return
 	}
-	if templates.Import(ctx, req, resp); !resp.Diagnostics.HasError() {
+	templates.Import(ctx, req, resp)
+	if !resp.Diagnostics.HasError() {
 		state := settings.Load(ctx, resp.State, &resp.Diagnostics)
 		state.Values[asTemplate] = types.BoolValue(true)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)

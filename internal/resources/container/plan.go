@@ -141,7 +141,8 @@ func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) 
 // planPrivilege plans unprivileged. Changing it forces replacement.
 func (d *containerDraft) planPrivilege() {
 	config := d.Config.Values["unprivileged"]
-	if !d.Creates() && (settings.IsNull(config) || d.KeepUndecided("unprivileged", true)) {
+	isLeftAsItIs := !d.Creates() && settings.IsNull(config)
+	if isLeftAsItIs || d.KeepUndecided("unprivileged", true) {
 		return
 	}
 	d.Plan.Values["unprivileged"] = config
@@ -220,7 +221,8 @@ func triggered(plan, state settings.Document) bool {
 // mayTrigger reports whether an unknown trigger may cause a reinstall.
 func (d *containerDraft) mayTrigger() bool {
 	want := d.Plan.Reinstall()["trigger"]
-	return (isUnknown(want) || d.HasUnknown("reinstall")) && !settings.IsNull(d.State.Values["reinstall"])
+	isUndecided := isUnknown(want) || d.HasUnknown("reinstall")
+	return isUndecided && !settings.IsNull(d.State.Values["reinstall"])
 }
 
 // warnNewTrigger warns that a newly added trigger has no effect yet.

@@ -110,7 +110,7 @@ func (d *containerDraft) recordPlanned(c *guests.Checker) {
 		if settings.IsKnown(sizes[slot]) && settings.BytesOf(sizes[slot]) == 0 {
 			volume.Format = proxmox.FormatSubvolume
 		}
-		if volume.Storage != "" && (storage == nil || !storage.IsUnknown()) {
+		if volume.Storage != "" && !settings.IsUnknown(storage) {
 			volumes[slot] = volume
 		}
 	}

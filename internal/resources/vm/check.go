@@ -132,7 +132,8 @@ func (d *vmDraft) checkAddressConfigured() {
 	}
 	drives := slices.Collect(maps.Values(template.CDROMs()))
 	isWindows := strings.HasPrefix(cmp.Or(d.Plan.Text("os_type"), template.Get("ostype")), "w")
-	if isWindows || settings.IsNull(cloudInit) && !slices.ContainsFunc(drives, codec.Disk.IsCloudInit) {
+	hasDrive := !settings.IsNull(cloudInit) || slices.ContainsFunc(drives, codec.Disk.IsCloudInit)
+	if isWindows || !hasDrive {
 		return
 	}
 	for key := range template.Current {

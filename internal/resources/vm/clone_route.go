@@ -85,7 +85,10 @@ func hostDeviceSlot(template *guestconfig.Config) string {
 // isPassthrough reports whether a slot contains a PCI or USB device given by its host address.
 func isPassthrough(slot, value string) bool {
 	host, _ := settings.Prop{Name: "host", Bare: true}.Get(value)
-	return host != "" && (vmsettings.PCIGroup.Has(slot) || vmsettings.USBGroup.Has(slot) && !strings.EqualFold(host, "spice"))
+	if vmsettings.USBGroup.Has(slot) {
+		return host != "" && !strings.EqualFold(host, "spice")
+	}
+	return host != "" && vmsettings.PCIGroup.Has(slot)
 }
 
 // checkCopy returns an error if PVE cannot copy one of a template's drives to the target node and
@@ -131,7 +134,8 @@ func driveStorages(template *guestconfig.Config) map[string]string {
 	storages := map[string]string{}
 	for slot, value := range template.Current {
 		drive, err := codec.ParseDisk(value)
-		if err == nil && (vmsettings.DisksGroup.Has(slot) || vmsettings.EFIGroup.Has(slot) || vmsettings.TPMGroup.Has(slot)) && drive.Storage() != "" {
+		isDrive := vmsettings.DisksGroup.Has(slot) || vmsettings.EFIGroup.Has(slot) || vmsettings.TPMGroup.Has(slot)
+		if err == nil && isDrive && drive.Storage() != "" {
 			storages[slot] = drive.Storage()
 		}
 	}

@@ -48,7 +48,9 @@ func driveLocationOf(config *guestconfig.Config) driveLocation {
 
 // differsFrom reports whether a drive is not where p requires it.
 func (p driveLocation) differsFrom(prior driveLocation) bool {
-	return p.slot != "" && p.slot != prior.slot || p.storage != "" && p.storage != prior.storage
+	otherSlot := p.slot != "" && p.slot != prior.slot
+	otherStorage := p.storage != "" && p.storage != prior.storage
+	return otherSlot || otherStorage
 }
 
 // driveInState returns the location of a VM's cloud-init drive according to its state.
@@ -67,7 +69,7 @@ func movesCloudInitDrive(config, state settings.Document) bool {
 // hasUnknownDriveLocation reports whether the drive's slot or storage is known only at apply.
 func hasUnknownDriveLocation(config settings.Document) bool {
 	cloudInit := settings.Fields(config.Values[vmsettings.CloudInitGroup.Name])
-	return cloudInit != nil && (cloudInit[vmsettings.DriveSlotName].IsUnknown() || cloudInit[vmsettings.DriveStorageName].IsUnknown())
+	return settings.IsUnknown(cloudInit[vmsettings.DriveSlotName]) || settings.IsUnknown(cloudInit[vmsettings.DriveStorageName])
 }
 
 // checkCloudInitDrive rejects an occupied slot, and a move while the VM is running: PVE allows only
@@ -176,7 +178,8 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {
 		before, _ := vmsettings.NICMAC{}.Get(config.Wanted(key))
 		after, _ := vmsettings.NICMAC{}.Get(update.Set[key])
-		return guests.CloudInitKey.MatchString(key) || guestconfig.NetworkSlots.Has(key) && before != after
+		changesMAC := guestconfig.NetworkSlots.Has(key) && before != after
+		return guests.CloudInitKey.MatchString(key) || changesMAC
 	})
 }
 

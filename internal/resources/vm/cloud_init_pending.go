@@ -60,7 +60,11 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 	}
 	prior, had := seedOf(ctx, d.State.Values["seed"], d.Diags)
 	otherID := settings.IsKnown(planned.InstanceID) && !planned.InstanceID.Equal(prior.InstanceID)
-	return planned.VolumeID.IsUnknown() && (!had || otherID || !planned.SameInputs(prior.Model) || d.Differs("name") && planned.HostName.IsNull())
+	if !planned.VolumeID.IsUnknown() {
+		return false
+	}
+	otherHostName := d.Differs("name") && planned.HostName.IsNull()
+	return !had || otherID || !planned.SameInputs(prior.Model) || otherHostName
 }
 
 // instanceInputs are the attributes of a seed from which its instance id is derived.

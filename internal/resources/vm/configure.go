@@ -285,8 +285,10 @@ func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	given := settings.Fields(a.Managed.Values["cloud_init"])
 	password := given["password_wo"]
 	changed := !settings.IsSame(given["password_wo_version"], settings.Fields(a.State.Values["cloud_init"])["password_wo_version"])
+	isAdded := a.Decided.Applied.Has(here) && !a.Applied.Has(here)
+	isDue := a.Unprovisioned || changed || isAdded
 	switch {
-	case settings.IsKnown(password) && (a.Unprovisioned || changed || a.Decided.Applied.Has(here) && !a.Applied.Has(here)):
+	case settings.IsKnown(password) && isDue:
 		update.Set["cipassword"] = textfile.Decode(settings.TextOf(password))
 	case settings.IsNull(password) && a.Decided.Removed.Has(here):
 		update.Delete = append(update.Delete, "cipassword")

@@ -167,10 +167,8 @@ func (a *vmApply) watch(ctx context.Context, what string, limit time.Duration, d
 		switch {
 		case err == nil && done(status):
 			return true, nil
-		case apierrors.IsNotFound(err), err != nil && (waited >= limit || !apierrors.CanKeepPolling(err)):
+		case apierrors.IsNotFound(err), err != nil && !apierrors.CanKeepPolling(err), waited >= limit:
 			return false, err
-		case waited >= limit:
-			return false, nil
 		case clock.Now().Sub(logged) >= logEvery:
 			logged = clock.Now()
 			progress(fmt.Sprintf("VM %d: waiting for %s", a.Guest.VMID, what))

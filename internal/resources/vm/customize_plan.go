@@ -59,7 +59,7 @@ func (d *vmDraft) planCustomize(ctx context.Context) {
 	case !settings.IsNull(config):
 		for _, name := range seedconfig.CustomizeInputs {
 			switch want, prior := settings.Fields(config)[name], settings.Fields(state)[name]; {
-			case want.IsUnknown() || !prior.IsNull() && !isFullyKnown(ctx, want):
+			case want.IsUnknown(), !prior.IsNull() && !isFullyKnown(ctx, want):
 				d.Plan.KeepPrior(at.AtName(name), d.State)
 				d.WarnUndecided(at.AtName(name))
 			case !want.Equal(prior):
@@ -92,7 +92,9 @@ func (d *vmDraft) cannotResume(ctx context.Context) bool {
 		return record.Recipe != ""
 	}
 	recipe := wanted.Recipe(ctx)
-	return marker.Creating && (record.Stage == lifecycle.CustomizeFailed || recipe != "" && recipe != record.Recipe)
+	otherRecipe := recipe != "" && recipe != record.Recipe
+	isUnusable := record.Stage == lifecycle.CustomizeFailed || otherRecipe
+	return marker.Creating && isUnusable
 }
 
 // checkCustomize checks that a new template can boot with its seed.

@@ -74,7 +74,8 @@ func (d *vmDraft) usesOfNew() []tfbase.Use {
 		uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
 	}
 	for _, image := range slices.Concat(slices.Collect(maps.Values(d.freshImages())), slices.Collect(maps.Values(d.sources))) {
-		if image == "" || d.Decided.RestoresOldDisks && codec.VolumeOwner(image) == d.State.VMID() {
+		isOldDisk := d.Decided.RestoresOldDisks && codec.VolumeOwner(image) == d.State.VMID()
+		if image == "" || isOldDisk {
 			continue
 		}
 		storage, _, _ := codec.SplitVolID(image)
@@ -127,8 +128,9 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 		return
 	}
 	volume, exists, err := c.Client.View.Importable(ctx, c.Node, image)
+	isListed := err == nil && exists
 	switch {
-	case copies && (err != nil || !exists): // Copying another VM's disk does not require the privilege to list it.
+	case copies && !isListed: // Copying another VM's disk does not require the privilege to list it.
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
 	case !exists:

@@ -118,7 +118,8 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 	imported := settings.Fields(settings.Entries(d.State.Values[vmsettings.DisksGroup.Name])[slot])
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device"} {
 		// A generated configuration repeats the volume's attributes.
-		if !settings.IsNull(disk[name]) && (had != settings.TextOf(disk[vmsettings.HeldName]) || !disk[name].Equal(imported[name])) {
+		isRepeated := had == settings.TextOf(disk[vmsettings.HeldName]) && settings.IsSame(disk[name], imported[name])
+		if !settings.IsNull(disk[name]) && !isRepeated {
 			d.Diags.AddAttributeError(heldAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is a proxmox_volume", name, slot),
 				"Remove this attribute from the disk. Size, storage and format are set on the proxmox_volume.")
 			ok = false

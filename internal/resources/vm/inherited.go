@@ -29,7 +29,8 @@ func effectiveAttribute() schema.Attribute {
 
 // Report plans the VM-specific attributes that are reported even if they are not configured.
 func (d *vmDraft) Report() {
-	if d.Unfinished() || d.State.Exists() && d.changesEffective() {
+	changesExisting := d.State.Exists() && d.changesEffective()
+	if d.Unfinished() || changesExisting {
 		d.Plan.SetUnknown(effectiveName)
 	}
 	if d.Creates() && d.Defaults.ReportInherited && settings.IsNull(d.Plan.Values["storage"]) {

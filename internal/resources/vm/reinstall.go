@@ -42,7 +42,8 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	}
 	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != vmreinstall.SwapKept)
 	if err != nil {
-		return a.unstageIfHalted(ctx, err, resumed && (begun.Again || begun.Swapped(config)))
+		wasSwapped := begun.Again || begun.Swapped(config)
+		return a.unstageIfHalted(ctx, err, resumed && wasSwapped)
 	}
 	if err := a.serve(ctx, swap); err != nil {
 		return a.goBack(ctx, swap, err)
@@ -157,7 +158,8 @@ func diskSources(config, plan settings.Document, known []string, vm, template *g
 		given := settings.Fields(config.Disks()[slot])
 		planned := settings.Fields(plan.Disks()[slot])
 		isOwn := disk.Storage() != "" && !codec.IsForeign(disk.Volume, vm.VMID) && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
-		if !isOwn || given == nil && !slices.Contains(known, slot) || slices.Contains(keptDisks(plan), slot) {
+		isKnown := given != nil || slices.Contains(known, slot)
+		if !isOwn || !isKnown || slices.Contains(keptDisks(plan), slot) {
 			continue
 		}
 		source := cmp.Or(settings.TextOf(given["import_from"]), templateDisk(vm, template, bootDisk(vm, plan), slot), settings.TextOf(planned["import_from"]))
@@ -187,7 +189,8 @@ func templateDisk(vm, template *guestconfig.Config, boot, slot string) string {
 // reinstallTemplate reads the template that the VM is reinstalled from. It returns nil if the VM
 // has none, or now configures an image instead of a template.
 func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*guestconfig.Config, error) {
-	if plan.Integer("template") == 0 || settings.IsNull(config.Values["template"]) && len(configuredImages(config)) > 0 {
+	usesImage := settings.IsNull(config.Values["template"]) && len(configuredImages(config)) > 0
+	if plan.Integer("template") == 0 || usesImage {
 		return nil, nil
 	}
 	return readTemplate(ctx, client, plan.Integer("template"))

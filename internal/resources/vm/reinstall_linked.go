@@ -28,7 +28,10 @@ func (d *vmDraft) staysLinked(slot string) bool {
 		differs := func(name, actual string) bool {
 			return !settings.IsNull(volume[name]) && settings.TextOf(volume[name]) != actual
 		}
-		stays = stays && (configured != slot || !differs("storage", disk.Storage()) && !differs("format", disk.VolumeFormat()))
+		moves := differs("storage", disk.Storage()) || differs("format", disk.VolumeFormat())
+		if configured == slot && moves {
+			stays = false
+		}
 	})
 	return stays
 }
@@ -47,7 +50,8 @@ func (d *vmDraft) checkStillLinked(c *guests.Checker) {
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		mayBeReplaced := !d.sourcesKnown && d.vm.Disks()[slot].Volume != "" && !slices.Contains(keptDisks(d.Plan), slot)
 		goes := mayBeReplaced || slices.Contains(swap.Old, volumes[slot]) || slices.Contains(removed, slot)
-		if goes || !d.staysLinked(slot) || slot == vmreinstall.EFISlot && d.Decided.CopiesEFIDisk {
+		isCopied := slot == vmreinstall.EFISlot && d.Decided.CopiesEFIDisk
+		if goes || !d.staysLinked(slot) || isCopied {
 			continue
 		}
 		template := codec.Disk{Volume: volumes[slot]}.BaseOwner()

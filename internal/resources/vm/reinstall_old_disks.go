@@ -32,13 +32,15 @@ func (d *vmDraft) oldDisks() []string {
 // decideOldDisks decides when the apply may delete the old disks.
 func (d *vmDraft) decideOldDisks() guests.OldDisks {
 	r := d.reinstalls
-	if len(d.oldDisks()) == 0 || !r.saved.Swapped && !r.saved.Again || d.Decided.RestoresOldDisks {
+	wasSwapped := r.saved.Swapped || r.saved.Again
+	if len(d.oldDisks()) == 0 || !wasSwapped || d.Decided.RestoresOldDisks {
 		return guests.DeleteOldDisks
 	}
 	runs := d.WillRun(!r.saved.Stopped && !r.saved.Kept)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
 	neverTried := r.saved.Stopped && !r.saved.Again && !r.saved.Kept && d.State.Status() == guests.PowerStopped
-	dropsChecks := (r.saved.Kept || guests.ChecksReadiness(d.State)) && !r.replacesDisks(d.Plan)
+	hadChecks := r.saved.Kept || guests.ChecksReadiness(d.State)
+	dropsChecks := hadChecks && !r.replacesDisks(d.Plan)
 	switch {
 	case runs && guests.ChecksReadiness(d.Plan):
 		return guests.DeleteOldDisksOnceReady

@@ -104,27 +104,41 @@ func (r *reinstallDecision) decide(config, plan, state settings.Document) {
 		r.wanted = r.saved.From != "" && r.saved.From == sourceDigest(plan) && !r.hasSwapped(plan)
 		return
 	}
-	compare := func(want, had attr.Value) {
-		r.possible = r.possible || isUnknown(want)
-		r.wanted = r.wanted || settings.IsKnown(want) && !want.Equal(had)
-	}
 	if knowsTemplate(state) {
-		compare(config.Values["template"], state.Values["template"])
+		r.compare(config.Values["template"], state.Values["template"])
 	}
 	if had := triggerOf(state); had != nil {
 		r.possible = r.possible || isUnknown(config.Values[vmsettings.ReinstallGroup.Name])
-		compare(triggerOf(config), had)
+		r.compare(triggerOf(config), had)
 	}
-	fromTemplate := knowsTemplate(state) && isClone(state) && settings.IsNull(config.Values["template"])
+	r.compareImages(config, state)
+	// If a reinstall was killed after its swap, the disks do not match the state.
+	swappedToOther := r.saved.Swapped && !r.hasSwapped(plan)
+	awaitsSecondSwap := r.saved.Again && !r.saved.Swapped
+	r.wanted = r.wanted || swappedToOther || awaitsSecondSwap
+}
+
+// compareImages compares the image of each disk that has a source and is not kept.
+func (r *reinstallDecision) compareImages(config, state settings.Document) {
+	leavesTemplate := knowsTemplate(state) && isClone(state) && settings.IsNull(config.Values["template"])
 	for slot := range state.Devices() {
-		had, image := imageOf(state, slot), imageOf(config, slot)
-		hasSource := !settings.IsNull(had) || fromTemplate && guestconfig.DiskSlots.Has(slot) && strings.HasSuffix(slot, "0")
+		had := imageOf(state, slot)
+		wasTemplateDisk := leavesTemplate && guestconfig.DiskSlots.Has(slot) && strings.HasSuffix(slot, "0")
+		hasSource := !settings.IsNull(had) || wasTemplateDisk
 		if hasSource && !slices.Contains(keptDisks(config), slot) {
-			compare(image, had)
+			r.compare(imageOf(config, slot), had)
 		}
 	}
-	// If a reinstall was killed after its swap, the disks do not match the state.
-	r.wanted = r.wanted || r.saved.Swapped && !r.hasSwapped(plan) || r.saved.Again && !r.saved.Swapped
+}
+
+// compare records whether one part of the source changes, or may change.
+func (r *reinstallDecision) compare(want, had attr.Value) {
+	switch {
+	case settings.IsUnknown(want):
+		r.possible = true
+	case settings.IsKnown(want) && !want.Equal(had):
+		r.wanted = true
+	}
 }
 
 // hasSwapped reports whether an earlier run already swapped in the planned disks.
@@ -134,7 +148,8 @@ func (r *reinstallDecision) hasSwapped(plan settings.Document) bool {
 
 // replacesDisks reports whether the apply may swap in other disks.
 func (r *reinstallDecision) replacesDisks(plan settings.Document) bool {
-	return r.possible || r.wanted && !r.hasSwapped(plan)
+	awaitsSwap := r.wanted && !r.hasSwapped(plan)
+	return r.possible || awaitsSwap
 }
 
 // inPlace reports whether a different template or image reinstalls the VM instead of replacing it.
@@ -150,8 +165,10 @@ func (d *vmDraft) addsReinstall() bool { return d.inPlace() && triggerOf(d.State
 func (d *vmDraft) planReinstall(ctx context.Context) {
 	r := &d.reinstalls
 	r.decide(d.Config, d.Plan, d.State)
-	d.RunsReinstall = len(d.Replaces) == 0 && (r.wanted || r.possible || r.unfinished)
-	if d.Decided.ReplacesVolumes = d.RunsReinstall && r.wanted; d.Decided.ReplacesVolumes {
+	isDue := r.wanted || r.possible || r.unfinished
+	d.RunsReinstall = len(d.Replaces) == 0 && isDue
+	d.Decided.ReplacesVolumes = d.RunsReinstall && r.wanted
+	if d.Decided.ReplacesVolumes {
 		d.Decided.SourceDigest = sourceDigest(d.Plan)
 		d.Decided.RestoresOldDisks = !r.possible && r.saved.From == d.Decided.SourceDigest && !r.hasSwapped(d.Plan)
 	}
@@ -188,7 +205,8 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
-	if d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx); d.Decided.CopiesEFIDisk {
+	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx)
+	if d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
 		effects[vmreinstall.EFISlot], lines = types.StringValue(diskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
@@ -209,12 +227,13 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 // effectOn returns whether a disk is kept or replaced, and what replaces it.
 func (d *vmDraft) effectOn(slot string) (effect, detail string) {
 	source, replaced := d.sources[slot]
-	switch boot := d.systemDisk(); {
+	getsNewDisk := replaced || slot == d.systemDisk()
+	switch {
 	case source != "" && d.Decided.RestoresOldDisks:
 		return diskReplaced, " by its old disk, " + source
 	case source != "":
 		return diskReplaced, " by a copy of " + source
-	case !d.sourcesKnown && (replaced || slot == boot):
+	case !d.sourcesKnown && getsNewDisk:
 		return diskReplaced, ""
 	case replaced:
 		return diskReplaced, " by an empty disk"
@@ -232,7 +251,8 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	vmid := d.State.VMID()
 	var seen bool
 	var err error
-	if d.vm, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), vmid); !seen {
+	d.vm, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), vmid)
+	if !seen {
 		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Node(), vmid); err != nil {
 			explain.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
 			return false

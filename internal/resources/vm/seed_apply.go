@@ -103,7 +103,8 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	for _, slot := range cloudInitSlots {
 		_, configured := images[slot]
 		_, isDisk := a.Managed.Disks()[slot]
-		if drive, exists := drives[slot]; !configured && !isDisk && (config.Wanted(slot) == "" || exists && drive.Volume == vmsettings.NoMedium) {
+		isEmpty := config.Wanted(slot) == "" || drives[slot].Volume == vmsettings.NoMedium
+		if !configured && !isDisk && isEmpty {
 			return slot
 		}
 	}
@@ -201,7 +202,8 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 		return
 	}
 	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each seedImage) bool {
-		if named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0; named && a.canAccessSeed(ctx, each) {
+		named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0
+		if named && a.canAccessSeed(ctx, each) {
 			return false
 		}
 		users, err := otherUsers(ctx, a.Client, each)
@@ -333,6 +335,9 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 	return ejected, err
 }
 
+// hasNoMedium reports whether a slot has no device, or an empty drive.
+func hasNoMedium(device string) bool { return device == "" || mediumIn(device) == vmsettings.NoMedium }
+
 // restoreSeed reinserts the seed into the drives that are still empty, if the VM is still on the
 // node that has the seed.
 func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[string]string) {
@@ -341,7 +346,7 @@ func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range ejected {
-			if now := config.Wanted(slot); config.Node == fromNode && (now == "" || mediumIn(now) == vmsettings.NoMedium) {
+			if config.Node == fromNode && hasNoMedium(config.Wanted(slot)) {
 				update.Set[slot] = value
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // warnFirstSeed warns that cloud-init treats an existing VM that gets a seed as a new machine.
@@ -36,7 +35,7 @@ func (d *vmDraft) seedNeedsDrive() bool {
 	}
 	free := func(slot string) bool {
 		_, configured := d.Config.CDROMs()[slot]
-		return !configured && (d.Device(slot) == "" || mediumIn(d.Device(slot)) == vmsettings.NoMedium)
+		return !configured && hasNoMedium(d.Device(slot))
 	}
 	if drive := guests.CloudInitDrive(d.State.Devices()); drive != "" && d.Config.CDROMs()[drive] == nil {
 		return false

@@ -40,9 +40,11 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		given.InstanceID = types.StringNull()
 		d.Config.Values["seed"] = seedValue(ctx, d.Config, given, d.Diags)
 	}
+	isSecretOrPinned := given.UsesSecrets() || pinned
+	keepsContext := c != nil && isSecretOrPinned && !d.Differs("name") && !d.MACsChange()
 	planned, err := seedconfig.Draft{
 		Config: given.Model, State: prior.Model, Exists: prior.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(prior.Storage),
-		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || c != nil && (given.UsesSecrets() || pinned) && !d.Differs("name") && !d.MACsChange(),
+		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || keepsContext,
 	}.Plan(ctx)
 	if err != nil {
 		d.Diags.AddAttributeError(settings.At("seed"), "Cannot build the seed", err.Error())
@@ -64,7 +66,11 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 // unknown.
 func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	name := d.Plan.Values["name"]
-	if d.Creates() || !settings.IsKnown(name) || !given.Interfaces.IsNull() && (d.MACsChange() || settings.IsNull(d.State.Values["addresses"])) {
+	if d.Creates() || !settings.IsKnown(name) {
+		return nil
+	}
+	knowsMACs := !d.MACsChange() && !settings.IsNull(d.State.Values["addresses"])
+	if !given.Interfaces.IsNull() && !knowsMACs {
 		return nil
 	}
 	uid := d.Plan.UID() // The state has none until an adopted VM is marked.
@@ -99,7 +105,8 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 func (d *vmDraft) touchSeedDrive() {
 	drive, slot := driveInState(d.State).slot, settings.TextOf(d.Plan.Seed()["slot"])
 	addsSeed := settings.IsNull(d.State.Values["seed"]) && settings.IsKnown(d.Plan.Values["seed"])
-	if addsSeed && drive != "" && (slot == "" || slot == drive) && d.keepsRunning() {
+	mayTakeDrive := slot == "" || slot == drive
+	if addsSeed && drive != "" && mayTakeDrive && d.keepsRunning() {
 		d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, drive)
 	}
 	for _, document := range []settings.Document{d.State, d.Plan} {

@@ -81,8 +81,9 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	client, diags, state, guest, inspection := f.Client, f.Diags, f.State, f.Guest, f.Inspection
+	leftSomething := func() bool { return f.HasLeftovers(ctx) || leavesCustomizeSeed(ctx, client, state, diags) }
 	switch {
-	case f.Gone() && (f.HasLeftovers(ctx) || leavesCustomizeSeed(ctx, client, state, diags)):
+	case f.Gone() && leftSomething():
 		state.Values["provisioned"] = types.BoolValue(false)
 		state.Save(ctx, &resp.State.Raw, diags)
 		r.RecordRefreshed(ctx, state, f.Private, diags)
@@ -106,7 +107,8 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		templateKind.ReadImported(state, inspection.Config)
 	}
 	state.Put(reader.Object(templateTable, "", state.Object()))
-	if state.Values["node"] = types.StringValue(inspection.Node); inspection.Ownership.Owned() {
+	state.SetNode(inspection.Node)
+	if inspection.Ownership.Owned() {
 		state.Values["uid"] = types.StringValue(guest.UID)
 		guests.SaveIdentity(ctx, resp.Identity, state, diags)
 	}

@@ -18,7 +18,9 @@ import (
 // drive, the cloud-init drive and a migration.
 func (d *vmDraft) uses() []tfbase.Use {
 	var uses []tfbase.Use
-	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) || movesCloudInitDrive(d.Config, d.State) {
+	drive, seen := d.cloudInitDrive()
+	addsDrive := seen && drive == "" && !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name])
+	if addsDrive || movesCloudInitDrive(d.Config, d.State) {
 		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
 	if image := d.Plan.Seed()["volume_id"]; image != nil && image.IsUnknown() {
@@ -104,8 +106,10 @@ func (d *vmDraft) usesOfDropped() []tfbase.Use {
 func (d *vmDraft) spareSeed(need privileges.Need) bool {
 	drive, _ := d.cloudInitDrive()
 	slot := d.Config.Seed()["slot"]
-	replaced := drive != "" && (!settings.IsKnown(slot) || settings.TextOf(slot) == drive)
-	return need.Object() == "iso" || need.Privilege == "VM.Config.Cloudinit" && !replaced
+	inOtherSlot := settings.IsKnown(slot) && settings.TextOf(slot) != drive
+	keepsDrive := drive == "" || inOtherSlot
+	isForKeptDrive := need.Privilege == "VM.Config.Cloudinit" && keepsDrive
+	return need.Object() == "iso" || isForKeptDrive
 }
 
 // cloudInitDrive returns the slot of the cloud-init drive in the guest, or in a new guest's
