@@ -19,10 +19,10 @@ func TestAccBootstrapImages(t *testing.T) {
 		t.Errorf("with a storage for backups, the script made the changes %v (%v), want a refusal:\n%s", changes, err, output)
 	}
 
-	n.run(t, []string{"EXTRA_GUEST_PRIVS=VM.GuestAgent.FileRead VM.Audit"}, "--env", "role", "seed", "token", "images")
+	n.run(t, []string{"EXTRA_GUEST_PRIVS=VM.Migrate VM.Audit"}, "--env", "role", "seed", "token", "images")
 	var role map[string]int
 	acctest.Must(t, n.hand(t).Call(t.Context(), "GET", "/access/roles/BootstrapGuests", nil, &role))
-	if role["VM.GuestAgent.FileRead"] != 1 {
+	if role["VM.Migrate"] != 1 {
 		t.Errorf("the role lacks the extra privilege: %v", role)
 	}
 	for line := range strings.SplitSeq(n.file(t, "proxmox.env"), "\n") {

@@ -298,7 +298,8 @@ func (n *node) neededOnly(t *testing.T, held proxmox.Permissions, version proxmo
 	needed := map[string]bool{}
 	for _, capability := range privileges.Capabilities() {
 		for _, need := range capability.Needs {
-			if need.Path == "/vms/{vmid}" || need.Path == "/pool/{pool}" {
+			// The source of a reinstall's disks can be a temporary clone in the pool.
+			if need.Path == "/vms/{vmid}" || need.Path == "/pool/{pool}" || capability.Name == "vm.copy-disk" && need.Path == "/vms/{source}" {
 				needed[need.In(version)] = true
 			}
 		}

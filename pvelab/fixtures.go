@@ -148,8 +148,9 @@ func (s *storage) cloudInitName(vmid int) string {
 	return name
 }
 
-// addDefaultTokens creates the tokens of the default lab. The "least" token gets its privileges through
-// the pool, as a careful administrator would grant them.
+// addDefaultTokens creates the tokens of the default lab. The "least" token has what
+// scripts/bootstrap-proxmox-host.sh grants for the lab's storages, templates and bridges; a test of
+// the script compares them.
 func (l *Lab) addDefaultTokens() {
 	const owner = "terraform@pve"
 	l.access.users[owner] = &user{id: owner, enabled: true, tokens: map[string]*token{}}
@@ -207,5 +208,7 @@ var leastGrants = []struct {
 	{"/storage/local-lvm", "PVEDatastoreUser", false},
 	{"/storage/shared-nfs", "PVEDatastoreUser", false},
 	{"/storage/seeds", "TerraformSeeds", false},
-	{"/sdn/zones/localnetwork", "PVESDNUser", true},
+	{"/sdn/zones/localnetwork/vmbr0", "PVESDNUser", true},
+	{"/sdn/zones/localnetwork/vmbr1", "PVESDNUser", true},
+	{"/mapping/usb/terraform-volume-holder", "PVEMappingUser", false},
 }

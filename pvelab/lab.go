@@ -187,7 +187,7 @@ func (l *Lab) CAPEM() []byte { return l.server.ca.PEM }
 func (l *Lab) Fingerprint() string { return l.server.fingerprint(l.opts.Nodes[0]) }
 
 // Token returns the ID and secret of one of the default API tokens: "full", "least" (exactly the
-// privileges that the provider needs) or "nothing" (privilege-separated, with no privileges). Both
+// privileges that the bootstrap script grants) or "nothing" (privilege-separated, with no privileges). Both
 // are "" for any other name.
 func (l *Lab) Token(name string) (id, secret string) {
 	l.mu.Lock()

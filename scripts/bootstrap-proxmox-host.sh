@@ -18,17 +18,18 @@
 #   POOL=terraform                  the pool for guests and VMID reservations
 #   VMID_RANGE=20000-20999          the VMIDs that the provider manages
 #   STORAGES="local-lvm"            storages for disks, the first is the default
-#   BRIDGE=vmbr0
+#   READ_STORAGES=                  storages whose ISO images and container templates guests may use
+#   BRIDGE=vmbr0                    a bridge or VNet
 #   SEED_STORAGE=terraform-seeds    SEED_PATH=/var/lib/terraform-seeds
 #   PVE_USER=terraform@pve          TOKEN=provider
 #   FORCE_TOKEN=true                recreates the token, with a new secret
-#   ROLE_PREFIX=Terraform           the prefix of the roles Guests, Seeds, View and Downloads
-#   EXTRA_GUEST_PRIVS=              more privileges on the pool, such as VM.GuestAgent.FileRead
+#   ROLE_PREFIX=Terraform           the prefix of the roles Guests, Seeds, View, Templates and Downloads
+#   EXTRA_GUEST_PRIVS=              more privileges on the pool, such as VM.Migrate
 #   IMAGE_STORAGE=terraform-images  IMAGE_PATH=/var/lib/terraform-images
 #   TEMPLATE_RANGE=9100-9199        the VMIDs of the templates that the provider builds
 #   EXTRA_SAN_DNS="pve.example.com" additional names for the certificate
 #   FORCE_CERT=true                 replaces an existing custom or ACME certificate
-#   ENDPOINT=https://<fqdn>:8006    the endpoint written to the credentials file
+#   ENDPOINT=https://<fqdn>:8006    written to the credentials file; its host is added to the certificate
 #   TEMPLATE_VMID=9000              TEMPLATE_NAME=debian-13
 #   IMAGE_URL=https://…             with a SHA512SUMS file beside it
 #   IMAGE=                          a file or volume to use instead of IMAGE_URL
@@ -38,6 +39,7 @@ set -eu
 POOL=${POOL:-terraform}
 VMID_RANGE=${VMID_RANGE:-20000-20999}
 STORAGES=${STORAGES:-local-lvm}
+READ_STORAGES=${READ_STORAGES:-}
 BRIDGE=${BRIDGE:-vmbr0}
 SEED_STORAGE=${SEED_STORAGE:-terraform-seeds}
 SEED_PATH=${SEED_PATH:-/var/lib/terraform-seeds}
@@ -61,6 +63,7 @@ ROLE_PREFIX=${ROLE_PREFIX:-Terraform}
 GUEST_ROLE=${ROLE_PREFIX}Guests
 SEED_ROLE=${ROLE_PREFIX}Seeds
 VIEW_ROLE=${ROLE_PREFIX}View
+READ_ROLE=${ROLE_PREFIX}Templates
 DOWNLOAD_ROLE=${ROLE_PREFIX}Downloads
 TOKEN_ID="$PVE_USER!$TOKEN"
 STORAGE=${STORAGES%% *}
@@ -71,17 +74,20 @@ RECORDS=$PVE_DIR/priv/$MARK
 CERT=$PVE_DIR/nodes/$NODE/pveproxy-ssl
 
 # Privileges on the pool and so on its guests. The agent's have another name
-# before Proxmox VE 9.
-GUEST_PRIVS="Pool.Allocate Pool.Audit VM.Allocate VM.Audit VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit
+# before Proxmox VE 9. A reinstall on another node than the template's copies the
+# disks of a temporary clone in the pool, which needs VM.Clone.
+GUEST_PRIVS="Pool.Allocate Pool.Audit VM.Allocate VM.Audit VM.Clone VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit
 VM.Config.Disk VM.Config.HWType VM.Config.Memory VM.Config.Network VM.Config.Options VM.PowerMgmt"
-AGENT_PRIVS_9="VM.GuestAgent.Audit"
+AGENT_PRIVS_9="VM.GuestAgent.Audit VM.GuestAgent.FileRead"
 AGENT_PRIVS_8="VM.Monitor"
 SEED_PRIVS="Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit"
 VIEW_PRIVS="Sys.Audit"
+READ_PRIVS="Datastore.Audit"
 DOWNLOAD_PRIVS="Sys.AccessNetwork"
 
 dry_run=
 images=
+uses_node=
 output=tfvars
 work=
 
@@ -103,7 +109,7 @@ change() {
 check_settings() {
 	for setting in "$POOL" "$VMID_RANGE" "$STORAGES" "$BRIDGE" "$SEED_STORAGE" "$SEED_PATH" "$PVE_USER" "$TOKEN" "$ROLE_PREFIX" \
 		"$EXTRA_SAN_DNS" "${ENDPOINT:-}" "$TEMPLATE_VMID" "$TEMPLATE_NAME" "$IMAGE_URL" "$IMAGE" "$NODE" \
-		"$IMAGE_STORAGE" "$IMAGE_PATH" "$TEMPLATE_RANGE" "$EXTRA_GUEST_PRIVS"; do
+		"$IMAGE_STORAGE" "$IMAGE_PATH" "$TEMPLATE_RANGE" "$EXTRA_GUEST_PRIVS" "$READ_STORAGES"; do
 		case $setting in
 		*[!][A-Za-z0-9\ .,:/@_~%+=-]* | -*) die "invalid setting '$setting': use only letters, digits, spaces and [].,:/@_~%+=-, and no leading -" ;;
 		esac
@@ -118,6 +124,37 @@ check_images() {
 	if printf '%s\n' "$content" | tr ',' '\n' | grep -qvxE 'import|iso|vztmpl'; then
 		die "the storage $IMAGE_STORAGE holds $content, all of which the token could delete: choose another IMAGE_STORAGE"
 	fi
+}
+
+# objects prints each flat JSON object of its input on a line of its own.
+objects() { tr -d ' \n' | tr '}' '\n' | sed 's/$/}/'; }
+
+# field NAME prints that text of each object in its input.
+field() { objects | sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p"; }
+
+# storages_for CONTENT prints the storages in its input whose content matches a pattern.
+storages_for() { objects | grep -E "\"content\":\"[^\"]*($1)" | field storage; }
+
+# require SETTING VALUE WHAT CHOICES fails unless the value is one of the choices.
+require() {
+	printf '%s\n' "$4" | grep -qxF "$2" && return
+	choices=$(printf '%s\n' "$4" | words | tr '\n' ' ')
+	die "$1: $2 is not $3. Choose from: ${choices:-none}"
+}
+
+# check_node rejects storages and bridges that do not exist: Proxmox VE grants a role on any
+# path. Only the default storage has to be on this node.
+check_node() {
+	here=$(get "/nodes/$NODE/storage") || die "cannot list the storages of the node $NODE: check NODE, and run the script as root"
+	require STORAGES "$STORAGE" "a storage for disks on $NODE" "$(printf '%s' "$here" | objects | grep -E '"enabled":"?1' | storages_for 'images|rootdir')"
+	all=$(get /storage)
+	for storage in $STORAGES; do
+		require STORAGES "$storage" "a storage for disks" "$(printf '%s' "$all" | storages_for 'images|rootdir')"
+	done
+	for storage in $READ_STORAGES; do
+		require READ_STORAGES "$storage" "a storage for images or container templates" "$(printf '%s' "$all" | storages_for 'iso|vztmpl|import')"
+	done
+	require BRIDGE "$BRIDGE" "a bridge or VNet on $NODE" "$(get "/nodes/$NODE/network" --type any_bridge | field iface)"
 }
 
 # place FILE MODE writes its input to a file in the current directory. It atomically
@@ -228,8 +265,13 @@ step_token() {
 	for storage in $STORAGES; do
 		ensure_acl "/storage/$storage" PVEDatastoreUser 0
 	done
+	[ -z "$READ_STORAGES" ] || ensure_role "$READ_ROLE" "$READ_PRIVS"
+	for storage in $READ_STORAGES; do
+		ensure_acl "/storage/$storage" "$READ_ROLE" 0
+	done
 	ensure_acl "/storage/$SEED_STORAGE" "$SEED_ROLE" 0
-	ensure_acl "/sdn/zones/localnetwork/$BRIDGE" PVESDNUser 1
+	zone=$(get "/cluster/sdn/vnets/$BRIDGE" | field zone)
+	ensure_acl "/sdn/zones/${zone:-localnetwork}/$BRIDGE" PVESDNUser 1
 	# For a USB mapping that does not exist, which keeps a local proxmox_volume on its node.
 	ensure_acl /mapping/usb/terraform-volume-holder PVEMappingUser 0
 	# For the cluster's name, and the nodes' clocks and versions.
@@ -248,7 +290,7 @@ step_images() {
 	fi
 	ensure_acl "/storage/$IMAGE_STORAGE" "$SEED_ROLE" 0
 	ensure_acl /nodes "$DOWNLOAD_ROLE" 1
-	# The templates that the provider builds are in the pool.
+	# The templates that the provider builds are in the pool. An older role lacks VM.Clone.
 	ensure_acl "/pool/$POOL" PVETemplateUser 1
 	say "keep images on the storage $IMAGE_STORAGE, and set the provider's template_range or PROXMOX_TEMPLATE_RANGE to $TEMPLATE_RANGE"
 }
@@ -325,16 +367,22 @@ EOF
 	fi
 }
 
-# names prints the host names that clients may use for the node.
-names() {
+# hosts prints the names and addresses that clients may use for the node.
+hosts() {
 	{
 		hostname -s
 		hostname -f
+		hostname -I 2>/dev/null || true
 		printf '%s\n' "$EXTRA_SAN_DNS" | tr ',' ' '
+		printf '%s\n' "${ENDPOINT:-}" | sed -e 's|^[A-Za-z]*://||' -e 's|/.*||' -e 's|:[0-9]*$||' | tr -d '[]'
 	} | words
 }
 
-addresses() { hostname -I 2>/dev/null | words; }
+IP_ADDRESS='^[0-9.]+$|:'
+
+names() { hosts | grep -vE "$IP_ADDRESS" || true; }
+
+addresses() { hosts | grep -E "$IP_ADDRESS" || true; }
 
 # covered reports whether the node's custom certificate covers all names and addresses,
 # and is valid for another month.
@@ -437,7 +485,9 @@ step_uninstall() {
 		uninstall_noted role "$role" "/access/roles/$role" pveum role delete
 	done
 	uninstall_noted storage "$SEED_STORAGE" "/storage/$SEED_STORAGE" pvesm remove
-	! noted role "$DOWNLOAD_ROLE" || uninstall_noted role "$DOWNLOAD_ROLE" "/access/roles/$DOWNLOAD_ROLE" pveum role delete
+	for role in "$READ_ROLE" "$DOWNLOAD_ROLE"; do
+		! noted role "$role" || uninstall_noted role "$role" "/access/roles/$role" pveum role delete
+	done
 	! noted storage "$IMAGE_STORAGE" || uninstall_noted storage "$IMAGE_STORAGE" "/storage/$IMAGE_STORAGE" pvesm remove
 	if config=$(template_config); then
 		case $config in
@@ -536,10 +586,12 @@ for argument in "$@"; do
 	--dry-run) dry_run=yes ;;
 	--env) output="env" ;;
 	images) images=yes ;;
+	token | template | all) uses_node=yes ;;
 	esac
 done
 check_settings
 [ -z "$images" ] || check_images
+[ -z "$uses_node" ] || check_node
 for argument in "$@"; do
 	case $argument in
 	--dry-run | --env) ;;

@@ -17,8 +17,8 @@ func bootstrap(lab *pvelab.Lab) error {
 	storage := func(name, content string) params {
 		return params{"storage": name, "type": "dir", "path": "/var/lib/" + name, "content": content}
 	}
-	grant := func(path, role string) params {
-		return params{"path": path, "roles": role, "users": user, "tokens": token}
+	grant := func(path, role, propagate string) params {
+		return params{"path": path, "roles": role, "users": user, "tokens": token, "propagate": propagate}
 	}
 	for _, call := range []struct {
 		method, path string
@@ -27,9 +27,9 @@ func bootstrap(lab *pvelab.Lab) error {
 		{http.MethodPost, "/storage", storage("terraform-seeds", "iso")},
 		{http.MethodPost, "/storage", storage("terraform-images", "import,iso,vztmpl")},
 		{http.MethodPost, "/access/roles", params{"roleid": "TerraformDownloads", "privs": "Sys.AccessNetwork"}},
-		{http.MethodPut, "/access/acl", grant("/storage/terraform-seeds", "TerraformSeeds")},
-		{http.MethodPut, "/access/acl", grant("/storage/terraform-images", "TerraformSeeds")},
-		{http.MethodPut, "/access/acl", grant("/nodes", "TerraformDownloads")},
+		{http.MethodPut, "/access/acl", grant("/storage/terraform-seeds", "TerraformSeeds", "0")},
+		{http.MethodPut, "/access/acl", grant("/storage/terraform-images", "TerraformSeeds", "0")},
+		{http.MethodPut, "/access/acl", grant("/nodes", "TerraformDownloads", "1")},
 	} {
 		if _, err := lab.Do(call.method, call.path, call.params); err != nil {
 			return fmt.Errorf("preparing the lab: %w", err)

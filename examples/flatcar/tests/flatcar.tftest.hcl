@@ -1,6 +1,6 @@
 variables {
   name     = "flatcar-1"
-  storage  = { images = "local", seeds = "seeds", disks = "shared-nfs" }
+  storage  = { images = "terraform-images", seeds = "seeds", disks = "shared-nfs" }
   ssh_keys = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBQ8lZ5vXyKqRkqhBqHnvRn4cQXb0l0nYvVtXcLr0sWd ops"]
   image = {
     url      = "https://images.example.com/flatcar_production_proxmoxve_image.img"

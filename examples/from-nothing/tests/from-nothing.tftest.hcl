@@ -1,5 +1,5 @@
 variables {
-  storage  = { images = "local", seeds = "seeds", disks = "local-lvm" }
+  storage  = { images = "terraform-images", seeds = "seeds", disks = "local-lvm" }
   ssh_keys = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKxO0dQ4lV5vI0m5Wq1g0H7sB2yJ8n3tR6cU9fD4kLpE ops@example"]
   image = {
     url       = "https://images.example.com/debian-13-1.qcow2"
@@ -42,7 +42,7 @@ run "another_image" {
   }
 
   assert {
-    condition     = proxmox_image.server.volume_id == "local:import/debian-13-2.qcow2"
+    condition     = proxmox_image.server.volume_id == "terraform-images:import/debian-13-2.qcow2"
     error_message = "The image is ${proxmox_image.server.volume_id}, not debian-13-2.qcow2."
   }
 }

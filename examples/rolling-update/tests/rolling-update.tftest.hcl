@@ -1,5 +1,5 @@
 variables {
-  storage     = { images = "local", disks = "local-lvm" }
+  storage     = { images = "terraform-images", disks = "local-lvm" }
   web_servers = ["web-a", "web-b"]
 }
 

@@ -1,5 +1,5 @@
 variables {
-  storage = { images = "local", seeds = "seeds", disks = "local-lvm" }
+  storage = { images = "terraform-images", seeds = "seeds", disks = "local-lvm" }
   nodes = {
     control-1 = "version: v1alpha1\nmachine: { type: controlplane }\n"
     worker-1  = "version: v1alpha1\nmachine: { type: worker }\n"

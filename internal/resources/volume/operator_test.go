@@ -252,6 +252,8 @@ func TestRestrictedTokenIsWarnedOfItsLimits(t *testing.T) {
 	t.Parallel()
 	block := object{"vmid_range": object{"first": 20000, "last": 20999}, "defaults": object{"pool": "terraform"}}
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "least", block)
+	least, _ := lab.Token("least")
+	do(t, lab, "PUT", "/access/acl", "path", "/mapping/usb/terraform-volume-holder", "roles", "PVEMappingUser", "tokens", least, "delete", "1")
 	volume, step := lab.Manage(t, "proxmox_volume"), protocol.Step{Config: volumeOn("local-lvm", nil)}
 	wantVerb(t, volume, step, protocol.Create, "Mapping.Use on /mapping/usb/terraform-volume-holder")
 	volume.WantSettled(t, step)
