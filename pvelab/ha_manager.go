@@ -318,8 +318,7 @@ func (l *Lab) haWork(g *guest, s *haService, typ string, work func(*task) error,
 		return
 	}
 	s.busy = true
-	l.startTask(nil, g.node, typ, strconv.Itoa(g.vmid), func(t *task) error {
-		err := work(t)
+	record := func(*task) {
 		l.locked(func() {
 			s.busy = false
 			s.result = haFailed
@@ -327,8 +326,11 @@ func (l *Lab) haWork(g *guest, s *haService, typ string, work func(*task) error,
 				s.result = haDone
 			}
 		})
-		return err
-	})
+	}
+	l.startPreparedTask(nil, g.node, typ, strconv.Itoa(g.vmid), func(t *task) error {
+		defer record(t)
+		return work(t)
+	}, record)
 }
 
 // busyServices counts the services that a node's agent works on.
