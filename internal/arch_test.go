@@ -35,11 +35,14 @@ const (
 var arrows = map[string][]string{
 	"main":         {"provider", "statefile"},
 	"cmd":          {"pvelab"},
-	"pveconvert":   {"convert", "provider"},
-	"convert":      {"server"},
+	"pveconvert":   {"convert", "keycheck", "provider"},
+	"convert":      {"mapping", "keycheck", "hclinput", "server"},
+	"mapping":      {},
+	"keycheck":     {"hclinput", "server"},
+	"hclinput":     {},
 	"chaos":        {"acctest", "pvelab"},
 	"history":      {},
-	"provider":     {"resources", "datasources", "actions", "server", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
+	"provider":     {"keycheck", "mapping", "resources", "datasources", "actions", "server", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
 	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"actions":      {"fenceconfig", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
@@ -264,6 +267,8 @@ func layerOf(dir string) string {
 		return "main"
 	case dir == "cmd/pveconvert":
 		return "pveconvert"
+	case dir == "internal/convert/mapping" || dir == "internal/convert/expr": // The provider uses the table too.
+		return "mapping"
 	case parts[0] == "internal" && len(parts) > 2 && parts[1] == "proxmox":
 		return parts[2]
 	case parts[0] == "internal" && len(parts) > 1:

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/convert"
+	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -100,14 +101,14 @@ func (c command) execute(ctx context.Context, in io.Reader, out, messages io.Wri
 		_, err := fmt.Fprintln(out, "pveconvert", version)
 		return nil, err
 	}
-	schema, err := convert.ReadSchema(ctx, provider.Serve(ctx, version))
+	schema, err := keycheck.ReadSchema(ctx, provider.Serve(ctx, version))
 	if err != nil {
 		return nil, fmt.Errorf("reading the provider's schema: %w", err)
 	}
 	_, source, _ := strings.Cut(provider.Address, "/")
 	options := convert.Options{Source: source, Schema: schema, OpenTofu: c.openTofu}
 	if c.check {
-		return check(c.dirs, options, out)
+		return check(c.dirs, convert.CheckOptions(source, schema), out)
 	}
 	switch c.state {
 	case "":
@@ -139,18 +140,18 @@ func (c command) execute(ctx context.Context, in io.Reader, out, messages io.Wri
 	return result.Findings, nil
 }
 
-func check(dirs []string, options convert.Options, out io.Writer) ([]convert.Finding, error) {
+func check(dirs []string, options keycheck.Options, out io.Writer) ([]convert.Finding, error) {
 	var all []convert.Finding
 	for _, dir := range dirs {
-		findings, err := convert.Check(dir, options)
+		findings, err := keycheck.Check(dir, options)
 		if err != nil {
 			return nil, err
 		}
-		for _, finding := range findings {
-			finding.File = filepath.Join(dir, finding.File)
+		for _, each := range findings {
+			finding := convert.Finding{File: filepath.Join(dir, each.File), Line: each.Line, Manual: each.Kind != keycheck.Unread, Message: each.Message}
 			_, _ = fmt.Fprintln(out, finding)
+			all = append(all, finding)
 		}
-		all = append(all, findings...)
 	}
 	return all, nil
 }

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
-	"terraform-provider-proxmox/internal/convert"
 	"terraform-provider-proxmox/internal/convert/mapping"
+	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -105,10 +105,10 @@ func TestCheckAcceptsTheExamples(t *testing.T) {
 // TestMappingNamesAttributes checks every target of the mapping table against the provider's schema.
 func TestMappingNamesAttributes(t *testing.T) {
 	t.Parallel()
-	schema, err := convert.ReadSchema(t.Context(), provider.Serve(t.Context(), "test"))
+	schema, err := keycheck.ReadSchema(t.Context(), provider.Serve(t.Context(), "test"))
 	acctest.Must(t, err)
 	for _, old := range mapping.Providers {
-		checkRows(t, old.Source, old.Config, convert.Attribute{Nested: schema["provider.proxmox"]})
+		checkRows(t, old.Source, old.Config, keycheck.Attribute{Nested: schema["provider.proxmox"]})
 		for _, typ := range append([]mapping.Type{mapping.Template}, old.Types...) {
 			kind, to := "resource.", typ.To
 			switch typ.Role {
@@ -118,7 +118,7 @@ func TestMappingNamesAttributes(t *testing.T) {
 				to = "proxmox_vm"
 			default:
 			}
-			whole := convert.Attribute{Nested: schema[kind+to]}
+			whole := keycheck.Attribute{Nested: schema[kind+to]}
 			if typ.Stays == "" && whole.Nested == nil {
 				t.Errorf("%s: there is no %s", typ.From, kind+to)
 			}
@@ -134,7 +134,7 @@ func TestMappingNamesAttributes(t *testing.T) {
 
 var readPath = regexp.MustCompile(`\$\.([a-z0-9_.]+)`)
 
-func checkRows(t *testing.T, typ string, rows []mapping.Row, parent convert.Attribute) {
+func checkRows(t *testing.T, typ string, rows []mapping.Row, parent keycheck.Attribute) {
 	t.Helper()
 	for _, row := range rows {
 		target := descend(t, typ, parent, row.To)
@@ -143,7 +143,7 @@ func checkRows(t *testing.T, typ string, rows []mapping.Row, parent convert.Attr
 	}
 }
 
-func descend(t *testing.T, typ string, at convert.Attribute, path string) convert.Attribute {
+func descend(t *testing.T, typ string, at keycheck.Attribute, path string) keycheck.Attribute {
 	t.Helper()
 	for name := range strings.SplitSeq(path, ".") {
 		inner, known := at.Nested[name]

@@ -1,5 +1,5 @@
-// Package convert rewrites configurations of bpg/proxmox and Telmate/proxmox for this provider, and
-// checks configurations for keys that the CLI would drop. It calls no API.
+// Package convert rewrites configurations of bpg/proxmox and Telmate/proxmox for this provider.
+// It calls no API.
 //
 // Files are edited by byte range, so whatever is not converted stays as it is. What cannot be
 // converted stays as a comment behind [Marker], or as a resource of the old provider.
@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
+
+	"terraform-provider-proxmox/internal/keycheck"
 )
 
 // Marker starts a comment about something that is left to do by hand.
@@ -22,7 +24,7 @@ type Options struct {
 	// Source is this provider's address, as configurations write it.
 	Source string
 	// Schema is this provider's schema, against which the result is checked.
-	Schema Schema
+	Schema keycheck.Schema
 	// State is the output of `terraform state pull`, or nil.
 	State []byte
 	// OpenTofu selects the blocks that OpenTofu needs. A state or lock file of OpenTofu implies it.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/hclinput"
 )
 
 const byteOrderMark = "\xef\xbb\xbf"
@@ -36,7 +38,7 @@ type edit struct {
 func replace(at hcl.Range, text string) edit { return edit{at.Start.Byte, at.End.Byte, text} }
 
 func readFile(path, name string) (*file, error) {
-	content, err := os.ReadFile(path) //nolint:gosec // The user names the directory.
+	content, err := hclinput.Read(path)
 	if err != nil {
 		return nil, err
 	}
@@ -54,17 +56,7 @@ func readFile(path, name string) (*file, error) {
 
 // parse returns a file's body. Its error quotes nothing of the text, which may contain secrets.
 func parse(name, text string) (*hclsyntax.Body, error) {
-	parsed, diags := hclsyntax.ParseConfig([]byte(text), name, hcl.InitialPos)
-	for _, diag := range diags {
-		if diag.Severity == hcl.DiagError && diag.Subject != nil {
-			return nil, fmt.Errorf("%s:%d: %s", name, diag.Subject.Start.Line, diag.Summary)
-		}
-	}
-	body, ok := parsed.Body.(*hclsyntax.Body)
-	if !ok || diags.HasErrors() {
-		return nil, fmt.Errorf("%s: invalid HCL", name)
-	}
-	return body, nil
+	return hclinput.Parse(name, []byte(text))
 }
 
 func commentsIn(name, text string) []hclsyntax.Token {

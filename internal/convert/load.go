@@ -10,6 +10,10 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/convert/mapping"
+	"terraform-provider-proxmox/internal/hclinput"
+	"terraform-provider-proxmox/internal/keycheck"
 )
 
 // config is a root module with its local modules.
@@ -19,6 +23,8 @@ type config struct {
 	modules []*module
 	byDir   map[string]*module
 	state   *state
+	// keys checks converted blocks. It is nil without a schema.
+	keys *keycheck.Config
 	// skipped reports what was not read, and the marked comments of an earlier run.
 	skipped []Finding
 }
@@ -65,12 +71,22 @@ func load(dir string, options Options) (*config, error) {
 	if len(root.files) == 0 && len(c.skipped) == 0 {
 		return nil, fmt.Errorf("%s has no .tf files: name the directory of a root module", dir)
 	}
+	if options.Schema != nil {
+		if c.keys, err = keycheck.Load(dir, CheckOptions(options.Source, options.Schema)); err != nil {
+			return nil, err
+		}
+	}
 	lock, _ := os.ReadFile(filepath.Join(dir, ".terraform.lock.hcl")) //nolint:gosec // The user names the directory.
 	c.OpenTofu = c.OpenTofu || bytes.Contains(lock, []byte(openTofuRegistry))
 	if options.State != nil {
 		err = c.readState(options.State)
 	}
 	return c, err
+}
+
+// CheckOptions returns the options of a check that knows the names of the other providers.
+func CheckOptions(source string, schema keycheck.Schema) keycheck.Options {
+	return keycheck.Options{Source: source, Schema: schema, NewNames: mapping.NewNames, DataDir: os.Getenv("TF_DATA_DIR")}
 }
 
 func (c *config) loadModule(dir, name string) (*module, error) {
@@ -162,7 +178,7 @@ const unread = ": go through this one by hand"
 
 // skip reports a file that is not read. It is left to do if it mentions the provider or a module.
 func (m *module) skip(path, name, why string) error {
-	content, err := os.ReadFile(path) //nolint:gosec // The user names the directory.
+	content, err := hclinput.Read(path)
 	relevant := bytes.Contains(content, []byte("proxmox")) || bytes.Contains(content, []byte(`"module"`))
 	m.skipped = append(m.skipped, Finding{File: name, Line: 1, Manual: relevant, Message: why + unread})
 	return err

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
@@ -294,13 +293,17 @@ func (s scope) verify(res *resource, tree *node, text string) {
 		s.report.manual(at, res.typ.To+" would list something else, unless "+name+" is set", "")
 	}
 	object := s.run.Schema[res.block.Type+"."+res.typ.To]
-	for _, name := range object.required() {
+	for _, name := range object.Required() {
 		if tree.find(name) == nil {
 			s.report.manual(at, res.typ.To+" requires "+name, "")
 		}
 	}
-	c := newChecker(func(_ hcl.Range, message string) { s.report.manual(at, message, "") })
-	c.block(s.module, parsed.Blocks[0].Body, res.typ.To, object)
+	if s.run.keys == nil {
+		return
+	}
+	for _, finding := range s.run.keys.CheckBlock(s.module.dir, parsed.Blocks[0]) {
+		s.report.manual(at, finding.Message, "")
+	}
 }
 
 // finishFirewall confirms a foreign scope, and returns the firewalls that must be applied first.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/convert/mapping"
+	"terraform-provider-proxmox/internal/hclinput"
 )
 
 // testFile is a file of `terraform test`, which is reported but not converted.
@@ -34,7 +35,7 @@ func (m *module) readTestFiles(dir, relative string) error {
 			err = m.readTestFiles(dir, name)
 		case !entry.IsDir() && testFileName.MatchString(entry.Name()):
 			var content []byte
-			content, err = os.ReadFile(filepath.Join(dir, name)) //nolint:gosec // The user names the directory.
+			content, err = hclinput.Read(filepath.Join(dir, name))
 			m.tests = append(m.tests, testFile{filepath.ToSlash(filepath.Join(m.dir, name)), strings.TrimPrefix(string(content), byteOrderMark)})
 		}
 		if err != nil {

@@ -1,4 +1,4 @@
-package convert
+package keycheck
 
 import (
 	"context"
@@ -36,7 +36,7 @@ func ReadSchema(ctx context.Context, server tfprotov6.ProviderServer) (Schema, e
 	if all.Provider == nil {
 		return nil, errors.New("the provider has no schema")
 	}
-	schema := Schema{"provider." + ourName: objectOf(all.Provider.Block.Attributes)}
+	schema := Schema{"provider." + localName: objectOf(all.Provider.Block.Attributes)}
 	for kind, types := range map[string]map[string]*tfprotov6.Schema{
 		"resource": all.ResourceSchemas, "data": all.DataSourceSchemas, "ephemeral": all.EphemeralResourceSchemas,
 	} {
@@ -66,6 +66,7 @@ func objectOf(attributes []*tfprotov6.SchemaAttribute) Object {
 	return object
 }
 
-func (o Object) required() []string {
+// Required returns the names of the required attributes, in order.
+func (o Object) Required() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(o)), func(name string) bool { return !o[name].Required })
 }
