@@ -57,9 +57,10 @@ var arrows = map[string][]string{
 	"fencing":      {"privileges", "proxmox"},
 	"privileges":   {"proxmox"},
 	"proxmox":      {"wire", "vmids", "sharedread"},
-	"vmids":        {"sharedread", "apierrors"},
+	"vmids":        {"sharedread", "apierrors", "records"},
 	"sharedread":   {},
-	"guestconfig":  {"codec"},
+	"guestconfig":  {"codec", "records"},
+	"records":      {"codec"},
 	"limiter":      {"wire", "apierrors"},
 	"wire":         {"apierrors", "codec"},
 	"apierrors":    {"codec"},
@@ -78,10 +79,10 @@ var arrows = map[string][]string{
 }
 
 // besideClient are the parts of the client that its users may import too.
-var besideClient = []string{"apierrors", "codec", "guestconfig", "limiter"}
+var besideClient = []string{"apierrors", "codec", "records", "guestconfig", "limiter"}
 
 // withoutTerraform are the layers that must not depend on Terraform.
-var withoutTerraform = []string{"lifecycle", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
 // client, both could share a mistake.

@@ -24,7 +24,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -284,7 +284,7 @@ func (n *node) tokenWorks(t *testing.T, version string) {
 		}
 	}
 	_, err = lifecycle.CreateClone(t.Context(), client, lifecycle.CloneSpec{
-		TemplateNode: "pve1", Template: 9000, Name: "web", UID: codec.NewUID(), Storage: "local-lvm", Pool: "bootstrapped",
+		TemplateNode: "pve1", Template: 9000, Name: "web", UID: records.NewUID(), Storage: "local-lvm", Pool: "bootstrapped",
 	})
 	if err != nil {
 		t.Errorf("the token cannot create a VM: %v", err)

@@ -7,7 +7,7 @@ set -eu
 
 module=$(go list -m)
 profiles=bin/cover
-client="./internal/proxmox ./internal/proxmox/wire ./internal/proxmox/apierrors ./internal/proxmox/codec ./internal/proxmox/guestconfig ./internal/proxmox/limiter ./internal/proxmox/vmids ./internal/proxmox/sharedread ./internal/lifecycle/... ./internal/fencing ./internal/privileges"
+client="./internal/proxmox ./internal/proxmox/wire ./internal/proxmox/apierrors ./internal/proxmox/codec ./internal/proxmox/records ./internal/proxmox/guestconfig ./internal/proxmox/limiter ./internal/proxmox/vmids ./internal/proxmox/sharedread ./internal/lifecycle/... ./internal/fencing ./internal/privileges"
 kinds="./internal/tfbase/... ./internal/engine/... ./internal/server/... ./internal/seedconfig/... ./internal/fenceconfig/... ./internal/storagefiles/... ./internal/resources/... ./internal/datasources/... ./internal/actions/..."
 
 # run NAME COVERED TESTS...

@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -79,7 +80,7 @@ func (b *fenceBench) unfence(t *testing.T, f Request, before Before) (left []str
 }
 
 // ours returns a description with a marker.
-func ours(vmid int) string { return codec.Marker{UID: pvetest.UIDA, VMID: vmid}.String() }
+func ours(vmid int) string { return records.Marker{UID: pvetest.UIDA, VMID: vmid}.String() }
 
 func (b *fenceBench) call(t *testing.T, method, path string, params byhand.Params) {
 	t.Helper()

@@ -10,9 +10,9 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const (
@@ -27,7 +27,7 @@ func fixed(u proxmox.ConfigUpdate) func(*guestconfig.Config) (proxmox.ConfigUpda
 func TestConfigure(t *testing.T) {
 	t.Parallel()
 
-	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}
+	ours := records.Marker{UID: pvetest.UIDA, VMID: 10000}
 	changed := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "digest", "d2", "cores", "8"))
 	ok := pvetest.On(pvetest.WriteGuest).With("digest", "d1").With("cores", "2")
 	tests := map[string][]pvetest.Step{
@@ -96,8 +96,8 @@ func TestConfigureMakesNoCallWithoutAChange(t *testing.T) {
 func TestConfigureRevertsRejectedPendingChange(t *testing.T) {
 	t.Parallel()
 
-	ours := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})
-	before := append(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}), map[string]any{"key": "vga", "value": "std", "pending": "qxl"})
+	ours := pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})
+	before := append(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}), map[string]any{"key": "vga", "value": "std", "pending": "qxl"})
 	after := append(slices.Clone(before), map[string]any{"key": "net1", "pending": "virtio,bridge=nope"})
 	refused := pvetest.On(pvetest.WriteGuest).With("net1", "virtio,bridge=nope").Fail(400, "hotplug problem - bridge 'nope' does not exist")
 	update := proxmox.ConfigUpdate{Set: map[string]string{"net1": "virtio,bridge=nope", "vga": "qxl"}}
@@ -153,7 +153,7 @@ func TestOperationsCheckOwnership(t *testing.T) {
 			return err
 		},
 	}
-	damaged := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "description", ""))
+	damaged := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "description", ""))
 	for name, verb := range verbs {
 		for _, found := range []pvetest.Step{pvetest.OtherUIDHere, damaged} {
 			var refused *proxmox.OwnershipError
@@ -168,7 +168,7 @@ func TestGrow(t *testing.T) {
 	t.Parallel()
 
 	upid := pvetest.UPIDOf("resize", "10000")
-	grown := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
+	grown := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
 	call := pvetest.On(resize).With("disk", "scsi0").With("size", "4G").With("digest", "d1")
 	tests := map[string]struct {
 		slot  string
@@ -180,11 +180,11 @@ func TestGrow(t *testing.T) {
 		"response lost":     {"scsi0", pvetest.Steps(pvetest.OursHere, call.Cut(), grown), ""},
 		"concurrent change": {"scsi0", pvetest.Steps(pvetest.OursHere, call.Data(upid), pvetest.TaskSteps(upid, "checksum mismatch (file change by other user?)"), grown), ""},
 		"never shrinks": {
-			"scsi0", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:1/x.raw,size=8G"))), "cannot be shrunk",
+			"scsi0", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:1/x.raw,size=8G"))), "cannot be shrunk",
 		},
 		"no such disk": {"scsi1", pvetest.Steps(pvetest.OursHere), "no volume in slot scsi1"},
 		"a cdrom": {
-			"ide2", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "ide2", "local:iso/x.iso,media=cdrom,size=1G"))), "no volume in slot ide2",
+			"ide2", pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "ide2", "local:iso/x.iso,media=cdrom,size=1G"))), "no volume in slot ide2",
 		},
 		"task fails": {"scsi0", pvetest.Steps(pvetest.OursHere, call.Data(upid), pvetest.TaskSteps(upid, "lvextend failed")), "lvextend failed"},
 	}

@@ -10,8 +10,8 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const ctAt = "/nodes/pve1/lxc/10000/status/"
@@ -19,7 +19,7 @@ const ctAt = "/nodes/pve1/lxc/10000/status/"
 var (
 	ctListed = pvetest.On(pvetest.ListGuests).Data([]any{map[string]any{"type": "lxc", "vmid": 10000, "node": "pve1", "name": "db"}})
 	ctOurs   = pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{
-		"hostname": "db", "description": codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String() + "\n", "digest": "d1",
+		"hostname": "db", "description": records.Marker{UID: pvetest.UIDA, VMID: 10000}.String() + "\n", "digest": "d1",
 		"net0": "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,type=veth",
 	}))
 	ctForeign = pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{"hostname": "db", "digest": "d1"}))

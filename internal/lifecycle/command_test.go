@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const (
@@ -85,7 +85,7 @@ func TestCommand(t *testing.T) {
 func TestCommandRejectsImpossibleCommands(t *testing.T) {
 	t.Parallel()
 
-	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "template", "1"))
+	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "template", "1"))
 	inError := pvetest.On(statusCall).Data(map[string]any{
 		"vmid": 10000, "status": "running", "qmpstatus": "running", "ha": map[string]any{"managed": 1, "state": "error"},
 	})

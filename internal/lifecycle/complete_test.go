@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // TestComplete checks that one gate read covers both the start and the last write, and that the
@@ -19,7 +19,7 @@ func TestComplete(t *testing.T) {
 	finished := "hello\n\n" + strings.TrimSuffix(pvetest.Creating.String(), " creating")
 	started := pvetest.Steps(unfinished, pvetest.On(startCall).Data(running), pvetest.TaskSteps(running, "OK"))
 	last := pvetest.On(pvetest.WriteGuest).With("digest", "d1").With("description", finished)
-	done := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "digest", "d2"))
+	done := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "digest", "d2"))
 	tests := map[string][]pvetest.Step{
 		"one read": pvetest.Steps(started, last),
 		"concurrent change during the wait": pvetest.Steps(started, last.Fail(500, "checksum mismatch (file change by other user?)"),
@@ -52,7 +52,7 @@ func TestCompleteWithoutStartChecksOwnership(t *testing.T) {
 	if _, err := c.Complete(t.Context(), ourGuest(), nil); err != nil {
 		t.Error(err)
 	}
-	c = clienttest.Script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000, Creating: true})))
+	c = clienttest.Script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000, Creating: true})))
 	if _, err := c.Complete(t.Context(), ourGuest(), nil); err == nil {
 		t.Error("an unmanaged guest's creation was completed, want an error")
 	}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Creation never adopts an existing guest, apart from [TakeOver], and never loses track of a new one.
@@ -52,7 +53,7 @@ type CloneSpec struct {
 	Name                  string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID is the marker's UID. See [codec.NewUID].
+	// UID is the marker's UID. See [records.NewUID].
 	UID string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
@@ -149,10 +150,10 @@ type ContainerSpec struct {
 	Name string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID and Source go into the marker. See [codec.NewUID].
+	// UID and Source go into the marker. See [records.NewUID].
 	UID, Source string
-	// Rests also goes into the marker.
-	Rests bool
+	// Stopped also goes into the marker.
+	Stopped bool
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
 	// Password and SSHKeys are for root in the container. PVE stores neither.
@@ -168,7 +169,7 @@ type ContainerSpec struct {
 func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
 	o := createRequest{
 		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
-		uid: s.UID, source: s.Source, rests: s.Rests, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
+		uid: s.UID, source: s.Source, stopped: s.Stopped, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		operation: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
@@ -207,9 +208,9 @@ type createRequest struct {
 	name, description, uid string
 	// pool is "" for none. It does not have to be listed in scope.
 	pool string
-	// source and rests go into the marker.
-	source string
-	rests  bool
+	// source and stopped go into the marker.
+	source  string
+	stopped bool
 	// restores is set if the guest is restored from a backup.
 	restores bool
 	// vmid is 0 to allocate one.
@@ -240,13 +241,13 @@ func checkCreateRequest(c *proxmox.Client, o createRequest) error {
 		return c.Gate.CheckRange(proxmox.Guest{Kind: o.kind, VMID: o.vmid, UID: o.uid})
 	}
 	// Check with the longest VMID, so that the description fits with any VMID.
-	_, err := codec.JoinDescription(o.description, o.marker(bounds.Last))
+	_, err := records.JoinDescription(o.description, o.marker(bounds.Last))
 	return err
 }
 
 // marker returns the marker that the guest has under vmid until it is finished.
-func (o createRequest) marker(vmid int) codec.Marker {
-	return codec.Marker{UID: o.uid, VMID: vmid, Creating: true, Source: o.source, Stopped: o.rests}
+func (o createRequest) marker(vmid int) records.Marker {
+	return records.Marker{UID: o.uid, VMID: vmid, Creating: true, Progress: o.source, Stopped: o.stopped}
 }
 
 // createGuest validates the request, checks for unfinished guests and creates the guest.

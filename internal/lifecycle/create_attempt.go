@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // creator creates one guest, trying as many VMIDs as needed.
@@ -96,7 +96,7 @@ func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 
 // sendLimited sends the create request once the limiter allows it, and waits for its task.
 func (k *creator) sendLimited(ctx context.Context) error {
-	description, err := codec.JoinDescription(k.description, k.marker(k.candidate))
+	description, err := records.JoinDescription(k.description, k.marker(k.candidate))
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // TestCreateCloneLostResponse loses the response to the clone request. The marker shows whether PVE
@@ -53,7 +54,7 @@ func TestCreateCloneLostResponse(t *testing.T) {
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating, "lock", "clone")), busy, cloneLog(cloneUPID, "10000"), ours, ours), 10000,
 		},
 		"an unmanaged guest took the VMID": {
-			pvetest.Steps(idleCluster(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})), second), 10001,
+			pvetest.Steps(idleCluster(), lost, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000})), second), 10001,
 		},
 		"a hidden unmanaged guest took the VMID": {
 			pvetest.Steps(idleCluster(), lost, hidden, idle, hidden, idle, second), 10001,
@@ -111,7 +112,7 @@ func TestCreateCloneLostResponseWithTakenVMID(t *testing.T) {
 
 	spec := webSpec()
 	spec.VMID = 10000
-	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})))...)
+	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000})))...)
 	created, err := CreateClone(t.Context(), c, spec)
 	var taken *proxmox.TakenError
 	if !errors.As(err, &taken) || created.Guest != (proxmox.Guest{}) {
@@ -186,7 +187,7 @@ func TestResumeClone(t *testing.T) {
 		"failed meanwhile":    {upid, pvetest.Steps(pvetest.TaskSteps(cloneUPID, "clone failed: interrupted by signal"), gone), "interrupted by signal", false},
 		"destroyed meanwhile": {codec.UPID{}, gone, "no longer exists", false},
 		"an unmanaged guest has the VMID": {
-			upid, pvetest.Steps(pvetest.TaskSteps(cloneUPID, "OK"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), "not the guest", false,
+			upid, pvetest.Steps(pvetest.TaskSteps(cloneUPID, "OK"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000}))), "not the guest", false,
 		},
 		"its worker was killed": {
 			codec.UPID{}, pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating, "lock", "clone")), pvetest.On(listTasks).Data(nil),

@@ -10,8 +10,8 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 func TestAllocatorExhausted(t *testing.T) {
@@ -73,7 +73,7 @@ func (p *cluster) clone(vmid, name, description string) pvetest.Step {
 	if p.guests[vmid] != nil || p.hidden[vmid] {
 		return pvetest.On(clone).Fail(500, "unable to create VM "+vmid+": config file already exists")
 	}
-	p.guests[vmid] = map[string]string{"name": name, "description": description, "digest": "d", "smbios1": "uuid=" + codec.NewUID()}
+	p.guests[vmid] = map[string]string{"name": name, "description": description, "digest": "d", "smbios1": "uuid=" + records.NewUID()}
 	return pvetest.On(clone).Data(cloneUPID)
 }
 
@@ -100,7 +100,7 @@ func TestParallelCreations(t *testing.T) {
 	for i := range count {
 		all.Go(func() {
 			spec := webSpec()
-			spec.Name, spec.UID = "web-"+strconv.Itoa(i), codec.NewUID()
+			spec.Name, spec.UID = "web-"+strconv.Itoa(i), records.NewUID()
 			made[i], errs[i] = CreateClone(t.Context(), c, spec)
 		})
 	}

@@ -23,7 +23,7 @@ type RestoreSpec struct {
 	Storage, Pool, Name string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID is the marker's UID. See [codec.NewUID].
+	// UID is the marker's UID. See [records.NewUID].
 	UID string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int

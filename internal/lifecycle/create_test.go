@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const (
@@ -62,8 +62,8 @@ func cloneLog(upid, id string) pvetest.Step {
 		Data([]map[string]any{{"n": 1, "t": "creating a clone of VM 9000 with ID " + id}})
 }
 
-func markerOf(vmid int) codec.Marker {
-	return codec.Marker{UID: pvetest.UIDA, VMID: vmid, Creating: true}
+func markerOf(vmid int) records.Marker {
+	return records.Marker{UID: pvetest.UIDA, VMID: vmid, Creating: true}
 }
 
 func TestCreateClone(t *testing.T) {
@@ -118,7 +118,7 @@ func TestCreateCloneValidatesBeforeAnyRequest(t *testing.T) {
 		"template in the range": {func(s *CloneSpec) { s.Template = 10005 }, "inside the VMID range"},
 		"vmid outside":          {func(s *CloneSpec) { s.VMID = 9999 }, "outside the VMID range"},
 		"marker in the text":    {func(s *CloneSpec) { s.Description = pvetest.Creating.String() }, "ownership marker"},
-		"description too long":  {func(s *CloneSpec) { s.Description = strings.Repeat("x", codec.MaxDescription) }, "more than"},
+		"description too long":  {func(s *CloneSpec) { s.Description = strings.Repeat("x", records.MaxDescription) }, "more than"},
 		"no uid":                {func(s *CloneSpec) { s.UID = "" }, "UUID"},
 	}
 	for name, test := range tests {
@@ -165,7 +165,7 @@ func TestCreateCloneSkipsTakenVMIDs(t *testing.T) {
 		"taken on another node: the task reports it": {
 			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "unable to open file '/etc/pve/nodes/pve1/qemu-server/10000.conf': File exists"),
 				pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve2", "other")}),
-				pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000})),
+				pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000})),
 				pvetest.On(next).Data("10001"), second), 10001,
 		},
 	}
@@ -224,7 +224,7 @@ func TestCreateCloneFailureReportsLeftoverGuest(t *testing.T) {
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil)), true, "unexpected status",
 		},
 		"task failed, an unmanaged guest has the VMID": {
-			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), false, full,
+			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, full), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000}))), false, full,
 		},
 		"node went away": {
 			pvetest.Steps(idleCluster(), cloneAccepted("10000"), pvetest.TaskSteps(cloneUPID, "unexpected status"),

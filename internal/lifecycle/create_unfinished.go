@@ -10,7 +10,6 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -212,9 +211,6 @@ func appendNew(list []string, text string) []string {
 	return append(list, text)
 }
 
-// Reopened is the marker source of a finished guest that has been stopped for a change.
-const Reopened = "changing"
-
 func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided bool, _ error) {
 	if s.noteHolder(config) {
 		return false, nil
@@ -222,8 +218,8 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	name := config.Name()
 	marker, marked := config.Marker()
 	isNamesake := name == s.name || s.name == "" && name == placeholder(config.Kind, config.VMID)
-	if marked && marker.Creating && !WasFinished(marker) && isNamesake && !s.isOtherBuild(config) {
-		return false, &UnfinishedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Name: name, UID: marker.UID, source: marker.Source}
+	if marked && marker.Creating && !marker.WasFinished() && isNamesake && !s.isOtherBuild(config) {
+		return false, &UnfinishedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Name: name, UID: marker.UID, source: marker.Progress}
 	}
 	if marked && name == s.name && name != "" {
 		s.sameName = appendNew(s.sameName, fmt.Sprintf("%s (uid %s)", proxmox.NameGuest(config.Kind, config.VMID, name, config.Node), marker.UID))
@@ -234,10 +230,4 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	// If no clone is running for a stub, either it just ended, or its worker was killed and the
 	// stub will never have an owner.
 	return s.tasksSkipped || s.scanned.Cloning[config.VMID] || !s.undecided[config.VMID], nil
-}
-
-// WasFinished reports whether a guest whose marker contains "creating" was already finished once,
-// and is now being changed or reinstalled.
-func WasFinished(marker codec.Marker) bool {
-	return marker.Source == Reopened || strings.HasPrefix(marker.Source, "reinstall:")
 }

@@ -8,9 +8,9 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // TestCreateCloneFindsUnfinished checks that no duplicate is created if a killed provider left a
@@ -20,9 +20,9 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 
 	const read5 = "GET /nodes/pve1/qemu/10005/pending"
 	killed := pvetest.UPIDOf("qmclone", "9000")
-	unfinished := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
+	unfinished := pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
 	stub := pvetest.StubConfig()
-	begun := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "lock", "clone")
+	begun := pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "lock", "clone")
 	tests := map[string][]pvetest.Step{
 		"by name":                   pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(unfinished)),
 		"not yet named in the list": pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(unfinished)),
@@ -87,26 +87,26 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 		namesakes string
 	}{
 		"a finished guest of this name": {
-			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005})), ends), 0,
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005})), ends), 0,
 			`VM 10005 "web" on pve1 (uid ` + pvetest.UIDB + ")",
 		},
 		"one of this name that is stopped for a change": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")),
-				pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true, Source: Reopened})), ends), 0,
+				pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true, Progress: records.Reopened})), ends), 0,
 			`VM 10005 "web" on pve1 (uid ` + pvetest.UIDB + ")",
 		},
 		"an unmanaged guest of this name": {
-			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{}, "description", "by hand")), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{}, "description", "by hand")), ends), 0, "",
 		},
 		"a manual clone of an unfinished one": {
-			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10004, Creating: true})), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")), pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10004, Creating: true})), ends), 0, "",
 		},
 		"an unfinished one of another name": {
-			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
 		},
 		"a clone that shows another name": {
 			pvetest.Steps(poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(other)), cloneLog(other, "10005"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "")}),
-				pvetest.On(read5).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db", "lock", "clone")), ends), 0, "",
+				pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db", "lock", "clone")), ends), 0, "",
 		},
 		"a clone to an id outside the range": {
 			pvetest.Steps(poolOnlyPermissions(), pvetest.On(listTasks).Data(tasksOf(other)), cloneLog(other, "200"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve1", "x")}), nodeLists("pve1", 10005, "x"), ends), 0, "",
@@ -120,7 +120,7 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 		},
 		"moved meanwhile, of another name": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), notHere5, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve2", "")}),
-				pvetest.On("GET /nodes/pve2/qemu/10005/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
+				pvetest.On("GET /nodes/pve2/qemu/10005/pending").Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
 		},
 		"on an offline node: one warning and one request": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10004, "pve3", "web"), pvetest.VMResource(10005, "pve3", "")),

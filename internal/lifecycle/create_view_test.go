@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // nodeLists returns a node's own guest list, which takes each name from the configuration.
@@ -23,7 +23,7 @@ func TestCreateCloneReusesListWhenTokenSeesAll(t *testing.T) {
 	all := pvetest.On(permissions).Data(map[string]any{"/": map[string]any{"VM.Audit": 1}})
 	ends := pvetest.Steps(cloneAccepted("10006"), pvetest.TaskSteps(cloneUPID, "OK"),
 		pvetest.On("GET /nodes/pve1/qemu/10006/pending").Data(pvetest.ConfigOf(markerOf(10006))))
-	stub, unfinished := pvetest.VMResource(10005, "pve1", ""), pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
+	stub, unfinished := pvetest.VMResource(10005, "pve1", ""), pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
 	tests := map[string]struct {
 		steps      []pvetest.Step
 		unfinished bool

@@ -22,7 +22,7 @@ type VMSpec struct {
 	Name     string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID is the marker's UID. See [codec.NewUID].
+	// UID is the marker's UID. See [records.NewUID].
 	UID string
 	// Source goes into the marker. It may be empty.
 	Source string

@@ -8,9 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -70,7 +70,7 @@ func TestCreateVMAfterAKill(t *testing.T) {
 	t.Parallel()
 
 	killed := pvetest.UPIDOf("qmcreate", "10005")
-	unfinished := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
+	unfinished := pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true})
 	read := pvetest.On("GET /nodes/pve1/qemu/10005/pending")
 	listed := []any{pvetest.VMResource(10005, "pve1", "")}
 	c := clienttest.Script(t, poolOnlyPermissions(),

@@ -3,81 +3,41 @@ package lifecycle
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
-
-// Stage is how far the customization of a template has come.
-type Stage string
-
-// The stages.
-const (
-	// Customizing lasts from the VM's creation until the guest has signaled its outcome.
-	Customizing Stage = "started"
-	// Customized means that the guest has signaled success.
-	Customized Stage = "done"
-	// CustomizeFailed is final: such a VM can only be destroyed.
-	CustomizeFailed Stage = "failed"
-)
-
-// Customization is the record in the marker of a VM that boots once before it becomes a template.
-// It is removed with "creating". The marker's source is
-//
-//	customize:<stage>:<slot>:<storage>:<recipe>:<build>
-type Customization struct {
-	Stage Stage
-	// Slot is the seed's drive, and Storage is where the seed is.
-	Slot, Storage string
-	// Recipe is a digest of what the guest runs. Build is a digest of the whole template.
-	Recipe, Build string
-}
-
-const customizePrefix = "customize"
-
-// Encode returns the record as a marker's source.
-func (r Customization) Encode() string {
-	return strings.Join([]string{customizePrefix, string(r.Stage), r.Slot, r.Storage, r.Recipe, r.Build}, ":")
-}
-
-func decodeCustomization(source string) (Customization, bool) {
-	parts := strings.Split(source, ":")
-	if len(parts) != 6 || parts[0] != customizePrefix {
-		return Customization{}, false
-	}
-	return Customization{Stage: Stage(parts[1]), Slot: parts[2], Storage: parts[3], Recipe: parts[4], Build: parts[5]}, true
-}
 
 // CustomizationOf returns the record in a VM's marker, if it has one.
-func CustomizationOf(config *guestconfig.Config) (Customization, bool) {
+func CustomizationOf(config *guestconfig.Config) (records.Customization, bool) {
 	marker, _ := config.Marker()
-	return decodeCustomization(marker.Source)
+	return records.ParseCustomization(marker.Progress)
 }
 
-// Describe returns a VM's description with this record in its marker.
-func (r Customization) Describe(config *guestconfig.Config, guest proxmox.Guest) (string, error) {
-	marker := codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: r.Encode()}
-	return codec.JoinDescription(codec.SplitDescription(config.Description()), marker)
+// WithCustomization returns a VM's description with a record in its marker.
+func WithCustomization(config *guestconfig.Config, guest proxmox.Guest, r records.Customization) (string, error) {
+	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: r.Encode()}
+	return records.JoinDescription(records.SplitDescription(config.Description()), marker)
 }
 
 // isOtherBuild reports whether an unfinished VM with the name of a new one is the customization of
 // another template: one that failed, and so is tainted in a state, or one on another node.
 func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 	found, ok := CustomizationOf(config)
-	own, _ := decodeCustomization(o.source)
-	return ok && found.Build != own.Build && (found.Stage == CustomizeFailed || config.Node != o.node)
+	own, _ := records.ParseCustomization(o.source)
+	return ok && found.Build != own.Build && (found.Stage == records.CustomizeFailed || config.Node != o.node)
 }
 
 // SameBuild returns the VM that kept [CreateVM] from creating a template, and its record, if it is
 // an earlier attempt at exactly that template.
-func SameBuild(err error, own Customization) (proxmox.Guest, Customization, bool) {
+func SameBuild(err error, own records.Customization) (proxmox.Guest, records.Customization, bool) {
 	var left *UnfinishedError
 	if !errors.As(err, &left) {
-		return proxmox.Guest{}, Customization{}, false
+		return proxmox.Guest{}, records.Customization{}, false
 	}
-	found, ok := decodeCustomization(left.source)
+	found, ok := records.ParseCustomization(left.source)
 	return proxmox.Guest{Kind: left.Kind, VMID: left.VMID, Node: left.Node, UID: left.UID}, found, ok && found.Build == own.Build
 }
 
@@ -97,7 +57,7 @@ func TakeOver(ctx context.Context, c *proxmox.Client, left proxmox.Guest) (Creat
 		return Created{}, nil
 	}
 	guest := left
-	guest.UID = left.UID[:seedOwnerLength] + codec.NewUID()[seedOwnerLength:]
+	guest.UID = left.UID[:seedOwnerLength] + records.NewUID()[seedOwnerLength:]
 	settled, err := ResumeClone(ctx, c, left, codec.UPID{})
 	if err == nil {
 		_, err = Configure(ctx, c, left, settled.Own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -105,7 +65,7 @@ func TakeOver(ctx context.Context, c *proxmox.Client, left proxmox.Guest) (Creat
 			if !unfinished {
 				return proxmox.ConfigUpdate{}, nil // A run that is still alive has finished it.
 			}
-			description, err := record.Describe(config, guest)
+			description, err := WithCustomization(config, guest, record)
 			return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const (
@@ -36,7 +37,7 @@ func TestDestroy(t *testing.T) {
 	t.Parallel()
 
 	guest := ourGuest()
-	locked := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "backup"))
+	locked := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "backup"))
 	deletes := pvetest.Steps(pvetest.OursHere, ends(destroy, destroyUPID))
 	tests := map[string][]pvetest.Step{
 		"stopped: two calls": deletes,
@@ -45,7 +46,7 @@ func TestDestroy(t *testing.T) {
 			pvetest.OursHere, ends(stopCall, stopUPID), deletes),
 		"unfinished": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), ends(destroy, destroyUPID)),
 		"migrated": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve2", "web")}),
-			pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})),
+			pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})),
 			ends("DELETE /nodes/pve2/qemu/10000", destroyUPID)),
 		"gone before": pvetest.GoneNow,
 		"gone before, privileges through a pool": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil),
@@ -59,7 +60,7 @@ func TestDestroy(t *testing.T) {
 		"lock file held, task":                  pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, "can't lock file '/x' - got timeout"), deletes),
 		"backup ends":                           pvetest.Steps(locked, locked, deletes),
 		"backup begins in between":              pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Data(destroyUPID), pvetest.TaskSteps(destroyUPID, "VM is locked (backup)"), locked, deletes),
-		"suspended to disk":                     pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "suspended")), ends(destroy, destroyUPID)),
+		"suspended to disk":                     pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "suspended")), ends(destroy, destroyUPID)),
 		"not reached by the proxy":              pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(595, "No route to host"), deletes),
 		"response lost before the task started": pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), deletes),
 		"response lost, task finished":          pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.GoneNow),
@@ -86,7 +87,7 @@ func TestDestroyLeavesUnmanagedGuestsAlone(t *testing.T) {
 
 	tests := map[string][]pvetest.Step{
 		"from the start":                    pvetest.Steps(pvetest.OtherUIDHere),
-		"a manual clone of a managed guest": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 7}, "smbios1", "uuid="+pvetest.UIDB))),
+		"a manual clone of a managed guest": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 7}, "smbios1", "uuid="+pvetest.UIDB))),
 		"an unmanaged guest's stub":         pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())),
 		"after a rejected call":             pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "got no worker upid"), pvetest.OtherUIDHere),
 		"after a lost response":             pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Cut(), pvetest.OtherUIDHere),
@@ -110,7 +111,7 @@ func TestDestroyLeavesUnmanagedGuestsAlone(t *testing.T) {
 func TestDestroyRejectsBeforeStopping(t *testing.T) {
 	t.Parallel()
 
-	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}
+	ours := records.Marker{UID: pvetest.UIDA, VMID: 10000}
 	protected := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "protection", "1"))
 	dead := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating, "lock", "clone"))
 	unknown := errors.New("unknown disk unused0")
@@ -232,7 +233,7 @@ func TestDestroyInterrupted(t *testing.T) {
 	t.Parallel()
 
 	ctx, cancel := context.WithCancel(t.Context())
-	locked := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "backup"))
+	locked := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "backup"))
 	_, err := Destroy(ctx, clienttest.Script(t, locked, locked.And(cancel)), ourGuest(), DestroyOptions{})
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the interruption", err)

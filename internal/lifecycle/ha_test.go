@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // TestPowerWaitsForHA covers a stop task that only submits a request, which HA later completes or
@@ -51,9 +51,9 @@ func newZFSGuest(t *testing.T, version string) (*vmidLab, *proxmox.Client, proxm
 		o.TokenID, o.TokenSecret = lab.Token("full")
 		o.Clock = pvetest.FastClock{}
 	})
-	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: 20000, UID: codec.NewUID()}
+	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: 20000, UID: records.NewUID()}
 	pvetest.NoError(t, lab.admin.CreateVM(t.Context(), "pve1", guest.VMID, byhand.Params{
-		"name": "web", "scsi0": "local-zfs:1", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String(),
+		"name": "web", "scsi0": "local-zfs:1", "description": records.Marker{UID: guest.UID, VMID: guest.VMID}.String(),
 	}))
 	return lab, c, guest
 }

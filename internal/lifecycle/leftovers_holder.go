@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Once a guest is gone, a token with privileges through a pool can neither list nor delete its
@@ -20,13 +20,10 @@ import (
 // reused, and is destroyed after them. If they cannot be deleted it stays, as the record from which
 // a later run continues: its marker names the UID of the guest that they belonged to.
 
-// leftoversOf is the prefix of such a holder's marker source.
-const leftoversOf = "leftovers:"
-
 // HoldsLeftovers reports whether a VM is the holder of another guest's leftovers.
 func HoldsLeftovers(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
-	return strings.HasPrefix(marker.Source, leftoversOf)
+	return marker.HoldsLeftovers()
 }
 
 // holderIn returns the identity of the holder that config belongs to.
@@ -64,7 +61,7 @@ func (t *Traces) createHolder(ctx context.Context, volids []string, name, pool s
 	c, vmid := t.c, t.guest.VMID
 	name, pool = holderNameOf(name, vmid), cmp.Or(pool, holderPool(ctx, c))
 	k := &creator{c: c, candidate: vmid, createRequest: createRequest{
-		kind: guestconfig.KindVM, node: t.guest.Node, taskNode: t.guest.Node, vmid: vmid, uid: codec.NewUID(), source: leftoversOf + t.guest.UID,
+		kind: guestconfig.KindVM, node: t.guest.Node, taskNode: t.guest.Node, vmid: vmid, uid: records.NewUID(), source: records.Leftovers(t.guest.UID),
 		description: "This VM owns volumes that Proxmox VE failed to delete. The next apply deletes them, and this VM.",
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.VMs.Create(ctx, proxmox.CreateVMRequest{
@@ -134,7 +131,7 @@ func findHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fou
 	if found == nil {
 		return nil, nil
 	}
-	if marker, _ := found.Marker(); marker.Source != leftoversOf+guest.UID {
+	if marker, _ := found.Marker(); marker.Progress != records.Leftovers(guest.UID) {
 		return nil, nil
 	}
 	return found, nil
@@ -198,4 +195,6 @@ func Orphans(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, storag
 }
 
 // holderNameOf returns the name of the holder of a guest's leftovers. The guest may have no name.
-func holderNameOf(name string, vmid int) string { return cmp.Or(name, "leftovers-"+strconv.Itoa(vmid)) }
+func holderNameOf(name string, vmid int) string {
+	return cmp.Or(name, records.LeftoversHolderName(vmid))
+}

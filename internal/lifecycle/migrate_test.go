@@ -8,8 +8,8 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // TestMigrate checks that a running guest keeps running (a container through a restart), and that a
@@ -19,11 +19,11 @@ func TestMigrate(t *testing.T) {
 
 	const vm, ct = "POST /nodes/pve1/qemu/10000/migrate", "POST /nodes/pve1/lxc/10000/migrate"
 	upid := pvetest.UPIDOf("qmigrate", "10000")
-	there := pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}))
+	there := pvetest.On("GET /nodes/pve2/qemu/10000/pending").Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}))
 	arrived := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve2", "web")}), there)
 	asked := pvetest.UPIDOf(taskHAMigrate, "10000")
 	asks := pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).Data(asked), pvetest.TaskSteps(asked, "OK"), pvetest.OursHere)
-	moving := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "migrate"))
+	moving := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "migrate"))
 	idle := slices.Repeat([]pvetest.Step{pvetest.OursHere}, 46)
 	queued := pvetest.On(statusCall).Data(map[string]any{"status": "running", "ha": map[string]any{"managed": 1, "state": "migrate"}})
 	for name, test := range map[string]struct {

@@ -7,8 +7,8 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // endsWithLog returns the steps of a task that succeeds, and whose log is read nonetheless.
@@ -20,7 +20,7 @@ func TestMoveDisk(t *testing.T) {
 	t.Parallel()
 
 	upid := pvetest.UPIDOf("qmmove", "10000")
-	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}
+	ours := records.Marker{UID: pvetest.UIDA, VMID: 10000}
 	here := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
 	there := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "scsi0", "fast:10000/vm-10000-disk-0.raw,size=4G"))
 	call := pvetest.On("POST /nodes/pve1/qemu/10000/move_disk").With("disk", "scsi0").With("delete", "1").With("digest", "d1")
@@ -56,7 +56,7 @@ func TestMoveDisk(t *testing.T) {
 func TestConfigureDeletesVolumesOfRejectedChange(t *testing.T) {
 	t.Parallel()
 
-	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}
+	ours := records.Marker{UID: pvetest.UIDA, VMID: 10000}
 	before := pvetest.ConfigOf(ours, "unused0", "local:10000/vm-10000-disk-7.raw")
 	after := append(slices.Clone(before), map[string]any{"key": "scsi1", "pending": "local:10000/vm-10000-disk-8.raw,size=1G"})
 	reverted := pvetest.ConfigOf(ours, "unused0", "local:10000/vm-10000-disk-7.raw", "unused1", "local:10000/vm-10000-disk-8.raw")

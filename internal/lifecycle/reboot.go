@@ -8,9 +8,9 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // rebootTasks are the task types of a reboot.
@@ -60,7 +60,7 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	reopened := false
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		marker, _ := config.Marker()
-		if reopened = !marker.Creating || marker.Source == Reopened; !reopened {
+		if reopened = !marker.Creating || marker.Progress == records.Reopened; !reopened {
 			return proxmox.ConfigUpdate{}, nil
 		}
 		return Reopen(guest, config)
@@ -76,10 +76,10 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	return errors.Join(stopErr, err)
 }
 
-// Reopen returns the update that marks a finished guest as [Reopened].
+// Reopen returns the update that marks a finished guest as [records.Reopened].
 func Reopen(guest proxmox.Guest, config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-	marker := codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: Reopened}
-	description, err := codec.ReplaceMarker(config.Description(), marker)
+	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: records.Reopened}
+	description, err := records.ReplaceMarker(config.Description(), marker)
 	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 }
 

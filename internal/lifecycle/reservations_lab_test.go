@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -62,7 +62,7 @@ func create(t *testing.T, c *proxmox.Client, name string) proxmox.Guest {
 	t.Helper()
 
 	created, err := CreateClone(t.Context(), c, CloneSpec{
-		TemplateNode: "pve1", Template: template, Name: name, UID: codec.NewUID(), Storage: "shared-nfs", Pool: "terraform",
+		TemplateNode: "pve1", Template: template, Name: name, UID: records.NewUID(), Storage: "shared-nfs", Pool: "terraform",
 	})
 	pvetest.NoError(t, err)
 	return created.Guest
@@ -143,7 +143,7 @@ func TestReservationsAreUniqueUnderConcurrency(t *testing.T) {
 				for r := range rounds {
 					name := strings.Join([]string{"web", strconv.Itoa(p), strconv.Itoa(w), strconv.Itoa(r)}, "-")
 					created, err := CreateClone(t.Context(), c, CloneSpec{
-						TemplateNode: "pve1", Template: template, Name: name, UID: codec.NewUID(), Storage: "shared-nfs", Pool: "terraform",
+						TemplateNode: "pve1", Template: template, Name: name, UID: records.NewUID(), Storage: "shared-nfs", Pool: "terraform",
 					})
 					if err != nil {
 						t.Error(err)
@@ -181,7 +181,7 @@ func TestReservationTakesTwoRequests(t *testing.T) {
 	b := newIDs(t, "9.2")
 	calls := func(c *proxmox.Client) pvelab.Count {
 		before := b.Counters().Snapshot()
-		create(t, c, "web-"+codec.NewUID())
+		create(t, c, "web-"+records.NewUID())
 		return b.Counters().Snapshot().Sub(before)
 	}
 	create(t, b.process(t, nil), "first")
@@ -201,7 +201,7 @@ func TestOldReservationsAreCleanedUp(t *testing.T) {
 	c := b.process(t, nil)
 	var last proxmox.Guest
 	for range 2*keptEntries + 3 {
-		last = create(t, c, "web-"+codec.NewUID())
+		last = create(t, c, "web-"+records.NewUID())
 	}
 	if left := entries(t, c); len(left) > keptEntries+2 || slices.Max(left) != last.VMID {
 		t.Errorf("entries %v, the last id is %d", left, last.VMID)
@@ -218,7 +218,7 @@ func TestConfiguredVMIDRaisesReservation(t *testing.T) {
 		t.Helper()
 		c := b.process(t, nil)
 		created, err := CreateClone(t.Context(), c, CloneSpec{
-			TemplateNode: "pve1", Template: template, Name: "named", UID: codec.NewUID(), VMID: vmid, Storage: "shared-nfs", Pool: "terraform",
+			TemplateNode: "pve1", Template: template, Name: "named", UID: records.NewUID(), VMID: vmid, Storage: "shared-nfs", Pool: "terraform",
 		})
 		pvetest.NoError(t, err)
 		destroyed(t, c, created.Guest)
@@ -260,7 +260,7 @@ func TestReservationPoolProblemsAreReported(t *testing.T) {
 
 	b := newIDs(t, "9.2")
 	spec := func(pool string) CloneSpec {
-		return CloneSpec{TemplateNode: "pve1", Template: template, Name: "web-" + codec.NewUID(), UID: codec.NewUID(), Storage: "shared-nfs", Pool: pool}
+		return CloneSpec{TemplateNode: "pve1", Template: template, Name: "web-" + records.NewUID(), UID: records.NewUID(), Storage: "shared-nfs", Pool: pool}
 	}
 	full, secret := b.Token("full")
 	absent := b.process(t, func(o *proxmox.Options) { o.ReservationPool, o.TokenID, o.TokenSecret = "absent", full, secret })
@@ -313,7 +313,7 @@ func TestReservationAtEndOfRangeIsNamed(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	_, err := CreateClone(t.Context(), c, CloneSpec{
-		TemplateNode: "pve1", Template: template, Name: "web", UID: codec.NewUID(), Storage: "shared-nfs", Pool: "terraform",
+		TemplateNode: "pve1", Template: template, Name: "web", UID: records.NewUID(), Storage: "shared-nfs", Pool: "terraform",
 	})
 	if !errors.As(err, &exhausted) || exhausted.Pool != "terraform/id-20999" {
 		t.Errorf("error %v", err)

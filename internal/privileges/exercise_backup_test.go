@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Exercises for backups and snapshots.
@@ -40,7 +40,7 @@ func exerciseRestore(ctx context.Context, s *subject) error {
 		return err
 	}
 	spec := lifecycle.RestoreSpec{
-		Kind: proxmox.BackupKind(backups[0].VolID), Node: "pve1", Archive: backups[0].VolID, Storage: "shared-nfs", Name: "copy", UID: codec.NewUID(), VMID: s.vmid,
+		Kind: proxmox.BackupKind(backups[0].VolID), Node: "pve1", Archive: backups[0].VolID, Storage: "shared-nfs", Name: "copy", UID: records.NewUID(), VMID: s.vmid,
 	}
 	if spec.Kind == guestconfig.KindContainer {
 		spec.Storage, spec.Pool = "local-lvm", "terraform"

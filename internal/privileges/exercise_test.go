@@ -17,9 +17,9 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // exercises perform each capability with the same calls as the provider.
@@ -106,7 +106,7 @@ func exerciseClone(ctx context.Context, s *subject) error {
 		return err
 	}
 	created, err := lifecycle.CreateClone(ctx, s.Client, lifecycle.CloneSpec{
-		TemplateNode: "pve1", Template: benchTemplate, Name: "web", UID: codec.NewUID(), VMID: s.vmid, Storage: "shared-nfs",
+		TemplateNode: "pve1", Template: benchTemplate, Name: "web", UID: records.NewUID(), VMID: s.vmid, Storage: "shared-nfs",
 	})
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func exerciseClone(ctx context.Context, s *subject) error {
 // exerciseVM does the same for a proxmox_vm without a template.
 func exerciseVM(ctx context.Context, s *subject) error {
 	created, err := lifecycle.CreateVM(ctx, s.Client, lifecycle.VMSpec{
-		Node: "pve1", Name: "web", UID: codec.NewUID(), VMID: s.vmid, Settings: map[string]string{"scsi0": "shared-nfs:2", "scsihw": "virtio-scsi-single"},
+		Node: "pve1", Name: "web", UID: records.NewUID(), VMID: s.vmid, Settings: map[string]string{"scsi0": "shared-nfs:2", "scsihw": "virtio-scsi-single"},
 	})
 	if err != nil {
 		return err
@@ -213,9 +213,9 @@ func exerciseRelocation(ctx context.Context, s *subject) error {
 }
 
 func exerciseContainerMigrate(ctx context.Context, s *subject) error {
-	guest := proxmox.Guest{Kind: guestconfig.KindContainer, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
+	guest := proxmox.Guest{Kind: guestconfig.KindContainer, Node: "pve1", VMID: s.vmid, UID: records.NewUID()}
 	if err := s.bench.admin.Task(ctx, http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
-		"vmid": s.vmid, "pool": "terraform", "ostemplate": pvetest.OldTemplate, "rootfs": "shared-nfs:1", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String(),
+		"vmid": s.vmid, "pool": "terraform", "ostemplate": pvetest.OldTemplate, "rootfs": "shared-nfs:1", "description": records.Marker{UID: guest.UID, VMID: guest.VMID}.String(),
 	}); err != nil {
 		return err
 	}
@@ -278,7 +278,7 @@ func exerciseJoinPool(ctx context.Context, s *subject) error {
 func exerciseContainer(privileged bool) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
 		spec := lifecycle.ContainerSpec{
-			Node: "pve1", Template: pvetest.OldTemplate, Name: "db", UID: codec.NewUID(), Source: "old", VMID: s.vmid, Privileged: privileged, Pool: "terraform",
+			Node: "pve1", Template: pvetest.OldTemplate, Name: "db", UID: records.NewUID(), Source: "old", VMID: s.vmid, Privileged: privileged, Pool: "terraform",
 			Settings: map[string]string{
 				"rootfs": "local-lvm:4", "mp0": "local-lvm:1,mp=/data", "net0": "name=eth0,bridge=vmbr0,ip=dhcp",
 				"cores": "1", "memory": "256", "tags": "db",
@@ -325,7 +325,7 @@ func exerciseContainerClone(ctx context.Context, s *subject) error {
 		return err
 	}
 	_, err = lifecycle.CreateClone(ctx, s.Client, lifecycle.CloneSpec{
-		Kind: guestconfig.KindContainer, TemplateNode: "pve1", Template: vmid, Name: "db", UID: codec.NewUID(), VMID: s.vmid, Storage: "local-lvm", Pool: "terraform",
+		Kind: guestconfig.KindContainer, TemplateNode: "pve1", Template: vmid, Name: "db", UID: records.NewUID(), VMID: s.vmid, Storage: "local-lvm", Pool: "terraform",
 	})
 	return err
 }

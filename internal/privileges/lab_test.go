@@ -16,9 +16,9 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -246,8 +246,8 @@ func hidden(what, privilege string) error {
 
 // createVM has the administrator create a managed VM.
 func (s *subject) createVM(ctx context.Context, extra byhand.Params) (proxmox.Guest, error) {
-	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
-	params := byhand.Params{"name": "made", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String()}
+	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: s.vmid, UID: records.NewUID()}
+	params := byhand.Params{"name": "made", "description": records.Marker{UID: guest.UID, VMID: guest.VMID}.String()}
 	maps.Copy(params, extra)
 	return guest, s.bench.admin.CreateVM(ctx, "pve1", s.vmid, params)
 }

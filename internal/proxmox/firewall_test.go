@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const (
@@ -44,7 +44,7 @@ func TestFirewallRules(t *testing.T) {
 
 func TestFirewallChangesAGuestWithItsPermission(t *testing.T) {
 	t.Parallel()
-	ours := pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})
+	ours := pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})
 	c := script(t,
 		pvetest.On(pvetest.ReadGuest).Data(ours), pvetest.On("POST "+firewallOfGuest+"/rules").With("enable", "1").With("dport", "22").With("comment", ""),
 		pvetest.On(pvetest.ReadGuest).Data(ours), pvetest.On("PUT "+firewallOfGuest+"/rules/3").With("digest", firewallDigest).With("enable", "0").
@@ -84,7 +84,7 @@ func TestFirewallChangesAGuestWithItsPermission(t *testing.T) {
 
 func TestFirewallPermissions(t *testing.T) {
 	t.Parallel()
-	c := script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})), pvetest.On("DELETE /cluster/firewall/groups/web"))
+	c := script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})), pvetest.On("DELETE /cluster/firewall/groups/web"))
 	ctx := t.Context()
 	cluster, group := FirewallScope{Kind: FirewallCluster}, FirewallScope{Kind: FirewallGroup, Group: "web"}
 	remove := func(p FirewallPermission, scope FirewallScope) error {
@@ -132,8 +132,8 @@ func TestFirewallPermissions(t *testing.T) {
 func TestGateMarked(t *testing.T) {
 	t.Parallel()
 	here := pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "web")})
-	c := script(t, here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})), here,
-		pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "description", "nobody's")))
+	c := script(t, here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})), here,
+		pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "description", "nobody's")))
 	guest, err := c.Gate.Marked(t.Context(), guestconfig.KindVM, 10000)
 	if err != nil || guest.UID != pvetest.UIDA || guest.Node != "pve1" || guest.SMBIOSUUID != pvetest.UUID {
 		t.Errorf("%+v, %v", guest, err)

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Ownership is the result of reading a guest: whether it exists, and whether it is managed.
@@ -83,7 +83,7 @@ func (e *OwnershipError) Error() string {
 
 func (e *OwnershipError) text() string {
 	guest := NameGuest(e.Kind, e.VMID, "", e.Node)
-	line := codec.Marker{UID: e.UID, VMID: e.VMID}.String()
+	line := records.Marker{UID: e.UID, VMID: e.VMID}.String()
 	switch e.Ownership {
 	case Damaged:
 		return guest + " is managed by this provider according to " + describeFallbackIdentity(e.Kind) + ", but the ownership marker is missing from its description; the guest is " +
@@ -183,7 +183,7 @@ func classify(guest Guest, config *guestconfig.Config) Observation {
 		s.ownership = Damaged
 	case IsStub(guest, config):
 		s.ownership, s.detail = Stub, "lock: "+config.Lock()
-	case codec.HasMarker(config.Description()):
+	case records.HasMarker(config.Description()):
 		s.ownership, s.detail = Unmanaged, "the ownership marker in its description is a copy of another guest's marker"
 	default:
 		s.ownership, s.detail = Unmanaged, "it has no marker in its description"

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Perform makes one mutation of a managed guest. It gets a permission from the gate and makes the
@@ -74,9 +74,9 @@ func (g *Gate) ownMarked(ctx context.Context, guest Guest) (*Owned, error) {
 	return g.Grant(guest, s)
 }
 
-func markerOf(config *guestconfig.Config) (codec.Marker, bool) {
+func markerOf(config *guestconfig.Config) (records.Marker, bool) {
 	if config == nil {
-		return codec.Marker{}, false
+		return records.Marker{}, false
 	}
 	return config.Marker()
 }

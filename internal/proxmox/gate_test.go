@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 func TestGateOwn(t *testing.T) {
 	t.Parallel()
 
-	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}
+	ours := records.Marker{UID: pvetest.UIDA, VMID: 10000}
 	moved := []map[string]any{pvetest.VMResource(10000, "pve2", "web")}
 	here := []map[string]any{pvetest.VMResource(10000, "pve1", "web")}
 	const elsewhere = "GET /nodes/pve2/qemu/10000/pending"
@@ -27,7 +27,7 @@ func TestGateOwn(t *testing.T) {
 		"ours": {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours))), Ours, "pve1"},
 		"unfinished": {
 			ourGuest(),
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000, Creating: true}))), Unfinished, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000, Creating: true}))), Unfinished, "pve1",
 		},
 		"renamed, description edited": {
 			ourGuest(),
@@ -75,11 +75,11 @@ func TestGateOwn(t *testing.T) {
 		},
 		"different uid, same SMBIOS UUID": {
 			ourGuest(),
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDB, VMID: 10000}))), Unmanaged, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000}))), Unmanaged, "pve1",
 		},
 		"cloned outside Terraform": {
 			ourGuest(),
-			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 105}, "smbios1", "uuid="+pvetest.UIDB))), Unmanaged, "pve1",
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 105}, "smbios1", "uuid="+pvetest.UIDB))), Unmanaged, "pve1",
 		},
 		"empty uid matches no marker": {
 			Guest{VMID: 10000, Node: "pve1"},
@@ -188,7 +188,7 @@ func TestPermissionsAreSingleUse(t *testing.T) {
 	t.Parallel()
 
 	const put = "PUT /nodes/pve1/qemu/10000/config"
-	c := script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})), pvetest.On(put).With("digest", "d1").With("cores", "2"))
+	c := script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})), pvetest.On(put).With("digest", "d1").With("cores", "2"))
 	own, err := c.Gate.Own(t.Context(), ourGuest())
 	if err != nil {
 		t.Fatal(err)
@@ -228,7 +228,7 @@ func TestOwnershipErrorIncludesRemedy(t *testing.T) {
 				t.Errorf("%s: %q lacks %q", ownership, text, part)
 			}
 		}
-		if ownership == Damaged && !strings.Contains(text, codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String()) {
+		if ownership == Damaged && !strings.Contains(text, records.Marker{UID: pvetest.UIDA, VMID: 10000}.String()) {
 			t.Errorf("%q lacks the line that has to be restored", text)
 		}
 		if ownership == Unreadable && !strings.Contains(text, "VM.Audit") {
@@ -288,7 +288,7 @@ func TestObservationPermitsOneChange(t *testing.T) {
 func TestQueuedTaskRenewsExpiredPermission(t *testing.T) {
 	t.Parallel()
 	upid := pvetest.UPIDOf("qmmove", "10000")
-	ours := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
+	ours := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
 	moved := pvetest.Steps(pvetest.On("POST /nodes/pve1/qemu/10000/move_disk").Data(upid), pvetest.TaskSteps(upid, "OK"))
 	for waited, list := range map[time.Duration][]pvetest.Step{
 		permissionLifetime:     pvetest.Steps(ours, moved),

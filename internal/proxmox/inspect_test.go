@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const listLive = "GET /nodes/pve1/qemu"
@@ -21,7 +21,7 @@ func live(vmid int, status string) map[string]any {
 func TestInspect(t *testing.T) {
 	t.Parallel()
 
-	ours := codec.Marker{UID: pvetest.UIDA, VMID: 10000}
+	ours := records.Marker{UID: pvetest.UIDA, VMID: 10000}
 	here := pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})
 	running := pvetest.On(listLive).Data([]any{live(10000, "running")})
 	tests := map[string]struct {
@@ -37,7 +37,7 @@ func TestInspect(t *testing.T) {
 		"readable outside the VMID range": {
 			Guest{VMID: 500, Node: "pve1", UID: pvetest.UIDA},
 			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(500, "pve1", "web")}),
-				pvetest.On("GET /nodes/pve1/qemu/500/pending").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 500})),
+				pvetest.On("GET /nodes/pve1/qemu/500/pending").Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 500})),
 				pvetest.On(listLive).Data([]any{live(500, "stopped")})), Ours, "stopped",
 		},
 		"too new for the list": {
@@ -159,7 +159,7 @@ func (p *farm) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path[len(path)-1] == "pending":
 		p.calls["read"]++
 		vmid, _ := strconv.Atoi(path[3])
-		pvetest.Respond(w, pvetest.On("").Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: vmid})))
+		pvetest.Respond(w, pvetest.On("").Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: vmid})))
 	default:
 		p.t.Errorf("call %s", pvetest.CallOf(r))
 		pvetest.Respond(w, pvetest.On("").Fail(501, "not implemented"))
@@ -182,7 +182,7 @@ func TestFindByUID(t *testing.T) {
 	if err != nil || len(found) != 0 {
 		t.Errorf("another uid: %+v, %v", found, err)
 	}
-	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "template", "1"))
+	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "template", "1"))
 	found, err = script(t, guests, template).FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA)
 	if err != nil || len(found) != 0 {
 		t.Errorf("a template: %+v, %v", found, err)

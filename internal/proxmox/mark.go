@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Mark writes our marker into the description of a guest that lost it or is being adopted. The
@@ -26,7 +26,7 @@ func (c *Client) MarkAndEdit(ctx context.Context, guest Guest, note func(descrip
 			return false, err
 		}
 		old := own.Config().Description()
-		description, err := codec.JoinDescription(note(codec.SplitDescription(old)), codec.Marker{UID: guest.UID, VMID: guest.VMID}.Succeeding(old))
+		description, err := records.JoinDescription(note(records.SplitDescription(old)), records.Marker{UID: guest.UID, VMID: guest.VMID}.Succeeding(old))
 		if err != nil {
 			return false, err
 		}
@@ -73,7 +73,7 @@ func (c *Client) Claim(ctx context.Context, guest Guest) error {
 		case s.ownership != Stub || s.config.Lock() != "" || !s.config.IsBlank():
 			return false, c.Gate.Refusal(guest, s)
 		}
-		marker := codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true}
+		marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true}
 		err = c.Guests(guest.GuestKind()).Update(ctx, permit(s.seen, s.config), ConfigUpdate{Set: map[string]string{"description": marker.String()}})
 		return apierrors.CanRetryGuardedChange(err), err
 	})
@@ -109,7 +109,7 @@ func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completi
 		if marker, _ := config.Marker(); !marker.Creating {
 			return nil // The response to an earlier attempt was lost.
 		}
-		description, err := codec.ReplaceMarker(config.Description(), codec.Marker{UID: guest.UID, VMID: guest.VMID})
+		description, err := records.ReplaceMarker(config.Description(), records.Marker{UID: guest.UID, VMID: guest.VMID})
 		if err != nil {
 			return err
 		}

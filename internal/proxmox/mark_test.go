@@ -6,16 +6,16 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // TestMark checks that the marker is written only to a guest that is known to be managed.
 func TestMark(t *testing.T) {
 	t.Parallel()
 
-	bare := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "hello"))
-	marks := pvetest.On(pvetest.WriteGuest).With("digest", "d1").With("description", "hello\n\n"+codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String())
+	bare := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{}, "description", "hello"))
+	marks := pvetest.On(pvetest.WriteGuest).With("digest", "d1").With("description", "hello\n\n"+records.Marker{UID: pvetest.UIDA, VMID: 10000}.String())
 	for name, list := range map[string][]pvetest.Step{
 		"marker missing":                    pvetest.Steps(bare, marks),
 		"marker already present":            pvetest.Steps(pvetest.OursHere),
@@ -36,7 +36,7 @@ func TestMark(t *testing.T) {
 func TestMarkRefuses(t *testing.T) {
 	t.Parallel()
 
-	bare := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "hello"))
+	bare := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{}, "description", "hello"))
 	unknown := ourGuest()
 	unknown.SMBIOSUUID, unknown.CTime = "", 0
 	outside := ourGuest()
@@ -47,7 +47,7 @@ func TestMarkRefuses(t *testing.T) {
 		want  Ownership
 	}{
 		"another guest's marker": {ourGuest(), pvetest.Steps(pvetest.OtherUIDHere), Unmanaged},
-		"different SMBIOS UUID":  {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Unmanaged},
+		"different SMBIOS UUID":  {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{}, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Unmanaged},
 		"no fallback identity":   {unknown, pvetest.Steps(bare), Unmanaged},
 		"unfinished":             {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating))), Unfinished},
 		"gone":                   {ourGuest(), pvetest.GoneNow, Gone},
@@ -61,7 +61,7 @@ func TestMarkRefuses(t *testing.T) {
 			}
 		})
 	}
-	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "", "template", "1"))
+	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{}, "description", "", "template", "1"))
 	if err := script(t, template).Mark(t.Context(), ourGuest()); !errors.Is(err, errTemplate) {
 		t.Errorf("a template: %v", err)
 	}

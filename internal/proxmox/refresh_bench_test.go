@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // benchGuests is how many guests the benchmarks refresh, on one node.
@@ -49,7 +49,7 @@ func pendingText(b *testing.B, vmid int) []byte {
 	b.Helper()
 	var items []map[string]any
 	for key, value := range map[string]any{
-		"agent": "1", "boot": "order=scsi0", "cores": 1, "cpu": "x86-64-v2-AES", "description": codec.Marker{UID: pvetest.UIDA, VMID: vmid}.String() + "\n",
+		"agent": "1", "boot": "order=scsi0", "cores": 1, "cpu": "x86-64-v2-AES", "description": records.Marker{UID: pvetest.UIDA, VMID: vmid}.String() + "\n",
 		"ide2": "shared-nfs:10000/vm-10000-cloudinit.qcow2,media=cdrom", "ipconfig0": "ip=dhcp", "memory": "1024", "meta": "creation-qemu=10.0.2,ctime=1795996800",
 		"name": "web", "net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1", "ostype": "l26", "scsi0": "shared-nfs:10000/vm-10000-disk-0.qcow2,size=5G",
 		"scsihw": "virtio-scsi-single", "smbios1": "uuid=11111111-2222-3333-4444-555555555555", "tags": "bench", "vmgenid": "11111111-2222-3333-4444-555555555555", "digest": testDigest,

@@ -1,7 +1,7 @@
 // Package rolling takes the members of a group of guests down in turns, and halts the group at the
 // first failure.
 //
-// PVE has the membership, and which member an update left not ready, as tags ([codec.FleetTags]),
+// PVE has the membership, and which member an update left not ready, as tags ([records.FleetTags]),
 // so that a later run knows both. A [Run] has what this process is doing to the members.
 //
 // The CLI runs a limited number of updates at once. So a member only ever waits for one whose

@@ -11,20 +11,20 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // listing is a member as PVE lists it.
 type listing struct {
 	guest proxmox.Guest
 	name  string
-	tags  codec.FleetTags
+	tags  records.FleetTags
 	// stopped is set if it is known not to run, and unreadable if its node does not tell.
 	stopped, unreadable bool
 }
 
-func listingOf(resource proxmox.Resource, tags codec.FleetTags) listing {
+func listingOf(resource proxmox.Resource, tags records.FleetTags) listing {
 	guest := proxmox.Guest{Kind: guestconfig.Kind(resource.Type), VMID: resource.VMID, Node: resource.Node}
 	return listing{guest: guest, name: proxmox.NameGuest(guest.Kind, guest.VMID, resource.Name, guest.Node), tags: tags}
 }
@@ -36,7 +36,7 @@ func listTagged(ctx context.Context, client *proxmox.Client, groups ...string) (
 	resources, err := client.View.Guests(ctx)
 	found := map[int]listing{}
 	for _, resource := range resources {
-		_, tags := codec.SplitTags(resource.Tags)
+		_, tags := records.SplitTags(resource.Tags)
 		if tags.Group == "" || !slices.Contains(groups, tags.Group) || !client.VMIDRange().Contains(resource.VMID) {
 			continue
 		}
@@ -61,7 +61,7 @@ func list(ctx context.Context, client *proxmox.Client, self proxmox.Guest, group
 		resource, listed, _ := client.View.Guest(ctx, self.VMID)
 		found[self.VMID] = listing{guest: self}
 		if listed {
-			found[self.VMID] = listingOf(resource, codec.FleetTags{})
+			found[self.VMID] = listingOf(resource, records.FleetTags{})
 		}
 	}
 	nodes, err := client.View.Nodes(ctx)
@@ -89,7 +89,7 @@ func list(ctx context.Context, client *proxmox.Client, self proxmox.Guest, group
 func (m *Member) WasLeftNotReady(ctx context.Context) (bool, error) {
 	resources, err := m.client.View.Guests(ctx)
 	return slices.ContainsFunc(resources, func(resource proxmox.Resource) bool {
-		_, tags := codec.SplitTags(resource.Tags)
+		_, tags := records.SplitTags(resource.Tags)
 		return tags.NotReady && cmp.Or(tags.StandsFor, resource.VMID) == m.guest.VMID
 	}), err
 }
@@ -183,7 +183,7 @@ func Members(ctx context.Context, client *proxmox.Client, group string) (running
 	resources, err := client.View.Guests(ctx)
 	running = map[int]bool{}
 	for _, resource := range resources {
-		_, tags := codec.SplitTags(resource.Tags)
+		_, tags := records.SplitTags(resource.Tags)
 		if tags.Group != group || tags.StandsFor != 0 || !client.VMIDRange().Contains(resource.VMID) {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -86,7 +87,7 @@ func (d Draft) image(ctx context.Context) (Image, error) {
 }
 
 // SetImage fills in the planned seed's computed values once its image is built.
-func (m *Model) SetImage(name Name, instanceID string, size int64) {
+func (m *Model) SetImage(name records.Seed, instanceID string, size int64) {
 	m.VolumeID, m.SHA256, m.Size = types.StringValue(name.String()), types.StringValue(name.Digest), types.Int64Value(size)
 	if m.InstanceID.IsUnknown() {
 		m.InstanceID = tfbase.TextOrNull(instanceID)

@@ -5,6 +5,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // given returns a configuration with only user data.
@@ -26,7 +28,7 @@ func placed(t *testing.T, config Model) Model {
 	if state.InstanceID.IsNull() {
 		state.InstanceID = types.StringUnknown()
 	}
-	state.SetImage(Name{"seeds", "uid", image.Digest}, image.InstanceID, image.Size())
+	state.SetImage(records.Seed{Storage: "seeds", UID: "uid", Digest: image.Digest}, image.InstanceID, image.Size())
 	return state
 }
 
@@ -149,12 +151,12 @@ func TestDigestDoesNotDependOnPassword(t *testing.T) {
 func TestParseName(t *testing.T) {
 	t.Parallel()
 	const sum = "d6f30a588ce990f0dbffc04bae62059b401dabc676f329228c3c70d4a1b57c40"
-	name := Name{"seeds", "3f0c1f0e-6a4e-4d7e-9a53-0f6c2b1d9a77", sum}
-	if parsed, ok := ParseName(name.String()); !ok || parsed != name {
+	name := records.Seed{Storage: "seeds", UID: "3f0c1f0e-6a4e-4d7e-9a53-0f6c2b1d9a77", Digest: sum}
+	if parsed, ok := records.ParseSeed(name.String()); !ok || parsed != name {
 		t.Errorf("%s reads back as %v", name, parsed)
 	}
 	for _, volid := range []string{"", "seeds:iso/debian.iso", "seeds:iso/" + name.UID + "-" + sum[1:] + ".iso", name.String() + "x", "local-lvm:vm-100-disk-0"} {
-		if _, ok := ParseName(volid); ok {
+		if _, ok := records.ParseSeed(volid); ok {
 			t.Errorf("%q was parsed as the name of a seed", volid)
 		}
 	}

@@ -2,7 +2,6 @@ package seedconfig
 
 import (
 	"context"
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -12,38 +11,19 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Name is the name of an image's volume. It contains the owner's unique ID and the digest of the
-// [Image], so that a new image never overwrites one that a guest still reads.
-type Name struct{ Storage, UID, Digest string }
-
-// String returns the volume ID.
-func (n Name) String() string { return n.Storage + ":iso/" + n.file() }
-
-func (n Name) file() string { return n.UID + "-" + n.Digest + ".iso" }
-
-var nameForm = regexp.MustCompile(`^([^:]+):iso/([0-9a-f-]{36})-([0-9a-f]{64})\.iso$`)
-
-// ParseName parses a seed's volume ID.
-func ParseName(volid string) (Name, bool) {
-	match := nameForm.FindStringSubmatch(volid)
-	if match == nil {
-		return Name{}, false
-	}
-	return Name{match[1], match[2], match[3]}, true
-}
-
 // Put uploads an image to a node and waits until the storage lists it.
-func Put(ctx context.Context, client *proxmox.Client, node string, name Name, image Image) (proxmox.Volume, error) {
+func Put(ctx context.Context, client *proxmox.Client, node string, name records.Seed, image Image) (proxmox.Volume, error) {
 	checksum, err := image.SHA256()
 	if err != nil {
 		return proxmox.Volume{}, err
 	}
 	return client.Storage.Store(ctx, proxmox.Upload{
-		Node: node, Storage: name.Storage, Content: "iso", Name: name.file(),
+		Node: node, Storage: name.Storage, Content: "iso", Name: name.File(),
 		Size: image.Size(), SHA256: checksum, Open: image.Open,
 		Progress: func(line string) { tfbase.Log(ctx, line, nil) },
 	})

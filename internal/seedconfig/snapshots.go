@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -39,7 +40,7 @@ func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.G
 	snapshots, err := client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
 	explain.AddWarningAs(diags, "Cannot check for outdated seeds in snapshots", fmt.Sprintf("check for outdated seeds in the snapshots of %s", guest), err)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(snapshots)), func(volid string) bool {
-		name, isSeed := ParseName(volid)
+		name, isSeed := records.ParseSeed(volid)
 		return !isSeed || name.UID != guest.UID || slices.ContainsFunc(snapshots[volid], func(each string) bool { return each != snapshot })
 	})
 }

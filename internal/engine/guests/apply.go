@@ -21,6 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -393,7 +394,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	a.hadMoved = a.isElsewhere()
 	marker, _ := config.Marker()
 	a.staysStopped = marker.Stopped
-	a.Unprovisioned = a.Unprovisioned && marker.Source != lifecycle.Reopened
+	a.Unprovisioned = a.Unprovisioned && marker.Progress != records.Reopened
 	return config, a.checkRestored(config)
 }
 

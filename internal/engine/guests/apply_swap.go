@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // OldDisks is what an apply does with the disks that a reinstall has replaced.
@@ -29,7 +29,7 @@ const (
 func (a *Apply) ProveReady(ctx context.Context) error {
 	if a.turn.member != nil && !a.turn.notReady && a.Status() == PowerRunning {
 		a.turn.notReady = true
-		if err := a.retag(ctx, func(tags *codec.FleetTags) { tags.NotReady = true }); err != nil {
+		if err := a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady = true }); err != nil {
 			return fmt.Errorf("tag it as not ready: %w", err)
 		}
 	}

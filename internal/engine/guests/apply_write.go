@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // EffectiveValues returns a configuration's values with pending changes merged in, and without the
@@ -28,8 +28,8 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 	for _, key := range config.PendingDelete {
 		delete(values, key)
 	}
-	values["description"] = codec.SplitDescription(values["description"])
-	if user, fleet := codec.SplitTags(values[tagsName]); fleet != (codec.FleetTags{}) {
+	values["description"] = records.SplitDescription(values["description"])
+	if user, fleet := records.SplitTags(values[tagsName]); fleet != (records.FleetTags{}) {
 		values[tagsName] = user
 		if user == "" {
 			delete(values, tagsName)
@@ -111,8 +111,8 @@ func (a *Apply) applied() settings.Applied {
 
 // ConfigUpdate turns the result of a comparison into one update, keeps the marker in the
 // description, and records the volumes that the update creates.
-func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker codec.Marker) (proxmox.ConfigUpdate, error) {
-	description, err := codec.JoinDescription(w.Desired["description"], marker.Succeeding(config.Description()))
+func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker records.Marker) (proxmox.ConfigUpdate, error) {
+	description, err := records.JoinDescription(w.Desired["description"], marker.Succeeding(config.Description()))
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}

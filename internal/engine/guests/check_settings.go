@@ -10,8 +10,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -132,8 +132,8 @@ func (d *Draft) CheckDescription(progress string) {
 	if !settings.IsKnown(description) {
 		return
 	}
-	longest := codec.Marker{UID: codec.NewUID(), VMID: validators.MaxVMID, Creating: true, Source: progress, Stopped: true}
-	if _, err := codec.JoinDescription(settings.TextOf(description), longest); err != nil {
+	longest := records.Marker{UID: records.NewUID(), VMID: validators.MaxVMID, Creating: true, Progress: progress, Stopped: true}
+	if _, err := records.JoinDescription(settings.TextOf(description), longest); err != nil {
 		d.Diags.AddAttributeError(settings.At("description"), "Invalid description", err.Error())
 	}
 }

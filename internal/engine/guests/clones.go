@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const linkedClone = "linked_clone"
@@ -34,7 +34,7 @@ func (d *Draft) PlanLinked(forces bool) {
 // configured one, or else the source's without its marker.
 func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
 	if settings.IsNull(a.Managed.Values["description"]) {
-		return codec.SplitDescription(source.Description())
+		return records.SplitDescription(source.Description())
 	}
 	return a.Plan.Text("description")
 }

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -158,7 +159,7 @@ func (k *Kind) checkVolumes(guest tfbase.ManagedGuest, config *guestconfig.Confi
 		return nil
 	}
 	values, known := AllValues(config), guest.Known
-	if marker, _ := config.Marker(); guest.Unfinished && marker.Source != lifecycle.Reopened {
+	if marker, _ := config.Marker(); guest.Unfinished && marker.Progress != records.Reopened {
 		if k.Kind == guestconfig.KindContainer {
 			return nil
 		}

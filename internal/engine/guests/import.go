@@ -19,8 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/listing"
@@ -245,7 +245,7 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 		return guest, fmt.Errorf("%s cannot be adopted without its %s, which the provider needs to recognize it until the marker is "+
 			"written: set that in Proxmox VE first", who, s.kind.FallbackIdentity)
 	case s.adopts:
-		marker.UID = codec.NewUID()
+		marker.UID = records.NewUID()
 	}
 	guest.UID = marker.UID
 	return guest, nil

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
@@ -241,7 +242,7 @@ func (d *Draft) Device(slot string) string {
 
 func (d *Draft) rejectLostMarker() {
 	vmid := d.State.VMID()
-	marker := codec.Marker{UID: d.State.UID(), VMID: vmid}
+	marker := records.Marker{UID: d.State.UID(), VMID: vmid}
 	d.Diags.AddError(fmt.Sprintf("Cannot update %s %d: it has lost its marker", d.Kind.title(), vmid),
 		fmt.Sprintf("It is still the %s that this resource created, judging by its %s, but the marker line is missing from its notes. "+
 			"Set restore_marker = true to rewrite it, or put this line back into the notes in Proxmox VE, and apply again:\n\n%s",

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -38,7 +38,7 @@ func (k *Kind) Inspect(
 	if len(macs) == 0 {
 		if state.Provisioned() && config.Name() == state.Text(k.NameAttribute) {
 			err = fmt.Errorf("it has no marker, and no network device by which to recognize it, so it is left alone and stays in the state. "+
-				"If it is the same %s, add the line %s to its notes; otherwise run `terraform state rm`", k, codec.Marker{UID: guest.UID, VMID: guest.VMID})
+				"If it is the same %s, add the line %s to its notes; otherwise run `terraform state rm`", k, records.Marker{UID: guest.UID, VMID: guest.VMID})
 		}
 		return guest, inspection, err
 	}

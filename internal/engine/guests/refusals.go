@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -131,7 +131,7 @@ func (k *Kind) unmarked(guest tfbase.ManagedGuest) refusal {
 			"and no replace_triggered_by that fires. Then replace or destroy it. To leave it unmanaged instead, run `terraform state rm`.", k)}
 	}
 	return refusal{"it has lost its marker", fmt.Sprintf("Nothing was stopped or destroyed. Set restore_marker = true on a VM or container and apply that first, "+
-		"or put this line back into the notes in Proxmox VE:\n\n%s", codec.Marker{UID: guest.UID, VMID: guest.VMID})}
+		"or put this line back into the notes in Proxmox VE:\n\n%s", records.Marker{UID: guest.UID, VMID: guest.VMID})}
 }
 
 // noTemplate returns the refusal for a template that became a regular guest.

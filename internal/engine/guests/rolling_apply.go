@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -158,12 +158,12 @@ func (a *Apply) TakeTurn(ctx context.Context) error {
 	}
 	wasReady := !a.turn.notReady
 	a.permission, a.turn.notReady = nil, true
-	if err := a.retag(ctx, func(tags *codec.FleetTags) { tags.NotReady = true }); err != nil {
+	if err := a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady = true }); err != nil {
 		return fmt.Errorf("tag it as not ready: %w", err)
 	}
 	if err = m.Confirm(ctx); err != nil && wasReady {
 		a.turn.notReady = false
-		err = errors.Join(err, a.retag(ctx, func(tags *codec.FleetTags) { tags.NotReady = false }))
+		err = errors.Join(err, a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady = false }))
 	}
 	return err
 }
@@ -216,7 +216,7 @@ func (a *Apply) TagReady(ctx context.Context, rolledBack string) error {
 	if a.turn.member == nil {
 		return nil
 	}
-	err := a.retag(ctx, func(tags *codec.FleetTags) {
+	err := a.retag(ctx, func(tags *records.FleetTags) {
 		tags.NotReady, tags.RolledBack = tags.NotReady && !a.turn.served, rolledBack
 	})
 	if err != nil {
@@ -227,14 +227,14 @@ func (a *Apply) TagReady(ctx context.Context, rolledBack string) error {
 }
 
 // retag writes the guest's planned fleet tags, with a change.
-func (a *Apply) retag(ctx context.Context, change func(*codec.FleetTags)) error {
+func (a *Apply) retag(ctx context.Context, change func(*records.FleetTags)) error {
 	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return a.retagging(config, change), nil
 	})
 }
 
-func (a *Apply) retagging(config *guestconfig.Config, change func(*codec.FleetTags)) proxmox.ConfigUpdate {
-	user, current := codec.SplitTags(config.Wanted(tagsName))
+func (a *Apply) retagging(config *guestconfig.Config, change func(*records.FleetTags)) proxmox.ConfigUpdate {
+	user, current := records.SplitTags(config.Wanted(tagsName))
 	tags := a.fleetTags(current)
 	change(&tags)
 	if tags == current {
@@ -250,7 +250,7 @@ func (a *Apply) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 		return nil
 	}
 	_, err := lifecycle.Configure(ctx, a.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return a.retagging(config, func(tags *codec.FleetTags) {
+		return a.retagging(config, func(tags *records.FleetTags) {
 			tags.NotReady = true
 			if guest.VMID != a.Guest.VMID {
 				tags.StandsFor, tags.AntiAffinity = a.Guest.VMID, ""
@@ -264,9 +264,9 @@ func (a *Apply) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 func (a *Apply) IsNotReady() bool { return a.turn.notReady }
 
 // fleetTags returns the tags for the guest's planned groups. current are those that it has.
-func (a *Apply) fleetTags(current codec.FleetTags) codec.FleetTags {
+func (a *Apply) fleetTags(current records.FleetTags) records.FleetTags {
 	policy := policyOf(a.Plan)
-	tags := codec.FleetTags{AntiAffinity: a.Plan.Text(guestschema.AntiAffinityName)}
+	tags := records.FleetTags{AntiAffinity: a.Plan.Text(guestschema.AntiAffinityName)}
 	if policy.Group == "" {
 		return tags
 	}
@@ -279,9 +279,9 @@ func (a *Apply) fleetTags(current codec.FleetTags) codec.FleetTags {
 
 // writeFleetTags adds the guest's fleet tags to the comparison of its tags.
 func (a *Apply) writeFleetTags(w *settings.Writer, config *guestconfig.Config) {
-	_, current := codec.SplitTags(config.Wanted(tagsName))
+	_, current := records.SplitTags(config.Wanted(tagsName))
 	tags := a.fleetTags(current)
-	wouldKeepThem := current == codec.FleetTags{} || w.Desired[tagsName] == w.Actual[tagsName]
+	wouldKeepThem := current == records.FleetTags{} || w.Desired[tagsName] == w.Actual[tagsName]
 	if tags == current && wouldKeepThem {
 		return
 	}

@@ -12,8 +12,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -84,7 +84,7 @@ func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
 // checkReservedTags rejects a tag that the provider would mistake for one of its own.
 func (d *Draft) checkReservedTags() {
 	for _, tag := range d.Config.List(tagsName) {
-		if codec.IsFleetTag(tag) {
+		if records.IsFleetTag(tag) {
 			d.Diags.AddAttributeError(settings.At(tagsName), "The tag "+tag+" is reserved", "The provider writes tags of this form for rolling_update and anti_affinity. Set those attributes, or choose another tag.")
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -61,7 +61,7 @@ func setRolling(d settings.Document, name string, value attr.Value) {
 
 // readFleet refreshes the guest's groups from its tags. One that someone has removed shows as drift.
 func (f *Refresh) readFleet(state settings.Document) {
-	_, tags := codec.SplitTags(f.Inspection.Config.Wanted(tagsName))
+	_, tags := records.SplitTags(f.Inspection.Config.Wanted(tagsName))
 	setRolling(state, "ready", types.BoolValue(!tags.NotReady))
 	if f.Inspection.Ownership.Owned() && !f.isFinished() {
 		return
@@ -78,5 +78,5 @@ func (f *Refresh) readFleet(state settings.Document) {
 func (f *Refresh) isFinished() bool {
 	marker, _ := f.Inspection.Config.Marker()
 	swap, _ := vmreinstall.SwapOf(f.Inspection.Config)
-	return !marker.Creating || swap.Phase == vmreinstall.SwapKept
+	return !marker.Creating || swap.Phase == records.SwapKept
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -28,7 +28,7 @@ const (
 )
 
 func groupValidators() []validator.String {
-	return []validator.String{stringvalidator.RegexMatches(codec.GroupPattern,
+	return []validator.String{stringvalidator.RegexMatches(records.GroupPattern,
 		"must have at most 63 lowercase letters, digits, hyphens, underscores and dots, beginning with a letter or digit, because it is stored as a tag")}
 }
 

@@ -128,7 +128,7 @@ func StopGroup(kind, whose string) *settings.Group {
 			{
 				Name: "shutdown_timeout", Source: settings.Local, Absent: types.StringValue("60s"),
 				Form: settings.Text{Validators: []validator.String{validators.Duration()}},
-				Doc:  fmt.Sprintf("How long to wait for %s to shut down. `0s` stops it immediately. "+
+				Doc: fmt.Sprintf("How long to wait for %s to shut down. `0s` stops it immediately. "+
 					"A VM's reboot waits up to twice as long, because it repeats the request, which a system ignores while it boots.", whose),
 			},
 			{

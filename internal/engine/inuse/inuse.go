@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -129,9 +128,6 @@ func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.Object
 	slices.Sort(names)
 	return names, err
 }
-
-// ReservationPool matches the pools in which the provider reserves VMIDs against reuse.
-var ReservationPool = regexp.MustCompile(`/id-[0-9]+$`)
 
 // ZonesPath is the API path of the SDN zones.
 const ZonesPath = "/cluster/sdn/zones"

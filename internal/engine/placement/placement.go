@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // members counts the members of an anti-affinity group on each node, with those that this run creates.
@@ -142,6 +142,6 @@ type Guest struct {
 
 // IsMember reports whether a listed guest belongs to an anti-affinity group.
 func IsMember(client *proxmox.Client, guest proxmox.Resource, group string) bool {
-	_, tags := codec.SplitTags(guest.Tags)
+	_, tags := records.SplitTags(guest.Tags)
 	return group != "" && tags.AntiAffinity == group && client.VMIDRange().Contains(guest.VMID)
 }

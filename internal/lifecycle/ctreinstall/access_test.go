@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -20,7 +20,7 @@ import (
 func onZFS(t *testing.T, c *proxmox.Client, vmid int) proxmox.Guest {
 	t.Helper()
 	created, err := lifecycle.CreateContainer(t.Context(), c, lifecycle.ContainerSpec{
-		Node: "pve1", VMID: vmid, Template: pvetest.OldTemplate, Name: fmt.Sprint("ct", vmid), UID: codec.NewUID(), Settings: map[string]string{"rootfs": "local-zfs:1"},
+		Node: "pve1", VMID: vmid, Template: pvetest.OldTemplate, Name: fmt.Sprint("ct", vmid), UID: records.NewUID(), Settings: map[string]string{"rootfs": "local-zfs:1"},
 	})
 	pvetest.NoError(t, err)
 	_, err = c.Complete(t.Context(), created.Guest, nil)

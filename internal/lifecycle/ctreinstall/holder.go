@@ -5,84 +5,34 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// keepsKey starts the line in a holder's description that identifies the container whose volumes it
-// holds:
-//
-//	terraform-proxmox-keeps=<uuid>/<vmid>[ running]
-const (
-	keepsKey     = "terraform-proxmox-keeps="
-	keepsRunning = " running"
-)
-
-// oldConfigKey starts the line that records the container's old configuration, encoded as a URL query.
-const oldConfigKey = "terraform-proxmox-had="
-
-// oldConfigLine returns the oldConfigKey line. The container's description is omitted if it does not fit; used
-// is the length of the holder's other lines.
-func oldConfigLine(had map[string]string, used int) string {
-	values := url.Values{}
-	for key, value := range had {
-		values.Set(key, value)
-	}
-	const markerRoom = 256
-	if len(values.Encode()) > codec.MaxDescription-markerRoom-used {
-		values.Del("description")
-	}
-	return oldConfigKey + values.Encode()
-}
-
-// parseOldConfig parses the oldConfigKey line. It returns nil if there is none.
-func parseOldConfig(description string) map[string]string {
-	for line := range codec.DescriptionLines(description) {
-		text, ok := strings.CutPrefix(line, oldConfigKey)
-		if values, err := url.ParseQuery(text); ok && err == nil {
-			had := make(map[string]string, len(values))
-			for key := range values {
-				had[key] = values.Get(key)
-			}
-			return had
-		}
-	}
-	return nil
-}
-
-// keepsLine returns the keepsKey line.
+// keepsLine returns the line by which a holder's notes name the guest whose volumes it holds.
 func keepsLine(guest proxmox.Guest, running bool) string {
-	line := keepsKey + guest.UID + "/" + strconv.Itoa(guest.VMID)
-	if running {
-		line += keepsRunning
-	}
-	return line
+	return records.Keeps{UID: guest.UID, VMID: guest.VMID, Running: running}.String()
 }
 
-// parseKeepsLine reports whether a description belongs to a holder of the guest's volumes, and whether
+// keepsVolumesOf reports whether a description belongs to a holder of the guest's volumes, and whether
 // the guest was running when the holder was created.
-func parseKeepsLine(guest proxmox.Guest, description string) (running, ok bool) {
-	for line := range codec.DescriptionLines(description) {
-		switch line {
-		case keepsLine(guest, false):
-			return false, true
-		case keepsLine(guest, true):
-			return true, true
+func keepsVolumesOf(guest proxmox.Guest, description string) (running, ok bool) {
+	for _, keeps := range records.KeepsIn(description) {
+		if keeps.UID == guest.UID && keeps.VMID == guest.VMID {
+			return keeps.Running, true
 		}
 	}
 	return false, false
 }
 
 // holderName returns the hostname of a guest's holder.
-func holderName(guest proxmox.Guest) string { return fmt.Sprintf("keeps-%d", guest.VMID) }
+func holderName(guest proxmox.Guest) string { return records.ContainerHolderName(guest.VMID) }
 
 // Holder is a temporary container that holds the volumes of a container being reinstalled.
 type Holder struct {
@@ -97,7 +47,7 @@ type Holder struct {
 	// HasAccess is set if it has a complete copy of the other container's firewall and ACL.
 	HasAccess bool
 
-	replicas []replica
+	replicas []records.Replica
 }
 
 // AmbiguousHolderError reports a container that has a holder's name but lacks the notes that would
@@ -141,15 +91,15 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			doubt = fmt.Errorf("cannot check whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
 			continue
 		}
-		running, keeps := parseKeepsLine(guest, config.Description())
-		if !keeps && config.Name() == holderName(guest) && !codec.HasMarker(config.Description()) && !proxmox.IsStub(proxmox.Guest{}, config) {
+		running, keeps := keepsVolumesOf(guest, config.Description())
+		if !keeps && config.Name() == holderName(guest) && !records.HasMarker(config.Description()) && !proxmox.IsStub(proxmox.Guest{}, config) {
 			doubt = &AmbiguousHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
 		}
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
 			found = append(found, Holder{
 				Guest: held, Slots: heldSlots(config), WasRunning: running, HasAccess: !marker.Creating,
-				OldConfig: parseOldConfig(config.Description()), OldSource: parseOldSource(config.Description()), replicas: replicasIn(config.Description()),
+				OldConfig: records.OldConfigIn(config.Description()), OldSource: records.OldSourceIn(config.Description()), replicas: records.ReplicasIn(config.Description()),
 			})
 		}
 	}
@@ -224,8 +174,8 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 
 // prepareHolder creates the holder if one is needed, and copies the container's firewall and ACL to
 // it. marker is the container's marker.
-func (r *reinstallation) prepareHolder(ctx context.Context, marker codec.Marker) error {
-	if r.holdsAccess && marker.Creating && marker.Source != lifecycle.Reopened {
+func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marker) error {
+	if r.holdsAccess && marker.Creating && marker.Progress != records.Reopened {
 		return nil // An interrupted reinstall created this container, so the holder has the original.
 	}
 	access, err := readAccess(ctx, r.c, r.guest)
@@ -274,17 +224,17 @@ func (r *reinstallation) restoreAccess(ctx context.Context) error {
 // the new container's, because PVE cannot create a container without a template.
 func (r *reinstallation) createHolder(ctx context.Context) error {
 	spec := r.spec.New
-	spec.VMID, spec.UID, spec.Node, spec.Source = 0, codec.NewUID(), r.guest.Node, ""
+	spec.VMID, spec.UID, spec.Node, spec.Source = 0, records.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
 	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled. Do not destroy it.\n\n%s\n",
 		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
 	for _, job := range r.replicas {
-		spec.Description += job.line() + "\n"
+		spec.Description += job.String() + "\n"
 	}
 	if r.spec.OldSource != "" {
-		spec.Description += oldSourceKey + r.spec.OldSource + "\n"
+		spec.Description += records.OldSourceLine(r.spec.OldSource) + "\n"
 	}
-	spec.Description += oldConfigLine(r.spec.OldConfig, len(spec.Description))
+	spec.Description += records.OldConfigLine(r.spec.OldConfig, len(spec.Description))
 	spec.Settings = map[string]string{}
 	maps.Copy(spec.Settings, map[string]string{"rootfs": r.spec.New.Settings["rootfs"], "memory": "16", "swap": "0"})
 	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
@@ -332,15 +282,8 @@ func HoldsFor(c *guestconfig.Config) (vmid int, holds bool) {
 	if _, marked := c.Marker(); !marked || c.Kind != guestconfig.KindContainer {
 		return 0, false
 	}
-	for line := range codec.DescriptionLines(c.Description()) {
-		rest, ok := strings.CutPrefix(line, keepsKey)
-		if !ok {
-			continue
-		}
-		_, id, _ := strings.Cut(strings.TrimSuffix(rest, keepsRunning), "/")
-		if vmid, err := strconv.Atoi(id); err == nil {
-			return vmid, true
-		}
+	if all := records.KeepsIn(c.Description()); len(all) > 0 {
+		return all[0].VMID, true
 	}
 	return 0, false
 }

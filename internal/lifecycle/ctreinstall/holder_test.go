@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // TestHoldsForNeedsKeepsLineAndMarker checks that a holder is recognized only by its keeps line together with its own
@@ -15,7 +15,7 @@ func TestHoldsForNeedsKeepsLineAndMarker(t *testing.T) {
 	t.Parallel()
 
 	guest := proxmox.Guest{VMID: 10000, UID: pvetest.UIDA}
-	marker := "\n" + codec.Marker{UID: pvetest.UIDB, VMID: 10005}.String()
+	marker := "\n" + records.Marker{UID: pvetest.UIDB, VMID: 10005}.String()
 	for name, test := range map[string]struct {
 		kind        guestconfig.Kind
 		description string
@@ -24,8 +24,8 @@ func TestHoldsForNeedsKeepsLineAndMarker(t *testing.T) {
 		"a holder":             {guestconfig.KindContainer, keepsLine(guest, false) + marker, 10000},
 		"for a running guest":  {guestconfig.KindContainer, "text\n " + keepsLine(guest, true) + marker, 10000},
 		"a copy of its text":   {guestconfig.KindContainer, keepsLine(guest, false), 0},
-		"a copy of its marker": {guestconfig.KindContainer, keepsLine(guest, false) + "\n" + codec.Marker{UID: pvetest.UIDB, VMID: 10006}.String(), 0},
-		"invalid VMID":         {guestconfig.KindContainer, keepsKey + pvetest.UIDA + "/x" + marker, 0},
+		"a copy of its marker": {guestconfig.KindContainer, keepsLine(guest, false) + "\n" + records.Marker{UID: pvetest.UIDB, VMID: 10006}.String(), 0},
+		"invalid VMID":         {guestconfig.KindContainer, "terraform-proxmox-keeps=" + pvetest.UIDA + "/x" + marker, 0},
 		"not a holder":         {guestconfig.KindContainer, "text" + marker, 0},
 		"a VM":                 {guestconfig.KindVM, keepsLine(guest, false) + marker, 0},
 	} {

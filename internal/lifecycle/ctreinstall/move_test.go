@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -41,7 +41,7 @@ func pair(t *testing.T, c *proxmox.Client, mounts map[string]string) (proxmox.Gu
 	for slot, value := range mounts {
 		settings[slot] = value
 	}
-	created, err := lifecycle.CreateContainer(t.Context(), c, lifecycle.ContainerSpec{Node: "pve1", Template: pvetest.OldTemplate, Name: "holder", UID: codec.NewUID(), Settings: settings})
+	created, err := lifecycle.CreateContainer(t.Context(), c, lifecycle.ContainerSpec{Node: "pve1", Template: pvetest.OldTemplate, Name: "holder", UID: records.NewUID(), Settings: settings})
 	pvetest.NoError(t, err)
 	return from, created.Guest
 }

@@ -17,9 +17,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -29,7 +29,7 @@ func createTestHolder(t *testing.T, c *proxmox.Client, guest proxmox.Guest, moun
 	settings := map[string]string{"rootfs": "local-lvm:1"}
 	maps.Copy(settings, mounts)
 	created, err := lifecycle.CreateContainer(t.Context(), c, lifecycle.ContainerSpec{
-		Node: "pve1", Template: pvetest.OldTemplate, Name: holderName(guest), UID: codec.NewUID(), Settings: settings, Description: keepsLine(guest, false),
+		Node: "pve1", Template: pvetest.OldTemplate, Name: holderName(guest), UID: records.NewUID(), Settings: settings, Description: keepsLine(guest, false),
 	})
 	pvetest.NoError(t, err)
 	_, err = c.Complete(t.Context(), created.Guest, nil)
@@ -83,7 +83,7 @@ func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
 				_, err := lifecycle.CreateContainer(t.Context(), c, lifecycle.ContainerSpec{
-					Node: "pve1", Template: pvetest.OldTemplate, Name: holderName(guest), UID: codec.NewUID(), Settings: map[string]string{"rootfs": "local-lvm:1"},
+					Node: "pve1", Template: pvetest.OldTemplate, Name: holderName(guest), UID: records.NewUID(), Settings: map[string]string{"rootfs": "local-lvm:1"},
 				})
 				pvetest.NoError(t, err)
 			},
@@ -162,7 +162,7 @@ func TestHolders_reportsHolderWithoutNotes(t *testing.T) {
 	for text, wanted := range map[string]bool{
 		"":             true,
 		"cleaned up\n": true,
-		codec.Marker{UID: pvetest.UIDB, VMID: 20999}.String() + "\n" + keepsLine(guest, false): false,
+		records.Marker{UID: pvetest.UIDB, VMID: 20999}.String() + "\n" + keepsLine(guest, false): false,
 	} {
 		describe(text)
 		found, err := Holders(t.Context(), c, guest)
@@ -370,7 +370,7 @@ func TestReinstallAdoptsAHolder(t *testing.T) {
 	c := clienttest.OnLab(t, lab, func(next http.RoundTripper) http.RoundTripper {
 		return &beforeRequest{next: next, when: func(req *http.Request) bool { return strings.HasSuffix(req.URL.Path, "/status/current") }, do: func() {
 			_, err := lifecycle.CreateContainer(t.Context(), other, lifecycle.ContainerSpec{
-				Node: "pve1", Template: pvetest.OldTemplate, Name: holderName(guest), UID: codec.NewUID(),
+				Node: "pve1", Template: pvetest.OldTemplate, Name: holderName(guest), UID: records.NewUID(),
 				Settings: map[string]string{"rootfs": "local-lvm:1"}, Description: keepsLine(guest, true),
 			})
 			pvetest.NoError(t, err)
@@ -397,7 +397,7 @@ func TestReinstallReportsStaleStub(t *testing.T) {
 		t.Errorf("an unmanaged container: got %v, want an ownership error", err)
 	}
 	bound := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{
-		"hostname": "db", "description": codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String(), "mp0": "/srv/data,mp=/data",
+		"hostname": "db", "description": records.Marker{UID: pvetest.UIDA, VMID: 10000}.String(), "mp0": "/srv/data,mp=/data",
 	}))
 	c = clienttest.Script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), bound)...)
 	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); err == nil || !strings.Contains(err.Error(), "it mounts /srv/data, which is not a storage volume") {

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // PVE has no call that rebuilds a container's root volume: "force" overwrites nothing, a template
@@ -92,7 +93,7 @@ type reinstallation struct {
 	holdsAccess bool
 	// savedConfig and replicas are the configuration and the replication jobs in the holder's notes.
 	savedConfig map[string]string
-	replicas    []replica
+	replicas    []records.Replica
 	// foreign are the kept mount points whose volumes another guest owns, in PVE's format.
 	foreign map[string]string
 }
@@ -160,7 +161,7 @@ func (r *reinstallation) resume(ctx context.Context) error {
 // isNew reports whether the container was created from the wanted source.
 func (r *reinstallation) isNew(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
-	return marker.Creating && marker.Source == r.spec.New.Source && r.spec.New.Source != ""
+	return marker.Creating && marker.Progress == r.spec.New.Source && r.spec.New.Source != ""
 }
 
 // replace moves the kept volumes out of the container, destroys it and recreates it.
@@ -282,7 +283,7 @@ func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconf
 // build recreates the container under its VMID.
 func (r *reinstallation) build(ctx context.Context) error {
 	spec := r.spec.New
-	spec.Node, spec.Rests = r.guest.Node, !r.wasRunning
+	spec.Node, spec.Stopped = r.guest.Node, !r.wasRunning
 	// Volumes cannot be moved into a protected container. The caller's last write enables
 	// protection.
 	spec.Settings = maps.Clone(spec.Settings)
@@ -356,7 +357,7 @@ func (r *reinstallation) restoreTags(ctx context.Context) error {
 	}
 	r.created.Own = nil
 	_, err := lifecycle.Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		if user, fleet := codec.SplitTags(config.Get("tags")); user == "" {
+		if user, fleet := records.SplitTags(config.Get("tags")); user == "" {
 			return proxmox.ConfigUpdate{Set: map[string]string{"tags": fleet.Join(tags)}}, nil
 		}
 		return proxmox.ConfigUpdate{}, nil

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -125,7 +125,7 @@ func TestReinstall(t *testing.T) {
 }
 
 // checkRebuilt checks that the lab is in the state that a reinstall must leave.
-func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmox.Guest, before map[string]string, rests bool) {
+func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmox.Guest, before map[string]string, stopped bool) {
 	t.Helper()
 	after := lab.Contents(guest.VMID)
 	if after["mp0"] != before["mp0"] || after["mp0"] == "" {
@@ -142,7 +142,7 @@ func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmo
 		!strings.Contains(config.Get("mp0"), "mp=/data,backup=1,size=100G") {
 		t.Errorf("mp0 is %s", config.Get("mp0"))
 	}
-	if marker, ok := config.Marker(); !ok || marker != (codec.Marker{UID: pvetest.UIDA, VMID: guest.VMID, Creating: true, Source: "new", Stopped: rests}) {
+	if marker, ok := config.Marker(); !ok || marker != (records.Marker{UID: pvetest.UIDA, VMID: guest.VMID, Creating: true, Progress: "new", Stopped: stopped}) {
 		t.Errorf("its description is %q", config.Description())
 	}
 	if guests := clienttest.Remaining(t, c); len(guests) != 1 {

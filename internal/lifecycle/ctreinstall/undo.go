@@ -6,27 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
-
-// oldSourceKey starts the line in a holder's description that records the source of the container
-// before its reinstall.
-const oldSourceKey = "terraform-proxmox-from="
-
-// parseOldSource parses the oldSourceKey line. It returns "" if there is none.
-func parseOldSource(description string) string {
-	for line := range codec.DescriptionLines(description) {
-		if source, ok := strings.CutPrefix(line, oldSourceKey); ok {
-			return source
-		}
-	}
-	return ""
-}
 
 // CanUndoReinstall reports whether a container that has a holder is still the one from before the
 // reinstall, with all of its volumes. A destroy that failed halfway has deleted some of them.

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // CanReturn reports whether a VM still has all disks from before its unfinished reinstall, and at
@@ -53,7 +54,7 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopp
 			}
 			swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return old == volid })
 		}
-		back := Swap{Source: swap.From, Old: swap.Old, Stopped: stopped, Copies: swap.Copies, Phase: SwapSwapped}
+		back := Swap{Swap: records.Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped}, Stopped: stopped}
 		returned = back.Source
 		var err error
 		update.Set["description"], err = withMarker(config, back.Marker(guest))

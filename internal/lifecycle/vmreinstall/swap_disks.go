@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // A VM is reinstalled by swapping disks, in three calls between which it always has one bootable
@@ -29,14 +30,11 @@ import (
 //
 // Each step finds out from the configuration what is left to do, so that a killed run is resumed.
 
-// stagedSerial is the prefix of a staged disk's serial number. Its target slot follows.
-const stagedSerial = "reinstall-"
-
 // stagedFor returns the target slot of a staged disk, or "" for any other drive.
 func stagedFor(value string) string {
 	disk, _ := codec.ParseDisk(value)
 	serial, _ := disk.Get("serial")
-	if slot, staged := strings.CutPrefix(serial, stagedSerial); staged && guestconfig.DiskSlots.Accepts(slot) {
+	if slot, staged := records.ParseStagedSerial(serial); staged && guestconfig.DiskSlots.Accepts(slot) {
 		return slot
 	}
 	return ""
@@ -133,8 +131,8 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	if !begun {
 		swap = fresh
 	}
-	resumes, swapped := begun && swap.Source == fresh.Source, swap.Phase != SwapStaging
-	if swap.Phase == SwapKept {
+	resumes, swapped := begun && swap.Source == fresh.Source, swap.Phase != records.SwapStaging
+	if swap.Phase == records.SwapKept {
 		swap.Stopped = fresh.Stopped
 	}
 	if begun && !resumes && swap.Swapped(config) {
@@ -154,16 +152,16 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 			return proxmox.ConfigUpdate{}, ErrNoSpareSlot
 		}
 		// Exclude the staged disk from backups and replication.
-		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+stagedSerial+slot, spares[1:]
+		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+records.StagedSerial(slot), spares[1:]
 		swap.addOld(old)
 		if swap.From != "" {
-			swap.addOriginal(slot, old)
+			swap.AddOriginal(slot, old)
 		}
 	}
 	if len(update.Set) == 0 {
 		return update, nil
 	}
-	swap.Source, swap.Phase, swap.swaps = fresh.Source, SwapStaging, swap.unfinished(config)
+	swap.Source, swap.Phase, swap.Swaps = fresh.Source, records.SwapStaging, swap.unfinished(config)
 	var err error
 	update.Set["description"], err = withMarker(config, swap.Marker(guest))
 	return update, err
@@ -241,7 +239,7 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 		if tried = (proxmox.ConfigUpdate{}); !inProgress {
 			return nil
 		}
-		description, err := withMarker(own.Config(), codec.Marker{UID: guest.UID, VMID: guest.VMID, Reinstalls: Count(own.Config())})
+		description, err := withMarker(own.Config(), records.Marker{UID: guest.UID, VMID: guest.VMID, Reinstalls: Count(own.Config())})
 		if err != nil {
 			return err
 		}

@@ -1,90 +1,36 @@
 package vmreinstall
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Swap is the record of a reinstall in progress, stored in the marker.
+// Swap is a reinstall in progress, as the marker records it.
 type Swap struct {
-	// Source identifies what the new disks are created from.
-	Source string
-	// Old are the volumes to delete at the end, if they are unused by then.
-	Old []string
+	records.Swap
 	// Stopped is set if the VM was not running before.
 	Stopped bool
-	// Again is set if this follows an unfinished reinstall that had already swapped its disks in.
-	Again bool
-	// Originals are the disks from before the reinstall, by slot, and From identifies what they
-	// were created from. Both are empty if that is not known, or if one of them is gone.
-	Originals map[string]string
-	From      string
-	// Copies is set if a temporary clone of the template may exist.
-	Copies bool
-	// Phase is empty in the record of an earlier release.
-	Phase SwapPhase
 
-	// finished counts the reinstalls that cannot be taken back, and swaps those since the originals.
-	finished, swaps int
+	// finished counts the reinstalls that cannot be taken back.
+	finished int
 	// outdated is set if the marker has names that this record has dropped.
 	outdated bool
 }
 
-// SwapPhase is how far a reinstall has come.
-type SwapPhase string
-
-// The phases of a reinstall. In SwapKept it is complete, but no apply has seen the VM ready.
-const (
-	SwapStaging SwapPhase = "staging"
-	SwapSwapped SwapPhase = "swapped"
-	SwapKept    SwapPhase = "kept"
-)
-
-// The record is reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,
-// and more volumes.
-const (
-	swapPrefix   = "reinstall:"
-	againSuffix  = "-again"
-	copiesSuffix = "-copies"
-	fromInfix    = "-from-"
-)
-
-var phaseSuffix = regexp.MustCompile(`^(.*)-(staging|swapped|kept)-(\d+)$`)
-
 // SwapOf reads the swap record from a VM's marker, without the names that no longer mean an old disk.
 func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
-	swap.finished = codec.ReinstallsIn(config.Description())
+	swap.finished = records.ReinstallsIn(config.Description())
 	marker, _ := config.Marker()
-	note, inProgress := strings.CutPrefix(marker.Source, swapPrefix)
-	if !inProgress {
+	if swap.Swap, inProgress = records.ParseSwap(marker.Progress, guestconfig.DiskSlots.Has); !inProgress {
 		return swap, false
 	}
-	source, old, _ := strings.Cut(note, ":")
-	source, swap.From, _ = strings.Cut(source, fromInfix)
-	source, swap.Copies = strings.CutSuffix(source, copiesSuffix)
-	swap.Source, swap.Again = strings.CutSuffix(source, againSuffix)
-	if parts := phaseSuffix.FindStringSubmatch(swap.Source); parts != nil {
-		swap.Source, swap.Phase = parts[1], SwapPhase(parts[2])
-		swap.swaps, _ = strconv.Atoi(parts[3])
-	}
 	swap.Stopped = marker.Stopped
-	for _, volid := range codec.SplitAny(old, ",") {
-		if slot, original, found := strings.Cut(volid, "="); found && guestconfig.DiskSlots.Has(slot) {
-			swap.addOriginal(slot, original)
-			volid = original
-		}
-		swap.Old = append(swap.Old, volid)
-	}
 	for _, volid := range slices.Clone(swap.Old) {
 		if !swap.isStillOld(config, volid) {
 			swap.forget(config, volid)
@@ -103,7 +49,7 @@ func (s Swap) isStillOld(config *guestconfig.Config, volid string) bool {
 	case unused:
 		return true
 	}
-	awaitsSwap := s.Phase == SwapStaging || s.Phase == ""
+	awaitsSwap := s.Phase == records.SwapStaging || s.Phase == ""
 	return awaitsSwap && isAttached(config, volid)
 }
 
@@ -118,7 +64,7 @@ func (s *Swap) forget(config *guestconfig.Config, volid string) {
 		delete(s.Originals, home)
 	default:
 		s.finished += s.unfinished(config)
-		s.Originals, s.From, s.swaps = nil, "", 0
+		s.Originals, s.From, s.Swaps = nil, "", 0
 	}
 }
 
@@ -133,7 +79,7 @@ func (s Swap) homeOf(volid string) string {
 }
 
 // isUntouched reports whether the reinstall has not detached an original yet.
-func (s Swap) isUntouched() bool { return s.Phase == SwapStaging && s.swaps == 0 }
+func (s Swap) isUntouched() bool { return s.Phase == records.SwapStaging && s.Swaps == 0 }
 
 // isAttached reports whether a volume is a disk of the VM, and not a staged one.
 func isAttached(config *guestconfig.Config, volid string) bool {
@@ -142,33 +88,9 @@ func isAttached(config *guestconfig.Config, volid string) bool {
 	})
 }
 
-// Encode encodes the record as the marker's source.
-func (s Swap) Encode() string {
-	source := s.Source
-	if s.Phase != "" {
-		source += fmt.Sprintf("-%s-%d", s.Phase, s.swaps)
-	}
-	if s.Again {
-		source += againSuffix
-	}
-	if s.Copies {
-		source += copiesSuffix
-	}
-	if s.From != "" {
-		source += fromInfix + s.From
-	}
-	old := slices.Clone(s.Old)
-	for slot, volid := range s.Originals {
-		if i := slices.Index(old, volid); i >= 0 {
-			old[i] = slot + "=" + volid
-		}
-	}
-	return swapPrefix + source + ":" + strings.Join(old, ",")
-}
-
 // Marker returns the VM's marker with this record.
-func (s Swap) Marker(guest proxmox.Guest) codec.Marker {
-	return codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: s.Encode(), Stopped: s.Stopped, Reinstalls: s.finished}
+func (s Swap) Marker(guest proxmox.Guest) records.Marker {
+	return records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: s.Encode(), Stopped: s.Stopped, Reinstalls: s.finished}
 }
 
 // Outdated reports whether the marker names a volume that is no longer an old disk. The record must
@@ -184,7 +106,7 @@ func (s Swap) Update(guest proxmox.Guest, config *guestconfig.Config) (proxmox.C
 // Swapped reports whether the VM's new disks are in their final slots.
 func (s Swap) Swapped(config *guestconfig.Config) bool {
 	hasOldDisk := slices.ContainsFunc(s.Old, func(volid string) bool { return isAttached(config, volid) })
-	return s.Source != "" && s.Phase != SwapStaging && !hasOldDisk && !HasStaged(config)
+	return s.Source != "" && s.Phase != records.SwapStaging && !hasOldDisk && !HasStaged(config)
 }
 
 // Detached returns the old volumes that are unused, which [FinishSwap] would delete now.
@@ -202,7 +124,7 @@ func Count(config *guestconfig.Config) int {
 func (s Swap) unfinished(config *guestconfig.Config) int {
 	for slot, original := range s.Originals {
 		if codec.VolumeIn(config.Get(slot)) != original {
-			return max(s.swaps, 1) // Earlier releases did not count swaps.
+			return max(s.Swaps, 1) // Earlier releases did not count swaps.
 		}
 	}
 	return 0
@@ -210,12 +132,12 @@ func (s Swap) unfinished(config *guestconfig.Config) int {
 
 // countSwap records that the staged disks replace those in config.
 func (s *Swap) countSwap(config *guestconfig.Config) {
-	s.Phase = SwapSwapped
+	s.Phase = records.SwapSwapped
 	if len(s.Originals) == 0 {
 		s.finished++
 		return
 	}
-	s.swaps = s.unfinished(config) + 1
+	s.Swaps = s.unfinished(config) + 1
 }
 
 // Rename gives the recorded volumes the IDs that they have after a migration, and reports whether any
@@ -236,15 +158,7 @@ func (s *Swap) addOld(volids ...string) {
 	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
 }
 
-// addOriginal records a slot's disk, unless an earlier attempt has recorded one.
-func (s *Swap) addOriginal(slot, volid string) {
-	if s.Originals == nil {
-		s.Originals = map[string]string{}
-	}
-	s.Originals[slot] = cmp.Or(s.Originals[slot], volid)
-}
-
 // withMarker returns a VM's description with its marker replaced.
-func withMarker(config *guestconfig.Config, marker codec.Marker) (string, error) {
-	return codec.ReplaceMarker(config.Description(), marker)
+func withMarker(config *guestconfig.Config, marker records.Marker) (string, error) {
+	return records.ReplaceMarker(config.Description(), marker)
 }

@@ -2,13 +2,13 @@ package vmreinstall
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // PVE copies a VM's disk only on that VM's node, even from a shared storage. So a VM is reinstalled
@@ -16,18 +16,11 @@ import (
 // would be and never starts. The VM's swap record tells that there may be one, and its name and uid
 // follow from the VM's, so that a later run finds it.
 
-func copyName(guest proxmox.Guest) string { return fmt.Sprintf("reinstalls-%d", guest.VMID) }
-
-func copyUID(guest proxmox.Guest) string {
-	b := sha256.Sum256([]byte("template copy of " + guest.UID))
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
-}
-
 // CopyTemplate creates the temporary clone on a VM's node, and returns it with its configuration.
 // spec has the route, and storage is as in [Migrate]. The clone has a VMID whenever it may exist,
 // also after an error, and the caller then destroys it.
 func CopyTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, spec lifecycle.CloneSpec, storage string) (proxmox.Guest, *guestconfig.Config, error) {
-	spec.Name, spec.UID = copyName(guest), copyUID(guest)
+	spec.Name, spec.UID = records.TemplateCopyName(guest.VMID), records.TemplateCopyUID(guest.UID)
 	spec.Description = fmt.Sprintf("A temporary clone from which VM %d is reinstalled. The next apply or destroy of that VM deletes it.", guest.VMID)
 	created, err := lifecycle.CreateClone(ctx, c, spec)
 	if err != nil {
@@ -83,10 +76,10 @@ func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 		if r.Type != string(guestconfig.KindVM) || r.VMID == guest.VMID || !c.VMIDRange().Contains(r.VMID) {
 			continue
 		}
-		if named, err := lifecycle.MayBeNamed(ctx, c, r, copyName(guest)); err == nil && !named {
+		if named, err := lifecycle.MayBeNamed(ctx, c, r, records.TemplateCopyName(guest.VMID)); err == nil && !named {
 			continue
 		}
-		clone := proxmox.Guest{Kind: guestconfig.KindVM, VMID: r.VMID, Node: r.Node, UID: copyUID(guest)}
+		clone := proxmox.Guest{Kind: guestconfig.KindVM, VMID: r.VMID, Node: r.Node, UID: records.TemplateCopyUID(guest.UID)}
 		seen, err := lifecycle.AwaitSettled(ctx, c, clone, r.Node)
 		switch {
 		case err != nil:
@@ -96,7 +89,7 @@ func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 			if err := DestroyCopy(ctx, c, clone); err != nil {
 				return err
 			}
-		case seen.Ownership() == proxmox.Unreachable && r.Name == copyName(guest):
+		case seen.Ownership() == proxmox.Unreachable && r.Name == records.TemplateCopyName(guest.VMID):
 			return fmt.Errorf("destroy the temporary clone: %w", c.Gate.Refusal(clone, seen))
 		}
 	}

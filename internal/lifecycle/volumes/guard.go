@@ -7,17 +7,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // PVE's bulk start skips only templates, its bulk migration only VMs with devices of their node,
 // and only root@pam can lock a VM. So a holder gets two guards: a machine type that no QEMU can
 // start, and, if its volume is local, a USB device whose mapping exists on no node.
 const (
-	guardMachine = "pc-i440fx-99.0"
-	guardMapping = "terraform-volume-holder"
-	guardDevice  = "mapping=" + guardMapping
+	guardDevice = "mapping=" + records.GuardMapping
 	// GuardMappingPath is the ACL path on which the guard against migration needs Mapping.Use.
-	GuardMappingPath = "/mapping/usb/" + guardMapping
+	GuardMappingPath = "/mapping/usb/" + records.GuardMapping
 )
 
 // guardSlots are the USB slots that every machine type has.
@@ -49,7 +48,7 @@ func NewGuards(ctx context.Context, c *proxmox.Client, s VolumeSpec) (settings m
 	machine, device, err := guardRights(ctx, c, path)
 	settings = map[string]string{}
 	if machine {
-		settings["machine"] = guardMachine
+		settings["machine"] = records.GuardMachine
 	}
 	if device && !shared {
 		settings[guardSlots[0]] = guardDevice
@@ -63,13 +62,13 @@ func guardUpdate(ctx context.Context, c *proxmox.Client, v HeldVolume) (proxmox.
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	local, err := holdsLocal(ctx, c, v.config)
 	guarded := slices.IndexFunc(guardSlots, func(slot string) bool { return v.config.Wanted(slot) == guardDevice })
-	startable := v.config.Wanted("machine") != guardMachine && !startsForBackups(v)
+	startable := v.config.Wanted("machine") != records.GuardMachine && !startsForBackups(v)
 	if err != nil || !startable && local == (guarded >= 0) {
 		return update, err
 	}
 	machine, device, err := guardRights(ctx, c, proxmox.GuestACLPath(v.Holder.VMID))
 	if machine && startable {
-		update.Set["machine"] = guardMachine
+		update.Set["machine"] = records.GuardMachine
 	}
 	switch free := slices.IndexFunc(guardSlots, func(slot string) bool { return v.config.Wanted(slot) == "" }); {
 	case device && local && guarded < 0 && free >= 0:

@@ -13,19 +13,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // PVE deletes a volume with the guest whose VMID is in its name. A volume that must outlive the VMs
 // that use it therefore belongs to a holder: a marked, protected VM that never starts. The holder's
-// notes have a line for each such volume:
-//
-//	terraform-proxmox-volume=<slot>/<name>[/new|/<vmid>]
-//
-// "new" marks a volume that was never attached; a VMID is the VM that attached it last.
-const (
-	volumeKey = "terraform-proxmox-volume="
-	volumeNew = "new"
-)
+// notes have a [records.Volume] for each such volume.
 
 // bootNetwork makes a holder boot only from the network, so that it never boots from the data.
 const bootNetwork = "n"
@@ -73,26 +66,13 @@ func (v HeldVolume) Remainder() []string {
 }
 
 func (v HeldVolume) line() string {
-	return strings.TrimSuffix(volumeKey+v.Slot+"/"+v.Name+"/"+v.user, "/")
+	return records.Volume{Slot: v.Slot, Name: v.Name, User: v.user}.String()
 }
 
 // HoldsVolumes reports whether a guest is a volume holder rather than an ordinary VM.
 func HoldsVolumes(config *guestconfig.Config) bool {
 	_, marked := config.Marker()
-	return marked && config.Kind == guestconfig.KindVM && len(volumeLines(config.Description())) > 0
-}
-
-// volumeLines parses the names and users in a holder's notes, by slot.
-func volumeLines(description string) map[string]HeldVolume {
-	noted := map[string]HeldVolume{}
-	for line := range codec.DescriptionLines(description) {
-		if rest, ok := strings.CutPrefix(line, volumeKey); ok {
-			slot, rest, _ := strings.Cut(rest, "/")
-			name, user, _ := strings.Cut(rest, "/")
-			noted[slot] = HeldVolume{Name: name, user: user}
-		}
-	}
-	return noted
+	return marked && config.Kind == guestconfig.KindVM && len(records.VolumesIn(config.Description())) > 0
 }
 
 // OwnDisks returns the disks whose volumes a VM owns, sorted by slot, whether or not its notes list
@@ -103,11 +83,10 @@ func OwnDisks(config *guestconfig.Config) []HeldVolume {
 		Kind: guestconfig.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(),
 	}
 	safe := marked && !marker.Creating && lifecycle.IsProtected(config) && config.Get("onboot") != "1" && config.Wanted("boot") == bootNetwork
-	noted, disks := volumeLines(config.Description()), config.Disks()
+	noted, disks := records.VolumesIn(config.Description()), config.Disks()
 	var volumes []HeldVolume
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
-		v := noted[slot]
-		v.Holder, v.Slot, v.Disk, v.config = holder, slot, disks[slot], config
+		v := HeldVolume{Holder: holder, Slot: slot, Disk: disks[slot], Name: noted[slot].Name, user: noted[slot].User, config: config}
 		backup, _ := v.Disk.Get("backup")
 		v.Secured = safe && v.Name != "" && backup == "0"
 		if v.Disk.Storage() != "" && !codec.IsForeign(v.ID(), config.VMID) {
@@ -158,23 +137,11 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	return v, nil
 }
 
-// withLine returns a holder's notes without the marker and with the slot's line replaced. An empty
-// line removes it.
-func withLine(description, slot, line string) string {
-	var lines []string
-	for each := range strings.Lines(codec.SplitDescription(description)) {
-		if each = strings.TrimRight(each, "\r\n"); !strings.HasPrefix(strings.TrimSpace(each), volumeKey+slot+"/") {
-			lines = append(lines, each)
-		}
-	}
-	return strings.TrimSpace(strings.Join(append(lines, line), "\n"))
-}
-
 // noteUpdate returns the update that replaces a slot's line in a holder's notes and writes a
 // finished marker with uid.
 func noteUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
-	description, err := codec.JoinDescription(withLine(config.Description(), slot, line), codec.Marker{UID: uid, VMID: config.VMID})
+	description, err := records.JoinDescription(records.WithVolumeLine(config.Description(), slot, line), records.Marker{UID: uid, VMID: config.VMID})
 	if description != strings.TrimSpace(config.Description()) {
 		update.Set["description"] = description
 	}
@@ -209,13 +176,13 @@ func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name str
 		if err != nil || now.Secured && now.Name == name {
 			return guards, err
 		}
-		renames := config.Name() == volumeHolderName(now.Name) && now.Name != name
+		renames := config.Name() == records.VolumeHolderName(now.Name) && now.Name != name
 		now.Name = name
 		update, err := noteUpdate(config, v.Holder.UID, now.Slot, now.line())
 		maps.Copy(update.Set, guards.Set)
 		update.Set["protection"], update.Delete = "1", guards.Delete
 		if renames {
-			update.Set["name"] = volumeHolderName(name)
+			update.Set["name"] = records.VolumeHolderName(name)
 		}
 		if backup, _ := now.Disk.Get("backup"); backup != "0" {
 			update.Set[now.Slot] = withProperty(config.Get(now.Slot), "backup", "0")
@@ -242,7 +209,7 @@ func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid stri
 		marker, _ := config.Marker()
 		return marker.UID, nil
 	}
-	return v.Holder.UID, c.MarkAndEdit(ctx, v.Holder, func(description string) string { return withLine(description, v.Slot, v.line()) })
+	return v.Holder.UID, c.MarkAndEdit(ctx, v.Holder, func(description string) string { return records.WithVolumeLine(description, v.Slot, v.line()) })
 }
 
 // NoteVolumeUser records in the holder's notes that a VM has attached a volume. If two VMs do so

@@ -5,54 +5,27 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // A VM's snapshots stay inside a held volume when the VM is destroyed, and no API call lists them.
 // A qcow2 file accepts the same name again, and a rollback then applies the older snapshot. So the
-// holder's notes have a line for each VM with snapshots in a volume:
-//
-//	terraform-proxmox-snapshots=<volume id> <the VM's uid> <name>[,<name>...]
-const snapshotsKey = "terraform-proxmox-snapshots="
-
-// snapshotRecord lists the snapshots of one VM that a volume may contain.
-type snapshotRecord struct {
-	volume, uid string
-	names       []string
-}
-
-func parseSnapshotRecord(line string) (_ snapshotRecord, ok bool) {
-	rest, ok := strings.CutPrefix(strings.TrimSpace(line), snapshotsKey)
-	fields := strings.Fields(rest)
-	if !ok || len(fields) != 3 {
-		return snapshotRecord{}, false
-	}
-	return snapshotRecord{volume: fields[0], uid: fields[1], names: strings.Split(fields[2], ",")}, true
-}
-
-func (r snapshotRecord) line() string {
-	return snapshotsKey + r.volume + " " + r.uid + " " + strings.Join(r.names, ",")
-}
+// holder's notes have a [records.Snapshots] for each VM with snapshots in a volume.
 
 // snapshotRecords returns what the holder's notes record of the snapshots in the volume.
-func (v HeldVolume) snapshotRecords() (records []snapshotRecord) {
-	for line := range codec.DescriptionLines(v.config.Description()) {
-		if r, ok := parseSnapshotRecord(line); ok && r.volume == v.ID() {
-			records = append(records, r)
-		}
-	}
-	return records
+func (v HeldVolume) snapshotRecords() []records.Snapshots {
+	return records.SnapshotsIn(v.config.Description(), v.ID())
 }
 
 // recordedSnapshots returns the names that are recorded for the VM with that UID.
 func (v HeldVolume) recordedSnapshots(uid string) (names []string) {
 	for _, r := range v.snapshotRecords() {
-		if r.uid == uid {
-			names = append(names, r.names...)
+		if r.UID == uid {
+			names = append(names, r.Names...)
 		}
 	}
 	return names
@@ -63,11 +36,11 @@ func (v HeldVolume) recordedSnapshots(uid string) (names []string) {
 func (v HeldVolume) checkSnapshotName(user *guestconfig.Config, name string) error {
 	marker, _ := user.Marker()
 	for _, r := range v.snapshotRecords() {
-		if r.uid != marker.UID && slices.Contains(r.names, name) {
+		if r.UID != marker.UID && slices.Contains(r.Names, name) {
 			return fmt.Errorf("%[1]s may still contain the snapshot %[2]q of an earlier VM. A second snapshot with that name fails, or a rollback "+
 				"to it restores the earlier VM's data. Nothing was changed. Use a snapshot with another name. Or stop the VM, delete the old "+
 				"snapshot from the volume on a node (with `qemu-img snapshot -d`, `rbd snap rm`, `zfs destroy` or `lvremove`), and remove %[2]s "+
-				"from the line %[3]q in the notes of VM %[4]d", v.ID(), name, r.line(), v.Holder.VMID)
+				"from the line %[3]q in the notes of VM %[4]d", v.ID(), name, r.String(), v.Holder.VMID)
 		}
 	}
 	return nil
@@ -80,14 +53,9 @@ func (v HeldVolume) recordSnapshots(ctx context.Context, c *proxmox.Client, uid 
 		return nil
 	}
 	return changeVolume(ctx, c, v, func(config *guestconfig.Config, _ HeldVolume) (proxmox.ConfigUpdate, error) {
-		lines := slices.DeleteFunc(strings.Split(codec.SplitDescription(config.Description()), "\n"), func(line string) bool {
-			r, ok := parseSnapshotRecord(line)
-			return ok && (r.volume == v.ID() && r.uid == uid || config.SlotOf(r.volume) == "")
-		})
-		if len(names) > 0 {
-			lines = append(lines, snapshotRecord{volume: v.ID(), uid: uid, names: names}.line())
-		}
-		description, err := codec.JoinDescription(strings.TrimSpace(strings.Join(lines, "\n")), codec.Marker{UID: v.Holder.UID, VMID: config.VMID})
+		isGone := func(volid string) bool { return config.SlotOf(volid) == "" }
+		text := records.WithSnapshots(config.Description(), records.Snapshots{Volume: v.ID(), UID: uid, Names: names}, isGone)
+		description, err := records.JoinDescription(text, records.Marker{UID: v.Holder.UID, VMID: config.VMID})
 		return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 	})
 }

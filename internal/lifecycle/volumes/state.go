@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // VolumeState is a volume as its storage and its node report it. The holder's configuration misses
@@ -36,7 +37,7 @@ func ReadVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (VolumeSta
 		s.Disk.Size = &listed.Size
 	}
 	guards, err := guardUpdate(ctx, c, v)
-	if err == nil && v.config.Get("machine") != guardMachine && v.config.Lock() == "" { // A backup starts a stopped VM.
+	if err == nil && v.config.Get("machine") != records.GuardMachine && v.config.Lock() == "" { // A backup starts a stopped VM.
 		var live map[int]proxmox.GuestStatus
 		live, err = c.View.LiveGuests(ctx, v.Holder.Node, guestconfig.KindVM)
 		s.Started = live[v.Holder.VMID].Running()

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // VolumeSpec describes a new volume with its own holder.
@@ -26,8 +27,6 @@ type VolumeSpec struct {
 
 // volumeSlot is the slot of the volume in a new holder.
 const volumeSlot = "scsi0"
-
-func volumeHolderName(name string) string { return "volume-" + name }
 
 // CreateVolume creates a volume. If a killed run left an unused one with the same name, it takes
 // that over instead and returns a warning.
@@ -61,9 +60,9 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 		return HeldVolume{}, nil, err
 	}
 	maps.Copy(settings, map[string]string{volumeSlot: withProperty(disk, "backup", "0"), "protection": "1", "boot": bootNetwork})
-	note := HeldVolume{Slot: volumeSlot, Name: s.Name, user: volumeNew}
+	note := HeldVolume{Slot: volumeSlot, Name: s.Name, user: records.NeverAttached}
 	created, err := lifecycle.CreateVM(ctx, c, lifecycle.VMSpec{
-		Node: s.Node, Pool: s.Pool, Name: volumeHolderName(s.Name), UID: codec.NewUID(), Settings: settings,
+		Node: s.Node, Pool: s.Pool, Name: records.VolumeHolderName(s.Name), UID: records.NewUID(), Settings: settings,
 		Description: "This VM owns a data volume that another VM uses. Do not start it. Destroying it destroys the data. " +
 			"Its machine type and its USB device, if any, prevent a start and a migration.\n\n" + note.line(),
 	})
@@ -98,7 +97,7 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 			continue
 		}
 		// Skip unreadable guests: the creation checks for unfinished guests itself.
-		if named, err := lifecycle.MayBeNamed(ctx, c, guest, volumeHolderName(s.Name)); err != nil || !named {
+		if named, err := lifecycle.MayBeNamed(ctx, c, guest, records.VolumeHolderName(s.Name)); err != nil || !named {
 			continue
 		}
 		config, err := c.VMs.Pending(ctx, guest.Node, guest.VMID)
@@ -106,7 +105,7 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 			continue
 		}
 		v, named := FindVolume(config, "", s.Name)
-		if !named || v.user != volumeNew {
+		if !named || v.user != records.NeverAttached {
 			continue
 		}
 		marker, _ := config.Marker()
@@ -140,9 +139,9 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 		return HeldVolume{}, false, err
 	}
 	before, _ := v.config.Marker()
-	uid, wasCreating := codec.NewUID(), before.Creating
+	uid, wasCreating := records.NewUID(), before.Creating
 	build := func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
-		if marker, _ := config.Marker(); now.user != volumeNew || wasCreating && !marker.Creating {
+		if marker, _ := config.Marker(); now.user != records.NeverAttached || wasCreating && !marker.Creating {
 			return proxmox.ConfigUpdate{}, fmt.Errorf("another run finished or attached %s in the meantime: apply again", now.ID())
 		}
 		guards, err := guardUpdate(ctx, c, now)
@@ -279,7 +278,7 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	err = lifecycle.DeleteVolumes(ctx, c, v.Holder, nil, list)
 	_, again := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		// Keep the last line: without any, the holder would look like an ordinary VM.
-		if config.Get(v.Slot) != "" || len(volumeLines(config.Description())) == 1 {
+		if config.Get(v.Slot) != "" || len(records.VolumesIn(config.Description())) == 1 {
 			return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
 		}
 		update, err := noteUpdate(config, v.Holder.UID, v.Slot, "")

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -28,7 +28,7 @@ func volumeIn(t *testing.T, c *proxmox.Client, s VolumeSpec) HeldVolume {
 // userOfVolume creates a managed VM that has a volume attached.
 func userOfVolume(t *testing.T, lab *pvelab.Lab, vmid int, v HeldVolume) {
 	t.Helper()
-	clienttest.AsRoot(t, lab, "POST", "/nodes/pve1/qemu", "vmid", fmt.Sprint(vmid), "scsi1", v.ID(), "description", codec.Marker{UID: codec.NewUID(), VMID: vmid}.String())
+	clienttest.AsRoot(t, lab, "POST", "/nodes/pve1/qemu", "vmid", fmt.Sprint(vmid), "scsi1", v.ID(), "description", records.Marker{UID: records.NewUID(), VMID: vmid}.String())
 }
 
 func wantInUse(t *testing.T, err error, words string) {
@@ -140,7 +140,7 @@ func TestHolderIsDestroyedWithItsLastVolume(t *testing.T) {
 	volumes := OwnDisks(config)
 	for i := range volumes {
 		v := &volumes[i]
-		v.Name, v.Holder.UID = v.Slot, codec.NewUID()
+		v.Name, v.Holder.UID = v.Slot, records.NewUID()
 		v.Holder.UID, err = AdoptVolume(t.Context(), c, *v)
 		pvetest.NoError(t, err)
 		pvetest.NoError(t, SecureVolume(t.Context(), c, *v, v.Name))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Config is the configuration of a VM or container. Numbers are strings, as in PVE's own file.
@@ -134,8 +135,8 @@ func (c *Config) NICs() map[string]codec.NIC {
 func (c *Config) Description() string { return c.Current["description"] }
 
 // Marker returns the guest's own marker, if it has one.
-func (c *Config) Marker() (codec.Marker, bool) {
-	return codec.ParseMarker(c.Description(), c.VMID)
+func (c *Config) Marker() (records.Marker, bool) {
+	return records.ParseMarker(c.Description(), c.VMID)
 }
 
 // Name returns a VM's name or a container's hostname.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -227,7 +227,7 @@ func PendingOf(values map[string]string) []map[string]any {
 
 // ConfigOf returns the configuration of a VM with a marker. changes are key-value pairs, and an
 // empty value removes the key.
-func ConfigOf(marker codec.Marker, changes ...string) []map[string]any {
+func ConfigOf(marker records.Marker, changes ...string) []map[string]any {
 	values := map[string]string{
 		"name": "web", "description": "hello\n\n" + marker.String(), "digest": "d1", "memory": "512",
 		"smbios1": "uuid=" + UUID, "meta": "creation-qemu=10.0.13,ctime=1795997230",
@@ -302,11 +302,11 @@ func TakenStep() Step {
 // The results of reading VM 10000.
 var (
 	// Creating is the marker of a managed guest until its creation completes.
-	Creating     = codec.Marker{UID: UIDA, VMID: 10000, Creating: true}
-	OursHere     = On(ReadGuest).Data(ConfigOf(codec.Marker{UID: UIDA, VMID: 10000}))
-	OtherUIDHere = On(ReadGuest).Data(ConfigOf(codec.Marker{UID: UIDB, VMID: 10000}))
+	Creating     = records.Marker{UID: UIDA, VMID: 10000, Creating: true}
+	OursHere     = On(ReadGuest).Data(ConfigOf(records.Marker{UID: UIDA, VMID: 10000}))
+	OtherUIDHere = On(ReadGuest).Data(ConfigOf(records.Marker{UID: UIDB, VMID: 10000}))
 	// UnmarkedHere is a VM without a marker.
-	UnmarkedHere = On(ReadGuest).Data(ConfigOf(codec.Marker{}, "description", ""))
+	UnmarkedHere = On(ReadGuest).Data(ConfigOf(records.Marker{}, "description", ""))
 	GoneNow      = Steps(On(ReadGuest).Fail(500, NotHere), On(ListGuests).Data(nil), On(ProveAbsence).Data("10000"))
 )
 

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
 )
 
@@ -46,8 +46,6 @@ type reservations struct {
 }
 
 const (
-	reservationPrefix  = "id-"
-	reservationComment = "Guest ids up to this one are not used again (Terraform)"
 	// reservationsKept is the number of entries that may accumulate before lower ones are deleted.
 	reservationsKept = 8
 	// maxPoolDepth is PVE's limit on nesting pools.
@@ -65,17 +63,13 @@ func (l *reservations) enabled() bool {
 }
 
 func (l *reservations) entry(vmid int) string {
-	return l.pool + "/" + reservationPrefix + strconv.Itoa(vmid)
+	return records.Reservation(l.pool, vmid)
 }
 
 // idOf returns the VMID that a pool reserves.
 func (l *reservations) idOf(pool string) (int, bool) {
-	text, ours := strings.CutPrefix(pool, l.pool+"/"+reservationPrefix)
-	if l.pool == "" || !ours {
-		return 0, false
-	}
-	vmid, err := strconv.Atoi(text)
-	return vmid, err == nil && l.bounds.Contains(vmid)
+	vmid, ok := records.ParseReservation(l.pool, pool)
+	return vmid, ok && l.pool != "" && l.bounds.Contains(vmid)
 }
 
 // begin starts a reservation and returns the entries to compare it with. If there are none yet, it
@@ -116,7 +110,7 @@ func (l *reservations) reserve(ctx context.Context, vmid int, known []int) (book
 	if !l.enabled() {
 		return true, nil, nil
 	}
-	err := l.cluster.CreatePool(ctx, l.entry(vmid), reservationComment)
+	err := l.cluster.CreatePool(ctx, l.entry(vmid), records.ReservationComment)
 	switch {
 	case err == nil:
 	case apierrors.IsExists(err), apierrors.IsLostResponse(err):
@@ -171,7 +165,7 @@ func (l *reservations) reserveConfigured(ctx context.Context, vmid int, known []
 	if !l.enabled() || vmid <= highest(known) {
 		return nil
 	}
-	err := l.cluster.CreatePool(ctx, l.entry(vmid), reservationComment)
+	err := l.cluster.CreatePool(ctx, l.entry(vmid), records.ReservationComment)
 	if err == nil || apierrors.IsExists(err) || apierrors.IsPermission(err) {
 		return nil
 	}

@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -23,7 +23,7 @@ var pool = objects.Kind{
 		"A guest joins with its `pool` attribute. Only an empty pool can be destroyed.",
 	List: "/pools", Item: "/pools?{poolid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Scopes:      map[string]string{"pool": "name"},
-	HideInQuery: func(pool proxmox.Object) bool { return inuse.ReservationPool.MatchString(pool["poolid"]) },
+	HideInQuery: func(pool proxmox.Object) bool { return records.IsReservation(pool["poolid"]) },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "poolid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,

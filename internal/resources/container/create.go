@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -50,7 +51,7 @@ func (a *containerApply) unpack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	spec.UID, spec.VMID = codec.NewUID(), a.Plan.VMID()
+	spec.UID, spec.VMID = records.NewUID(), a.Plan.VMID()
 	return a.RecordCreated(lifecycle.CreateContainer(ctx, a.Client, spec))
 }
 

@@ -3,8 +3,6 @@ package container
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,15 +14,14 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// sourceDigest returns the source field for the marker of a container that is being created: a hash of
+// sourceDigest returns the marker's progress of a container that is being created: a hash of
 // its template and reinstall trigger.
 func sourceDigest(d settings.Document) string {
 	trigger := settings.TextOf(d.Reinstall()["trigger"])
-	sum := sha256.Sum256([]byte(d.Text("template") + "\x00" + trigger))
-	const enough = 8
-	return hex.EncodeToString(sum[:enough])
+	return records.ContainerSource(d.Text("template"), trigger)
 }
 
 // keptSlots returns the sorted mount points that a reinstall keeps.
@@ -129,7 +126,7 @@ func (a *containerApply) previousConfig(ctx context.Context) (map[string]string,
 
 // checkRawLines refuses to destroy a container with raw lxc.* lines.
 func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
-	if marker, _ := config.Marker(); marker.Creating && marker.Source == sourceDigest(a.Plan) {
+	if marker, _ := config.Marker(); marker.Creating && marker.Progress == sourceDigest(a.Plan) {
 		return nil // This is already the new container.
 	}
 	keys, err := a.Client.Containers.RawKeys(ctx, config.Node, config.VMID)

@@ -7,10 +7,10 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -62,7 +62,7 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 		return // It is gone, or the apply reports the error.
 	}
 	marker, _ := config.Marker()
-	isNew := marker.Creating && marker.Source == sourceDigest(d.Plan)
+	isNew := marker.Creating && marker.Progress == sourceDigest(d.Plan)
 	if !isNew && (d.Decided.ReplacesVolumes || d.hasHolder) {
 		d.ResumesReinstall = true
 		d.Diags.AddAttributeWarning(settings.At("reinstall"), "An unfinished reinstall goes on",
@@ -82,7 +82,7 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 	if err != nil {
 		return // The apply reports it.
 	}
-	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", lifecycle.Reopened, sourceDigest(d.State), sourceDigest(d.Plan)}, marker.Source) {
+	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", records.Reopened, sourceDigest(d.State), sourceDigest(d.Plan)}, marker.Progress) {
 		d.Decided.ReplacesVolumes = true
 		d.Diags.AddAttributeWarning(settings.At("reinstall"), "The container is reinstalled",
 			fmt.Sprintf("An unfinished reinstall has created container %d from another template or trigger. "+

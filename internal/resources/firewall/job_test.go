@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/traffic"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -69,7 +69,7 @@ func (b *bench) connect(log proxmox.LogFunc) *proxmox.Client {
 // createGuest clones a VM the way the provider does.
 func (b *bench) createGuest() error {
 	created, err := lifecycle.CreateClone(b.t.Context(), b.client, lifecycle.CloneSpec{
-		Template: 9000, TemplateNode: "pve1", Node: "pve1", Name: "bench", UID: codec.NewUID(), VMID: benchVMID,
+		Template: 9000, TemplateNode: "pve1", Node: "pve1", Name: "bench", UID: records.NewUID(), VMID: benchVMID,
 	})
 	if err == nil && created.Guest.VMID != benchVMID {
 		err = fmt.Errorf("the guest has VMID %d, want %d", created.Guest.VMID, benchVMID)

@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -113,7 +114,7 @@ func positions(rules []proxmox.FirewallRule) map[proxmox.FirewallRule]int {
 type marker string
 
 // String returns the marker as it appears at the end of a comment.
-func (m marker) String() string { return "[terraform:" + string(m) + "]" }
+func (m marker) String() string { return records.FirewallTag(string(m)) }
 
 // put appends the marker to a rule's comment. An empty marker changes nothing.
 func (m marker) put(r proxmox.FirewallRule) proxmox.FirewallRule {

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/storagefiles"
 	"terraform-provider-proxmox/internal/tfbase/listing"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -71,7 +71,7 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 }
 
 func isNotSeed(volume proxmox.Volume) bool {
-	_, seed := seedconfig.ParseName(volume.VolID)
+	_, seed := records.ParseSeed(volume.VolID)
 	return !seed
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/storagefiles"
 )
 
@@ -28,8 +28,8 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 }
 
-func parseName(volid string) (seedconfig.Name, error) {
-	name, ours := seedconfig.ParseName(volid)
+func parseName(volid string) (records.Seed, error) {
+	name, ours := records.ParseSeed(volid)
 	if !ours {
 		return name, errors.New("it is not a seed of this provider: use a volume id such as seeds:iso/<uid>-<sha256>.iso, optionally prefixed with \"<node>/\"")
 	}

@@ -13,7 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/storagefiles"
 	"terraform-provider-proxmox/internal/tfbase/listing"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -71,7 +71,7 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 }
 
 func isSeed(volume proxmox.Volume) bool {
-	_, ours := seedconfig.ParseName(volume.VolID)
+	_, ours := records.ParseSeed(volume.VolID)
 	return ours
 }
 
@@ -102,7 +102,7 @@ func (c *inventory) candidates(ctx context.Context) ([]listing.Candidate, error)
 	var doubtful []string
 	var reason error
 	for _, each := range found {
-		name, _ := seedconfig.ParseName(each.VolID)
+		name, _ := records.ParseSeed(each.VolID)
 		owner := slices.IndexFunc(unread, func(u listing.UnreadGuest) bool { return c.files.Shared(name.Storage) || u.Node == each.Node })
 		switch {
 		case guests[name.UID]:

@@ -11,21 +11,21 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // compose builds the configured image and fills in the plan's computed values.
-func compose(from seedconfig.Model, plan *model) (seedconfig.Image, seedconfig.Name, error) {
+func compose(from seedconfig.Model, plan *model) (seedconfig.Image, records.Seed, error) {
 	if plan.UID.IsUnknown() {
-		plan.UID = types.StringValue(codec.NewUID())
+		plan.UID = types.StringValue(records.NewUID())
 	}
 	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString()})
 	if err != nil {
-		return seedconfig.Image{}, seedconfig.Name{}, err
+		return seedconfig.Image{}, records.Seed{}, err
 	}
-	name := seedconfig.Name{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest}
+	name := records.Seed{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest}
 	plan.SetImage(name, made.InstanceID, made.Size())
 	return made, name, nil
 }
@@ -131,7 +131,7 @@ func (k imageStore) orphans(ctx context.Context, state model, known []image) []i
 	}
 	var strays []image
 	for _, each := range images {
-		found, ok := seedconfig.ParseName(each.VolID)
+		found, ok := records.ParseSeed(each.VolID)
 		stray := image{node, each.VolID}
 		if ok && found.UID == state.UID.ValueString() && !slices.Contains(known, stray) {
 			strays = append(strays, stray)

@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -295,7 +296,7 @@ func warnOfErasedSecret(c *objects.Change) {
 // poolsWith returns the pools that contain a storage and that the token can see. PVE returns
 // members for one pool at a time.
 func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]string, error) {
-	all, err := inuse.NamesWhere(ctx, client, "/pools", "", "poolid", func(each proxmox.Object) bool { return !inuse.ReservationPool.MatchString(each["poolid"]) })
+	all, err := inuse.NamesWhere(ctx, client, "/pools", "", "poolid", func(each proxmox.Object) bool { return !records.IsReservation(each["poolid"]) })
 	var pools []string
 	for _, id := range all {
 		found, err := client.View.List(ctx, "/pools", nil, url.Values{"poolid": {id}, "type": {"storage"}})

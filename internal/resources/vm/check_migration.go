@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // migrationQuery is PVE's response to whether the VM can be migrated.
@@ -34,7 +34,7 @@ func (d *vmDraft) resolveMigration(ctx context.Context) {
 }
 
 func (d *vmDraft) isOwnSeed(volid string) bool {
-	name, ok := seedconfig.ParseName(volid)
+	name, ok := records.ParseSeed(volid)
 	return ok && name.UID == d.State.UID()
 }
 

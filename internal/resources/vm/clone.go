@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -45,7 +46,7 @@ func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, w
 		TemplateNode: template.Node, Template: template.VMID,
 		Node: way.node, Storage: way.storage, Format: way.format, Pool: a.Pool(), Linked: isLinked(a.Plan),
 		Name: a.Plan.Name(), Description: a.DescriptionFrom(template),
-		UID: codec.NewUID(), VMID: a.Plan.VMID(),
+		UID: records.NewUID(), VMID: a.Plan.VMID(),
 		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), Progress: a.Progress(ctx),
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/textfile"
 )
@@ -86,7 +87,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	if err := errors.Join(a.syncDiskSizes(config, w.Desired), a.attachSeed(w.Actual, w.Desired)); err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.Unprovisioned}
+	marker := records.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.Unprovisioned}
 	if swap, inProgress := vmreinstall.SwapOf(config); inProgress {
 		marker = swap.Marker(a.Guest)
 	}

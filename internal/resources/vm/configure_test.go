@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -37,7 +37,7 @@ func documentOf(t *testing.T, values o) settings.Document {
 // configured110 returns the configuration of guest 110 as the gate reads it.
 func configured110(values map[string]string) *guestconfig.Config {
 	current := maps.Clone(values)
-	description, err := codec.JoinDescription(current["description"], codec.Marker{UID: uid, VMID: 110})
+	description, err := records.JoinDescription(current["description"], records.Marker{UID: uid, VMID: 110})
 	if err != nil {
 		panic(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seed"
 	"terraform-provider-proxmox/internal/seedconfig"
@@ -35,17 +36,17 @@ func (a *vmApply) customize(ctx context.Context, config *guestconfig.Config) err
 		return nil
 	}
 	wanted, ok := customizeOf(ctx, a.Plan, a.Diags)
-	if !ok || record.Stage == lifecycle.CustomizeFailed || record.Recipe != wanted.Recipe(ctx) {
+	if !ok || record.Stage == records.CustomizeFailed || record.Recipe != wanted.Recipe(ctx) {
 		return errors.New("its customization has failed, or differs from the configured one; the next plan replaces it")
 	}
 	var err error
-	if record.Stage == lifecycle.Customizing {
+	if record.Stage == records.Customizing {
 		err = a.bootWithSeed(ctx, config, record, wanted)
 	} else {
 		err = a.checkBootedOnce(ctx)
 	}
 	if err == nil {
-		err = a.ejectCustomizeSeed(ctx, record, lifecycle.Customized)
+		err = a.ejectCustomizeSeed(ctx, record, records.Customized)
 	}
 	if err == nil {
 		err = a.awaitPowerOff(ctx)
@@ -63,7 +64,7 @@ func (a *vmApply) customize(ctx context.Context, config *guestconfig.Config) err
 }
 
 // bootWithSeed starts the VM with the seed, and waits until the guest signals success.
-func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, record lifecycle.Customization, wanted seedconfig.Customize) error {
+func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, record records.Customization, wanted seedconfig.Customize) error {
 	owner, macs := lifecycle.SeedOwner(a.Guest.UID), map[string]string{}
 	for slot, nic := range config.NICs() {
 		if nic.MAC != nil {
@@ -74,8 +75,8 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}
-	if name, inserted := seedconfig.ParseName(mediumIn(config.Get(record.Slot))); !inserted || name.UID != owner {
-		name = seedconfig.Name{Storage: record.Storage, UID: owner, Digest: image.Digest}
+	if name, inserted := records.ParseSeed(mediumIn(config.Get(record.Slot))); !inserted || name.UID != owner {
+		name = records.Seed{Storage: record.Storage, UID: owner, Digest: image.Digest}
 		if _, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, image); err != nil {
 			return fmt.Errorf("cannot upload the seed: %w", err)
 		}
@@ -180,16 +181,16 @@ func (a *vmApply) watch(ctx context.Context, what string, limit time.Duration, d
 }
 
 // ejectCustomizeSeed ejects the seed and records the stage, in one write.
-func (a *vmApply) ejectCustomizeSeed(ctx context.Context, record lifecycle.Customization, stage lifecycle.Stage) error {
+func (a *vmApply) ejectCustomizeSeed(ctx context.Context, record records.Customization, stage records.Stage) error {
 	record.Stage = stage
 	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
-		if _, inserted := seedconfig.ParseName(mediumIn(config.Get(record.Slot))); inserted {
+		if _, inserted := records.ParseSeed(mediumIn(config.Get(record.Slot))); inserted {
 			update.Set[record.Slot] = vmsettings.EmptyDrive
 		}
 		var err error
 		if current, _ := lifecycle.CustomizationOf(config); current != record {
-			update.Set["description"], err = record.Describe(config, a.Guest)
+			update.Set["description"], err = lifecycle.WithCustomization(config, a.Guest, record)
 		}
 		return update, err
 	})
@@ -223,8 +224,8 @@ func (a *vmApply) restoreDevices(ctx context.Context, slot string) error {
 }
 
 // failCustomize records a failure and deletes the seed. The VM is left as it is.
-func (a *vmApply) failCustomize(ctx context.Context, config *guestconfig.Config, record lifecycle.Customization, failure customizeFailure) error {
-	err := a.ejectCustomizeSeed(ctx, record, lifecycle.CustomizeFailed)
+func (a *vmApply) failCustomize(ctx context.Context, config *guestconfig.Config, record records.Customization, failure customizeFailure) error {
+	err := a.ejectCustomizeSeed(ctx, record, records.CustomizeFailed)
 	if err == nil {
 		err = deleteCustomizeSeeds(ctx, a.Client, a.Guest, record.Storage)
 	}

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -22,7 +22,7 @@ func customizeSeeds(ctx context.Context, client *proxmox.Client, guest proxmox.G
 	}
 	var unused []string
 	for _, image := range images {
-		if name, ok := seedconfig.ParseName(image.VolID); !ok || name.UID != lifecycle.SeedOwner(guest.UID) {
+		if name, ok := records.ParseSeed(image.VolID); !ok || name.UID != lifecycle.SeedOwner(guest.UID) {
 			continue
 		}
 		users, err := otherUsers(ctx, client, seedImage{guest.Node, image.VolID})
@@ -51,7 +51,7 @@ func deleteCustomizeSeeds(ctx context.Context, client *proxmox.Client, guest pro
 
 // destroyFailedBuild destroys the VM of a failed customization. Its seed goes first, because nothing
 // would lead to it afterwards.
-func destroyFailedBuild(ctx context.Context, client *proxmox.Client, failed lifecycle.Created, record lifecycle.Customization, progress func(string)) error {
+func destroyFailedBuild(ctx context.Context, client *proxmox.Client, failed lifecycle.Created, record records.Customization, progress func(string)) error {
 	err := deleteCustomizeSeeds(ctx, client, failed.Guest, record.Storage)
 	if err == nil {
 		_, err = lifecycle.Destroy(ctx, client, failed.Guest, lifecycle.DestroyOptions{Progress: progress})

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 )
@@ -47,8 +48,8 @@ func buildDigest(plan settings.Document, recipe string) string {
 // an earlier run that was killed.
 func (a *vmApply) createToCustomize(ctx context.Context, spec lifecycle.VMSpec, wanted seedconfig.Customize) error {
 	recipe := wanted.Recipe(ctx)
-	record := lifecycle.Customization{
-		Stage: lifecycle.Customizing, Slot: customizeSlot(a.Managed), Storage: wanted.Storage.ValueString(), Recipe: recipe, Build: buildDigest(a.Plan, recipe),
+	record := records.Customization{
+		Stage: records.Customizing, Slot: customizeSlot(a.Managed), Storage: wanted.Storage.ValueString(), Recipe: recipe, Build: buildDigest(a.Plan, recipe),
 	}
 	if record.Slot == "" {
 		return errNoCustomizeSlot
@@ -74,7 +75,7 @@ func (a *vmApply) createToCustomize(ctx context.Context, spec lifecycle.VMSpec, 
 		}
 		switch {
 		case created.Guest.VMID == 0:
-		case found.Stage != lifecycle.CustomizeFailed:
+		case found.Stage != records.CustomizeFailed:
 			return a.RecordCreated(created, nil)
 		default:
 			if err := destroyFailedBuild(ctx, a.Client, created, found, a.Progress(ctx)); err != nil {

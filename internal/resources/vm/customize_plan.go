@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -93,7 +94,7 @@ func (d *vmDraft) cannotResume(ctx context.Context) bool {
 	}
 	recipe := wanted.Recipe(ctx)
 	otherRecipe := recipe != "" && recipe != record.Recipe
-	isUnusable := record.Stage == lifecycle.CustomizeFailed || otherRecipe
+	isUnusable := record.Stage == records.CustomizeFailed || otherRecipe
 	return marker.Creating && isUnusable
 }
 

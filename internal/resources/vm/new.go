@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -65,13 +65,13 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	}
 	bootFromImage(values, a.Plan)
 	if smbios := values[vmsettings.SMBIOSKey]; smbios != "" { // PVE generates a UUID only if no SMBIOS field is set.
-		if values[vmsettings.SMBIOSKey], err = (settings.Prop{Name: "uuid"}).Put(smbios, codec.NewUID()); err != nil {
+		if values[vmsettings.SMBIOSKey], err = (settings.Prop{Name: "uuid"}).Put(smbios, records.NewUID()); err != nil {
 			return lifecycle.VMSpec{}, err
 		}
 	}
 	return lifecycle.VMSpec{
 		Node: node, Settings: values, Pool: a.Pool(), Name: name, Description: description,
-		UID: codec.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
+		UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}, nil
 }
 

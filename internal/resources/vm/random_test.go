@@ -16,7 +16,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -353,7 +353,7 @@ func (r *Random) interfaces(nics o) o {
 func Differences(t *testing.T, config, before o, real map[string]string) []string {
 	t.Helper()
 	real = maps.Clone(real)
-	real["description"] = codec.SplitDescription(real["description"])
+	real["description"] = records.SplitDescription(real["description"])
 	r := &settings.Reader{Values: real, Purpose: settings.Importing}
 	read := maps.Clone(settings.Fields(r.Object(vmsettings.Table, "", nil)))
 	read[vmsettings.CDROMGroup.Name] = r.SlotsOf(vmsettings.CDROMGroup, nil) // An import omits them.

@@ -8,7 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -39,7 +39,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if f.Importing {
 		fillImported(state, f.Inspection.Config)
 	}
-	if marker, _ := f.Inspection.Config.Marker(); marker.Creating && marker.Source == lifecycle.Reopened {
+	if marker, _ := f.Inspection.Config.Marker(); marker.Creating && marker.Progress == records.Reopened {
 		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
 	state.SetStatus(shownStatus(state.Status(), state))

@@ -3,10 +3,7 @@ package vm
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -17,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -40,7 +38,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.stage(ctx, config); err != nil {
 		return err
 	}
-	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != vmreinstall.SwapKept)
+	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept)
 	if err != nil {
 		wasSwapped := begun.Again || begun.Swapped(config)
 		return a.unstageIfHalted(ctx, err, resumed && wasSwapped)
@@ -89,7 +87,7 @@ func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
-	fresh := vmreinstall.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State), Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
+	fresh := vmreinstall.Swap{Swap: records.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State)}, Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
 	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
@@ -209,12 +207,5 @@ func configuredImages(d settings.Document) map[string]string {
 
 // sourceDigest identifies what a reinstall creates the disks from, for the marker.
 func sourceDigest(plan settings.Document) string {
-	sum := sha256.New()
-	fmt.Fprintf(sum, "%d %q %q", plan.Integer("template"), settings.TextOf(triggerOf(plan)), keptDisks(plan))
-	images := configuredImages(plan)
-	for _, slot := range slices.Sorted(maps.Keys(images)) {
-		fmt.Fprintf(sum, " %s=%s", slot, images[slot])
-	}
-	const enough = 8
-	return hex.EncodeToString(sum.Sum(nil)[:enough])
+	return records.VMSource(plan.Integer("template"), settings.TextOf(triggerOf(plan)), keptDisks(plan), configuredImages(plan))
 }

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -127,7 +128,7 @@ func (a *vmApply) settleOldDisks(ctx context.Context) error {
 	if a.Decided.OldDisks != guests.KeepOldDisks && !unseen {
 		return a.finishSwap(ctx)
 	}
-	err := a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.Phase = vmreinstall.SwapKept })
+	err := a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.Phase = records.SwapKept })
 	if err != nil {
 		return fmt.Errorf("record that the old disks are kept: %w", err)
 	}

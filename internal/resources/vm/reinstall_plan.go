@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -68,7 +69,7 @@ func saveReinstallPrivate(ctx context.Context, f *guests.Refresh) {
 	swap, inProgress := vmreinstall.SwapOf(f.Inspection.Config)
 	if inProgress || vmreinstall.HasStaged(f.Inspection.Config) {
 		saved := reinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
-		saved.Detached, saved.Stopped, saved.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == vmreinstall.SwapKept
+		saved.Detached, saved.Stopped, saved.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == records.SwapKept
 		if swap.CanReturn(f.Inspection.Config) {
 			saved.From = swap.From
 		}
@@ -333,7 +334,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 
 // checkNewDisks checks the replacement disks.
 func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
-	swap := vmreinstall.Swap{Source: sourceDigest(d.Plan), From: sourceDigest(d.State), Copies: true, Phase: vmreinstall.SwapStaging, Originals: d.vm.Volumes()}
+	swap := vmreinstall.Swap{Swap: records.Swap{Source: sourceDigest(d.Plan), From: sourceDigest(d.State), Copies: true, Phase: records.SwapStaging, Originals: d.vm.Volumes()}}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
 		given := settings.Fields(d.Config.Disks()[slot])

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -47,7 +47,7 @@ func volumeIn(drive string) string {
 func (d *device) wantReinstalled(t *testing.T, before map[string]string, status string) {
 	t.Helper()
 	after := d.real(t)
-	if count := codec.ReinstallsIn(after["description"]); count != codec.ReinstallsIn(before["description"])+1 {
+	if count := records.ReinstallsIn(after["description"]); count != records.ReinstallsIn(before["description"])+1 {
 		t.Errorf("the notes were %q and count %d reinstalls, want one more", before["description"], count)
 	}
 	before = maps.Clone(before)

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -63,7 +64,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}
-	name := seedconfig.Name{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
+	name := records.Seed{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
 	wanted.SetImage(name, made.InstanceID, made.Size())
 	a.retireSeed(ctx, seedImage{a.Guest.Node, name.String()})
 	a.seed.saved.CTime = 0
@@ -172,7 +173,7 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 // document's cdrom.
 func seedDrives(values map[string]string, uid string, d settings.Document) []string {
 	return slices.DeleteFunc(vmsettings.CDROMGroup.Slots.Found(values), func(slot string) bool {
-		name, isSeed := seedconfig.ParseName(mediumIn(values[slot]))
+		name, isSeed := records.ParseSeed(mediumIn(values[slot]))
 		return !isSeed || name.UID != uid || d.CDROMs()[slot] != nil
 	})
 }
@@ -184,7 +185,7 @@ func mediumIn(drive string) string {
 
 // isOwnSeed reports whether a volume is one of this guest's seeds.
 func (a *vmApply) isOwnSeed(volid string) bool {
-	name, ok := seedconfig.ParseName(volid)
+	name, ok := records.ParseSeed(volid)
 	return ok && name.UID == a.Guest.UID
 }
 
@@ -221,7 +222,7 @@ func (a *vmApply) canAccessSeed(ctx context.Context, prior seedImage) bool {
 	if prior.Node == a.Latest.Node {
 		return true
 	}
-	name, _ := seedconfig.ParseName(prior.VolID)
+	name, _ := records.ParseSeed(prior.VolID)
 	shared, err := a.Client.View.IsShared(ctx, prior.Node, name.Storage)
 	return shared || err != nil
 }

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -98,7 +99,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 // uploads nothing.
 func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, values map[string]string) {
 	for _, slot := range vmsettings.CDROMGroup.Slots.Found(values) {
-		name, ok := seedconfig.ParseName(mediumIn(values[slot]))
+		name, ok := records.ParseSeed(mediumIn(values[slot]))
 		isConfiguredImage := !f.Importing && state.CDROMs()[slot] != nil
 		if !ok || name.UID != f.Guest.UID || isConfiguredImage {
 			continue
@@ -169,7 +170,7 @@ func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.D
 			explain.AddWarningAs(diags, "Cannot search for seeds that an interrupted run left behind", "search for seeds of "+kind.Describe(state)+" that an interrupted run left behind", err)
 		}
 		for _, image := range images {
-			found, ok := seedconfig.ParseName(image.VolID)
+			found, ok := records.ParseSeed(image.VolID)
 			stray := seedImage{place.Node, image.VolID}
 			if ok && found.UID == state.UID() && !slices.Contains(known, stray) {
 				strays = append(strays, stray)
@@ -188,7 +189,7 @@ func seedPlaces(ctx context.Context, state settings.Document, known []seedImage,
 		places = append(places, seedPlace{state.Node(), prior.Storage.ValueString()})
 	}
 	for _, each := range known {
-		name, ok := seedconfig.ParseName(each.VolID)
+		name, ok := records.ParseSeed(each.VolID)
 		if place := (seedPlace{each.Node, name.Storage}); ok && !slices.Contains(places, place) {
 			places = append(places, place)
 		}

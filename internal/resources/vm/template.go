@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -182,7 +182,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 		if err != nil {
 			return proxmox.ConfigUpdate{}, err
 		}
-		update, err := a.ConfigUpdate(w, config, codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID})
+		update, err := a.ConfigUpdate(w, config, records.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID})
 		if err == nil {
 			a.writePassword(&update)
 		}

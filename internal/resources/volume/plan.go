@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -78,7 +78,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		return plan
 	}
 	old, _ := tfbase.GetPrivate[string](ctx, req.Private, privatePlanned, diags)
-	r.claimName(&plan, tfbase.VolumeClaim{By: cmp.Or(old, codec.NewUID())}, diags)
+	r.claimName(&plan, tfbase.VolumeClaim{By: cmp.Or(old, records.NewUID())}, diags)
 	if old != "" {
 		r.checkReplaced(ctx, old, diags)
 	}

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -86,7 +86,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference
 	case s.Ownership() == proxmox.Unmanaged && (!found || !adopted && !unproven):
 		return v, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	case found && unproven && holder.UID != "":
-		return v, fmt.Errorf("%s has %s but no marker. If the provider created this VM to own the volume, add this line to its notes: %s", holder, v.ID(), codec.Marker{UID: holder.UID, VMID: holder.VMID})
+		return v, fmt.Errorf("%s has %s but no marker. If the provider created this VM to own the volume, add this line to its notes: %s", holder, v.ID(), records.Marker{UID: holder.UID, VMID: holder.VMID})
 	case found:
 		return v, nil
 	case len(lifecycle.UnusedSlotsOf(m.VolumeID.ValueString())(config)) > 0:
@@ -190,7 +190,7 @@ func change(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, p
 	if v.Holder.UID == "" {
 		v.Name, v.Holder.UID = plan.Name.ValueString(), state.UID.ValueString()
 		if v.Holder.UID == "" {
-			v.Holder.UID = codec.NewUID()
+			v.Holder.UID = records.NewUID()
 		}
 		if v.Holder.UID, err = volumes.AdoptVolume(ctx, client, v); err != nil {
 			return uid, fmt.Errorf("cannot add a marker to the notes of the VM that owns the volume: %w", err)

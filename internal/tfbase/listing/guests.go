@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -63,7 +64,7 @@ type Guest struct {
 	Kind   guestconfig.Kind
 	Node   string
 	Name   string
-	Marker codec.Marker
+	Marker records.Marker
 	// Volumes are the disks of a holder VM.
 	Volumes []volumes.HeldVolume
 	// unmanaged is set for a guest that has no marker and is not a template. identifiable is set if

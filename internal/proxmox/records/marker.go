@@ -1,4 +1,4 @@
-package codec
+package records
 
 import (
 	"crypto/rand"
@@ -15,14 +15,8 @@ import (
 // the marker line.
 const MaxDescription = 8192
 
-const (
-	markerKey      = "terraform-proxmox-uid="
-	reinstallsKey  = "terraform-proxmox-reinstalls="
-	markerCreating = " creating"
-	markerStopped  = " stopped"
-	// whitespace are the characters that PVE trims from the end of a description.
-	whitespace = " \t\n\r\f\v"
-)
+// whitespace are the characters that PVE trims from the end of a description.
+const whitespace = " \t\n\r\f\v"
 
 var uidPattern = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`)
 
@@ -31,7 +25,7 @@ var ErrInvalidUID = errors.New("the uid of a marker must be a lowercase UUID")
 
 // Marker is the line in a guest's description that identifies it as managed:
 //
-//	terraform-proxmox-uid=<uuid>/<vmid>[ creating[ <source>[ stopped]]]
+//	terraform-proxmox-uid=<uuid>/<vmid>[ creating[ <progress>[ stopped]]]
 type Marker struct {
 	// UID is random and never changes for the life of the guest.
 	UID string
@@ -40,10 +34,10 @@ type Marker struct {
 	VMID int
 	// Creating is set until the guest's creation has finished.
 	Creating bool
-	// Source identifies what the guest is created from, while Creating is set. It is a word chosen
-	// by the caller, and empty if not needed.
-	Source string
-	// Stopped, together with a source, means that the guest replaces one that was not running, so it
+	// Progress tells a later run what was going on, while Creating is set. It is one word: the digest
+	// of a container's progress, [Reopened], a [Swap], a [Customization], [Leftovers], or empty.
+	Progress string
+	// Stopped, together with Progress, means that the guest replaces one that was not running, so it
 	// should not be started unless something else requires it.
 	Stopped bool
 	// Reinstalls counts a VM's finished reinstalls. [JoinDescription] writes it on a line of its own,
@@ -53,7 +47,7 @@ type Marker struct {
 
 // ReinstallsIn returns the number of finished reinstalls that a description records.
 func ReinstallsIn(description string) int {
-	for line := range DescriptionLines(description) {
+	for line := range descriptionLines(description) {
 		if count := parseReinstalls(line); count > 0 {
 			return count
 		}
@@ -89,9 +83,9 @@ func NewUID() string {
 func (m Marker) String() string {
 	line := markerKey + m.UID + "/" + strconv.Itoa(m.VMID)
 	if m.Creating {
-		line = strings.TrimRight(line+markerCreating+" "+m.Source, " ")
+		line = strings.TrimRight(line+markerCreating+" "+m.Progress, " ")
 	}
-	if m.Creating && m.Stopped && m.Source != "" {
+	if m.Creating && m.Stopped && m.Progress != "" {
 		line += markerStopped
 	}
 	return line
@@ -117,8 +111,8 @@ func parseMarkerLine(line string) (Marker, bool) {
 	if !ok {
 		return Marker{}, false
 	}
-	rest, source, creating := cutCreating(rest)
-	source, rests := cutStopped(source)
+	rest, progress, creating := cutCreating(rest)
+	progress, stopped := cutStopped(progress)
 	uid, id, ok := strings.Cut(rest, "/")
 	if !ok || !uidPattern.MatchString(uid) {
 		return Marker{}, false
@@ -127,29 +121,29 @@ func parseMarkerLine(line string) (Marker, bool) {
 	if err != nil || vmid <= 0 || strconv.Itoa(vmid) != id {
 		return Marker{}, false
 	}
-	return Marker{UID: uid, VMID: vmid, Creating: creating, Source: source, Stopped: rests}, true
+	return Marker{UID: uid, VMID: vmid, Creating: creating, Progress: progress, Stopped: stopped}, true
 }
 
-// cutCreating splits off the "creating" suffix that follows the VMID, and the source after it.
-func cutCreating(text string) (rest, source string, creating bool) {
-	rest, source, creating = strings.Cut(text, markerCreating)
-	if source != "" && !strings.HasPrefix(source, " ") {
+// cutCreating splits off the "creating" suffix that follows the VMID, and the progress after it.
+func cutCreating(text string) (rest, progress string, creating bool) {
+	rest, progress, creating = strings.Cut(text, markerCreating)
+	if progress != "" && !strings.HasPrefix(progress, " ") {
 		return text, "", false
 	}
-	return rest, strings.TrimPrefix(source, " "), creating
+	return rest, strings.TrimPrefix(progress, " "), creating
 }
 
-// cutStopped splits off the "stopped" suffix that follows the source.
-func cutStopped(text string) (source string, rests bool) {
-	source, rests = strings.CutSuffix(text, markerStopped)
-	if source == "" {
+// cutStopped splits off the "stopped" suffix that follows the progress.
+func cutStopped(text string) (progress string, stopped bool) {
+	progress, stopped = strings.CutSuffix(text, markerStopped)
+	if progress == "" {
 		return text, false
 	}
-	return source, rests
+	return progress, stopped
 }
 
-// DescriptionLines yields a description's lines without surrounding whitespace.
-func DescriptionLines(description string) iter.Seq[string] {
+// descriptionLines yields a description's lines without surrounding whitespace.
+func descriptionLines(description string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for line := range strings.SplitSeq(description, "\n") {
 			if !yield(strings.Trim(line, whitespace)) {
@@ -165,7 +159,7 @@ func HasMarker(description string) bool { return len(markerLines(description)) >
 
 func markerLines(description string) []string {
 	var found []string
-	for line := range DescriptionLines(description) {
+	for line := range descriptionLines(description) {
 		if isMarkerLine(line) {
 			found = append(found, line)
 		}

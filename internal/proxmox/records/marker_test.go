@@ -1,4 +1,4 @@
-package codec
+package records
 
 import (
 	"strings"
@@ -27,9 +27,9 @@ func TestParseMarker(t *testing.T) {
 		"between, CRLF":         {description: "a\r\n" + line + "\r\nb", want: owned},
 		"indented by hand":      {description: "  " + line + "\t", want: owned},
 		"creating":              {description: "x\n\n" + line + " creating", want: Marker{UID: uidA, VMID: 110, Creating: true}},
-		"with its source":       {description: line + " creating 0abc", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc"}},
-		"stopped":               {description: line + " creating 0abc stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "0abc", Stopped: true}},
-		"source named stopped":  {description: line + " creating stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Source: "stopped"}},
+		"with its source":       {description: line + " creating 0abc", want: Marker{UID: uidA, VMID: 110, Creating: true, Progress: "0abc"}},
+		"stopped":               {description: line + " creating 0abc stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Progress: "0abc", Stopped: true}},
+		"source named stopped":  {description: line + " creating stopped", want: Marker{UID: uidA, VMID: 110, Creating: true, Progress: "stopped"}},
 		"empty":                 {description: "", none: true},
 		"a copy":                {description: "terraform-proxmox-uid=" + uidA + "/111", none: true},
 		"own marker and a copy": {description: line + "\nterraform-proxmox-uid=" + uidB + "/111", none: true},
@@ -176,7 +176,7 @@ func FuzzJoinDescription(f *testing.F) {
 func TestCreatingMarkerKeepsItsSource(t *testing.T) {
 	t.Parallel()
 
-	m := Marker{UID: uidA, VMID: 10000, Creating: true, Source: "3f2a91c0"}
+	m := Marker{UID: uidA, VMID: 10000, Creating: true, Progress: "3f2a91c0"}
 	if got, ok := ParseMarker("text\n\n"+m.String()+"\n", 10000); !ok || got != m {
 		t.Errorf("%q reads as %+v", m, got)
 	}

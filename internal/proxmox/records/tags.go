@@ -1,10 +1,12 @@
-package codec
+package records
 
 import (
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // FleetTags are the tags by which PVE knows the groups that a guest belongs to. They are tags and
@@ -43,7 +45,7 @@ func SplitTags(value string) (user string, fleet FleetTags) {
 	if !strings.Contains(value, "tf-") {
 		return value, fleet
 	}
-	all := SplitList(value)
+	all := codec.SplitList(value)
 	count := len(all)
 	if all = slices.DeleteFunc(all, fleet.take); len(all) == count {
 		return value, fleet
@@ -75,7 +77,7 @@ func (t *FleetTags) take(tag string) bool {
 
 // Join returns the value of a guest's tags: the user's, and these.
 func (t FleetTags) Join(user string) string {
-	all := SplitList(user)
+	all := codec.SplitList(user)
 	for _, each := range [][2]string{{tagAntiAffinity, t.AntiAffinity}, {tagGroup, t.Group}, {tagChecks, t.Checks}, {tagRolledBack, t.RolledBack}} {
 		if each[1] != "" {
 			all = append(all, each[0]+each[1])

@@ -1,0 +1,71 @@
+package records
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// ContainerHolderName returns the hostname of the holder of a container's reinstall.
+func ContainerHolderName(vmid int) string { return containerHolderPrefix + strconv.Itoa(vmid) }
+
+// VolumeHolderName returns the name of the holder of a proxmox_volume.
+func VolumeHolderName(volume string) string { return volumeHolderPrefix + volume }
+
+// LeftoversHolderName returns the name of the holder of the leftovers of a guest that had no name.
+func LeftoversHolderName(vmid int) string { return leftoversHolderPrefix + strconv.Itoa(vmid) }
+
+// TemplateCopyName returns the name of the temporary clone from which a VM is reinstalled.
+func TemplateCopyName(vmid int) string { return templateCopyPrefix + strconv.Itoa(vmid) }
+
+// TemplateCopyUID returns that clone's UID. It follows from the VM's, so that a later run finds it.
+func TemplateCopyUID(uid string) string {
+	b := sha256.Sum256([]byte("template copy of " + uid))
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
+}
+
+// ReservationComment is the comment of a [Reservation].
+const ReservationComment = "Guest ids up to this one are not used again (Terraform)"
+
+// Reservation returns the ID of the pool below parent that reserves a VMID.
+func Reservation(parent string, vmid int) string {
+	return parent + reservationInfix + strconv.Itoa(vmid)
+}
+
+// ParseReservation returns the VMID that a pool below parent reserves.
+func ParseReservation(parent, pool string) (vmid int, ok bool) {
+	text, found := strings.CutPrefix(pool, parent+reservationInfix)
+	vmid, err := strconv.Atoi(text)
+	return vmid, found && err == nil
+}
+
+var reservationForm = regexp.MustCompile(reservationInfix + `[0-9]+$`)
+
+// IsReservation reports whether a pool reserves a VMID, below whichever parent.
+func IsReservation(pool string) bool { return reservationForm.MatchString(pool) }
+
+// FirewallTag returns the end of the comment of a firewall rule that belongs to a tag.
+func FirewallTag(tag string) string { return firewallPrefix + tag + "]" }
+
+// Seed is the name of a cloud-init image's volume. It contains the owner's unique ID and the image's
+// digest, so that a new image never overwrites one that a guest still reads.
+type Seed struct{ Storage, UID, Digest string }
+
+// String returns the volume ID.
+func (s Seed) String() string { return s.Storage + ":iso/" + s.File() }
+
+// File returns the name of the file.
+func (s Seed) File() string { return s.UID + "-" + s.Digest + seedSuffix }
+
+var seedForm = regexp.MustCompile(`^([^:]+):iso/([0-9a-f-]{36})-([0-9a-f]{64})` + regexp.QuoteMeta(seedSuffix) + `$`)
+
+// ParseSeed parses a seed's volume ID.
+func ParseSeed(volid string) (Seed, bool) {
+	match := seedForm.FindStringSubmatch(volid)
+	if match == nil {
+		return Seed{}, false
+	}
+	return Seed{Storage: match[1], UID: match[2], Digest: match[3]}, true
+}

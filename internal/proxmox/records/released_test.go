@@ -1,0 +1,241 @@
+package records
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+// The strings of this file are what the code of the releases 7bb6825, 0bfcfaf, 31ca24fe and 41e721be
+// writes. They are in users' clusters: add to them, and never change one.
+
+const (
+	uid      = "3f2a91c0-5b7e-4d11-9c3a-0e8f6d2b7a45"
+	marked   = "terraform-proxmox-uid=" + uid + "/20001"
+	source   = "0123456789abcdef"
+	lvmDisk  = "local-lvm:vm-20001-disk-0"
+	fileDisk = "nfs:20001/vm-20001-disk-1.qcow2"
+)
+
+// checkBothWays checks that each stored string is parsed as its value, and that the value is printed
+// as that string.
+func checkBothWays[T any](t *testing.T, parse func(string) T, format func(T) string, stored map[string]T) {
+	t.Helper()
+	for text, value := range stored {
+		if got := parse(text); !reflect.DeepEqual(got, value) {
+			t.Errorf("%q is parsed as %#v, want %#v", text, got, value)
+		}
+		if got := format(value); got != text {
+			t.Errorf("%#v is printed as %q, want %q", value, got, text)
+		}
+	}
+}
+
+// accepted returns a parser that gives the zero value for what parse rejects.
+func accepted[T any](parse func(string) (T, bool)) func(string) T {
+	return func(text string) (none T) {
+		if value, ok := parse(text); ok {
+			return value
+		}
+		return none
+	}
+}
+
+// single returns a parser of one line, which it puts among others, indented and with CRLF.
+func single[T any](parse func(string) []T) func(string) T {
+	return func(line string) (none T) {
+		if all := parse("Do not destroy it.\r\n\r\n " + line + "\r\n" + marked); len(all) == 1 {
+			return all[0]
+		}
+		return none
+	}
+}
+
+func isSCSI(slot string) bool { return strings.HasPrefix(slot, "scsi") }
+
+func TestReleasedMarkers(t *testing.T) {
+	t.Parallel()
+
+	type notes struct {
+		user   string
+		marker Marker
+	}
+	parse := func(text string) notes {
+		m, _ := ParseMarker(text, 20001)
+		return notes{SplitDescription(text), m.Succeeding(text)}
+	}
+	format := func(n notes) string {
+		text, _ := JoinDescription(n.user, n.marker)
+		return text
+	}
+	creating := func(progress string, stopped bool) Marker {
+		return Marker{UID: uid, VMID: 20001, Creating: true, Progress: progress, Stopped: stopped}
+	}
+	swap := Swap{Source: source, Again: true, Old: []string{lvmDisk}}
+	checkBothWays(t, parse, format, map[string]notes{
+		marked:                           {"", Marker{UID: uid, VMID: 20001}},
+		"web\n\n" + marked + " creating": {"web", creating("", false)},
+		marked + " creating 0123456789abcdef stopped":      {"", creating(source, true)},
+		marked + " creating changing":                      {"", creating(Reopened, false)},
+		marked + " creating leftovers:" + uid:              {"", creating(Leftovers(uid), false)},
+		"web\n\nterraform-proxmox-reinstalls=2\n" + marked: {"web", Marker{UID: uid, VMID: 20001, Reinstalls: 2}},
+
+		marked + " creating reinstall:0123456789abcdef-again:" + lvmDisk + " stopped": {"", creating(swap.Encode(), true)},
+	})
+}
+
+func TestReleasedProgressIsToldApart(t *testing.T) {
+	t.Parallel()
+
+	for progress, want := range map[string]struct{ finished, leftovers, swap, customization bool }{
+		"":                                {},
+		source:                            {},
+		"changing":                        {finished: true},
+		"reinstall::":                     {finished: true, swap: true},
+		"leftovers:" + uid:                {leftovers: true},
+		"customize:done:ide2:local:0a:f5": {customization: true},
+	} {
+		got, m := want, Marker{Progress: progress}
+		got.finished, got.leftovers = m.WasFinished(), m.HoldsLeftovers()
+		_, got.swap = ParseSwap(progress, isSCSI)
+		_, got.customization = ParseCustomization(progress)
+		if got != want {
+			t.Errorf("%q is %+v, want %+v", progress, got, want)
+		}
+	}
+}
+
+func TestReleasedSwaps(t *testing.T) {
+	t.Parallel()
+
+	old := []string{lvmDisk, fileDisk}
+	parse := accepted(func(text string) (Swap, bool) { return ParseSwap(text, isSCSI) })
+	checkBothWays(t, parse, Swap.Encode, map[string]Swap{
+		"reinstall::": {},
+		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk:       {Source: source, Old: old},
+		"reinstall:0123456789abcdef-again:" + lvmDisk + "," + fileDisk: {Source: source, Old: old, Again: true},
+		"reinstall:0123456789abcdef-again-copies-from-fedcba9876543210:scsi0=" + lvmDisk + "," + fileDisk: {
+			Source: source, Old: old, Again: true, Copies: true, From: "fedcba9876543210", Originals: map[string]string{"scsi0": lvmDisk},
+		},
+
+		// Written by later code.
+		"reinstall:0123456789abcdef-staging-0:":       {Source: source, Phase: SwapStaging},
+		"reinstall:0123456789abcdef-swapped-2-again:": {Source: source, Phase: SwapSwapped, Swaps: 2, Again: true},
+		"reinstall:0123456789abcdef-kept-1:":          {Source: source, Phase: SwapKept, Swaps: 1},
+	})
+	checkBothWays(t, accepted(ParseStagedSerial), StagedSerial, map[string]string{"reinstall-scsi0": "scsi0"})
+}
+
+func TestReleasedCustomizations(t *testing.T) {
+	t.Parallel()
+
+	at := func(stage Stage) Customization {
+		return Customization{Stage: stage, Slot: "ide2", Storage: "local", Recipe: "0a1b2c3d4e5f", Build: "f5e4d3c2b1a0"}
+	}
+	checkBothWays(t, accepted(ParseCustomization), Customization.Encode, map[string]Customization{
+		"customize:started:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0": at(Customizing),
+		"customize:done:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0":    at(Customized),
+		"customize:failed:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0":  at(CustomizeFailed),
+	})
+}
+
+func TestReleasedContainerHolders(t *testing.T) {
+	t.Parallel()
+
+	checkBothWays(t, single(KeepsIn), Keeps.String, map[string]Keeps{
+		"terraform-proxmox-keeps=" + uid + "/20001":         {UID: uid, VMID: 20001},
+		"terraform-proxmox-keeps=" + uid + "/20001 running": {UID: uid, VMID: 20001, Running: true},
+	})
+	checkBothWays(t, single(ReplicasIn), Replica.String, map[string]Replica{
+		"terraform-proxmox-replica=comment=a+b&disable=1&number=2&rate=10&schedule=%2A%2F5&target=pve2": {
+			Number: 2, Target: "pve2", Settings: map[string]string{"schedule": "*/5", "rate": "10", "comment": "a b", "disable": "1"},
+		},
+	})
+	checkBothWays(t, OldSourceIn, OldSourceLine, map[string]string{"terraform-proxmox-from=0123456789abcdef": source})
+	checkBothWays(t, OldConfigIn, func(had map[string]string) string { return OldConfigLine(had, 0) }, map[string]map[string]string{
+		"terraform-proxmox-had=description=a+b%0A%26c&hostname=db&mp0=local-lvm%3Avm-20001-disk-1%2Cmp%3D%2Fdata": {
+			"hostname": "db", "description": "a b\n&c", "mp0": "local-lvm:vm-20001-disk-1,mp=/data",
+		},
+	})
+}
+
+func TestReleasedVolumeHolders(t *testing.T) {
+	t.Parallel()
+
+	checkBothWays(t, func(text string) Volume { return VolumesIn(text)["scsi0"] }, Volume.String, map[string]Volume{
+		"terraform-proxmox-volume=scsi0/data":       {Slot: "scsi0", Name: "data"},
+		"terraform-proxmox-volume=scsi0/data/new":   {Slot: "scsi0", Name: "data", User: NeverAttached},
+		"terraform-proxmox-volume=scsi0/data/20002": {Slot: "scsi0", Name: "data", User: "20002"},
+	})
+
+	// Written by later code.
+	checkBothWays(t, single(func(text string) []Snapshots { return SnapshotsIn(text, fileDisk) }), Snapshots.String, map[string]Snapshots{
+		"terraform-proxmox-snapshots=" + fileDisk + " " + uid + " a,b": {Volume: fileDisk, UID: uid, Names: []string{"a", "b"}},
+	})
+}
+
+func TestReleasedTags(t *testing.T) {
+	t.Parallel()
+
+	type tags struct {
+		user string
+		own  FleetTags
+	}
+	parse := func(text string) (all tags) {
+		all.user, all.own = SplitTags(text)
+		return all
+	}
+	checkBothWays(t, parse, func(all tags) string { return all.own.Join(all.user) }, map[string]tags{
+		"prod;tf-other":                       {user: "prod;tf-other"},
+		"prod;tf-anti-affinity.db":            {"prod", FleetTags{AntiAffinity: "db"}},
+		"tf-rolling.web;tf-rolling-for.20001": {own: FleetTags{Group: "web", StandsFor: 20001}},
+
+		"tf-rolling.web;tf-rolling-checks.0a1b;tf-rolling-rolled-back.2c3d;tf-rolling-not-ready": {
+			own: FleetTags{Group: "web", Checks: "0a1b", RolledBack: "2c3d", NotReady: true},
+		},
+	})
+}
+
+func TestReleasedPoolsAndSeeds(t *testing.T) {
+	t.Parallel()
+
+	parse := accepted(func(pool string) (int, bool) { return ParseReservation("terraform", pool) })
+	checkBothWays(t, parse, func(vmid int) string { return Reservation("terraform", vmid) }, map[string]int{"terraform/id-20001": 20001})
+	for pool, want := range map[string]bool{"terraform/id-20001": true, "a/b/id-7": true, "id-7": false, "terraform/id-web": false, "20001": false} {
+		if got := IsReservation(pool); got != want || !want && parse(pool) != 0 {
+			t.Errorf("%s: a reservation: %v, of %d; want %v", pool, got, parse(pool), want)
+		}
+	}
+
+	digest := strings.Repeat(source, 4)
+	checkBothWays(t, accepted(ParseSeed), Seed.String, map[string]Seed{
+		fmt.Sprintf("seeds:iso/%s-%s.iso", uid, digest): {Storage: "seeds", UID: uid, Digest: digest},
+	})
+}
+
+// TestReleasedNames covers the records that are compared and never parsed.
+func TestReleasedNames(t *testing.T) {
+	t.Parallel()
+
+	images := map[string]string{"virtio0": "local:import/b.raw", "scsi0": "local:import/a.qcow2"}
+	for want, got := range map[string]string{
+		"keeps-20001":             ContainerHolderName(20001),
+		"volume-data":             VolumeHolderName("data"),
+		"leftovers-20001":         LeftoversHolderName(20001),
+		"reinstalls-20001":        TemplateCopyName(20001),
+		"pc-i440fx-99.0":          GuardMachine,
+		"terraform-volume-holder": GuardMapping,
+		"[terraform:web]":         FirewallTag("web"),
+		"7501206d508f11ed":        ContainerSource("local:vztmpl/debian-13.tar.zst", "v2"),
+		"991e38965fcd1f92":        VMSource(9000, "", nil, nil),
+		"31e865111c711048":        VMSource(9000, "v2", []string{"scsi1", "scsi2"}, images),
+
+		"823e73a0-72fe-8e71-27c8-f702179ae672":                    TemplateCopyUID(uid),
+		"Guest ids up to this one are not used again (Terraform)": ReservationComment,
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
