@@ -135,46 +135,52 @@ func (m *Member) inspect(ctx context.Context, other, self listing) Obstacle {
 	hasTurn, isUnhealthy := active != nil && active.phase == down, active != nil && active.unhealthy
 	g.mu.Unlock()
 	obstacle := Obstacle{VMID: vmid, Name: other.name, Failed: other.tags.NotReady && !isReady}
+	isStillReady := isReady && !other.stopped && !other.unreadable
 	switch {
 	case other.tags.StandsFor != 0 && !hasTurn:
 		obstacle.Reason, obstacle.Failed = "its reinstall is not finished", true
-		return obstacle
 	case m.follows(other, self):
 		obstacle.Reason, obstacle.Failed = "its reinstall from the same source was rolled back, so it has to succeed there first", true
-		return obstacle
-	case hasTurn, isCopy, isReady && !other.stopped && !other.unreadable:
-		return obstacle
+	case hasTurn, isCopy, isStillReady:
 	case other.unreadable:
 		obstacle.Reason = "it cannot be read on its node"
-		return obstacle
+	default:
+		obstacle.Reason = m.checkOther(ctx, other, obstacle.Failed, isUnhealthy)
 	}
+	return obstacle
+}
+
+// checkOther runs the checks on another member, and returns why it is an obstacle, or "". failed is
+// set if an earlier apply left it not ready, and isUnhealthy if its own update found it so.
+func (m *Member) checkOther(ctx context.Context, other listing, failed, isUnhealthy bool) string {
 	checks, sameChecks := Checks{}, other.tags.Checks == m.Checks.Digest(m.guest.GuestKind())
 	if sameChecks {
 		checks = m.Checks
 	}
 	err := checks.run(ctx, m.client, other.guest)
-	if err == nil && obstacle.Failed && sameChecks && m.Pause > 0 {
+	if err == nil && failed && sameChecks && m.Pause > 0 {
 		if err = m.client.Clock.Sleep(ctx, m.Pause); err == nil {
 			err = checks.run(ctx, m.client, other.guest)
 		}
 	}
+	g, vmid := m.group, other.guest.VMID
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
 	case errors.Is(err, errUnmanaged):
 		g.unmanaged[vmid] = true
-	case m.unhealthy && !obstacle.Failed && !other.stopped:
+	case m.unhealthy && !failed && !other.stopped:
 		// The checks may be wrong for all, or all may be broken. Either way one has to go first.
 	case err != nil:
-		obstacle.Reason = err.Error()
+		return err.Error()
 	case isUnhealthy:
-		obstacle.Reason = "it fails its ready checks"
-	case obstacle.Failed && !sameChecks && other.tags.Checks != "":
-		obstacle.Reason = "an earlier apply took it down, and only its own update can check that it is ready"
+		return "it fails its ready checks"
+	case failed && !sameChecks && other.tags.Checks != "":
+		return "an earlier apply took it down, and only its own update can check that it is ready"
 	default:
 		g.ready[vmid] = true
 	}
-	return obstacle
+	return ""
 }
 
 // Members returns the set of a group's members that serve, and the names of the others. It is for

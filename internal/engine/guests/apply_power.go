@@ -59,7 +59,9 @@ func (a *Apply) start(ctx context.Context) error {
 // stopped: because the plan starts it, or because HA or an earlier run may have stopped it.
 func (a *Apply) RunsAfterReinstall() bool {
 	starts := changesPower(a.Plan, a.State) && a.Plan.Power() == PowerRunning
-	return starts || a.State.Status() == PowerRunning && (a.Unprovisioned || !settings.IsNull(a.State.Values[guestschema.HA.Name]))
+	othersMayStop := a.Unprovisioned || !settings.IsNull(a.State.Values[guestschema.HA.Name])
+	mayBeInterrupted := a.State.Status() == PowerRunning && othersMayStop
+	return starts || mayBeInterrupted
 }
 
 // ChangeStopped stops a running guest, calls change, and starts the guest again even if change

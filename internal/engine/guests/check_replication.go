@@ -67,7 +67,8 @@ func (d *Draft) replicatedOn(slot string) (storage string, isKnown bool) {
 		}
 	}
 	flag, _ := settings.Prop{Name: "replicate"}.Get(d.Device(slot))
-	if settings.IsFalse(wanted["replicate"]) || flag == "0" && !settings.IsTrue(wanted["replicate"]) {
+	staysExcluded := flag == "0" && !settings.IsTrue(wanted["replicate"])
+	if settings.IsFalse(wanted["replicate"]) || staysExcluded {
 		return "", true
 	}
 	return cmp.Or(settings.TextOf(wanted["storage"]), codec.Disk{Volume: volid}.Storage()), true

@@ -93,8 +93,10 @@ func (a *Apply) asPlanned(work func(context.Context) error) func(context.Context
 func (a *Apply) compareWithPlan(ctx context.Context) error {
 	needed := a.neededPower()
 	// The devices of a guest that is being created or recreated still change by themselves.
-	isSettled := a.State.Provisioned() || len(a.Applied) > 0 && settings.IsNull(a.Plan.Values["reinstall"])
-	if !isSettled || len(a.Decided.Touches) == 0 && !a.changesTags() && needed == "" {
+	wasConfigured := len(a.Applied) > 0 && settings.IsNull(a.Plan.Values["reinstall"])
+	isSettled := a.State.Provisioned() || wasConfigured
+	reliesOnState := len(a.Decided.Touches) > 0 || a.changesTags() || needed != ""
+	if !isSettled || !reliesOnState {
 		return nil
 	}
 	config, err := a.Permit(ctx)
@@ -132,12 +134,13 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 // would be restarted for a migration, and can neither move nor give up a volume. A stopped one would be
 // started after the move of a volume.
 func (a *Apply) neededPower() string {
+	movesOrDeletes := a.Moves() || len(a.Decided.DeletedSlots) > 0 || a.movesVolume()
 	switch {
 	case a.Kind.Kind != guestconfig.KindContainer, stops(a.Plan, a.State), a.Unprovisioned:
 		return ""
 	case a.Decided.StopsToMove:
 		return PowerRunning
-	case a.State.Status() == PowerStopped && (a.Moves() || len(a.Decided.DeletedSlots) > 0 || a.movesVolume()):
+	case a.State.Status() == PowerStopped && movesOrDeletes:
 		return PowerStopped
 	}
 	return ""
@@ -242,7 +245,9 @@ func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) e
 		if !k.isOwnVolume(config.VMID, slot, actual[slot]) {
 			continue
 		}
-		if was, shown := sizes[volid]; !shown || was != 0 && size != 0 && was != size {
+		was, shown := sizes[volid]
+		isResized := was != 0 && size != 0 && was != size
+		if !shown || isResized {
 			changes = append(changes, changeIn(slot, prior[slot], actual[slot]))
 		}
 	}

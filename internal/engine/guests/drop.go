@@ -21,7 +21,9 @@ const dropCloudInit = "cloud_init"
 // configuresSlot reports whether a document configures a device in a slot.
 func (k *Kind) configuresSlot(d settings.Document, slot string) bool {
 	return slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool {
-		return g.Device == slot && settings.IsKnown(d.Values[g.Name]) || g.Slots != nil && settings.Entries(d.Values[g.Name])[slot] != nil
+		isOwnAttribute := g.Device == slot && settings.IsKnown(d.Values[g.Name])
+		isEntry := g.Slots != nil && settings.Entries(d.Values[g.Name])[slot] != nil
+		return isOwnAttribute || isEntry
 	})
 }
 
@@ -34,7 +36,8 @@ func (k *Kind) dropped(config settings.Document, values map[string]string) []str
 	var keys []string
 	for key, value := range values {
 		drive, _ := codec.ParseDisk(value)
-		isCloudInit := guestconfig.DiskSlots.Has(key) && drive.IsCloudInit() || strings.HasPrefix(key, "ipconfig")
+		isCloudInitDrive := guestconfig.DiskSlots.Has(key) && drive.IsCloudInit()
+		isCloudInit := isCloudInitDrive || strings.HasPrefix(key, "ipconfig")
 		byMap := slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool {
 			if g.Slots == nil || g.Volume != nil || !slices.Contains(items, g.Name) {
 				return false
@@ -42,7 +45,10 @@ func (k *Kind) dropped(config settings.Document, values map[string]string) []str
 			_, isDevice := g.Slots.SlotOf(key, value)
 			return isDevice
 		})
-		if isCloudInit && slices.Contains(items, dropCloudInit) || (byMap || slices.Contains(items, key)) && !k.configuresSlot(config, key) {
+		isListed := byMap || slices.Contains(items, key)
+		dropsDevice := isListed && !k.configuresSlot(config, key)
+		dropsCloudInit := isCloudInit && slices.Contains(items, dropCloudInit)
+		if dropsDevice || dropsCloudInit {
 			keys = append(keys, key)
 		}
 	}
@@ -56,7 +62,8 @@ func (d *Draft) CheckDropped() {
 	here := settings.At(guestschema.DropName)
 	var groups []string
 	for _, g := range d.Kind.Table.Groups {
-		if g.Slots != nil && g.Volume == nil || g.Name == dropCloudInit {
+		isMapWithoutVolumes := g.Slots != nil && g.Volume == nil
+		if isMapWithoutVolumes || g.Name == dropCloudInit {
 			groups = append(groups, g.Name)
 		}
 	}

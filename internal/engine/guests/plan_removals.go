@@ -30,9 +30,9 @@ type removal struct {
 // removals returns the devices that the plan removes, or may remove.
 func (d *Draft) removals() (all []removal) {
 	add := func(slot string, configured, prior attr.Value) {
-		exists := !settings.IsNull(prior) && (d.Device(slot) != "" || d.Kind.OnlyTemplates) // A template's state has no devices attribute.
-		if undecided := configured != nil && configured.IsUnknown(); exists && (undecided || settings.IsNull(configured)) {
-			all = append(all, removal{slot: slot, destroys: guestschema.DestroysOnRemoval(prior), undecided: undecided})
+		exists := d.Device(slot) != "" || d.Kind.OnlyTemplates // A template's state has no devices attribute.
+		if exists && !settings.IsNull(prior) && !settings.IsKnown(configured) {
+			all = append(all, removal{slot: slot, destroys: guestschema.DestroysOnRemoval(prior), undecided: settings.IsUnknown(configured)})
 		}
 	}
 	for _, g := range d.Kind.Table.Groups {

@@ -70,7 +70,8 @@ func (d *Draft) planReinstalled() {
 	}
 	effects := d.Plan.Values["reinstallation"]
 	for slot, device := range d.State.Devices() {
-		if effects.IsUnknown() && d.Kind.isVolume(slot, settings.TextOf(device)) || settings.TextOf(settings.Entries(effects)[slot]) == "replaced" {
+		mayBeReplaced := effects.IsUnknown() && d.Kind.isVolume(slot, settings.TextOf(device))
+		if mayBeReplaced || settings.TextOf(settings.Entries(effects)[slot]) == "replaced" {
 			d.setDevicesUnknown(slot)
 		}
 	}
@@ -81,7 +82,8 @@ func (d *Draft) planReinstalled() {
 func (d *Draft) reinstallChangesPower() bool {
 	status := d.State.Status()
 	differs := func(power string) bool { return power != "" && power != status }
-	return d.RunsReinstall && (status == PowerPaused || differs(d.Plan.Power()) || differs(haPower(d.Plan)))
+	endsInOther := status == PowerPaused || differs(d.Plan.Power()) || differs(haPower(d.Plan))
+	return d.RunsReinstall && endsInOther
 }
 
 // PlanApplied marks the record of applied settings as unknown if the set of configured paths
@@ -215,7 +217,8 @@ func stops(plan, state settings.Document) bool {
 
 // KeepsRunning reports whether the guest is certain to be up while the update changes it.
 func (d *Draft) KeepsRunning() bool {
-	mayStop := stops(d.Plan, d.State) || d.Plan.Power() == PowerStopped && d.HasUnknown("enforce_power")
+	mayBeEnforced := d.Plan.Power() == PowerStopped && d.HasUnknown("enforce_power")
+	mayStop := stops(d.Plan, d.State) || mayBeEnforced
 	return d.State.Exists() && d.State.Status() != PowerStopped && !mayStop
 }
 

@@ -15,7 +15,8 @@ import (
 
 // Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
-	if plan.Text("reboot") != guestschema.RebootAuto && !rebootsForCloudInit(plan) || state.Status() != PowerRunning || stops(plan, state) {
+	isAllowed := plan.Text("reboot") == guestschema.RebootAuto || rebootsForCloudInit(plan)
+	if !isAllowed || state.Status() != PowerRunning || stops(plan, state) {
 		return false
 	}
 	return len(k.rebootsFor(plan, state.RebootRequired())) > 0 || len(k.changesToRebootFor(plan, state)) > 0
@@ -50,7 +51,8 @@ func (k *Kind) cloudInitInputs(plan, state settings.Document) []string {
 		return nil
 	}
 	return slices.DeleteFunc([]string{"cloud_init", "name", "seed"}, func(name string) bool {
-		return plan.Values[name].Equal(state.Values[name]) || name == "name" && CloudInitDrive(state.Devices()) == ""
+		isUnread := name == "name" && CloudInitDrive(state.Devices()) == ""
+		return isUnread || plan.Values[name].Equal(state.Values[name])
 	})
 }
 
@@ -65,7 +67,8 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(append(state.RebootRequired(), d.AddsDrive)))
 	}
 	d.Decided.Restarts = d.Kind.Restarts(d.Plan, state)
-	if d.Unfinished() && !d.Decided.Restarts || d.RunsReinstall || len(d.Replaces) > 0 {
+	onlyFinishes := d.Unfinished() && !d.Decided.Restarts
+	if onlyFinishes || d.RunsReinstall || len(d.Replaces) > 0 {
 		return
 	}
 	if !d.Decided.Restarts {

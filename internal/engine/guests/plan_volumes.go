@@ -19,7 +19,8 @@ func (d *Draft) ownVolume(slot string) string {
 // isOwnVolume reports whether a device has a volume that PVE deletes with the guest.
 func (k *Kind) isOwnVolume(vmid int, slot, device string) bool {
 	volid := codec.VolumeIn(device)
-	return volid != "" && (slot == rootSlot || k.isVolume(slot, device)) && !codec.IsForeign(volid, vmid)
+	isVolume := slot == rootSlot || k.isVolume(slot, device)
+	return volid != "" && isVolume && !codec.IsForeign(volid, vmid)
 }
 
 // rootSlot is the slot of a container's root volume.
@@ -50,7 +51,9 @@ func (d *Draft) recordListedVolumes() {
 		}
 		for slot := range settings.Entries(d.Config.Values[g.Name]) {
 			isNew := !slices.Contains(d.Known, slot) && !d.Applied.Has(settings.At(g.Name).AtMapKey(slot))
-			d.forgets = d.forgets || isNew && d.ownVolume(slot) != ""
+			if isNew && d.ownVolume(slot) != "" {
+				d.forgets = true
+			}
 		}
 	}
 }

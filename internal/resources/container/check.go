@@ -110,7 +110,8 @@ func (d *containerDraft) checkWaitHasAddress() {
 			return
 		}
 	}
-	if isClone(d.Config) && (d.source == nil || d.source.Get("ostype") == unmanagedOS || len(addressing(d.source)) > 0) {
+	mayInheritAddress := d.source == nil || d.source.Get("ostype") == unmanagedOS || len(addressing(d.source)) > 0
+	if isClone(d.Config) && mayInheritAddress {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("wait_for"), "Cannot wait for an address: none is configured for the container",

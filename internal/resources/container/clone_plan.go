@@ -196,7 +196,9 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 // usesOfClone returns the additional capabilities that cloning requires.
 func (d *containerDraft) usesOfClone() []tfbase.Use {
 	uses := []tfbase.Use{{Capability: "container.clone", Action: "clone the container"}}
-	if vmid := d.Config.Integer("clone_from"); d.source != nil || vmid != 0 && d.expectsTemplate(vmid) {
+	vmid := d.Config.Integer("clone_from")
+	isPlanned := vmid != 0 && d.expectsTemplate(vmid)
+	if d.source != nil || isPlanned {
 		uses[0].Scope = privileges.Scope{"template": {strconv.Itoa(vmid)}}
 	}
 	if node := d.Plan.Node(); d.source != nil && node != "" && node != d.source.Node {

@@ -65,7 +65,9 @@ func stopsToMove(config, plan, state settings.Document) bool {
 func (d *containerDraft) mayStopToMove() bool {
 	unknown := d.HasUnknown("root_volume") || d.HasUnknown("mount_points")
 	for slot, storage := range volumeValues(d.Config, "storage") {
-		unknown = unknown || d.Device(slot) != "" && storage != nil && storage.IsUnknown()
+		if d.Device(slot) != "" && settings.IsUnknown(storage) {
+			unknown = true
+		}
 	}
 	return unknown && mayStop(d.Plan, d.State)
 }
@@ -73,7 +75,8 @@ func (d *containerDraft) mayStopToMove() bool {
 // mayStop reports whether the container runs, and the plan lets the apply stop and start it.
 func mayStop(plan, state settings.Document) bool {
 	reboot := plan.Values["reboot"]
-	return state.Status() == guests.PowerRunning && plan.Power() != guests.PowerStopped && (settings.TextOf(reboot) == "auto" || reboot.IsUnknown())
+	mayReboot := settings.TextOf(reboot) == "auto" || reboot.IsUnknown()
+	return state.Status() == guests.PowerRunning && plan.Power() != guests.PowerStopped && mayReboot
 }
 
 // planStop warns that the container is stopped while its volumes move.
@@ -145,7 +148,8 @@ func (d *containerDraft) checkReplicatedBinds(ctx context.Context, c *guests.Che
 	}
 	for slot, mount := range d.Elements("mount_points") {
 		flag, _ := settings.Prop{Name: "replicate"}.Get(d.Device(slot))
-		leftOut := mount["replicate"] != nil && mount["replicate"].IsUnknown() || settings.IsFalse(mount["replicate"]) || settings.IsNull(mount["replicate"]) && flag == "0"
+		staysExcluded := settings.IsNull(mount["replicate"]) && flag == "0"
+		leftOut := settings.IsUnknown(mount["replicate"]) || settings.IsFalse(mount["replicate"]) || staysExcluded
 		if !isHostPath(settings.TextOf(mount["volume"])) || leftOut {
 			continue
 		}

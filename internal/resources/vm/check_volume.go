@@ -156,7 +156,10 @@ func (d *vmDraft) losesIOUring(ctx context.Context, c *guests.Checker, disk code
 		return aio == "io_uring"
 	}
 	version, err := c.Client.Cluster.Version(ctx)
-	return err == nil && !lacks(disk.Storage()) && (version.Major < 9 || machineBefore10.MatchString(d.devicesAsConfig().Get("machine")))
+	if err != nil || lacks(disk.Storage()) {
+		return false
+	}
+	return version.Major < 9 || machineBefore10.MatchString(d.devicesAsConfig().Get("machine"))
 }
 
 // checkBackupDrives rejects a backup whose drives Proxmox VE restores incorrectly: it rewrites a

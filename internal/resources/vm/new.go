@@ -143,7 +143,8 @@ func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanReques
 // Setting boot_order declares that a blank VM is intended.
 func (d *vmDraft) checkSystem() {
 	named := d.Config.List("boot_order")
-	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || len(named) > 0 && !d.replacesSystem {
+	isMeantBlank := len(named) > 0 && !d.replacesSystem
+	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || isMeantBlank {
 		return
 	}
 	for _, name := range []string{"disks", "cdrom", "boot_order"} {

@@ -217,7 +217,8 @@ func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
 			return true
 		}
 		_, exists, err := f.Client.Storage.Volume(ctx, each.Node, each.VolID)
-		return err == nil && !exists || apierrors.IsNoStorage(err)
+		isDeleted := err == nil && !exists
+		return isDeleted || apierrors.IsNoStorage(err)
 	})
 	if len(left) == 0 {
 		return false

@@ -22,8 +22,11 @@ import (
 // templateTable contains the VM settings that clones inherit, and the sources of the template's
 // disks.
 var templateTable = configuredOnly(vmsettings.Table.Without(func(s *settings.Setting) bool {
-	return s.IsDerived() || s.Name == "host_device" || s.Name == vmsettings.HeldName ||
-		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}, s.Name)
+	if s.IsDerived() || s.Name == "host_device" || s.Name == vmsettings.HeldName {
+		return true
+	}
+	kept := []string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}
+	return s.Source == settings.Local && !slices.Contains(kept, s.Name)
 }, "on_boot", vmsettings.StartupGroup.Name, vmsettings.MigrationGroup.Name))
 
 // configuredOnly changes a table so that it reports only configured settings.
