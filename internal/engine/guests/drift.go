@@ -95,8 +95,10 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 	// The devices of a guest that is being created or recreated still change by themselves.
 	wasConfigured := len(a.Applied) > 0 && settings.IsNull(a.Plan.Values["reinstall"])
 	isSettled := a.State.Provisioned() || wasConfigured
-	reliesOnState := len(a.Decided.Touches) > 0 || a.changesTags() || needed != ""
-	if !isSettled || !reliesOnState {
+	if !isSettled {
+		return nil // That includes a new guest, which has no state to compare.
+	}
+	if reliesOnState := len(a.Decided.Touches) > 0 || a.changesTags() || needed != ""; !reliesOnState {
 		return nil
 	}
 	config, err := a.Permit(ctx)
