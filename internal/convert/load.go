@@ -90,18 +90,18 @@ func CheckOptions(source string, schema keycheck.Schema) keycheck.Options {
 }
 
 func (c *config) loadModule(dir, name string) (*module, error) {
-	real, err := filepath.EvalSymlinks(dir)
+	resolved, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return nil, err
 	}
-	if m := c.byDir[real]; m != nil {
+	if m := c.byDir[resolved]; m != nil {
 		return m, nil
 	}
 	m := &module{
 		config: c, dir: name, variables: map[string]placed[*hclsyntax.Block]{}, locals: map[string]placed[hclsyntax.Expression]{},
 		calls: map[string]*call{}, byAddress: map[string]*resource{}, taken: map[string]bool{},
 	}
-	c.byDir[real], c.modules = m, append(c.modules, m)
+	c.byDir[resolved], c.modules = m, append(c.modules, m)
 	if err := m.readFiles(dir); err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (c *config) loadModule(dir, name string) (*module, error) {
 			if !strings.HasPrefix(source, "./") && !strings.HasPrefix(source, "../") {
 				continue
 			}
-			if called.child, err = c.loadModule(filepath.Join(real, source), filepath.Join(name, source)); err != nil {
+			if called.child, err = c.loadModule(filepath.Join(resolved, source), filepath.Join(name, source)); err != nil {
 				return nil, fmt.Errorf("module %q: %w", block.Labels[0], err)
 			}
 			called.child.callers = append(called.child.callers, called)

@@ -58,7 +58,8 @@ func examplesIn(dir, first string) (string, error) {
 			if i > 0 {
 				fmt.Fprintf(&page, "### %s\n\n", titles[i-1][1])
 			}
-			if code = strings.TrimSpace(code); code != "" {
+			code = strings.TrimSpace(code)
+			if code != "" {
 				fmt.Fprintf(&page, "```terraform\n%s\n```\n\n", code)
 			}
 		}

@@ -123,11 +123,11 @@ func checkNodePrivileges(ctx context.Context, c *proxmox.Client, f Request, runn
 	if err != nil {
 		return err
 	}
-	held, err := c.Access.Permissions(ctx, "")
+	granted, err := c.Access.Permissions(ctx, "")
 	if err != nil {
 		return err
 	}
-	if !seesGuests(held) {
+	if !seesGuests(granted) {
 		return reject(CheckVisible, msgGuestsHidden, f.Node)
 	}
 	needs, scope := []privileges.Need{privileges.NeedPower}, privileges.Scope{"node": {f.Node}}
@@ -137,7 +137,7 @@ func checkNodePrivileges(ctx context.Context, c *proxmox.Client, f Request, runn
 	for _, g := range running {
 		scope["vmid"] = append(scope["vmid"], strconv.Itoa(g.VMID))
 	}
-	_, lacks := privileges.CheckNeeds(held, needs, scope, version)
+	_, lacks := privileges.CheckNeeds(granted, needs, scope, version)
 	if i := slices.IndexFunc(lacks, func(l privileges.Lack) bool { return l.Proof == privileges.Missing }); i >= 0 {
 		return reject(CheckVisible, "the token lacks %s", lacks[i])
 	}
@@ -379,17 +379,17 @@ func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error)
 	if err != nil {
 		return *proof, err
 	}
-	held, err := c.View.Permissions(ctx)
+	granted, err := c.View.Permissions(ctx)
 	if err != nil {
 		return *proof, err
 	}
-	proof.check(CheckVisible, seesGuests(held), Unknown, msgGuestsHidden, f.Node)
+	proof.check(CheckVisible, seesGuests(granted), Unknown, msgGuestsHidden, f.Node)
 	up := running(guests)
 	proof.check(CheckStopped, len(up) == 0, Lapsed, "these guests are running on node %s: %s", f.Node, names(up))
 	for _, g := range guests {
 		proof.recordOperation(g.activity)
 	}
-	if !held.SeesTasks(f.Node) {
+	if !granted.SeesTasks(f.Node) {
 		proof.Reasons = append(proof.Reasons, fmt.Sprintf(msgTasksHidden, f.Node))
 	}
 	proof.check(proxmox.CheckNode, f.Action != Shutdown, Transient, "node %s is online", f.Node)

@@ -13,7 +13,8 @@ func tooDeepAt(content []byte) int {
 	tokens, _ := hclsyntax.LexConfig(content, "", hcl.InitialPos)
 	n := nesting{open: []bracket{{endsAtNewline: true}}}
 	for i, token := range tokens {
-		if n.read(token, tokens[i+1:]); n.depth > MaxNesting {
+		n.read(token, tokens[i+1:])
+		if n.depth > MaxNesting {
 			return token.Range.Start.Line
 		}
 	}

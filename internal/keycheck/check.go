@@ -80,9 +80,9 @@ func Check(dir string, options Options) ([]Finding, error) {
 
 // CheckBlock returns the findings in one of this provider's blocks, as if it were in the module in dir.
 func (c *Config) CheckBlock(dir string, block *hclsyntax.Block) []Finding {
-	real, _ := realPath(c.resolve(dir))
+	actual, _ := realPath(c.resolve(dir))
 	one := newChecker(c)
-	top := one.enter(instance{module: cmp.Or(c.byDir[real], &module{})})
+	top := one.enter(instance{module: cmp.Or(c.byDir[actual], &module{})})
 	one.checkBlock(top.inBlock(block), block, c.options.Schema[typeOf(block)])
 	return one.sorted(nil)
 }

@@ -99,7 +99,8 @@ func hasTofuTwin(entries []os.DirEntry, base string) bool {
 
 func (c *Config) read(path string) ([]byte, error) {
 	content, err := hclinput.Read(path)
-	if c.files, c.bytes = c.files+1, c.bytes+len(content); c.files > maxFiles || c.bytes > maxBytes {
+	c.files, c.bytes = c.files+1, c.bytes+len(content)
+	if c.files > maxFiles || c.bytes > maxBytes {
 		return nil, fmt.Errorf("the configuration has more than %d files or %d MiB: split it", maxFiles, maxBytes>>20)
 	}
 	return bytes.TrimPrefix(content, []byte("\xef\xbb\xbf")), err

@@ -60,13 +60,13 @@ type call struct {
 // Load reads the root module in dir and the modules that it calls. It fails if a file cannot be
 // parsed, or if there is more than the limits allow.
 func Load(dir string, options Options) (*Config, error) {
-	real, err := realPath(dir)
+	actual, err := realPath(dir)
 	if err != nil {
 		return nil, err
 	}
-	c := &Config{options: options, dir: real, byDir: map[string]*module{}}
+	c := &Config{options: options, dir: actual, byDir: map[string]*module{}}
 	c.readManifest()
-	if _, err := c.loadModule(real, ""); err != nil {
+	if _, err := c.loadModule(actual, ""); err != nil {
 		return nil, err
 	}
 	if c.files == 0 && len(c.unread) == 0 {
@@ -76,16 +76,16 @@ func Load(dir string, options Options) (*Config, error) {
 }
 
 func realPath(dir string) (string, error) {
-	real, err := filepath.EvalSymlinks(dir)
-	if err != nil || filepath.IsAbs(real) {
-		return real, err
+	actual, err := filepath.EvalSymlinks(dir)
+	if err != nil || filepath.IsAbs(actual) {
+		return actual, err
 	}
 	// The working directory's name may have links too, which would change what ".." means.
 	current, err := os.Getwd()
 	if err == nil {
 		current, err = filepath.EvalSymlinks(current)
 	}
-	return filepath.Join(current, real), err
+	return filepath.Join(current, actual), err
 }
 
 func (c *Config) resolve(path string) string {

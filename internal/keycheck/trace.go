@@ -39,7 +39,8 @@ func (l located) id() traced { return traced{l.node, l.env.in} }
 // literals returns what a value may be written as.
 func (t *tracer) literals(value located) []located {
 	all, done := t.found[value.id()]
-	if t.steps += 1 + len(all); t.steps > maxSteps || t.depth >= maxDepth {
+	t.steps += 1 + len(all)
+	if t.steps > maxSteps || t.depth >= maxDepth {
 		return nil
 	}
 	if done {
@@ -200,7 +201,8 @@ func (t *tracer) flatten(pending []located) []located {
 func (t *tracer) elements(collections []located, key string) []located {
 	var all []located
 	for _, each := range collections {
-		if t.steps++; t.steps > maxSteps {
+		t.steps++
+		if t.steps > maxSteps {
 			return nil
 		}
 		switch n := each.node.(type) {

@@ -65,7 +65,8 @@ func (c *checker) checkKeys(node hclsyntax.Expression, names []string, path stri
 	}
 	for _, entry := range object.Items {
 		name, literal := textOf(entry.KeyExpr)
-		if c.steps += len(names); c.steps > maxSteps || !literal || slices.Contains(names, name) {
+		c.steps += len(names)
+		if c.steps > maxSteps || !literal || slices.Contains(names, name) {
 			continue
 		}
 		if meant := misspelled(name, names); inPlace || meant != "" && entryOf(object, meant) == nil && !c.isRead(name) {

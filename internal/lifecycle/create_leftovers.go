@@ -70,7 +70,7 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 			continue
 		}
 		if config, err := s.c.VMs.Pending(ctx, guest.Node, guest.VMID); err == nil {
-			s.noteHolder(config)
+			s.rememberHolder(config)
 		}
 	}
 	var errs []error
@@ -94,8 +94,8 @@ func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	return true, finishHolder(ctx, c, holder)
 }
 
-// noteHolder reports whether a VM holds leftovers, and notes it if they concern the new guest.
-func (s *unfinishedCheck) noteHolder(config *guestconfig.Config) bool {
+// rememberHolder reports whether a VM holds leftovers, and remembers it if they concern the new guest.
+func (s *unfinishedCheck) rememberHolder(config *guestconfig.Config) bool {
 	if !HoldsLeftovers(config) {
 		return false
 	}

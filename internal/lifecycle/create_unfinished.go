@@ -99,8 +99,8 @@ func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, e
 	if !first {
 		return s.c.IDs.Scan(ctx, s.taskNode, s.kind)
 	}
-	held, err := s.c.View.Permissions(ctx)
-	if err != nil || !held.Below("/vms", "VM.Audit") {
+	granted, err := s.c.View.Permissions(ctx)
+	if err != nil || !granted.Below("/vms", "VM.Audit") {
 		return s.c.IDs.Scan(ctx, s.taskNode, s.kind)
 	}
 	s.tasksSkipped = true
@@ -212,7 +212,7 @@ func appendNew(list []string, text string) []string {
 }
 
 func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided bool, _ error) {
-	if s.noteHolder(config) {
+	if s.rememberHolder(config) {
 		return false, nil
 	}
 	name := config.Name()

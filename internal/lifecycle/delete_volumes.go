@@ -33,7 +33,8 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	var tried proxmox.ConfigUpdate
 	t := NewTraces(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
-		if tried.Delete = slotsToDelete(own.Config(), list); len(tried.Delete) == 0 {
+		tried.Delete = slotsToDelete(own.Config(), list)
+		if len(tried.Delete) == 0 {
 			return nil
 		}
 		return DeleteTraced(ctx, t, own, list, tried)

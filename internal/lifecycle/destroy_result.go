@@ -23,7 +23,8 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 		var err error
 		result.Log, err = d.c.Tasks.ReadLog(ctx, result.UPID)
 		t.read(result.Log, false)
-		if t.troubled = t.troubled || err != nil; t.troubled {
+		t.troubled = t.troubled || err != nil
+		if t.troubled {
 			found = t.find(ctx, nil)
 		}
 	}

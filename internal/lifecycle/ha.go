@@ -83,7 +83,7 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 	if err != nil {
 		return fmt.Errorf("cannot remove the guest from HA: %w", err)
 	}
-	look := func() (haProgress, error) {
+	read := func() (haProgress, error) {
 		if _, listed, err := service(); err != nil || listed {
 			return haWaiting, err
 		}
@@ -91,5 +91,5 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 	}
 	// A timeout is not an error. If the manager is not running, the guest is still safe: no agent
 	// starts or stops a resource that is no longer configured.
-	return pollHA(ctx, c, proxmox.HARetryInterval, look, nil)
+	return pollHA(ctx, c, proxmox.HARetryInterval, read, nil)
 }

@@ -53,7 +53,7 @@ func RunOnce(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, typ str
 		return fmt.Errorf("cannot list the tasks of node %s: %w", node, err)
 	}
 	upid, err := call(own)
-	for look := 0; apierrors.IsLostResponse(err) && look < lostTaskPolls; look++ {
+	for poll := 0; apierrors.IsLostResponse(err) && poll < lostTaskPolls; poll++ {
 		if c.Clock.Sleep(ctx, pollInterval) != nil {
 			return err
 		}

@@ -60,7 +60,8 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	reopened := false
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		marker, _ := config.Marker()
-		if reopened = !marker.Creating || marker.Progress == records.Reopened; !reopened {
+		reopened = !marker.Creating || marker.Progress == records.Reopened
+		if !reopened {
 			return proxmox.ConfigUpdate{}, nil
 		}
 		return Reopen(guest, config)

@@ -39,7 +39,7 @@ func AwaitSnapshotLock(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 // isProvenIdle reports whether the token sees all tasks of a node, and none can hold a guest's
 // snapshot lock. A backup job takes snapshots of containers, and its task names no guest.
 func isProvenIdle(ctx context.Context, c *proxmox.Client, node string, vmid int) bool {
-	if held, err := c.View.Permissions(ctx); err != nil || !held.SeesTasks(node) {
+	if granted, err := c.View.Permissions(ctx); err != nil || !granted.SeesTasks(node) {
 		return false
 	}
 	running, err := c.Tasks.Running(ctx, node, "")

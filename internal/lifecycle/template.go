@@ -25,7 +25,8 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 			slot := ""
 			if own.Config().Template() {
 				slots, err := UnconvertedSlots(ctx, c, own.Config())
-				if done = len(slots) == 0; done {
+				done = len(slots) == 0
+				if done {
 					return err
 				}
 				slot = slots[0]

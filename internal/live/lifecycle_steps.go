@@ -59,12 +59,12 @@ func lifecycleSteps(n *node, w *cli.Workspace) []step {
 
 // requireEmptyRange fails if the range contains a guest, because cleanup destroys guests in the range.
 func (l *lifecycle) requireEmptyRange(ctx context.Context) (string, error) {
-	held, err := l.n.inRange(ctx)
+	existing, err := l.n.inRange(ctx)
 	if err != nil {
 		return "", err
 	}
-	if len(held) > 0 {
-		return "", fmt.Errorf("guest %d on %s is in PROXMOX_VMID_RANGE: choose a range without guests", held[0].VMID, held[0].Node)
+	if len(existing) > 0 {
+		return "", fmt.Errorf("guest %d on %s is in PROXMOX_VMID_RANGE: choose a range without guests", existing[0].VMID, existing[0].Node)
 	}
 	l.reserved, err = l.n.reserved(ctx)
 	return "", err
@@ -155,12 +155,12 @@ func (l *lifecycle) destroy(ctx context.Context) (string, error) {
 	if _, err := l.w.Destroy(ctx); err != nil {
 		return "", err
 	}
-	held, err := l.n.inRange(ctx)
+	existing, err := l.n.inRange(ctx)
 	if err != nil {
 		return "", err
 	}
-	if len(held) != 1 || held[0].VMID != l.unmanagedVMID {
-		return "", fmt.Errorf("the range contains %v, but should contain only the unmanaged VM", held)
+	if len(existing) != 1 || existing[0].VMID != l.unmanagedVMID {
+		return "", fmt.Errorf("the range contains %v, but should contain only the unmanaged VM", existing)
 	}
 	return fmt.Sprintf("VM %d is gone", l.vmid), nil
 }
@@ -184,11 +184,11 @@ func (l *lifecycle) cleanUp(ctx context.Context) (string, error) {
 		return "", errSkipped
 	}
 	_, failed := l.w.Destroy(ctx)
-	held, err := l.n.inRange(ctx)
+	existing, err := l.n.inRange(ctx)
 	if err != nil {
 		return "", errors.Join(failed, err)
 	}
-	for _, guest := range held {
+	for _, guest := range existing {
 		config, err := l.n.hand.Config(ctx, guest.VMID)
 		if err == nil && config["name"] != name {
 			err = fmt.Errorf("guest %d %q appeared in the range meanwhile, and is left alone", guest.VMID, config["name"])
@@ -198,7 +198,7 @@ func (l *lifecycle) cleanUp(ctx context.Context) (string, error) {
 		}
 		failed = errors.Join(failed, err)
 	}
-	return fmt.Sprintf("%d destroyed", len(held)), errors.Join(failed, l.releaseReservations(ctx))
+	return fmt.Sprintf("%d destroyed", len(existing)), errors.Join(failed, l.releaseReservations(ctx))
 }
 
 // releaseReservations deletes the VMID reservations of this run, unless they have replaced earlier ones.

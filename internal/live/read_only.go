@@ -55,9 +55,9 @@ func readOnlySteps(n *node, w *cli.Workspace) []step {
 			return "Proxmox VE " + version.Version, err
 		}},
 		{name: "range", do: func(ctx context.Context) (string, error) {
-			held, err := n.inRange(ctx)
-			before = ids(held)
-			return fmt.Sprintf("%d of %d ids are in use", len(held), n.last-n.first+1), err
+			existing, err := n.inRange(ctx)
+			before = ids(existing)
+			return fmt.Sprintf("%d of %d ids are in use", len(existing), n.last-n.first+1), err
 		}},
 		{name: "data sources", do: func(ctx context.Context) (string, error) {
 			if err := w.Write(fmt.Sprintf(readOnlyConfig, n.name, n.template)); err != nil {
@@ -79,14 +79,14 @@ func readOnlySteps(n *node, w *cli.Workspace) []step {
 			return fmt.Sprintf("all met, cluster %v", outputs["cluster"]), nil
 		}},
 		{name: "nothing was changed", do: func(ctx context.Context) (string, error) {
-			held, err := n.inRange(ctx)
+			existing, err := n.inRange(ctx)
 			if err != nil {
 				return "", err
 			}
-			if after := ids(held); !slices.Equal(before, after) {
+			if after := ids(existing); !slices.Equal(before, after) {
 				return "", fmt.Errorf("the guests in the range changed to %v from %v: is something else using the range?", after, before)
 			}
-			return fmt.Sprintf("the same %d guests in the range", len(held)), nil
+			return fmt.Sprintf("the same %d guests in the range", len(existing)), nil
 		}},
 	}
 }

@@ -10,15 +10,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// Proof is how certain it is that a privilege is held. Greater is better.
+// Proof is how certain it is that a privilege is granted. Greater is better.
 type Proof int
 
 const (
-	// Missing means that the privilege is not held on the object, or on any object.
+	// Missing means that the privilege is not granted on the object, or on any object.
 	Missing Proof = iota
-	// Inferred means that it is held on some objects, but the relevant objects are not known yet.
+	// Inferred means that it is granted on some objects, but the relevant objects are not known yet.
 	Inferred
-	// Proven means that it is held on the object, or on all objects of its kind.
+	// Proven means that it is granted on the object, or on all objects of its kind.
 	Proven
 )
 
@@ -41,7 +41,7 @@ func (p Proof) String() string { return [...]string{"missing", "inferred", "prov
 // A missing key stands for any object of its kind.
 type Scope map[string][]string
 
-// Lack is a privilege that is missing, or not proven to be held.
+// Lack is a privilege that is missing, or not proven to be granted.
 type Lack struct {
 	Need Need
 	// Capability is the capability that was checked, or "" if only needs were checked.
@@ -72,13 +72,13 @@ func CheckNeeds(p proxmox.Permissions, needs []Need, scope Scope, v proxmox.Vers
 	for _, need := range needs {
 		need, privilege := need.For(v), need.In(v)
 		for _, path := range need.Paths(scope) {
-			held := proofOf(p, need, path, privilege, scope)
+			granted := proofOf(p, need, path, privilege, scope)
 			if need.Alternative != "" {
-				held = max(held, proofOf(p, need, path, need.Alternative, scope))
+				granted = max(granted, proofOf(p, need, path, need.Alternative, scope))
 			}
-			proof = min(proof, held)
-			if held != Proven {
-				lacks = append(lacks, Lack{Need: need, Path: path, Privilege: privilege, Proof: held})
+			proof = min(proof, granted)
+			if granted != Proven {
+				lacks = append(lacks, Lack{Need: need, Path: path, Privilege: privilege, Proof: granted})
 			}
 		}
 	}
@@ -107,13 +107,13 @@ func proofOf(p proxmox.Permissions, need Need, path, privilege string, scope Sco
 		return Proven
 	}
 	class, _, open := strings.Cut(path, "{")
-	held := p.Holds
+	granted := p.Holds
 	if open || path == guestsPath {
-		held = p.Below
+		granted = p.Below
 		path = strings.TrimSuffix(class, "/")
 	}
 	switch {
-	case held(path, privilege):
+	case granted(path, privilege):
 		return Proven
 	case open && (p.OnAny(class, privilege) || isGuest && p.OnAny("/pool/", privilege)):
 		return Inferred
@@ -122,7 +122,7 @@ func proofOf(p proxmox.Permissions, need Need, path, privilege string, scope Sco
 	}
 }
 
-// onPools reports whether a privilege is held on all pools of the scope, and therefore on their
+// onPools reports whether a privilege is granted on all pools of the scope, and therefore on their
 // members.
 func onPools(p proxmox.Permissions, privilege string, scope Scope) bool {
 	for _, pool := range scope["pool"] {
@@ -167,11 +167,11 @@ func IdentifyMissing(ctx context.Context, c *proxmox.Client, err error, capabili
 	if failed != nil {
 		return err
 	}
-	held, failed := c.Access.Permissions(ctx, "")
+	granted, failed := c.Access.Permissions(ctx, "")
 	if failed != nil {
 		return err
 	}
-	if _, lacks := Check(held, wanted, scope, version); len(lacks) > 0 {
+	if _, lacks := Check(granted, wanted, scope, version); len(lacks) > 0 {
 		return &MissingError{Lacks: lacks, Err: err}
 	}
 	return err

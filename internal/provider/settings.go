@@ -185,7 +185,8 @@ func fill(env lookup, group ...*setting) {
 		}
 		s.value = value
 		s.clean()
-		if s.fromEnv = s.isSet(); !s.isSet() && s.empty == "" {
+		s.fromEnv = s.isSet()
+		if !s.isSet() && s.empty == "" {
 			s.empty = s.env
 		}
 	}
@@ -209,7 +210,8 @@ func nested(parent path.Path, attribute, env string, value *string) *setting {
 func newSetting(at path.Path, env string, value *string) *setting {
 	s := &setting{at: at, env: env}
 	if value != nil {
-		if s.value = *value; textfile.Value(*value) == "" {
+		s.value = *value
+		if textfile.Value(*value) == "" {
 			s.empty = at.String()
 		}
 	}

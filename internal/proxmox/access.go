@@ -25,11 +25,11 @@ func (s *AccessService) Login(ctx context.Context, user, password string) (Ticke
 // subpaths; either way it applies to the path itself.
 type Permissions map[string]map[string]bool
 
-// Has reports whether a privilege is held on a listed path. When queried for a single path, PVE
+// Has reports whether a privilege is granted on a listed path. When queried for a single path, PVE
 // lists that path with its inherited privileges.
 func (p Permissions) Has(path, privilege string) bool {
-	_, held := p[path][privilege]
-	return held
+	_, granted := p[path][privilege]
+	return granted
 }
 
 // Permissions reads the token's own privileges on one path or, if path is "", on every path that an
@@ -51,7 +51,7 @@ func (s *AccessService) Permissions(ctx context.Context, path string) (Permissio
 	return permissions, nil
 }
 
-// Holds reports whether a privilege is held on a path, directly or by propagation. PVE lists every
+// Holds reports whether a privilege is granted on a path, directly or by propagation. PVE lists every
 // path named by an ACL entry or a pool membership, with its effective privileges. An unlisted path
 // inherits the propagating privileges of its nearest listed ancestor. PVE omits paths without any
 // privilege, so an entry that revokes all of them is not detected.
@@ -72,7 +72,7 @@ func (p Permissions) Below(path, privilege string) bool {
 	return false
 }
 
-// OnAny reports whether a privilege is held on any path with the given prefix.
+// OnAny reports whether a privilege is granted on any path with the given prefix.
 func (p Permissions) OnAny(prefix, privilege string) bool {
 	for path := range p {
 		if strings.HasPrefix(path, prefix) && p.Has(path, privilege) {
@@ -89,7 +89,7 @@ func parent(path string) string {
 	return path[:max(1, strings.LastIndexByte(path, '/'))]
 }
 
-// Empty reports whether no privilege is held at all, as for a privilege-separated token that has
+// Empty reports whether no privilege is granted at all, as for a privilege-separated token that has
 // not been granted anything.
 func (p Permissions) Empty() bool {
 	for _, privileges := range p {

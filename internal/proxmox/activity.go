@@ -215,8 +215,8 @@ func (c *Client) Activity(ctx context.Context, guest Guest) (Activity, error) {
 	if a, err = c.readActivity(ctx, guest); err != nil || a.Power != "" || !a.Task.IsZero() {
 		return a, err
 	}
-	held, err := c.View.Permissions(ctx)
-	a.TaskHidden = !held.SeesTasks(guest.Node)
+	granted, err := c.View.Permissions(ctx)
+	a.TaskHidden = !granted.SeesTasks(guest.Node)
 	if a.Status.Running() && !a.TaskHidden {
 		a.Power = StatusStopped // It is in prelaunch, and no task will resume it.
 	}

@@ -189,9 +189,9 @@ type reportedAddress struct {
 
 // prefixesOf parses addresses and drops their zones. They come from the guest, so invalid ones are
 // skipped.
-func prefixesOf(told []reportedAddress) []netip.Prefix {
+func prefixesOf(reported []reportedAddress) []netip.Prefix {
 	var prefixes []netip.Prefix
-	for _, each := range told {
+	for _, each := range reported {
 		if address, err := netip.ParseAddr(each.Address); err == nil {
 			prefixes = append(prefixes, netip.PrefixFrom(address, int(each.Prefix)))
 		}

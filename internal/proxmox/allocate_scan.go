@@ -131,7 +131,8 @@ func (a *Allocator) target(ctx context.Context, upid codec.UPID) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("cannot read the target VMID of the running clone %s: %w", upid, err)
 	}
-	if vmid = cloneTarget(lines); vmid != 0 {
+	vmid = cloneTarget(lines)
+	if vmid != 0 {
 		a.mu.Lock()
 		a.targets[upid.String()] = vmid
 		a.mu.Unlock()

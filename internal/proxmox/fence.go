@@ -156,7 +156,8 @@ func (s *VMService) SetLinks(ctx context.Context, p PowerPermission, config *gue
 		if err != nil {
 			return fmt.Errorf("%s of VM %d: %w", slot, granted.vmid, err)
 		}
-		if device.Delete("link_down"); down {
+		device.Delete("link_down")
+		if down {
 			err = device.Set("link_down", codec.FormatBool(true))
 		}
 		if err != nil {

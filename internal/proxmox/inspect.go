@@ -55,11 +55,11 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	if s.config != nil {
 		cacheValue(c.View, configKey(s.config.Kind, s.config.Node, s.config.VMID), s.config)
 	}
-	look := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail}
+	inspection := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail}
 	if s.ownership.Owned() || s.ownership == Damaged {
-		look.Status, err = c.liveStatus(ctx, s.node, guest)
+		inspection.Status, err = c.liveStatus(ctx, s.node, guest)
 	}
-	return look, err
+	return inspection, err
 }
 
 // liveStatus returns a guest's status from its node's cached list, or reads it directly if that

@@ -81,11 +81,11 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 		_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{})
 		return nil, err
 	}
-	told, err := objects(response)
-	if err != nil || len(told) != 1 {
+	returned, err := objects(response)
+	if err != nil || len(returned) != 1 {
 		return nil, err
 	}
-	return told[0], nil
+	return returned[0], nil
 }
 
 // Delete deletes an object. If it no longer exists, PVE's error is returned unchanged.

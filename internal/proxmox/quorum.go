@@ -86,13 +86,13 @@ func (c *Client) CheckQuorum(ctx context.Context) error {
 	return c.wire.CheckQuorum(c.RequireQuorum(ctx))
 }
 
-// FindWithQuorum calls look and, if that finds nothing, calls it again on a quorate node. A node without
+// FindWithQuorum calls read and, if that finds nothing, calls it again on a quorate node. A node without
 // quorum does not have objects that were created since it was cut off.
-func (c *Client) FindWithQuorum(ctx context.Context, look func(context.Context) (there bool, err error)) (there bool, err error) {
-	if there, err = look(ctx); there || err != nil {
+func (c *Client) FindWithQuorum(ctx context.Context, read func(context.Context) (there bool, err error)) (there bool, err error) {
+	if there, err = read(ctx); there || err != nil {
 		return there, err
 	}
-	return look(c.RequireQuorum(ctx))
+	return read(c.RequireQuorum(ctx))
 }
 
 // checkMembership checks whether an endpoint's node has quorum and belongs to the configured cluster.
@@ -175,7 +175,8 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 		if err := on.Get(ctx, at("cluster", "resources"), &guests); err != nil {
 			return err
 		}
-		if nodes.addUnlisted(guests); len(nodes) == 1 {
+		nodes.addUnlisted(guests)
+		if len(nodes) == 1 {
 			c.quorum.standalone.Store(on.Host, true)
 		}
 	}
@@ -237,7 +238,8 @@ func (c *Client) listSettledNodes(ctx context.Context, on wire.Endpoint) (nodeSt
 		}
 		nodes, present := nodeStatuses{}, 0
 		for _, node := range listed {
-			if nodes[node.Node] = node.Status; node.Online() {
+			nodes[node.Node] = node.Status
+			if node.Online() {
 				present++
 			}
 		}

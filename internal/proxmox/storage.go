@@ -224,7 +224,7 @@ func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (
 		config.Set("description", strings.Join(notes, "\n"))
 	}
 	for slot, disk := range config.Disks() {
-		if included, told := disk.Get("backup"); told && included == "0" {
+		if included, isSet := disk.Get("backup"); isSet && included == "0" {
 			delete(config.Current, slot)
 		}
 	}

@@ -118,15 +118,15 @@ func contentOf(kind guestconfig.Kind) string {
 // needs Datastore.Allocate, or Datastore.Audit and VM.Config.Disk on the VMID. Privileges on a
 // guest, or through its pool, end when the guest is gone.
 func (v *View) ShowsVolumes(ctx context.Context, storage string, vmid int, gone bool) bool {
-	held, err := v.Permissions(ctx)
+	granted, err := v.Permissions(ctx)
 	if err != nil {
 		return false
 	}
-	onGuest := held.Holds(GuestACLPath(vmid), "VM.Config.Disk")
+	onGuest := granted.Holds(GuestACLPath(vmid), "VM.Config.Disk")
 	if gone {
-		onGuest = held.Below("/vms", "VM.Config.Disk")
+		onGuest = granted.Below("/vms", "VM.Config.Disk")
 	}
-	onStorage := func(privilege string) bool { return held.Holds("/storage/"+storage, privilege) }
+	onStorage := func(privilege string) bool { return granted.Holds("/storage/"+storage, privilege) }
 	return onStorage("Datastore.Allocate") || onGuest && onStorage("Datastore.Audit")
 }
 

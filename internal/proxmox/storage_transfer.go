@@ -259,8 +259,8 @@ func (s *StorageService) IsCreatedBy(ctx context.Context, by codec.UPID, file Fi
 	size := ""
 	log, _ := s.c.Tasks.ReadLog(ctx, by) // Without it, the size is not compared.
 	for _, line := range log {
-		if told := textSize.FindStringSubmatch(line); told != nil {
-			size = told[1]
+		if match := textSize.FindStringSubmatch(line); match != nil {
+			size = match[1]
 		}
 	}
 	if size != "" && size != fmt.Sprint(found.Size) {
@@ -403,8 +403,8 @@ func (s *StorageService) stop(ctx context.Context, wait *apierrors.InterruptedEr
 }
 
 // checkFree returns a [*FileExistsError] if the name is taken.
-func checkFree(ctx context.Context, to File, look func(ctx context.Context, node, volid string) (Volume, bool, error)) error {
-	found, there, err := look(ctx, to.Node, to.VolID())
+func checkFree(ctx context.Context, to File, read func(ctx context.Context, node, volid string) (Volume, bool, error)) error {
+	found, there, err := read(ctx, to.Node, to.VolID())
 	if there {
 		return &FileExistsError{File: to, Found: found}
 	}

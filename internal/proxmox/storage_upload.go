@@ -93,7 +93,8 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 		if !apierrors.IsLostResponse(err) && !apierrors.IsDirectoryMissing(err) {
 			return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 		}
-		if attempts++; ctx.Err() != nil || attempts >= storeAttempts {
+		attempts++
+		if ctx.Err() != nil || attempts >= storeAttempts {
 			return false, err
 		}
 		if apierrors.IsDirectoryMissing(err) {

@@ -43,16 +43,18 @@ func (s *TaskService) ReadLog(ctx context.Context, upid codec.UPID) (TaskLog, er
 			return nil, err
 		}
 		for _, line := range lines {
-			if line = textProgress.ReplaceAllString(line, ""); strings.TrimSpace(line) != "" {
+			line = textProgress.ReplaceAllString(line, "")
+			if strings.TrimSpace(line) != "" {
 				log = append(log, line)
 			}
 		}
-		if start += len(lines); start >= total || len(lines) == 0 {
+		start += len(lines)
+		if start >= total || len(lines) == 0 {
 			break
 		}
 	}
 	if slices.ContainsFunc(log, textStorageLock.MatchString) {
-		limiter.NoteOverload(ctx)
+		limiter.ReportOverload(ctx)
 	}
 	return log, nil
 }

@@ -75,7 +75,7 @@ func (m *Member) TakeTurn(ctx context.Context) (taken bool, _ error) {
 
 // ask reads the group until the member may go down or never will.
 func (m *Member) ask(ctx context.Context, takes bool) (stopped bool, _ error) {
-	g, told := m.group, ""
+	g, logged := m.group, ""
 	m.enter(waiting)
 	for {
 		var v verdict
@@ -90,10 +90,10 @@ func (m *Member) ask(ctx context.Context, takes bool) (stopped bool, _ error) {
 		switch awaits := strings.Join(v.awaits, ", "); {
 		case err != nil:
 		case awaits != "" && (takes || len(v.obstacles) > 0):
-			if awaits != told {
+			if awaits != logged {
 				m.log(fmt.Sprintf("%s waits for %s in the group %q", m.name, awaits, m.Group))
 			}
-			told = awaits
+			logged = awaits
 			select {
 			case <-changed:
 				continue
@@ -259,7 +259,8 @@ func (m *Member) AwaitReady(ctx context.Context) error {
 				since, reason = now, notReadyError(fmt.Sprintf("it has not been ready for %s", m.Pause))
 			}
 			const pauseInterval = 5 * time.Second
-			if wait = min(pauseInterval, m.Pause-now.Sub(since)); wait <= 0 {
+			wait = min(pauseInterval, m.Pause-now.Sub(since))
+			if wait <= 0 {
 				return nil
 			}
 		}

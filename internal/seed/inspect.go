@@ -67,7 +67,8 @@ func inspectUserData(content string) *inspection {
 	in := newInspection()
 	if isGzip(content) {
 		var ok bool
-		if content, ok = in.gunzip(content); !ok {
+		content, ok = in.gunzip(content)
+		if !ok {
 			return in
 		}
 		in.part = "inside the gzip"

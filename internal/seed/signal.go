@@ -69,7 +69,8 @@ func (l *Listener) Observe(now Reads) Outcome {
 	if outcome != l.outcome {
 		l.outcome, l.spans = outcome, 0
 	}
-	if l.spans++; l.spans < signalSpans {
+	l.spans++
+	if l.spans < signalSpans {
 		return 0
 	}
 	return outcome

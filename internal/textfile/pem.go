@@ -76,7 +76,8 @@ func certificates(content string) (found [][]byte, damaged int) {
 			if bundle := fromPKCS7(block.Bytes); bundle != nil { // Windows labels a chain so.
 				found, damaged = append(found, bundle...), damaged-1
 			} else if values := elements(block.Bytes); len(values) > 0 {
-				if damaged--; len(values) == 1 || !rejectsServers(values[1]) {
+				damaged--
+				if len(values) == 1 || !rejectsServers(values[1]) {
 					found = append(found, values[0].FullBytes)
 				}
 			}

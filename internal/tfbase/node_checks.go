@@ -80,8 +80,8 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 
 // mayBeHidden reports whether PVE would omit a storage of this name from the token's lists.
 func mayBeHidden(ctx context.Context, client *proxmox.Client, storage string) bool {
-	held, err := client.View.Permissions(ctx)
-	return err != nil || !held.Holds("/storage/"+storage, "Datastore.Audit") && !held.Holds("/storage/"+storage, "Datastore.AllocateSpace")
+	granted, err := client.View.Permissions(ctx)
+	return err != nil || !granted.Holds("/storage/"+storage, "Datastore.Audit") && !granted.Holds("/storage/"+storage, "Datastore.AllocateSpace")
 }
 
 // WhyNotEnabled returns the reason a storage is not enabled on a node, as a phrase to follow "it

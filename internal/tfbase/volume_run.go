@@ -140,8 +140,8 @@ func (r *VolumeRun) LockHolder(vmid int) (unlock func()) {
 // the volume's storage replaces all of them except those on the VM itself.
 func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use {
 	storage, _, _ := codec.SplitVolID(volid)
-	held, err := client.View.Permissions(ctx)
-	spared := err == nil && held.Holds("/storage/"+storage, "Datastore.Allocate")
+	granted, err := client.View.Permissions(ctx)
+	spared := err == nil && granted.Holds("/storage/"+storage, "Datastore.Allocate")
 	return Use{
 		Capability: "volume.attach", Action: "attach " + volid,
 		Scope: privileges.Scope{"images": {storage}, "source": {strconv.Itoa(codec.VolumeOwner(volid))}},
@@ -152,7 +152,7 @@ func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use 
 // WarnUnseenUsers warns if a guest that the token cannot see may use a volume. risk is what the
 // planned change would do to such a guest.
 func WarnUnseenUsers(ctx context.Context, client *proxmox.Client, volid, risk string, diags *diag.Diagnostics) {
-	if held, err := client.View.Permissions(ctx); err != nil || !held.Below("/vms", "VM.Audit") {
+	if granted, err := client.View.Permissions(ctx); err != nil || !granted.Below("/vms", "VM.Audit") {
 		diags.AddWarning("The API token cannot see every guest that may use a volume",
 			"If a guest that the token cannot see has "+volid+" attached, "+risk+". Check that in Proxmox VE, or grant VM.Audit on /vms so that the provider can.")
 	}

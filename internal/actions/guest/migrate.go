@@ -56,7 +56,8 @@ var migrate = &operation{
 			explain.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
 			return
 		}
-		if checkHA(ctx, client, guest, target, diags); diags.HasError() || guest.GuestKind() != guestconfig.KindVM {
+		checkHA(ctx, client, guest, target, diags)
+		if diags.HasError() || guest.GuestKind() != guestconfig.KindVM {
 			return
 		}
 		migration, err := client.VMs.CheckMigration(ctx, guest.Node, guest.VMID, target)

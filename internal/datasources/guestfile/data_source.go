@@ -51,7 +51,8 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		diags.AddWarning("A file is read from a VM that may be replaced or reinstalled",
 			fmt.Sprintf("This run uses %s as VM %d has it now. To read it from the new system, add the VM to depends_on.", m.Path.ValueString(), m.vmid()))
 	}
-	if m.read(ctx, client, 0, diags); !diags.HasError() {
+	m.read(ctx, client, 0, diags)
+	if !diags.HasError() {
 		diags.Append(resp.State.Set(ctx, &m)...)
 	}
 }

@@ -81,7 +81,8 @@ func (g *guest) setDetails(config *guestconfig.Config) {
 	if vmid, holds := ctreinstall.HoldsFor(config); holds {
 		marked, g.HeldFor = false, new(int64(vmid))
 	}
-	if marked = marked && !volumes.HoldsVolumes(config); marked {
+	marked = marked && !volumes.HoldsVolumes(config)
+	if marked {
 		g.UID = &marker.UID
 	}
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {

@@ -75,7 +75,8 @@ func fromStorage(s proxmox.NodeStorage) storageModel {
 	if s.Unprobed {
 		return storage
 	}
-	if storage.Active = new(bool(s.Active)); s.Active {
+	storage.Active = new(bool(s.Active))
+	if s.Active {
 		storage.AvailableBytes = new(int64(s.Avail))
 	}
 	return storage

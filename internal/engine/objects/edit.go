@@ -40,23 +40,23 @@ func (k *Kind) write(e edit, found proxmox.Object) (*settings.Writer, error) {
 // applied, so that they are neither written nor reset. Someone may have changed them since the plan,
 // which did not show that this is reverted.
 func withoutUnchanged(g *settings.Group, at path.Path, managed, state attr.Value, applied settings.Applied) attr.Value {
-	given, held := settings.Fields(managed), settings.Fields(state)
-	if given == nil || held == nil {
+	given, prior := settings.Fields(managed), settings.Fields(state)
+	if given == nil || prior == nil {
 		return managed
 	}
 	changes := make(map[string]attr.Value, len(given))
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		if changes[s.Name] = given[s.Name]; given[s.Name].Equal(held[s.Name]) {
+		if changes[s.Name] = given[s.Name]; given[s.Name].Equal(prior[s.Name]) {
 			changes[s.Name] = s.Form.Null()
 			delete(applied, at.AtName(s.Name).String())
 		}
 	}
 	for _, sub := range g.Groups {
 		if changes[sub.Name] = given[sub.Name]; sub.Slots == nil {
-			changes[sub.Name] = withoutUnchanged(sub, at.AtName(sub.Name), given[sub.Name], held[sub.Name], applied)
+			changes[sub.Name] = withoutUnchanged(sub, at.AtName(sub.Name), given[sub.Name], prior[sub.Name], applied)
 		} else if slots := settings.Entries(given[sub.Name]); slots != nil {
-			before := settings.Entries(held[sub.Name])
+			before := settings.Entries(prior[sub.Name])
 			for slot, each := range slots {
 				slots[slot] = withoutUnchanged(sub, at.AtName(sub.Name).AtMapKey(slot), each, before[slot], applied)
 			}

@@ -33,15 +33,15 @@ func (k *Kind) checkLateEntries(e edit, found proxmox.Object) error {
 // lateEntries names the actual entries that are in neither state nor plan, of the settings that are written.
 func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual attr.Value) []string {
 	var late []string
-	held, planned, now := settings.Fields(state), settings.Fields(plan), settings.Fields(actual)
+	prior, planned, now := settings.Fields(state), settings.Fields(plan), settings.Fields(actual)
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		isStored := s.Source == settings.Configured || s.Source == settings.Required
-		isWritten := !settings.IsSame(held[s.Name], planned[s.Name]) || e.restores && !settings.IsNull(planned[s.Name])
+		isWritten := !settings.IsSame(prior[s.Name], planned[s.Name]) || e.restores && !settings.IsNull(planned[s.Name])
 		if !isStored || !isWritten {
 			continue
 		}
-		shown := slices.Concat(entriesOf(s, held[s.Name]), entriesOf(s, planned[s.Name]))
+		shown := slices.Concat(entriesOf(s, prior[s.Name]), entriesOf(s, planned[s.Name]))
 		for _, each := range entriesOf(s, now[s.Name]) {
 			if !slices.ContainsFunc(shown, func(known entry) bool { return s.Form.Same(known.alone, each.alone) }) {
 				late = append(late, each.name+" in "+at.AtName(s.Name).String())
@@ -49,7 +49,7 @@ func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual a
 		}
 	}
 	for _, sub := range g.Groups {
-		late = append(late, e.lateEntries(sub, at.AtName(sub.Name), held[sub.Name], planned[sub.Name], now[sub.Name])...)
+		late = append(late, e.lateEntries(sub, at.AtName(sub.Name), prior[sub.Name], planned[sub.Name], now[sub.Name])...)
 	}
 	slices.Sort(late)
 	return late

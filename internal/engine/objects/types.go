@@ -70,15 +70,15 @@ func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 
 // forcingReplacement returns the changed attributes that force replacement: the type, and settings that PVE
 // cannot update.
-func forcingReplacement(g *settings.Group, at path.Path, types []string, planned, held map[string]attr.Value) path.Paths {
+func forcingReplacement(g *settings.Group, at path.Path, types []string, planned, prior map[string]attr.Value) path.Paths {
 	var paths path.Paths
 	for i := range g.Settings {
-		if s := &g.Settings[i]; s.Fixed && !meansSame(s, planned[s.Name], held[s.Name]) {
+		if s := &g.Settings[i]; s.Fixed && !meansSame(s, planned[s.Name], prior[s.Name]) {
 			paths = append(paths, at.AtName(s.Name))
 		}
 	}
 	for _, sub := range g.Groups {
-		switch after, before := planned[sub.Name], held[sub.Name]; {
+		switch after, before := planned[sub.Name], prior[sub.Name]; {
 		case settings.IsNull(after) != settings.IsNull(before):
 			if slices.Contains(types, sub.Name) {
 				paths = append(paths, at.AtName(sub.Name))
@@ -130,21 +130,21 @@ func isFixed(g *settings.Group, key string) bool {
 // addSecrets adds the write-only settings to the parameters: all for a new object (found is nil),
 // otherwise those whose version has changed. Named secrets are also sent if their names differ from
 // those in PVE and the plan changes their group, whose settings may refer to a new one.
-func addSecrets(params url.Values, g *settings.Group, managed, planned, held map[string]attr.Value, found proxmox.Object) {
+func addSecrets(params url.Values, g *settings.Group, managed, planned, prior map[string]attr.Value, found proxmox.Object) {
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		value, version := managed[s.Name], s.Name+"_version"
 		if s.Source != settings.Secret || settings.IsNull(value) {
 			continue
 		}
-		due := found == nil || !settings.IsSame(planned[version], held[version])
+		due := found == nil || !settings.IsSame(planned[version], prior[version])
 		switch form := s.Form.(type) {
 		case settings.Text:
 			if due {
 				params.Set(s.Key, form.Stored.Encode(textfile.Decode(settings.TextOf(value))))
 			}
 		case settings.Pairs:
-			if !due && maps.EqualFunc(planned, held, settings.IsSame) {
+			if !due && maps.EqualFunc(planned, prior, settings.IsSame) {
 				continue
 			}
 			if lines := form.Print(value); lines == "" && found[s.Key] != "" {
@@ -156,7 +156,7 @@ func addSecrets(params url.Values, g *settings.Group, managed, planned, held map
 	}
 	for _, sub := range g.Groups {
 		if sub.Slots == nil {
-			addSecrets(params, sub, settings.Fields(managed[sub.Name]), settings.Fields(planned[sub.Name]), settings.Fields(held[sub.Name]), found)
+			addSecrets(params, sub, settings.Fields(managed[sub.Name]), settings.Fields(planned[sub.Name]), settings.Fields(prior[sub.Name]), found)
 		}
 	}
 }

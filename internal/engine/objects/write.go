@@ -42,9 +42,9 @@ func (k *Kind) create(ctx context.Context, client *proxmox.Client, managed, plan
 	if k.Calls != nil {
 		return nil, k.Calls.Write(ctx, client, plan, nil, params)
 	}
-	told, err := client.Objects.Change(ctx, method, at, k.names(plan), params)
+	reported, err := client.Objects.Change(ctx, method, at, k.names(plan), params)
 	if k.KeepResponse == nil || !apierrors.IsLostResponse(err) || !k.matchesPlan(ctx, client, plan) {
-		return told, err
+		return reported, err
 	}
 	if err := k.remove(ctx, client, plan); err != nil {
 		return nil, err
@@ -198,7 +198,7 @@ func (k *Kind) defaultOf(key string) string {
 }
 
 // resolveUnknown fills in the plan's unknown values from the response to the change and from a new read.
-func (k *Kind) resolveUnknown(ctx context.Context, client *proxmox.Client, plan settings.Document, told proxmox.Object, diags *diag.Diagnostics) settings.Document {
+func (k *Kind) resolveUnknown(ctx context.Context, client *proxmox.Client, plan settings.Document, reported proxmox.Object, diags *diag.Diagnostics) settings.Document {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(plan.Values)), attr.Value.IsUnknown) {
 		return plan
 	}
@@ -209,7 +209,7 @@ func (k *Kind) resolveUnknown(ctx context.Context, client *proxmox.Client, plan 
 	explain.AddWarningAs(diags, "Cannot read an object after its change", "read "+k.describe(plan)+" after the change; the next refresh tries again", err)
 	values := proxmox.Object{}
 	maps.Copy(values, found)
-	maps.Copy(values, told)
+	maps.Copy(values, reported)
 	reader := settings.Reader{Values: values, Purpose: settings.Settling}
 	plan.Put(reader.Object(&k.Settings, "", plan.Object()))
 	plan.SetUnknownsNull()

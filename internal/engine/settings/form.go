@@ -329,7 +329,8 @@ func (s ListSpelling) print(value attr.Value) string { return s.Stored.Encode(s.
 func (s ListSpelling) folded(value attr.Value) []string {
 	items := slices.Clone(s.Items(value))
 	for i := range items {
-		if items[i] = s.Stored.comparable(items[i]); s.Fold != nil {
+		items[i] = s.Stored.comparable(items[i])
+		if s.Fold != nil {
 			items[i] = s.Fold(items[i])
 		}
 	}

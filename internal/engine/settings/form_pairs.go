@@ -70,6 +70,6 @@ func (f Pairs) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
 // SameNames reports whether PVE's text has the keys that a value would write.
 func (f Pairs) SameNames(value attr.Value, text string) bool {
 	wanted, _ := f.Parse(f.Print(value))
-	held, err := f.Parse(text)
-	return err == nil && maps.EqualFunc(Entries(wanted), Entries(held), func(_, _ attr.Value) bool { return true })
+	parsed, err := f.Parse(text)
+	return err == nil && maps.EqualFunc(Entries(wanted), Entries(parsed), func(_, _ attr.Value) bool { return true })
 }

@@ -15,12 +15,12 @@ type Reporting struct {
 	Relocated bool
 }
 
-// Object marks those values of a planned object as unknown; held is its prior state.
-func (r Reporting) Object(g *Group, config, planned, held attr.Value) attr.Value {
+// Object marks those values of a planned object as unknown; prior is its state.
+func (r Reporting) Object(g *Group, config, planned, prior attr.Value) attr.Value {
 	if !IsKnown(planned) {
 		return planned
 	}
-	given, fields, had := Fields(config), Fields(planned), Fields(held)
+	given, fields, had := Fields(config), Fields(planned), Fields(prior)
 	// opens reports whether a value is new, or no longer configured.
 	opens := func(name string) bool { return IsNull(fields[name]) && (had == nil || !IsNull(had[name])) }
 	for i := range g.Settings {
@@ -47,11 +47,11 @@ func (r Reporting) Object(g *Group, config, planned, held attr.Value) attr.Value
 	return g.planned(fields)
 }
 
-func (r Reporting) group(g *Group, config, planned, held attr.Value) attr.Value {
+func (r Reporting) group(g *Group, config, planned, prior attr.Value) attr.Value {
 	if g.Slots == nil {
-		return r.Object(g, config, planned, held)
+		return r.Object(g, config, planned, prior)
 	}
-	given, had := Entries(config), Entries(held)
+	given, had := Entries(config), Entries(prior)
 	return g.MapSlots(config, planned, func(slot string, device attr.Value) attr.Value { return r.Object(g, given[slot], device, had[slot]) })
 }
 
@@ -78,18 +78,18 @@ func (g *Group) Inherit(object, all attr.Value, isOpen func(attr.Value) bool) at
 	if !IsKnown(object) || !IsKnown(all) {
 		return object
 	}
-	fields, real := Fields(object), Fields(all)
+	fields, actual := Fields(object), Fields(all)
 	for i := range g.Settings {
 		switch s := &g.Settings[i]; {
 		case s.IsDerived() || !isOpen(fields[s.Name]):
 		case s.Source == Local:
 			fields[s.Name] = s.None()
 		default:
-			fields[s.Name] = real[s.Name]
+			fields[s.Name] = actual[s.Name]
 		}
 	}
 	for _, sub := range g.Groups {
-		value, has := fields[sub.Name], real[sub.Name]
+		value, has := fields[sub.Name], actual[sub.Name]
 		switch {
 		case isOpen(value) && !sub.Presence:
 			value = has

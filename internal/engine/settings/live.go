@@ -32,33 +32,33 @@ func WaitsWithout(hotplug []string) func(Live) bool {
 }
 
 // Waits reports whether the setting changes and, according to waits, the change stays pending.
-func (s *Setting) Waits(planned, held attr.Value, waits func(Live) bool) bool {
+func (s *Setting) Waits(planned, prior attr.Value, waits func(Live) bool) bool {
 	if s.Source == Local || s.Source == Reported || s.Source == Secret || !waits(s.Live) {
 		return false
 	}
-	return planned != nil && (held == nil || !planned.Equal(held))
+	return planned != nil && (prior == nil || !planned.Equal(prior))
 }
 
 // Waits reports whether the group has a change that, according to waits, stays pending.
-func (g *Group) Waits(planned, held attr.Value, waits func(Live) bool) bool {
-	if planned == nil || held != nil && planned.Equal(held) {
+func (g *Group) Waits(planned, prior attr.Value, waits func(Live) bool) bool {
+	if planned == nil || prior != nil && planned.Equal(prior) {
 		return false
 	}
 	if planned.IsUnknown() {
 		return g.mayWait(waits)
 	}
 	if g.Slots == nil {
-		return g.Device != "" && IsNull(planned) != IsNull(held) && waits(g.Live) || g.objectWaits(planned, held, waits)
+		return g.Device != "" && IsNull(planned) != IsNull(prior) && waits(g.Live) || g.objectWaits(planned, prior, waits)
 	}
-	before, after := Entries(held), Entries(planned)
+	before, after := Entries(prior), Entries(planned)
 	for _, slot := range slices.Collect(maps.Keys(before)) {
 		if _, stays := after[slot]; !stays && waits(g.Live) {
 			return true
 		}
 	}
 	for slot, element := range after {
-		held, known := before[slot]
-		if element.IsUnknown() && g.mayWait(waits) || !known && waits(g.Live) || known && g.objectWaits(element, held, waits) {
+		prior, known := before[slot]
+		if element.IsUnknown() && g.mayWait(waits) || !known && waits(g.Live) || known && g.objectWaits(element, prior, waits) {
 			return true
 		}
 	}
@@ -71,10 +71,10 @@ func (g *Group) mayWait(waits func(Live) bool) bool {
 		slices.ContainsFunc(g.Settings, func(s Setting) bool { return s.Waits(s.Form.Unknown(), nil, waits) })
 }
 
-func (g *Group) objectWaits(planned, held attr.Value, waits func(Live) bool) bool {
-	after, before := Fields(planned), Fields(held)
+func (g *Group) objectWaits(planned, prior attr.Value, waits func(Live) bool) bool {
+	after, before := Fields(planned), Fields(prior)
 	if after == nil && before != nil { // Removing the object resets each of its settings.
-		after = Fields(emptyObject(held.(types.Object)))
+		after = Fields(emptyObject(prior.(types.Object)))
 	}
 	for i := range g.Settings {
 		s := &g.Settings[i]

@@ -82,8 +82,8 @@ func withNullEntries(value, listed attr.Value) attr.Value {
 		return value
 	}
 	for name, member := range members(listed) {
-		if held, exists := all[name]; exists {
-			all[name] = withNullEntries(held, member)
+		if before, exists := all[name]; exists {
+			all[name] = withNullEntries(before, member)
 		} else if isNullEntry(listed, member) {
 			all[name] = member
 		}
@@ -130,9 +130,9 @@ func listedAs(planned, config, listedConfig, listedState attr.Value) attr.Value 
 	if fields == nil {
 		return planned
 	}
-	given, configured, held := Fields(config), Fields(listedConfig), Fields(listedState)
+	given, configured, before := Fields(config), Fields(listedConfig), Fields(listedState)
 	for name, field := range fields {
-		fields[name] = listedAs(field, given[name], configured[name], held[name])
+		fields[name] = listedAs(field, given[name], configured[name], before[name])
 	}
 	return withMembers(planned, fields)
 }

@@ -100,8 +100,8 @@ func (s Stored) problem(text string) string {
 // already in the state is not sent, so it passes.
 func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 	configured := config.Object()
-	g.EachIn(path.Empty(), configured, configured, state.Object(), func(s *Setting, at path.Path, value, held attr.Value) {
-		if s.Source == Local || !IsKnown(value) || IsKnown(held) && (held.Equal(value) || s.Form.Same(held, value)) {
+	g.EachIn(path.Empty(), configured, configured, state.Object(), func(s *Setting, at path.Path, value, prior attr.Value) {
+		if s.Source == Local || !IsKnown(value) || IsKnown(prior) && (prior.Equal(value) || s.Form.Same(prior, value)) {
 			return
 		}
 		if problem := s.textProblem(value); problem != "" {

@@ -153,9 +153,9 @@ type Group struct {
 	Presence bool
 	Settings []Setting
 	Groups   []*Group
-	// Arrange adjusts a planned object whose settings depend on each other; held is its prior
+	// Arrange adjusts a planned object whose settings depend on each other; the last argument is its prior
 	// state.
-	Arrange func(config, planned, held map[string]attr.Value)
+	Arrange func(config, planned, prior map[string]attr.Value)
 }
 
 // None returns the setting's value when PVE's configuration omits it.
@@ -270,7 +270,8 @@ func (g *Group) Without(leftOut func(*Setting) bool, names ...string) *Group {
 		}
 	}
 	for _, sub := range g.Groups {
-		if sub = sub.Without(leftOut); len(sub.Settings)+len(sub.Groups) > 0 && !slices.Contains(names, sub.Name) {
+		sub = sub.Without(leftOut)
+		if len(sub.Settings)+len(sub.Groups) > 0 && !slices.Contains(names, sub.Name) {
 			copied.Groups = append(copied.Groups, sub)
 		}
 	}

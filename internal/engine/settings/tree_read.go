@@ -113,14 +113,14 @@ func (g *Group) isEmpty(object attr.Value) bool {
 
 // Object reads one object of a group.
 func (r *Reader) Object(g *Group, slotKey string, prior attr.Value) attr.Value {
-	held := Fields(prior)
+	before := Fields(prior)
 	read := make(map[string]attr.Value, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		read[s.Name] = r.setting(s, slotKey, held[s.Name])
+		read[s.Name] = r.setting(s, slotKey, before[s.Name])
 	}
 	for _, sub := range g.Groups {
-		read[sub.Name] = r.Group(sub, slotKey, held[sub.Name])
+		read[sub.Name] = r.Group(sub, slotKey, before[sub.Name])
 	}
 	if _, outermost := prior.(whole); outermost {
 		return whole{g.ObjectType().AttrTypes, read}
@@ -145,41 +145,41 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 	case s.Source == Local:
 		return s.None()
 	}
-	real := r.Value(s, slotKey)
-	if r.Purpose == Refreshing && IsKnown(prior) && r.equivalent(s, prior, real) {
+	actual := r.Value(s, slotKey)
+	if r.Purpose == Refreshing && IsKnown(prior) && r.equivalent(s, prior, actual) {
 		return prior
 	}
-	return real
+	return actual
 }
 
 // own reads a setting of an object that the resource manages entirely. It keeps values that PVE
 // returns only once, such as a token's secret.
 func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
-	real := s.Form.Null()
+	actual := s.Form.Null()
 	if s.Source != Local {
-		real = r.Value(s, slotKey)
+		actual = r.Value(s, slotKey)
 	}
 	switch {
-	case s.Source == Local && prior != nil, s.Kept && s.Source == Reported && IsNull(real) && prior != nil:
+	case s.Source == Local && prior != nil, s.Kept && s.Source == Reported && IsNull(actual) && prior != nil:
 		return prior
-	case IsKnown(prior) && r.equivalent(s, prior, real):
+	case IsKnown(prior) && r.equivalent(s, prior, actual):
 		return prior
-	case IsNull(prior) && s.Source == Configured && (IsKnown(real) && s.IsAbsent(real) || (s.Kept || s.OnlyIfSet) && !r.Filled):
+	case IsNull(prior) && s.Source == Configured && (IsKnown(actual) && s.IsAbsent(actual) || (s.Kept || s.OnlyIfSet) && !r.Filled):
 		return s.Form.Null()
 	}
-	return real
+	return actual
 }
 
 // equivalent reports whether the actual value is equivalent to the prior one. PVE stores an empty string
 // or collection as unset.
-func (r *Reader) equivalent(s *Setting, prior, real attr.Value) bool {
-	if IsNull(real) {
+func (r *Reader) equivalent(s *Setting, prior, actual attr.Value) bool {
+	if IsNull(actual) {
 		return s.Form.Print(prior) == ""
 	}
 	if _, isSize := s.Form.(Gib); isSize {
-		return BytesOf(real).Satisfies(BytesOf(prior))
+		return BytesOf(actual).Satisfies(BytesOf(prior))
 	}
-	return s.Form.Same(prior, real)
+	return s.Form.Same(prior, actual)
 }
 
 // Value returns a setting's value in the configuration.

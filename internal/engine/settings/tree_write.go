@@ -123,7 +123,7 @@ func (w *Writer) put(s *Setting, at path.Path, key, value string, want attr.Valu
 		return value, nil
 	}
 	if said {
-		if real, err := s.Form.Parse(text); err == nil && s.Form.Same(real, want) {
+		if actual, err := s.Form.Parse(text); err == nil && s.Form.Same(actual, want) {
 			return value, nil
 		}
 	}
@@ -149,8 +149,8 @@ func (w *Writer) fail(at path.Path, err error) {
 func (w *Writer) Update() proxmox.ConfigUpdate {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	for key, value := range w.Desired {
-		switch real, exists := w.Actual[key]; {
-		case value == real:
+		switch actual, exists := w.Actual[key]; {
+		case value == actual:
 		case value != "":
 			update.Set[key] = value
 		case exists:

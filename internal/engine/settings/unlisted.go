@@ -14,12 +14,12 @@ import (
 
 // Forgotten returns the paths in an object of the group that a plan drops from the state without
 // removing them from PVE, sorted. Defaults are left out.
-func (g *Group) Forgotten(at path.Path, applied Applied, planned, held attr.Value) path.Paths {
-	if !IsKnown(held) || planned != nil && planned.IsUnknown() {
+func (g *Group) Forgotten(at path.Path, applied Applied, planned, prior attr.Value) path.Paths {
+	if !IsKnown(prior) || planned != nil && planned.IsUnknown() {
 		return nil
 	}
 	var found path.Paths
-	after, before := Fields(planned), Fields(held)
+	after, before := Fields(planned), Fields(prior)
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		if here := at.AtName(s.Name); s.Source == Configured && IsNull(after[s.Name]) && IsKnown(before[s.Name]) && !s.IsAbsent(before[s.Name]) && !applied.Has(here) {

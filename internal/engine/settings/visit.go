@@ -10,27 +10,27 @@ import (
 
 // Visitor is called for each configured setting with its path, planned value and state value. A
 // value is nil if its parent is absent.
-type Visitor func(s *Setting, at path.Path, planned, held attr.Value)
+type Visitor func(s *Setting, at path.Path, planned, prior attr.Value)
 
 // each visits the configured settings of a group, with slots in sorted order.
-func (g *Group) each(at path.Path, config, planned, held attr.Value, visit Visitor) {
+func (g *Group) each(at path.Path, config, planned, prior attr.Value, visit Visitor) {
 	if g.Slots == nil {
-		g.EachIn(at, config, planned, held, visit)
+		g.EachIn(at, config, planned, prior, visit)
 		return
 	}
 	configured := Entries(config)
 	for _, slot := range slices.Sorted(maps.Keys(configured)) {
-		g.EachIn(at.AtMapKey(slot), configured[slot], Entries(planned)[slot], Entries(held)[slot], visit)
+		g.EachIn(at.AtMapKey(slot), configured[slot], Entries(planned)[slot], Entries(prior)[slot], visit)
 	}
 }
 
 // EachIn visits the configured settings in one object of the group.
-func (g *Group) EachIn(at path.Path, config, planned, held attr.Value, visit Visitor) {
+func (g *Group) EachIn(at path.Path, config, planned, prior attr.Value, visit Visitor) {
 	given := Fields(config)
 	if given == nil {
 		return
 	}
-	wanted, had := Fields(planned), Fields(held)
+	wanted, had := Fields(planned), Fields(prior)
 	for i := range g.Settings {
 		if s := &g.Settings[i]; !IsNull(given[s.Name]) {
 			visit(s, at.AtName(s.Name), wanted[s.Name], had[s.Name])
@@ -45,15 +45,15 @@ func (g *Group) EachIn(at path.Path, config, planned, held attr.Value, visit Vis
 
 // EachSecret visits the write-only settings in an object of the group, with the planned and the
 // prior value of the object that contains each.
-func (g *Group) EachSecret(at path.Path, planned, held attr.Value, visit func(at path.Path, planned, held attr.Value)) {
+func (g *Group) EachSecret(at path.Path, planned, prior attr.Value, visit func(at path.Path, planned, prior attr.Value)) {
 	for i := range g.Settings {
 		if s := &g.Settings[i]; s.Source == Secret {
-			visit(at.AtName(s.Name), planned, held)
+			visit(at.AtName(s.Name), planned, prior)
 		}
 	}
 	for _, sub := range g.Groups {
 		if sub.hasSecret() {
-			sub.EachSecret(at.AtName(sub.Name), Fields(planned)[sub.Name], Fields(held)[sub.Name], visit)
+			sub.EachSecret(at.AtName(sub.Name), Fields(planned)[sub.Name], Fields(prior)[sub.Name], visit)
 		}
 	}
 }
@@ -62,8 +62,8 @@ func (g *Group) EachSecret(at path.Path, planned, held attr.Value, visit func(at
 // unchanged if the state has it, and all its configured settings are.
 func (g *Group) Unchanged(config, plan, state Document) Applied {
 	unchanged, changed := Applied{}, Applied{}
-	g.EachIn(path.Empty(), config.Object(), plan.Object(), state.Object(), func(s *Setting, at path.Path, planned, held attr.Value) {
-		if held != nil && IsKnown(planned) && planned.Equal(held) {
+	g.EachIn(path.Empty(), config.Object(), plan.Object(), state.Object(), func(s *Setting, at path.Path, planned, prior attr.Value) {
+		if prior != nil && IsKnown(planned) && planned.Equal(prior) {
 			unchanged[at.String()] = true
 		} else if s.Source != Local && s.Source != Secret {
 			changed[at.String()] = true

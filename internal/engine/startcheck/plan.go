@@ -110,7 +110,8 @@ func (v values) text(at string) (string, bool) {
 	value, given := v.all[names[0]], v.config[names[0]]
 	for _, name := range names[1:] {
 		given = child(given, name)
-		if value = child(value, name); isUnknown(given) {
+		value = child(value, name)
+		if isUnknown(given) {
 			return "", false
 		}
 	}

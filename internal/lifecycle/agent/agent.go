@@ -88,11 +88,13 @@ func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, hurr
 		case own == nil:
 			return err
 		case apierrors.IsAgentVMStopped(err) && (own.Config().Lock() == "" || own.Config().Lock() == "suspended"):
-			if stopped++; hurried || stopped == stoppedPolls {
+			stopped++
+			if hurried || stopped == stoppedPolls {
 				return ErrVMStopped
 			}
 		case apierrors.DisabledAgentCommand(err) != "":
-			if disabled++; c.VMs.IsFrozen(ctx, own) {
+			disabled++
+			if c.VMs.IsFrozen(ctx, own) {
 				disabled, err = 0, ErrFrozen
 			}
 			if disabled == disabledPolls {

@@ -17,14 +17,14 @@ import (
 // holder's own firewall and ACL, not in its notes: notes are limited in size, and anyone who can
 // edit them could make the provider grant any role.
 
-// restoredACL has the VMIDs that were passed to [NoteACLRestored].
+// restoredACL has the VMIDs that were passed to [AnnounceACLRestored].
 var restoredACL runfacts.Set[int]
 
-// NoteACLRestored records that this run finishes an interrupted reinstall. A refresh in between may
+// AnnounceACLRestored records that this run finishes an interrupted reinstall. A refresh in between may
 // have dropped the container's ACL entries from the state, although they exist again afterward.
-func NoteACLRestored(c *proxmox.Client, vmid int) { restoredACL.Add(c.Facts, vmid) }
+func AnnounceACLRestored(c *proxmox.Client, vmid int) { restoredACL.Add(c.Facts, vmid) }
 
-// IsACLRestored reports whether [NoteACLRestored] was called for one of the guests.
+// IsACLRestored reports whether [AnnounceACLRestored] was called for one of the guests.
 func IsACLRestored(c *proxmox.Client, vmids ...int) bool {
 	return slices.ContainsFunc(vmids, func(vmid int) bool { return restoredACL.Has(c.Facts, vmid) })
 }
@@ -230,8 +230,8 @@ func (w *accessWriter) mayBeDenied(ctx context.Context, err error) bool {
 		return false
 	}
 	path := proxmox.GuestACLPath(w.guest.VMID)
-	held, err := w.c.Access.Permissions(ctx, path)
-	return err == nil && !held.Has(path, "Permissions.Modify")
+	granted, err := w.c.Access.Permissions(ctx, path)
+	return err == nil && !granted.Has(path, "Permissions.Modify")
 }
 
 // without returns the items of list that are not in other, in order.

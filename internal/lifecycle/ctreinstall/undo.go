@@ -16,11 +16,11 @@ import (
 // CanUndoReinstall reports whether a container that has a holder is still the one from before the
 // reinstall, with all of its volumes. A destroy that failed halfway has deleted some of them.
 func CanUndoReinstall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
-	look, err := c.Inspect(ctx, guest)
-	if err != nil || look.Ownership != proxmox.Ours {
+	inspection, err := c.Inspect(ctx, guest)
+	if err != nil || inspection.Ownership != proxmox.Ours {
 		return false, err
 	}
-	return hasItsVolumes(ctx, c, look.Config)
+	return hasItsVolumes(ctx, c, inspection.Config)
 }
 
 // hasItsVolumes reports false if a storage shows that a volume of the guest is missing.

@@ -22,8 +22,8 @@ func CanUnlinkEFIDisk(ctx context.Context, c *proxmox.Client, vm *guestconfig.Co
 	if err != nil || slices.Compare([]int{version.Major, version.Minor, version.Patch}, []int{9, 2, 5}) < 0 {
 		return false
 	}
-	held, err := c.View.Permissions(ctx)
-	return err == nil && held.Holds(proxmox.GuestACLPath(vm.VMID), "VM.Clone")
+	granted, err := c.View.Permissions(ctx)
+	return err == nil && granted.Holds(proxmox.GuestACLPath(vm.VMID), "VM.Clone")
 }
 
 // UnlinkEFIDisk replaces the EFI disk of a stopped VM that is being reinstalled with a full copy, if

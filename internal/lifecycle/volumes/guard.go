@@ -27,11 +27,12 @@ var guardSlots = []string{"usb0", "usb1", "usb2", "usb3", "usb4"}
 // without these privileges keeps working.
 func guardRights(ctx context.Context, c *proxmox.Client, path string) (machine, device bool, _ error) {
 	const hardware = "VM.Config.HWType"
-	held, err := c.View.Permissions(ctx)
-	if machine = held.Below("/vms", hardware); !machine && path != "" {
-		machine = held.Holds(path, hardware)
+	granted, err := c.View.Permissions(ctx)
+	machine = granted.Below("/vms", hardware)
+	if !machine && path != "" {
+		machine = granted.Holds(path, hardware)
 	}
-	return machine, machine && held.Holds(GuardMappingPath, "Mapping.Use"), err
+	return machine, machine && granted.Holds(GuardMappingPath, "Mapping.Use"), err
 }
 
 // NewGuards returns the settings that guard a new holder. complete is false if the token may not

@@ -137,9 +137,9 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	return v, nil
 }
 
-// noteUpdate returns the update that replaces a slot's line in a holder's notes and writes a
+// recordUpdate returns the update that replaces a slot's line in a holder's notes and writes a
 // finished marker with uid.
-func noteUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
+func recordUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	description, err := records.JoinDescription(records.WithVolumeLine(config.Description(), slot, line), records.Marker{UID: uid, VMID: config.VMID})
 	if description != strings.TrimSpace(config.Description()) {
@@ -178,7 +178,7 @@ func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name str
 		}
 		renames := config.Name() == records.VolumeHolderName(now.Name) && now.Name != name
 		now.Name = name
-		update, err := noteUpdate(config, v.Holder.UID, now.Slot, now.line())
+		update, err := recordUpdate(config, v.Holder.UID, now.Slot, now.line())
 		maps.Copy(update.Set, guards.Set)
 		update.Set["protection"], update.Delete = "1", guards.Delete
 		if renames {
@@ -212,9 +212,9 @@ func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid stri
 	return v.Holder.UID, c.MarkAndEdit(ctx, v.Holder, func(description string) string { return records.WithVolumeLine(description, v.Slot, v.line()) })
 }
 
-// NoteVolumeUser records in the holder's notes that a VM has attached a volume. If two VMs do so
+// RecordVolumeUser records in the holder's notes that a VM has attached a volume. If two VMs do so
 // concurrently, the second gets a [*VolumeInUseError] before it starts.
-func NoteVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid int) error {
+func RecordVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid int) error {
 	v, err := LookUpVolume(ctx, c, volid)
 	if err != nil {
 		return err
@@ -224,6 +224,6 @@ func NoteVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid i
 			return proxmox.ConfigUpdate{}, err
 		}
 		now.user = strconv.Itoa(vmid)
-		return noteUpdate(config, v.Holder.UID, now.Slot, now.line())
+		return recordUpdate(config, v.Holder.UID, now.Slot, now.line())
 	})
 }

@@ -129,14 +129,16 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	var foreign []string
 	config, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
 		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
-		if same = !exists || isMeant(found); err != nil || !exists || !same {
+		same = !exists || isMeant(found)
+		if err != nil || !exists || !same {
 			return err
 		}
 		if foreign, err = CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotDeletion); err != nil {
 			return err
 		}
 		err = lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
-		if stale = lockLeftBy(ctx, c, guest, err); stale != nil {
+		stale = lockLeftBy(ctx, c, guest, err)
+		if stale != nil {
 			return nil //nolint:nilerr // No retry can succeed, and stale is reported below.
 		}
 		return err

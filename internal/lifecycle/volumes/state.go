@@ -33,7 +33,8 @@ func ReadVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (VolumeSta
 	if apierrors.IsPermission(unlisted) {
 		unlisted = nil // The token may create volumes on a storage without seeing them.
 	}
-	if s.Missing = listed.Missing; listed.Size != 0 && !isRoundedUp(v.Disk, listed.Size) {
+	s.Missing = listed.Missing
+	if listed.Size != 0 && !isRoundedUp(v.Disk, listed.Size) {
 		s.Disk.Size = &listed.Size
 	}
 	guards, err := guardUpdate(ctx, c, v)

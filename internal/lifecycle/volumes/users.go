@@ -198,7 +198,8 @@ func checkUsers(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int, 
 	if holder.Running() && holder.Lock == "" { // A backup starts a stopped VM in the paused state.
 		users = append(users, VolumeUser{Guest: proxmox.Guest{VMID: v.Holder.VMID, Node: v.Holder.Node}, Name: holder.Name, Slot: "the helper VM that owns the volume, which must stay stopped"})
 	}
-	if users = slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == vmid }); len(users) > 0 {
+	users = slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == vmid })
+	if len(users) > 0 {
 		return &VolumeInUseError{Volume: v.ID(), Users: users}
 	}
 	return nil

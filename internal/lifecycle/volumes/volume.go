@@ -148,7 +148,7 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 		if err != nil {
 			return guards, err
 		}
-		update, err := noteUpdate(config, uid, now.Slot, now.line())
+		update, err := recordUpdate(config, uid, now.Slot, now.line())
 		maps.Copy(update.Set, guards.Set)
 		update.Set["protection"] = "1"
 		return update, err
@@ -281,7 +281,7 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 		if config.Get(v.Slot) != "" || len(records.VolumesIn(config.Description())) == 1 {
 			return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
 		}
-		update, err := noteUpdate(config, v.Holder.UID, v.Slot, "")
+		update, err := recordUpdate(config, v.Holder.UID, v.Slot, "")
 		update.Set["protection"] = "1"
 		return update, err
 	})

@@ -64,7 +64,8 @@ func IsForeign(volid string, vmid int) bool {
 // OVAOf returns the volume ID of the OVA that contains a disk, such as local:import/app.ova/disk.vmdk.
 // It returns any other volume ID unchanged, and false.
 func OVAOf(volid string) (archive string, inOVA bool) {
-	if archive, _, inOVA = strings.Cut(volid, ".ova/"); inOVA {
+	archive, _, inOVA = strings.Cut(volid, ".ova/")
+	if inOVA {
 		archive += ".ova"
 	}
 	return archive, inOVA

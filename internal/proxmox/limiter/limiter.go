@@ -77,9 +77,9 @@ func (l *Limiter) Run(ctx context.Context, at Site, task func(context.Context) e
 // overloadKey is the context key of a running task's overload flag.
 type overloadKey struct{}
 
-// NoteOverload records that the task that ctx belongs to found PVE overloaded, even if it succeeds.
+// ReportOverload records that the task that ctx belongs to found PVE overloaded, even if it succeeds.
 // Outside [Limiter.Run] it does nothing.
-func NoteOverload(ctx context.Context) {
+func ReportOverload(ctx context.Context) {
 	if noted, ok := ctx.Value(overloadKey{}).(*atomic.Bool); ok {
 		noted.Store(true)
 	}

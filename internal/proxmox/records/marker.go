@@ -190,7 +190,8 @@ func JoinDescription(user string, m Marker) (string, error) {
 	if m.Reinstalls > 0 {
 		whole = reinstallsKey + strconv.Itoa(m.Reinstalls) + "\n" + whole
 	}
-	if user = strings.TrimRight(user, whitespace); user != "" {
+	user = strings.TrimRight(user, whitespace)
+	if user != "" {
 		whole = user + "\n\n" + whole
 	}
 	if n := utf8.RuneCountInString(whole); n > MaxDescription {

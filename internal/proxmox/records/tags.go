@@ -47,7 +47,8 @@ func SplitTags(value string) (user string, fleet FleetTags) {
 	}
 	all := codec.SplitList(value)
 	count := len(all)
-	if all = slices.DeleteFunc(all, fleet.take); len(all) == count {
+	all = slices.DeleteFunc(all, fleet.take)
+	if len(all) == count {
 		return value, fleet
 	}
 	return strings.Join(all, ";"), fleet

@@ -37,7 +37,8 @@ func VolumesIn(description string) map[string]Volume {
 func WithVolumeLine(description, slot, line string) string {
 	var lines []string
 	for each := range strings.Lines(SplitDescription(description)) {
-		if each = strings.TrimRight(each, "\r\n"); !strings.HasPrefix(strings.TrimSpace(each), volumeKey+slot+"/") {
+		each = strings.TrimRight(each, "\r\n")
+		if !strings.HasPrefix(strings.TrimSpace(each), volumeKey+slot+"/") {
 			lines = append(lines, each)
 		}
 	}

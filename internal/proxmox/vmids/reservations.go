@@ -99,7 +99,8 @@ func (l *reservations) begin(ctx context.Context, known []int) (compare []int, d
 func (l *reservations) end(base int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.bases[base]--; l.bases[base] == 0 {
+	l.bases[base]--
+	if l.bases[base] == 0 {
 		delete(l.bases, base)
 	}
 }

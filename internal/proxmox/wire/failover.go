@@ -58,13 +58,13 @@ func canFailOver(req *http.Request, err error) bool {
 // reach one whose data is as stale as that of a node without quorum.
 func (t *failoverTransport) sendTo(req *http.Request, host string) (*http.Response, error) {
 	node := nodeOf(apiPath(req))
-	stands, err := t.memberships.of(req.Context(), host, node)
+	membership, err := t.memberships.of(req.Context(), host, node)
 	switch {
 	case err != nil:
 		return nil, membershipCheckError(req, host, err)
-	case stands.NoQuorum != nil:
-		return nil, stands.NoQuorum
-	case !stands.sees(node):
+	case membership.NoQuorum != nil:
+		return nil, membership.NoQuorum
+	case !membership.sees(node):
 		text := "node " + node + " is offline"
 		return nil, &apierrors.Error{Status: apierrors.StatusNoConnection, Reason: text, Message: text, Method: req.Method, Path: apiPath(req)}
 	}

@@ -71,10 +71,10 @@ func tokensOf(user proxmox.Object) []proxmox.Object {
 }
 
 // planSecret plans the secret as unknown only for a new token without secret_file.
-func planSecret(config, planned, held map[string]attr.Value) {
+func planSecret(config, planned, prior map[string]attr.Value) {
 	switch {
-	case held != nil:
-		planned["secret"] = held["secret"]
+	case prior != nil:
+		planned["secret"] = prior["secret"]
 	case settings.IsKnown(config["secret_file"]):
 		planned["secret"] = types.StringNull()
 	}
@@ -132,7 +132,7 @@ func mayOverwrite(file string) bool {
 }
 
 // saveSecret writes the secret of a new token to its file.
-func saveSecret(token settings.Document, told proxmox.Object) error {
+func saveSecret(token settings.Document, reported proxmox.Object) error {
 	file := token.Text("secret_file")
 	if file == "" {
 		return nil
@@ -143,5 +143,5 @@ func saveSecret(token settings.Document, told proxmox.Object) error {
 	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {
 		return fmt.Errorf("cannot write the secret: %w", err) // Writing to an existing file would keep its mode.
 	}
-	return os.WriteFile(file, []byte(told["value"]+"\n"), 0o600)
+	return os.WriteFile(file, []byte(reported["value"]+"\n"), 0o600)
 }

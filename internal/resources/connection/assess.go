@@ -38,7 +38,7 @@ type assessment struct {
 	networks     map[string]networkClass
 	templates    []int
 
-	held proxmox.Permissions
+	granted proxmox.Permissions
 	// vnets are the declared bridges that are VNets. They are in their own zone, which the nodes'
 	// lists do not show.
 	vnets map[string]bool
@@ -174,7 +174,7 @@ func (a *assessment) examine(ctx context.Context) {
 		explain.AddError(a.diags, "read the version of Proxmox VE", err)
 		return
 	}
-	if a.held, err = a.client.Access.Permissions(ctx, ""); err != nil {
+	if a.granted, err = a.client.Access.Permissions(ctx, ""); err != nil {
 		explain.AddError(a.diags, "read the token's privileges", err)
 		return
 	}
@@ -249,7 +249,7 @@ func (a *assessment) recordClock(node string, skew time.Duration) {
 func (a *assessment) examineCapabilities() {
 	for _, name := range a.capabilities {
 		capability, _ := privileges.CapabilityOf(name)
-		proof, lacks := privileges.Check(a.held, capability, a.scope(), a.version)
+		proof, lacks := privileges.Check(a.granted, capability, a.scope(), a.version)
 		found := privilegeModel{State: proof.String(), Missing: []string{}, Inferred: []string{}}
 		for _, lack := range lacks {
 			if lack.Proof == privileges.Missing {

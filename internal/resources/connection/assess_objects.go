@@ -22,7 +22,7 @@ func (a *assessment) recordCapability(name string, found privilegeModel) {
 		a.met("capability", name)
 	case len(found.Missing) == 0:
 		a.add("capability", name, met, "held on some objects: %s", strings.Join(found.Inferred, ", "))
-	case a.held.Empty():
+	case a.granted.Empty():
 		a.add("capability", name, unmet, "the token has no privileges. %s", explain.PrivilegeSeparationHint)
 	default:
 		a.add("capability", name, unmet, "missing: %s", strings.Join(found.Missing, ", "))
@@ -88,7 +88,7 @@ func (a *assessment) seesStorage(storage string) bool {
 // holdsAny reports whether the token has any of the privileges on a path.
 func (a *assessment) holdsAny(path string, names ...string) bool {
 	return slices.ContainsFunc(names, func(privilege string) bool {
-		proof, _ := privileges.CheckNeeds(a.held, []privileges.Need{{Path: path, Privilege: privilege}}, nil, a.version)
+		proof, _ := privileges.CheckNeeds(a.granted, []privileges.Need{{Path: path, Privilege: privilege}}, nil, a.version)
 		return proof == privileges.Proven
 	})
 }

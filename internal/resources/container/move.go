@@ -84,7 +84,8 @@ func (d *containerDraft) planStop() {
 	if d.RunsReinstall || len(d.Replaces) > 0 {
 		return
 	}
-	if d.Decided.StopsToMove = stopsToMove(d.Config, d.Plan, d.State); !d.Decided.StopsToMove && !d.mayStopToMove() {
+	d.Decided.StopsToMove = stopsToMove(d.Config, d.Plan, d.State)
+	if !d.Decided.StopsToMove && !d.mayStopToMove() {
 		return
 	}
 	d.Plan.SetUnknown("provisioned")

@@ -138,7 +138,8 @@ func trimmedList(written, accepted string) settings.ListSpelling {
 	spelling.Split = func(text string) ([]string, error) {
 		var items []string
 		for _, item := range codec.SplitAny(text, accepted) {
-			if item = strings.TrimSpace(item); item != "" {
+			item = strings.TrimSpace(item)
+			if item != "" {
 				items = append(items, item)
 			}
 		}

@@ -68,7 +68,8 @@ func decodeMatcher(matcher proxmox.Object) {
 		listed, _ := severityList.Split(directive)
 		matching = slices.DeleteFunc(matching, func(severity string) bool { return matcher["mode"] != "any" && !slices.Contains(listed, severity) })
 	}
-	if matcher["match-severity"] = strings.Join(matching, ","); len(directives) > 1 && len(matching) == 0 {
+	matcher["match-severity"] = strings.Join(matching, ",")
+	if len(directives) > 1 && len(matching) == 0 {
 		matcher["match-severity"] = "(never matches)"
 	}
 }

@@ -179,7 +179,7 @@ func (j *job) updateActive(ctx context.Context) error {
 
 	all := []work{j.setOptions(early)}
 	if len(mixed) > 0 {
-		j.notePaused(mixed)
+		j.savePaused(mixed)
 		all = append(all, j.syncRules(paused(j.owned(j.cur.rules.Rules), mixed), exact))
 	}
 	all = append(all, j.createNames, j.changeNames(early))

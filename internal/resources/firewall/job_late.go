@@ -63,13 +63,13 @@ func summaryOf(rule proxmox.FirewallRule) string {
 
 func (j *job) lateMembers() []string {
 	var late []string
-	for name, held := range j.was.sets {
+	for name, prior := range j.was.sets {
 		for cidr, member := range j.cur.sets[name] {
 			isIn := func(set members) bool {
 				except, listed := set[cidr]
 				return listed && except == bool(member.NoMatch)
 			}
-			if !isIn(held) && !isIn(j.want.sets[name]) {
+			if !isIn(prior) && !isIn(j.want.sets[name]) {
 				late = append(late, member.CIDR+" in IP set "+name)
 			}
 		}
@@ -80,8 +80,8 @@ func (j *job) lateMembers() []string {
 
 func (j *job) lateAliases() []string {
 	var late []string
-	for name, held := range j.was.aliases {
-		if alias, exists := j.cur.aliases[name]; exists && alias.CIDR != held && alias.CIDR != j.want.aliases[name] {
+	for name, prior := range j.was.aliases {
+		if alias, exists := j.cur.aliases[name]; exists && alias.CIDR != prior && alias.CIDR != j.want.aliases[name] {
 			late = append(late, alias.CIDR+" of alias "+name)
 		}
 	}

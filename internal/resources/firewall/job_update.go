@@ -50,9 +50,9 @@ func (j *job) keepUnplanned(ctx context.Context) error {
 	return nil
 }
 
-// notePaused records the rules that the job is about to disable for a while, so that its next attempt
+// savePaused records the rules that the job is about to disable for a while, so that its next attempt
 // does not treat that as someone else's change.
-func (j *job) notePaused(names map[string]bool) {
+func (j *job) savePaused(names map[string]bool) {
 	j.pausedRules = map[proxmox.FirewallRule]bool{}
 	for i, rule := range paused(j.want.rules, names) {
 		if rule != j.want.rules[i] {

@@ -61,11 +61,11 @@ type inventory struct {
 }
 
 func (c inventory) candidates(ctx context.Context) ([]listing.Candidate, error) {
-	looks, err := listing.GuestReaders(ctx, c.client, c.vmidRange, c.filter.Filter, guestconfig.KindVM, guestconfig.KindContainer)
+	readers, err := listing.GuestReaders(ctx, c.client, c.vmidRange, c.filter.Filter, guestconfig.KindVM, guestconfig.KindContainer)
 	if err != nil {
 		return nil, err
 	}
-	candidates := listing.Candidates(looks, c.ofGuest)
+	candidates := listing.Candidates(readers, c.ofGuest)
 	if !c.filter.Foreign.ValueBool() {
 		return candidates, nil
 	}

@@ -385,7 +385,7 @@ func (m *model) addKept(ctx context.Context, names []proxmox.FirewallName) {
 
 func withElement(ctx context.Context, m types.Map, key string, value attr.Value) types.Map {
 	elements := m.Elements()
-	if held, has := elements[key]; has && !held.IsNull() {
+	if prior, has := elements[key]; has && !prior.IsNull() {
 		return m
 	}
 	elements[key] = value

@@ -145,7 +145,8 @@ func showOutput(exit *proxmox.Exit, input string) string {
 			}
 			return r
 		}, text[max(0, len(text)-shownBytes):])
-		if text = strings.TrimRight(text, "\n"); text != "" {
+		text = strings.TrimRight(text, "\n")
+		if text != "" {
 			parts = append(parts, stream.name+":\n  "+strings.ReplaceAll(text, "\n", "\n  "))
 		}
 	}

@@ -27,7 +27,8 @@ var extensions = map[string]struct {
 
 // planName plans the file's name, which defaults to that of its source.
 func (d *draft) planName(ctx context.Context) {
-	if d.plan.FileName = d.config.FileName; d.config.FileName.IsNull() {
+	d.plan.FileName = d.config.FileName
+	if d.config.FileName.IsNull() {
 		d.plan.FileName = d.defaultName(ctx)
 	}
 	if d.plan.FileName.IsNull() {
@@ -78,10 +79,10 @@ func (d *draft) defaultName(ctx context.Context) types.String {
 
 // nameByFormat adds the extension of the image's format to a name.
 func (d *draft) nameByFormat(ctx context.Context, stem string) types.String {
-	switch held := d.state.FileName.ValueString(); {
+	switch prior := d.state.FileName.ValueString(); {
 	case d.config.DownloadBy.IsUnknown():
 		return types.StringUnknown()
-	case !d.creates && strings.TrimSuffix(held, filepath.Ext(held)) == stem:
+	case !d.creates && strings.TrimSuffix(prior, filepath.Ext(prior)) == stem:
 		return d.state.FileName
 	case !d.creates:
 		return types.StringUnknown() // The file is replaced, and then planned again as a new one.

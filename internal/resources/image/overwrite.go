@@ -51,7 +51,8 @@ func refreshURLSize(ctx context.Context, client *proxmox.Client, state model, re
 	sizes, _ := tfbase.GetPrivate[urlSizes](ctx, resp.Private, privateURLSizes, &resp.Diagnostics)
 	latest, err := state.urlSize(ctx, client)
 	explain.AddWarningAs(&resp.Diagnostics, "Cannot check whether an image's URL has a new file", "read the size of "+state.originName()+"; the image is kept", err)
-	switch sizes.Latest = latest; {
+	sizes.Latest = latest
+	switch {
 	case sizes.Downloaded != 0:
 	case state.Compression.IsNull():
 		sizes.Downloaded = state.SizeBytes.ValueInt64()

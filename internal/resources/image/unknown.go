@@ -44,9 +44,9 @@ func (d *draft) awaitUnknown() {
 // changesOnlyUnknown reports whether the plan equals the state if each unknown input has its value in
 // the state. The CLI accepts that value in place of an unknown one, unless it is null.
 func (d *draft) changesOnlyUnknown() bool {
-	held := d.state.inputs()
+	prior := d.state.inputs()
 	for name, planned := range d.plan.inputs() {
-		if differs(*held[name], *planned) || planned.IsUnknown() && held[name].IsNull() {
+		if differs(*prior[name], *planned) || planned.IsUnknown() && prior[name].IsNull() {
 			return false
 		}
 	}

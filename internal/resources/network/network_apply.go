@@ -106,8 +106,8 @@ type networkLockKey struct {
 }
 
 func lockNetwork(ctx context.Context, client *proxmox.Client, node string) (end func(), err error) {
-	held, _ := networkLocks.LoadOrStore(networkLockKey{client, node}, make(chan struct{}, 1))
-	turn := held.(chan struct{})
+	lock, _ := networkLocks.LoadOrStore(networkLockKey{client, node}, make(chan struct{}, 1))
+	turn := lock.(chan struct{})
 	select {
 	case turn <- struct{}{}:
 		return func() { <-turn }, nil
@@ -148,7 +148,8 @@ func (w *interfaceChange) send(ctx context.Context, method string, params url.Va
 		params.Set("iface", w.names["iface"])
 	}
 	_, err := w.client.Objects.Change(ctx, method, path, w.names, params)
-	if w.sent = true; !apierrors.IsLostResponse(err) {
+	w.sent = true
+	if !apierrors.IsLostResponse(err) {
 		return err
 	}
 	now, readErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])

@@ -147,7 +147,8 @@ func checkOVSPort(c *objects.Change) {
 			case seen[key]:
 				why = "Proxmox VE keeps one value for each key. Set this key only once."
 			}
-			if seen[key] = true; why != "" {
+			seen[key] = true
+			if why != "" {
 				c.Diags.AddAttributeError(path.Root(kind).AtName("options"), "Invalid option of Open vSwitch", fmt.Sprintf("%q: %s", word, why))
 			}
 		}

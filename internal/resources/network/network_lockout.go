@@ -109,7 +109,8 @@ func vitalInterfaces(ctx context.Context, c *objects.Change, node string, networ
 		}
 		for name := range lowerInterfaces(network, each["iface"]) {
 			link := links[0]
-			if link.why = each["iface"] + " has " + link.why; name != each["iface"] {
+			link.why = each["iface"] + " has " + link.why
+			if name != each["iface"] {
 				link.why += ", and depends on " + name
 			}
 			found[name] = link

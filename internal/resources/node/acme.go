@@ -63,11 +63,11 @@ var addressList = settings.Separated(",", ", ;\n")
 
 // decodeAccount extracts the contacts and the terms from the authority's account data.
 func decodeAccount(account proxmox.Object) {
-	var told struct {
+	var reported struct {
 		Contact []string `json:"contact"`
 	}
-	if json.Unmarshal([]byte(account["account"]), &told) == nil && len(told.Contact) > 0 {
-		account["contact"] = strings.ReplaceAll(strings.Join(told.Contact, ","), "mailto:", "")
+	if json.Unmarshal([]byte(account["account"]), &reported) == nil && len(reported.Contact) > 0 {
+		account["contact"] = strings.ReplaceAll(strings.Join(reported.Contact, ","), "mailto:", "")
 	}
 	account["tos_url"] = account["tos"]
 }

@@ -168,7 +168,8 @@ func (s sources) disableParams(handle, suite string) url.Values {
 			}
 			off := url.Values{"path": {file.Path}, "index": {strconv.Itoa(i)}, "enabled": {"0"}}
 			for _, uri := range each.URIs {
-				switch uri = strings.TrimRight(uri, "/"); {
+				uri = strings.TrimRight(uri, "/")
+				switch {
 				case uri == root+product, uri == root && product == "/pve":
 					return off
 				case product == "/pve", strings.HasSuffix(uri, product):

@@ -103,12 +103,12 @@ const (
 
 // planFingerprint plans the fingerprint: that of the configured certificate, or unknown for a
 // new order.
-func planFingerprint(config, planned, held map[string]attr.Value) {
+func planFingerprint(config, planned, prior map[string]attr.Value) {
 	uploaded := settings.Fields(planned["uploaded"])["certificate"]
 	switch {
 	case settings.IsKnown(uploaded):
 		planned["fingerprint"] = types.StringValue(fingerprintOf(settings.TextOf(uploaded)))
-	case !settings.IsNull(config["uploaded"]), !settings.IsSame(planned["acme"], held["acme"]):
+	case !settings.IsNull(config["uploaded"]), !settings.IsSame(planned["acme"], prior["acme"]):
 		planned["fingerprint"] = types.StringUnknown()
 	}
 }

@@ -60,8 +60,8 @@ func warnOfOrder(ctx context.Context, c *objects.Change) {
 		ordered.DNSNames, known = append(ordered.DNSNames, settings.TextOf(domain)), known && settings.IsKnown(domain)
 	}
 	// The provider is connected, so it trusts the issuer of the current certificate.
-	held := settings.Fields(c.State.Values["acme"])
-	sameAuthority := held != nil && !c.Deletes && settings.IsSame(held["account"], acme["account"])
+	prior := settings.Fields(c.State.Values["acme"])
+	sameAuthority := prior != nil && !c.Deletes && settings.IsSame(prior["account"], acme["account"])
 	var why, remedy string
 	switch trust := c.Client.Trust(); {
 	case trust == proxmox.TrustAny:

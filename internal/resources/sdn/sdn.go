@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	pendingNote = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
+	pendingDoc = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
 
 	zonePath = inuse.ZonesPath + "/{zone}"
 )
@@ -25,7 +25,7 @@ const (
 var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
-		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingNote,
+		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingDoc,
 		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest,
 		Decode: decodeZone, Encode: encodeZone, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
@@ -68,7 +68,7 @@ var (
 	}
 	sdnController = objects.Kind{
 		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
-		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingNote,
+		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingDoc,
 		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Updates: objects.WithDigest, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"},
 		Settings: settings.Group{
@@ -90,7 +90,7 @@ var (
 	}
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
-		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingNote,
+		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingDoc,
 		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest,
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{

@@ -21,7 +21,7 @@ import (
 
 var sdnSubnet = objects.Kind{
 	Name: "sdn_subnet", Noun: "SDN subnet", ID: "{vnet}/{cidr}",
-	Doc:  "Manages a subnet of an SDN VNet." + pendingNote,
+	Doc:  "Manages a subnet of an SDN VNet." + pendingDoc,
 	List: subnetsPath, Item: subnetPath, Updates: objects.WithDigest,
 	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
 	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,
@@ -89,9 +89,9 @@ func readSubnets(ctx context.Context, client *proxmox.Client, names map[string]s
 
 // rangesOf converts DHCP ranges from the objects that PVE returns to the property strings that it
 // accepts.
-func rangesOf(told string) string {
+func rangesOf(reported string) string {
 	var lines []string
-	for line := range strings.Lines(told) {
+	for line := range strings.Lines(reported) {
 		var each struct {
 			First string `json:"start-address"`
 			Last  string `json:"end-address"`

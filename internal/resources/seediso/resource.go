@@ -67,21 +67,21 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	state.identify(ctx, resp.Identity, &resp.Diagnostics)
-	held, there := state.current()
+	stored, there := state.current()
 	if !there || r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
-	found, err := seedconfig.Lookup(ctx, client, held.Node, held.VolID)
+	found, err := seedconfig.Lookup(ctx, client, stored.Node, stored.VolID)
 	size, ctime := int64(found.Size), int64(found.CTime)
 	written, _ := tfbase.GetPrivate[int64](ctx, req.Private, privateCTime, &resp.Diagnostics)
 	switch {
 	case apierrors.IsUnavailable(err):
-		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read the seed "+held.VolID+"; its last known state is kept", err)
+		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read the seed "+stored.VolID+"; its last known state is kept", err)
 	case err != nil:
-		explain.AddError(&resp.Diagnostics, "read the seed "+held.VolID, err)
+		explain.AddError(&resp.Diagnostics, "read the seed "+stored.VolID, err)
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:
 		r.drifted(ctx, state, size, resp)
 	case written == 0:
@@ -91,14 +91,14 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 
 // drifted records that the uploaded image is missing or was changed.
 func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *resource.ReadResponse) {
-	held, _ := state.current()
+	stored, _ := state.current()
 	what := "is gone"
 	if size != 0 {
 		what = "was changed outside Terraform"
-		outdated := append(loadOutdated(ctx, resp.Private, &resp.Diagnostics), held)
+		outdated := append(loadOutdated(ctx, resp.Private, &resp.Diagnostics), stored)
 		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	}
-	resp.Diagnostics.AddWarning("A seed "+what, "The seed "+held.VolID+" "+what+". The next apply uploads a new seed image.")
+	resp.Diagnostics.AddWarning("A seed "+what, "The seed "+stored.VolID+" "+what+". The next apply uploads a new seed image.")
 	state.ClearImage()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
@@ -143,8 +143,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
 
-	if held, there := state.current(); there {
-		images = append(images, held)
+	if stored, there := state.current(); there {
+		images = append(images, stored)
 	}
 	k := imageStore{client: client, diags: &resp.Diagnostics}
 	for _, each := range append(images, k.orphans(ctx, state, images)...) {

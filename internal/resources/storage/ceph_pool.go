@@ -220,7 +220,7 @@ func checkCodingStays(c *objects.Change, found proxmox.Object) {
 		c.Plan.Text("crush_rule") != "" && c.Plan.Text("crush_rule") != found["crush_rule"]) {
 		c.Diags.AddError("Cannot change size or crush_rule of an erasure-coded pool", "Both follow from its profile. Keep the current values.")
 	}
-	planned, held := c.Plan.Values["erasure_coding"], c.State.Values["erasure_coding"]
+	planned, prior := c.Plan.Values["erasure_coding"], c.State.Values["erasure_coding"]
 	coding := settings.Fields(planned)
 	if planned.IsUnknown() || slices.ContainsFunc([]string{"k", "m", "failure_domain", "device_class", "profile"}, func(name string) bool { return rows.IsUnknown(coding[name]) }) {
 		return
@@ -228,7 +228,7 @@ func checkCodingStays(c *objects.Change, found proxmox.Object) {
 	k, _ := coding["k"].(types.Int64)
 	m, _ := coding["m"].(types.Int64)
 	fits := found[chunksKey] != "" && (settings.IsKnown(coding["profile"]) || found[chunksKey] == strconv.FormatInt(k.ValueInt64()+m.ValueInt64(), 10))
-	if codingProperties(planned) != codingProperties(held) && (!settings.IsNull(held) || !fits) {
+	if codingProperties(planned) != codingProperties(prior) && (!settings.IsNull(prior) || !fits) {
 		c.Diags.AddAttributeError(path.Root("erasure_coding"), "Cannot change the erasure coding of a Ceph pool",
 			"Ceph fixes it at creation. Keep the pool's erasure coding, or create a pool of another name and move the data there.")
 	}

@@ -75,7 +75,8 @@ func findCephNode(ctx context.Context, client *proxmox.Client) (string, error) {
 		if err == nil || apierrors.IsPermission(err) {
 			return node.Node, err
 		}
-		if first = cmp.Or(first, err); apierrors.IsUnavailable(err) {
+		first = cmp.Or(first, err)
+		if apierrors.IsUnavailable(err) {
 			unavailable = err
 		}
 	}
@@ -160,7 +161,8 @@ func decodeCephPool(entry proxmox.Object) proxmox.Object {
 	// Ceph splits and merges placement groups gradually.
 	pool["pg_num"] = cmp.Or(nested(entry["autoscale_status"])["pg_num_target"], entry["pg_num"])
 	applications := slices.Sorted(maps.Keys(nested(entry["application_metadata"])))
-	if pool[applicationsKey] = strings.Join(applications, " "); len(applications) > 0 && !slices.Contains(applications, "rbd") {
+	pool[applicationsKey] = strings.Join(applications, " ")
+	if len(applications) > 0 && !slices.Contains(applications, "rbd") {
 		pool["application"] = applications[0]
 	}
 	return pool

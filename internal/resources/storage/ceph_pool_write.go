@@ -95,7 +95,8 @@ func (p *cephPools) create(ctx context.Context, client *proxmox.Client, plan set
 		return err
 	}
 	replicated := name
-	if params.Set("name", name); coding != "" {
+	params.Set("name", name)
+	if coding != "" {
 		params.Set("erasure-coding", coding)
 		params.Set("add_storages", "0")
 		replicated += metadataSuffix

@@ -35,7 +35,8 @@ func warnIfInactive(ctx context.Context, c *objects.Change) {
 			inactive = append(inactive, node.Node)
 		}
 	}
-	if slices.Sort(inactive); len(inactive) > 0 {
+	slices.Sort(inactive)
+	if len(inactive) > 0 {
 		c.Diags.AddWarning("A storage is not active", fmt.Sprintf("Storage %s was saved, but is not active on these nodes: %s. Proxmox VE does not create the %s%s. "+
 			"Check that it exists and can be reached there (`pvesm status` prints the cause), or limit the storage with nodes.",
 			name, objects.JoinNames(inactive), pool.noun, strings.TrimSuffix(" "+settings.TextOf(settings.Fields(c.State.Values[kind])[pool.name]), " ")))

@@ -136,15 +136,15 @@ func encodeStorage(_ context.Context, req objects.Request) error {
 // adoptBase avoids replacing an LVM storage when the configuration starts to name its existing
 // base. The base is only read once it is configured or imported.
 func adoptBase(ctx context.Context, c *objects.Change) {
-	held, planned := settings.Fields(c.State.Values["lvm"]), settings.Fields(c.Plan.Values["lvm"])
-	if held == nil || !settings.IsNull(held["base"]) || !settings.IsKnown(planned["base"]) {
+	prior, planned := settings.Fields(c.State.Values["lvm"]), settings.Fields(c.Plan.Values["lvm"])
+	if prior == nil || !settings.IsNull(prior["base"]) || !settings.IsKnown(planned["base"]) {
 		return
 	}
 	found, err := c.Current(ctx)
 	explain.AddError(c.Diags, "read the base of storage "+c.State.Text("name"), err)
 	if found["base"] == settings.TextOf(planned["base"]) {
-		held["base"] = planned["base"]
-		c.State.Values["lvm"] = types.ObjectValueMust(c.State.Values["lvm"].(types.Object).AttributeTypes(ctx), held)
+		prior["base"] = planned["base"]
+		c.State.Values["lvm"] = types.ObjectValueMust(c.State.Values["lvm"].(types.Object).AttributeTypes(ctx), prior)
 	}
 }
 
@@ -221,7 +221,7 @@ var storageDeletion = objects.Deletion{
 // prepareDeletion runs right before the request. Guests that are destroyed later in the run then
 // check whether their storage still exists.
 func prepareDeletion(ctx context.Context, c *objects.Change) {
-	lifecycle.NoteStorageDeleted(c.Client, c.State.Text("name"))
+	lifecycle.AnnounceStorageDeleted(c.Client, c.State.Text("name"))
 	refuseErasingKey(ctx, c)
 }
 

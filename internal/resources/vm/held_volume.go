@@ -256,7 +256,7 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 // recordVolumeUser records the VM as the user of the volumes that it has attached.
 func (a *vmApply) recordVolumeUser(ctx context.Context) error {
 	for _, volid := range a.newHeld() {
-		if err := volumes.NoteVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
+		if err := volumes.RecordVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
 			return fmt.Errorf("cannot record that the VM uses %s: %w", volid, err)
 		}
 	}

@@ -50,9 +50,9 @@ func (r *Resource) List(ctx context.Context, req list.ListRequest, stream *list.
 	listing.Search{
 		Kind: r, Action: "list volumes", Timeout: r.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) {
-			looks, err := listing.GuestReaders(ctx, client, r.Data.VMIDRange, listing.Filter{Node: f.Node}, guestconfig.KindVM)
+			readers, err := listing.GuestReaders(ctx, client, r.Data.VMIDRange, listing.Filter{Node: f.Node}, guestconfig.KindVM)
 			var candidates []listing.Candidate
-			for guest, err := range listing.Read(ctx, looks) {
+			for guest, err := range listing.Read(ctx, readers) {
 				if err != nil {
 					candidates = append(candidates, func(context.Context) (*listing.Item, error) { return nil, err })
 				}

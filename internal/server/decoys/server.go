@@ -117,12 +117,12 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 // keepUnchanged plans the state's value for each top-level attribute in which only decoys differ.
 // The CLI accepts that as an equivalent value, so a decoy alone causes no diff.
 func (s *server) keepUnchanged(resource string, planned, state rawvalue.Value) (rawvalue.Value, error) {
-	attributes, held := planned.Members(), state.Members()
-	if attributes == nil || held == nil {
+	attributes, prior := planned.Members(), state.Members()
+	if attributes == nil || prior == nil {
 		return planned, nil
 	}
 	for i, each := range attributes {
-		o, before := resources[resource].nested[each.Key], rawvalue.Find(held, each.Key)
+		o, before := resources[resource].nested[each.Key], rawvalue.Find(prior, each.Key)
 		if o == nil || before.IsNull() {
 			continue
 		}
@@ -196,7 +196,8 @@ func (s *server) ListResource(ctx context.Context, req *tfprotov6.ListResourceRe
 	results := stream.Results
 	stream.Results = func(yield func(tfprotov6.ListResourceResult) bool) {
 		for result := range results {
-			if fill(req.TypeName, &result.Resource, nil); !yield(result) {
+			fill(req.TypeName, &result.Resource, nil)
+			if !yield(result) {
 				return
 			}
 		}

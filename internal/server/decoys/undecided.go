@@ -12,8 +12,8 @@ import (
 // The plan that the apply repeats keeps the state's decoy if that value turns out unchanged, and
 // otherwise has the configured one.
 func (o *object) leaveUndecided(req *tfprotov6.PlanResourceChangeRequest, resp *tfprotov6.PlanResourceChangeResponse) {
-	attributes, held := rawvalue.Value(resp.PlannedState.MsgPack).Members(), rawvalue.Value(req.PriorState.MsgPack).Members()
-	if attributes == nil || held == nil || !rawvalue.Value(req.Config.MsgPack).HasUnknown() {
+	attributes, prior := rawvalue.Value(resp.PlannedState.MsgPack).Members(), rawvalue.Value(req.PriorState.MsgPack).Members()
+	if attributes == nil || prior == nil || !rawvalue.Value(req.Config.MsgPack).HasUnknown() {
 		return
 	}
 	departs := false
@@ -27,7 +27,7 @@ func (o *object) leaveUndecided(req *tfprotov6.PlanResourceChangeRequest, resp *
 	}
 	for i, each := range attributes {
 		if nested := o.nested[each.Key]; nested != nil && each.Value.HasUnknown() {
-			attributes[i].Value = nested.rewrite(each.Value, rawvalue.Find(held, each.Key), open)
+			attributes[i].Value = nested.rewrite(each.Value, rawvalue.Find(prior, each.Key), open)
 		}
 	}
 	if departs {

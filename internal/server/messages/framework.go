@@ -51,7 +51,8 @@ func isUnlisted(value rawvalue.Value, steps []tftypes.AttributePathStep) bool {
 		case tftypes.AttributeName:
 			value = value.At(string(step))
 		case tftypes.ElementKeyString:
-			if value = rawvalue.Find(value.Members(), string(step)); value.IsNull() || value.IsUnknown() {
+			value = rawvalue.Find(value.Members(), string(step))
+			if value.IsNull() || value.IsUnknown() {
 				return true
 			}
 		case tftypes.ElementKeyValue:

@@ -109,7 +109,8 @@ func (s *server) InvokeAction(ctx context.Context, req *tfprotov6.InvokeActionRe
 func each[T any](sequence iter.Seq[T], change func(*T)) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		for item := range sequence {
-			if change(&item); !yield(item) {
+			change(&item)
+			if !yield(item) {
 				return
 			}
 		}

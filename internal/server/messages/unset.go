@@ -45,7 +45,8 @@ func (s *server) hintAtNull(resource string, config *tfprotov6.DynamicValue, dia
 func isOptional(attributes []*tfprotov6.SchemaAttribute, at *tftypes.AttributePath) (optional bool) {
 	for _, step := range at.Steps() {
 		name, isName := step.(tftypes.AttributeName)
-		if optional = false; !isName {
+		optional = false
+		if !isName {
 			continue
 		}
 		i := slices.IndexFunc(attributes, func(each *tfprotov6.SchemaAttribute) bool { return each.Name == string(name) })
@@ -53,7 +54,8 @@ func isOptional(attributes []*tfprotov6.SchemaAttribute, at *tftypes.AttributePa
 			return false
 		}
 		found := attributes[i]
-		if optional, attributes = found.Optional, nil; found.NestedType != nil {
+		optional, attributes = found.Optional, nil
+		if found.NestedType != nil {
 			attributes = found.NestedType.Attributes
 		}
 	}

@@ -130,7 +130,8 @@ func (s *server) importMoved(ctx context.Context, req *tfprotov6.ReadResourceReq
 	if err != nil {
 		return nil, err
 	}
-	if request.ID = m.VMID; m.VMID != "" && hasError(imported.Diagnostics) {
+	request.ID = m.VMID
+	if m.VMID != "" && hasError(imported.Diagnostics) {
 		// An earlier attempt of the move may have marked the guest. Its name and MAC addresses are checked all the same.
 		if marked, err := s.ImportResourceState(ctx, &request); err == nil && !hasError(marked.Diagnostics) {
 			imported = marked

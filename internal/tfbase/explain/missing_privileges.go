@@ -13,7 +13,7 @@ import (
 // AddMissingPrivileges adds one error that lists all privileges known to be missing for an action (an
 // infinitive phrase), and reports whether there are any. Privileges that may be granted are left
 // for the API call to check.
-func AddMissingPrivileges(diags *diag.Diagnostics, action string, held proxmox.Permissions, lacks []privileges.Lack) bool {
+func AddMissingPrivileges(diags *diag.Diagnostics, action string, granted proxmox.Permissions, lacks []privileges.Lack) bool {
 	var lines []string
 	for _, lack := range lacks {
 		if lack.Proof == privileges.Missing {
@@ -23,7 +23,7 @@ func AddMissingPrivileges(diags *diag.Diagnostics, action string, held proxmox.P
 	if len(lines) == 0 {
 		return false
 	}
-	if held.Empty() {
+	if granted.Empty() {
 		diags.AddError("Cannot "+action+": the API token has no privileges",
 			"The token is valid, but nothing is granted to it.\n\n"+PrivilegeSeparationHint+"\n\nGrant roles to the token itself (`pveum acl modify <path> --tokens '<user>@<realm>!<name>' --roles <role>`) as well as to its "+
 				"user, or turn off privilege separation (`pveum user token modify <user>@<realm> <name> --privsep 0`) so that it has its user's "+

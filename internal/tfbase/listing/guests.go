@@ -90,11 +90,11 @@ func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsS
 	search := Search{
 		Kind: importer, Action: "list " + kind.String() + "s", Timeout: base.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]Candidate, error) {
-			looks, err := GuestReaders(ctx, client, base.Data.VMIDRange, filter.Filter, kind)
+			readers, err := GuestReaders(ctx, client, base.Data.VMIDRange, filter.Filter, kind)
 			if filter.Unmanaged.ValueBool() {
-				return unmanagedCandidates(looks), err
+				return unmanagedCandidates(readers), err
 			}
-			return Candidates(looks, asGuest), err
+			return Candidates(readers, asGuest), err
 		},
 	}
 	search.Stream(ctx, req, stream)
@@ -122,7 +122,7 @@ func GuestReaders(ctx context.Context, client *proxmox.Client, bounds proxmox.VM
 		return !slices.Contains(kinds, guestconfig.Kind(r.Type)) || !bounds.Contains(r.VMID) || !filter.matches(r)
 	})
 	slices.SortFunc(guests, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
-	var looks []GuestReader
+	var readers []GuestReader
 	for _, r := range guests {
 		if !filter.Name.IsNull() {
 			if r, err = client.View.Current(ctx, r); err != nil {
@@ -130,19 +130,19 @@ func GuestReaders(ctx context.Context, client *proxmox.Client, bounds proxmox.VM
 			}
 		}
 		if filter.hasName(r.Name) {
-			looks = append(looks, func(ctx context.Context) (Guest, bool, error) { return readGuest(ctx, client, r) })
+			readers = append(readers, func(ctx context.Context) (Guest, bool, error) { return readGuest(ctx, client, r) })
 		}
 	}
-	return looks, nil
+	return readers, nil
 }
 
 // Candidates converts guest readers to candidates. The caller's item function builds the item for
 // each managed guest.
-func Candidates(looks []GuestReader, item func(context.Context, Guest) (*Item, error)) []Candidate {
-	candidates := make([]Candidate, len(looks))
-	for i, look := range looks {
+func Candidates(readers []GuestReader, item func(context.Context, Guest) (*Item, error)) []Candidate {
+	candidates := make([]Candidate, len(readers))
+	for i, reader := range readers {
 		candidates[i] = func(ctx context.Context) (*Item, error) {
-			guest, ours, err := look(ctx)
+			guest, ours, err := reader(ctx)
 			if err != nil || !ours {
 				return nil, err
 			}
@@ -176,14 +176,14 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 }
 
 // Read reads guests concurrently and yields them in order, whether managed or not.
-func Read(ctx context.Context, looks []GuestReader) iter.Seq2[Guest, error] {
+func Read(ctx context.Context, readers []GuestReader) iter.Seq2[Guest, error] {
 	type seen struct {
 		guest Guest
 		err   error
 	}
 	return func(yield func(Guest, error) bool) {
-		for each := range ordered(looks, concurrency, func(look GuestReader) seen {
-			guest, _, err := look(ctx)
+		for each := range ordered(readers, concurrency, func(reader GuestReader) seen {
+			guest, _, err := reader(ctx)
 			return seen{guest, err}
 		}) {
 			if !yield(each.guest, each.err) {
@@ -202,12 +202,12 @@ type UnreadGuest struct {
 // UIDs returns the marker UIDs of the guests of a kind in the range, and the guests whose nodes did
 // not respond.
 func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, kind guestconfig.Kind) (uids map[string]bool, unread []UnreadGuest, err error) {
-	looks, err := GuestReaders(ctx, client, bounds, Filter{}, kind)
+	readers, err := GuestReaders(ctx, client, bounds, Filter{}, kind)
 	if err != nil {
 		return nil, nil, err
 	}
 	uids = map[string]bool{}
-	for guest, err := range Read(ctx, looks) {
+	for guest, err := range Read(ctx, readers) {
 		switch {
 		case apierrors.IsUnavailable(err) && ctx.Err() == nil:
 			unread = append(unread, UnreadGuest{guest.Node, err})
@@ -233,6 +233,6 @@ func (f Filter) hasName(name string) bool {
 }
 
 func (f Filter) hasTags(tags string) bool {
-	held := codec.SplitList(tags)
-	return !slices.ContainsFunc(f.Tags, func(wanted string) bool { return !slices.Contains(held, wanted) })
+	actual := codec.SplitList(tags)
+	return !slices.ContainsFunc(f.Tags, func(wanted string) bool { return !slices.Contains(actual, wanted) })
 }

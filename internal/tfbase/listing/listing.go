@@ -88,7 +88,7 @@ func (s Search) Stream(ctx context.Context, req list.ListRequest, stream *list.L
 			return
 		}
 		sent := int64(0)
-		for result := range ordered(candidates, window(req.Limit), func(look Candidate) *list.ListResult { return s.result(ctx, req, look) }) {
+		for result := range ordered(candidates, window(req.Limit), func(candidate Candidate) *list.ListResult { return s.result(ctx, req, candidate) }) {
 			if result == nil {
 				continue
 			}
@@ -98,7 +98,8 @@ func (s Search) Stream(ctx context.Context, req list.ListRequest, stream *list.L
 			if result.Identity == nil {
 				continue // Warnings do not count toward the limit.
 			}
-			if sent++; req.Limit > 0 && sent >= req.Limit {
+			sent++
+			if req.Limit > 0 && sent >= req.Limit {
 				return
 			}
 		}
@@ -106,8 +107,8 @@ func (s Search) Stream(ctx context.Context, req list.ListRequest, stream *list.L
 }
 
 // result returns the list result for a candidate, or nil if it is not listed.
-func (s Search) result(ctx context.Context, req list.ListRequest, look Candidate) *list.ListResult {
-	item, err := look(ctx)
+func (s Search) result(ctx context.Context, req list.ListRequest, candidate Candidate) *list.ListResult {
+	item, err := candidate(ctx)
 	switch {
 	case isGap(err) && ctx.Err() == nil:
 		result := list.ListResult{}

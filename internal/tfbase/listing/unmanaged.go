@@ -33,11 +33,11 @@ func GuestAttributes() map[string]schema.Attribute {
 
 // unmanagedCandidates returns candidates for the guests without a marker. A guest that cannot be
 // adopted yields a warning.
-func unmanagedCandidates(looks []GuestReader) []Candidate {
-	candidates := make([]Candidate, len(looks))
-	for i, look := range looks {
+func unmanagedCandidates(readers []GuestReader) []Candidate {
+	candidates := make([]Candidate, len(readers))
+	for i, reader := range readers {
 		candidates[i] = func(ctx context.Context) (*Item, error) {
-			guest, _, err := look(ctx)
+			guest, _, err := reader(ctx)
 			if err != nil || !guest.unmanaged {
 				return nil, err
 			}

@@ -234,7 +234,8 @@ func (s Source) limited(ctx context.Context, stream io.Reader) io.Reader {
 			return 0, &ReadError{ctx.Err()}
 		}
 		n, err := stream.Read(p)
-		if read += int64(n); read > s.MaxBytes {
+		read += int64(n)
+		if read > s.MaxBytes {
 			return 0, s.tooLarge()
 		}
 		return n, err
