@@ -94,6 +94,8 @@ type checker struct {
 	findings              map[hcl.Range]Finding
 	checked               map[checked]bool
 	decoyNames, readNames map[string]bool
+	// advice has the right names by the path of the wrong one, since finding them is slow.
+	advice map[string]string
 }
 
 type checked struct {
@@ -104,7 +106,7 @@ type checked struct {
 func newChecker(config *Config) *checker {
 	return &checker{
 		tracer:   tracer{config: config, found: map[traced][]located{}, instances: map[instance]*instance{}},
-		findings: map[hcl.Range]Finding{}, checked: map[checked]bool{}, decoyNames: map[string]bool{},
+		findings: map[hcl.Range]Finding{}, checked: map[checked]bool{}, decoyNames: map[string]bool{}, advice: map[string]string{},
 	}
 }
 
@@ -157,7 +159,11 @@ func (c *checker) checkAttribute(value located, owner, name string, attribute At
 			case known:
 				c.checkAttribute(located{entry.ValueExpr, each.env}, path, key, inner)
 			default:
-				c.report(entry.KeyExpr.Range(), Dropped, dropped(path, key)+c.rightName(path, key, attribute.Nested))
+				wrong := path + "." + key
+				if c.advice[wrong] == "" {
+					c.advice[wrong] = c.rightName(path, key, attribute.Nested)
+				}
+				c.report(entry.KeyExpr.Range(), Dropped, dropped(path, key)+c.advice[wrong])
 			}
 		}
 	}

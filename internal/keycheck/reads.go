@@ -98,7 +98,7 @@ func (r *reads) checkSteps(values []located, steps hcl.Traversal) {
 		value, ours := each.node.(*attributeValue)
 		switch {
 		case ours && !value.attribute.Collection && value.attribute.Nested[name].Decoy != "":
-			message = value.path + "." + name + " is always null. " + value.attribute.Nested[name].Decoy
+			message = value.path + "." + name + " is always null: " + value.attribute.Nested[name].Decoy
 		case ours || entryOf(each.node, name) != nil: // The name may have a value.
 			return
 		}

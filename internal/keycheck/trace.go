@@ -10,7 +10,7 @@ import (
 // The limits of a check. Beyond them a value counts as unknown.
 const (
 	maxDepth = 1000
-	maxSteps = 5_000_000
+	maxSteps = 1_000_000
 )
 
 // tracer follows a value back to the objects, tuples and for expressions that it is written as,

@@ -35,6 +35,7 @@ type model struct {
 	FenceScope    *fenceScopeModel `tfsdk:"fence_scope"`
 
 	ReportInherited *bool `tfsdk:"report_inherited_values"`
+	CheckKeys       *bool `tfsdk:"check_keys"`
 }
 
 type vmidRangeModel struct {

@@ -38,6 +38,8 @@ type proxmoxProvider struct {
 	commandPID int
 	// transport is nil for the network.
 	transport http.RoundTripper
+	// module is nil unless the CLI started this process, in the root module's directory.
+	module *rootModule
 }
 
 var (
@@ -66,7 +68,14 @@ func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 
 // ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each alias.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
-	return server.Serve(ctx, &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid()})
+	return serveIn(ctx, ".", &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid()})
+}
+
+// serveIn returns the server of a provider that checks the root module in dir.
+func serveIn(ctx context.Context, dir string, p *proxmoxProvider) tfprotov6.ProviderServer {
+	p.module = &rootModule{dir: dir}
+	p.module.server = server.Serve(ctx, p)
+	return p.module.server
 }
 
 // Metadata sets the provider's version and its name, which prefixes all type names.
@@ -85,6 +94,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	resp.EphemeralResourceData = data
 	resp.ListResourceData = data
 
+	p.warnOfKeys(ctx, req, &resp.Diagnostics)
 	data.Unknown = unknownAttributes(req.Config, &resp.Diagnostics)
 	if len(data.Unknown) > 0 {
 		if req.ClientCapabilities.DeferralAllowed {

@@ -40,6 +40,11 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 				MarkdownDescription: "Whether `proxmox_vm` and `proxmox_container` also report the settings that your configuration omits, such as a `memory.mib` inherited from the template. " +
 					"These values never cause a diff, but make the plan of a new guest longer. Defaults to `false`, which leaves them null. Environment: `PROXMOX_REPORT_INHERITED_VALUES`.",
 			},
+			checkKeysAttribute: schema.BoolAttribute{
+				Optional: true,
+				MarkdownDescription: "Whether each plan and apply reads the configuration's files, and warns of the unknown keys inside `{ }` that Terraform and OpenTofu drop. " +
+					"Defaults to `true`. Environment: `PROXMOX_CHECK_KEYS`.",
+			},
 			"insecure": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Skip TLS certificate verification, with a warning in each run. Defaults to `false`. Conflicts with `ca_file`, `ca_pem` and `tls_fingerprint`. " +

@@ -1,0 +1,91 @@
+package provider
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/provider"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"terraform-provider-proxmox/internal/convert/mapping"
+	"terraform-provider-proxmox/internal/keycheck"
+	"terraform-provider-proxmox/internal/server/replan"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+const (
+	checkKeysAttribute = "check_keys"
+	checkKeysVariable  = "PROXMOX_CHECK_KEYS"
+	// maxKeysText keeps the list in a warning below the length at which a message is cut.
+	maxKeysText = 10_000
+)
+
+// rootModule is the configuration that the CLI runs.
+type rootModule struct {
+	dir string
+	// server has the schemas as the CLI sees them, with decoys.
+	server tfprotov6.ProviderServer
+}
+
+// warnOfKeys warns of the keys that the CLI drops, and of references to decoys. It needs no other
+// setting, so it also runs while those are unknown.
+func (p *proxmoxProvider) warnOfKeys(ctx context.Context, req provider.ConfigureRequest, diags *diag.Diagnostics) {
+	var configured types.Bool
+	diags.Append(req.Config.GetAttribute(ctx, path.Root(checkKeysAttribute), &configured)...)
+	check := root(checkKeysAttribute, checkKeysVariable, nil)
+	if !configured.IsUnknown() {
+		check = root(checkKeysAttribute, checkKeysVariable, boolText(configured.ValueBoolPointer()))
+	}
+	fill(p.env, check)
+	if turnedOff := check.isSet() && !check.readBool(diags); turnedOff || p.module == nil {
+		return
+	}
+	findings, err := p.checkKeys(ctx, req.TerraformVersion)
+	if err != nil { // The CLI reports an invalid file, and a saved plan may be applied without any.
+		tfbase.Log(ctx, "The keys of the configuration are not checked", map[string]any{"reason": err.Error()})
+		return
+	}
+	const turnOff = "\nTo turn this check off, set " + checkKeysAttribute + " = false in the provider block."
+	if list := listOf(findings, keycheck.Dropped); list != "" {
+		diags.AddWarning("Unknown keys have no effect", list+"\nRename or remove each key."+turnOff)
+	}
+	if list := listOf(findings, keycheck.ReadsDecoy); list != "" {
+		diags.AddWarning("References to unsupported attributes are null", list+turnOff)
+	}
+}
+
+func (p *proxmoxProvider) checkKeys(ctx context.Context, cliVersion string) ([]keycheck.Finding, error) {
+	schema, err := keycheck.ReadSchema(ctx, p.module.server)
+	if err != nil {
+		return nil, err
+	}
+	_, source, _ := strings.Cut(Address, "/")
+	dataDir, _ := p.env("TF_DATA_DIR")
+	return keycheck.Check(p.module.dir, keycheck.Options{
+		Source: source, Schema: schema, NewNames: mapping.NewNames, DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion),
+	})
+}
+
+// listOf returns a line for each finding of a kind. They share one warning, because the CLI shows only
+// the first of those with the same summary, and it does not wrap an indented line.
+func listOf(findings []keycheck.Finding, kind keycheck.Kind) string {
+	var list strings.Builder
+	omitted := 0
+	for _, finding := range findings {
+		switch {
+		case finding.Kind != kind:
+		case list.Len() > maxKeysText:
+			omitted++
+		default:
+			fmt.Fprintf(&list, "  %s\n", finding)
+		}
+	}
+	if omitted > 0 {
+		fmt.Fprintf(&list, "  and %d more, which `pveconvert -check .` lists\n", omitted)
+	}
+	return list.String()
+}
