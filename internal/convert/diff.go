@@ -15,13 +15,17 @@ import (
 
 const hidden = "(sensitive)"
 
-const secretWords = `(?:passw(?:or)?d|secret|token|private_key|client_key|encryption_key|hmac_key|ticket|otp|headers)(?:_wo|_hash)?` //nolint:gosec // These are names of attributes.
+const secretWords = `(?:passw(?:or)?ds?|passphrase|_pass|_pwd|psk|secrets?|tokens?|credentials?|signature|ticket|otp|headers|environment_variables|` +
+	`(?:private|client|encryption|hmac|api|access|secret|auth|license|signing|shared|master)[_-]?key|(?-i:_KEY))(?:_wo|_hash)?`
 
 var (
 	secretName = regexp.MustCompile(`(?i)` + secretWords + `$`)
 	// secretLine matches a secret in a comment, a script or cloud-init data.
 	secretLine = regexp.MustCompile(`(?i)(` + secretWords + `["']?\s*(?:=\s*["']|:\s+|=))([^\s"'$][^"\n]*)`)
-	userInURL  = regexp.MustCompile(`(://[^/\s:@"]+:)[^/\s@"]+@`)
+	// userInURL matches a user with a password, which may have a slash, or a token in the user's place.
+	userInURL = regexp.MustCompile(`(://[^/\s:@"]+:)[^\s"]+@|(://)[^/\s:"]+@`)
+	// queryInURL matches what may be a signature, also after a host that is a variable.
+	queryInURL = regexp.MustCompile(`(/[^\s"?]*\?)[\w.%-]+(?:=(?:\$\{[^}]*\}|[^\s"])*)?`)
 	literal    = regexp.MustCompile(`"|(^|\s)[0-9]{2}`)
 	longNumber = regexp.MustCompile(`\b[0-9]{4,}\b`)
 )
@@ -72,6 +76,9 @@ func (s secretFinder) search(m *module, f *file, node hclsyntax.Expression, secr
 	case *hclsyntax.ObjectConsExpr:
 		for _, each := range n.Items {
 			name, _ := keyOf(each)
+			if text := f.source(each.ValueExpr.Range()); secret && strings.HasPrefix(text, `"`) {
+				s.texts[`"`+name+"="+text[1:]] = true // A container's environment becomes a list.
+			}
 			s.search(m, f, each.ValueExpr, secret || secretName.MatchString(name))
 		}
 		return
@@ -136,7 +143,8 @@ func (r *Result) mask(line string) string {
 		}
 		return digits
 	})
-	return userInURL.ReplaceAllString(secretLine.ReplaceAllString(line, "${1}"+hidden), "${1}"+hidden+"@")
+	line = queryInURL.ReplaceAllString(line, "${1}"+hidden)
+	return userInURL.ReplaceAllString(secretLine.ReplaceAllString(line, "${1}"+hidden), "${1}${2}"+hidden+"@")
 }
 
 // Diff returns the changes as a unified diff without context, in which secrets are hidden.

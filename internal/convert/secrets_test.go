@@ -1,0 +1,37 @@
+package convert_test
+
+import (
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/convert"
+)
+
+func TestSignaturesAndKeysAreNotPrinted(t *testing.T) {
+	t.Parallel()
+	download := func(name, url string) string {
+		return strings.Replace(block("@download_file", name, `content_type = "iso"; datastore_id = "local"; node_name = "a"; url = "URL"`), "URL", url, 1)
+	}
+	got := run(t, tree{
+		"main.tf": requiring("bpg/proxmox") +
+			download("a", "https://example.com/visible.iso?X-Amz-Date=1&X-Amz-Signature=hunter1") +
+			download("b", `${var.mirror}/a.iso?se=${var.until}&sig=hunter2`) +
+			download("c", "https://hunter3@example.com/a.iso") +
+			download("d", "https://ann:hunter4/hunter5@example.com/a.iso") +
+			block("@container", "a", `environment_variables = {; API_KEY = "hunter6"; DATABASE = "hunter7"; }`) +
+			block("@container", "b", `environment_variables = { DSN = "hunter8" }`) +
+			block("@vm", "a", `name = "a"; provisioner "local-exec" {; command = "x ${self.vm_id} --api-key=hunter9"; `+
+				`environment = { ID = self.vm_id, STRIPE_KEY = "hunter10", db_pass = "hunter11" }; }`),
+	}, options(""))
+	expect(t, got.diff+got.report, "!hunter", "https://example.com/visible.iso?(sensitive)")
+	expect(t, got.files["main.tf"], "Signature=hunter1", "hunter7")
+}
+
+func TestDeepNestingIsAnError(t *testing.T) {
+	t.Parallel()
+	deep := "a = " + strings.Repeat("(", 200_000) + "1" + strings.Repeat(")", 200_000)
+	_, err := convert.Convert(tree{"main.tf": "locals {\n" + deep + "\n}\n"}.write(t), options(""))
+	if err == nil || !strings.Contains(err.Error(), "main.tf:2: more than 2000 levels") {
+		t.Errorf("got %v, want an error that names the line", err)
+	}
+}
