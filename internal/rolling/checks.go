@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -27,12 +24,15 @@ type Checks struct {
 	Wait    func(ctx context.Context, config *guestconfig.Config) (bool, error)
 	// Command is run by the guest agent, and must exit with 0.
 	Command []string
-	// URL must respond to a GET with a 2xx status. CA, in PEM, replaces the system's roots for it.
+	// URL, with its placeholders filled, must respond to a GET with a 2xx status. CA, in PEM,
+	// replaces the system's roots for it.
 	URL, CA string
+	// ClientCertificate and ClientKey, in PEM, are presented to the URL.
+	ClientCertificate, ClientKey string
 }
 
 // Digest identifies the checks of a kind of guest. It is "" if there are none. Members with the
-// same digest can check each other.
+// same digest can check each other. It is stored as a tag, so its form must not change.
 func (c Checks) Digest(kind guestconfig.Kind) string {
 	if c.WaitFor == "" && len(c.Command) == 0 && c.URL == "" {
 		return ""
@@ -41,99 +41,122 @@ func (c Checks) Digest(kind guestconfig.Kind) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// notReadyError is the reason why a guest is not ready yet. It names neither the command, its
-// output nor the URL, which may contain secrets.
-type notReadyError string
+// forMember returns the checks that a guest of the given kind can run on another member, and
+// whether those are all that the other has. A URL works for both kinds of guest.
+func (c Checks) forMember(own guestconfig.Kind, other listing) (_ Checks, complete bool) {
+	kind := other.guest.GuestKind()
+	if kind == own && other.tags.Checks == c.Digest(kind) {
+		return c, true
+	}
+	c.WaitFor = ""
+	for _, wait := range waits {
+		theirs := c
+		theirs.WaitFor = wait
+		if other.tags.Checks == theirs.Digest(kind) {
+			return c, wait == ""
+		}
+	}
+	return Checks{}, other.tags.Checks == ""
+}
 
-func (e notReadyError) Error() string { return string(e) }
+// waits are the values of [Checks.WaitFor]. Members that differ only in it run each other's other checks.
+var waits = []string{"", "agent", "cloud-init", "addresses"}
 
-// run returns nil if the checks hold for a managed guest, a [notReadyError] if they may still come
+// notReadyError is the reason why a guest is not ready yet. It names the check that fails, but
+// neither the command, its output nor the URL, which may contain secrets.
+type notReadyError struct {
+	reason string
+	// unproven is set if the check could not be made, which tells nothing about the guest.
+	unproven bool
+}
+
+func (e *notReadyError) Error() string { return e.reason }
+
+func notReady(format string, args ...any) error {
+	return &notReadyError{reason: fmt.Sprintf(format, args...)}
+}
+
+// WaitResult describes a check of wait_for that does not hold. err is its error, or nil.
+func WaitResult(waitFor string, err error) string {
+	switch {
+	case err == nil:
+		return fmt.Sprintf("wait_for = %q does not hold", waitFor)
+	case apierrors.IsAgentUnavailable(err):
+		return fmt.Sprintf("wait_for = %q failed: %s", waitFor, reasonSilentAgent)
+	}
+	return fmt.Sprintf("wait_for = %q failed: %s", waitFor, err)
+}
+
+const reasonSilentAgent = "the guest agent does not respond"
+
+// showsIllness reports whether an error of [Checks.run] is the guest's own.
+func showsIllness(err error) bool {
+	var failed *proxmox.CloudInitError
+	var result *notReadyError
+	return errors.As(err, &failed) || errors.As(err, &result) && !result.unproven
+}
+
+// run returns nil if the checks hold for a managed guest, a [*notReadyError] if they may still come
 // to hold, and any other error if waiting is of no use.
 func (c Checks) run(parent context.Context, client *proxmox.Client, guest proxmox.Guest) error {
 	ctx, cancel := context.WithTimeout(parent, checkTimeout)
 	defer cancel()
-	err := c.runAll(ctx, client, guest)
+	check, err := c.runAll(ctx, client, guest)
 	var failed *proxmox.CloudInitError
-	var reason notReadyError
+	var result *notReadyError
 	switch {
 	case err != nil && parent.Err() != nil:
 		return parent.Err()
-	case err == nil, errors.As(err, &reason), errors.As(err, &failed), apierrors.IsPermission(err), errors.Is(err, errUnmanaged):
+	case err == nil, errors.As(err, &result), errors.As(err, &failed), apierrors.IsPermission(err), errors.Is(err, errUnmanaged):
 		return err
+	case check == "":
+		return &notReadyError{reason: err.Error(), unproven: true}
 	case ctx.Err() != nil:
-		return notReadyError(fmt.Sprintf("its checks timed out after %s", checkTimeout))
+		return notReady("%s timed out after %s", check, checkTimeout)
 	case apierrors.IsAgentUnavailable(err):
-		return notReadyError("its guest agent does not respond")
+		return notReady("%s failed: %s", check, reasonSilentAgent)
 	}
-	return notReadyError(err.Error())
+	return &notReadyError{reason: fmt.Sprintf("%s failed: %s", check, err), unproven: true}
 }
 
 // errUnmanaged reports a guest that has a group's tag but no marker, such as a copy of a member.
 var errUnmanaged = errors.New("the guest is not managed by this provider")
 
-func (c Checks) runAll(ctx context.Context, client *proxmox.Client, guest proxmox.Guest) error {
+// runAll returns the first check that fails, which is "" if the guest does not run or cannot be read.
+func (c Checks) runAll(ctx context.Context, client *proxmox.Client, guest proxmox.Guest) (check string, _ error) {
 	target, err := client.Gate.ProbeManaged(ctx, guest)
 	var refused *proxmox.OwnershipError
 	if errors.As(err, &refused) && (refused.Ownership.Lost() || refused.Ownership == proxmox.Damaged) {
-		return fmt.Errorf("%w: %w", errUnmanaged, err)
+		return "", fmt.Errorf("%w: %w", errUnmanaged, err)
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
 	config := target.Config()
 	switch status, err := client.Status(ctx, config.Kind, config.Node, config.VMID); {
 	case err != nil:
-		return err
+		return "", err
 	case !status.Running():
-		return notReadyError("it is stopped")
+		return "", notReady("it is stopped")
 	case status.Paused():
-		return notReadyError("it is paused")
+		return "", notReady("it is paused")
 	}
 	if c.WaitFor != "" {
+		check = fmt.Sprintf("wait_for = %q", c.WaitFor)
 		if holds, err := c.Wait(ctx, config); err != nil || !holds {
-			return cmp.Or[error](err, notReadyError(fmt.Sprintf("wait_for = %q does not hold", c.WaitFor)))
+			return check, cmp.Or(err, notReady("%s", WaitResult(c.WaitFor, nil)))
 		}
 	}
 	if len(c.Command) > 0 {
 		switch exit, err := client.VMs.ProbeCommand(ctx, target, c.Command); {
 		case err != nil:
-			return err
+			return "ready_command", err
 		case exit.Code != 0:
-			return notReadyError(fmt.Sprintf("ready_command exited with %d", exit.Code))
+			return "ready_command", notReady("ready_command exited with %d", exit.Code)
 		}
 	}
 	if c.URL != "" {
-		return c.get(ctx)
+		return "ready_url", c.get(ctx, client, config)
 	}
-	return nil
-}
-
-// get requests the URL through a client of its own, which has none of PVE's credentials, headers or
-// trust, and follows no redirect.
-func (c Checks) get(ctx context.Context) error {
-	trust := &tls.Config{MinVersion: tls.VersionTLS12}
-	if c.CA != "" {
-		trust.RootCAs = x509.NewCertPool()
-		trust.RootCAs.AppendCertsFromPEM([]byte(c.CA))
-	}
-	const urlTimeout = 5 * time.Second
-	client := &http.Client{
-		Timeout:       urlTimeout,
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL, nil)
-	if err != nil {
-		return notReadyError("ready_url is not a valid URL")
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		// The error is always a url.Error, which would repeat the URL with its secrets.
-		return notReadyError("ready_url failed: " + errors.Unwrap(err).Error())
-	}
-	defer response.Body.Close()
-	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusMultipleChoices {
-		return notReadyError(fmt.Sprintf("ready_url responded with status %d", response.StatusCode))
-	}
-	return nil
+	return "", nil
 }

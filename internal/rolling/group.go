@@ -4,15 +4,15 @@
 // PVE has the membership, and which member an update left not ready, as tags ([records.FleetTags]),
 // so that a later run knows both. A [Run] has what this process is doing to the members.
 //
+// Readiness is a fact of the moment: all members are checked before and after every turn.
+//
 // The CLI runs a limited number of updates at once. So a member only ever waits for one whose
 // update is running and does not wait for it in turn. If it is blocked by any other, it fails.
 package rolling
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -23,9 +23,14 @@ import (
 type Policy struct {
 	Group          string
 	MaxUnavailable int
+	// Name is the guest's name, by which waiting members are ordered.
+	Name string
 	// Pause is how long a member must be ready before its turn ends.
-	Pause  time.Duration
-	Checks Checks
+	Pause time.Duration
+	// ReadyTimeout is how long it may take to become ready. If it is 0, the update's timeout applies.
+	ReadyTimeout time.Duration
+	Checks       Checks
+	Hooks        Hooks
 }
 
 // Run contains the groups of one apply. The zero value is ready to use.
@@ -52,8 +57,16 @@ type group struct {
 	mu sync.Mutex
 	// active contains the members whose create or update is running, by VMID.
 	active map[int]*Member
-	// ready is the set of members whose checks have held in this run.
+	// joined has the checks of each member that this run has created or updated, or still does.
+	joined map[int]Checks
+	// lastJoin is when the last of them joined.
+	lastJoin time.Time
+	// ready is the set of members whose latest checks in this run have held. No turn is given on it.
 	ready map[int]bool
+	// served contains the members whose turn has ended in this run.
+	served map[int]proxmox.Guest
+	// ill contains those of them that have failed their checks since.
+	ill map[int]Obstacle
 	// unmanaged is the set of guests that have the group's tag but no marker, such as copies.
 	unmanaged map[int]bool
 	// starting has, for each member that this run started without checking it, when it has to be ready.
@@ -70,25 +83,43 @@ type group struct {
 	changed chan struct{}
 }
 
-// Join registers a member's create, update or destroy, which must end with [Member.Leave]. name describes
-// the guest, and log receives who waits for whom.
-func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, name string, log func(string)) *Member {
+// Join registers a member's create or update, which must end with [Member.Leave]. deadline is its
+// context, and log receives who waits for whom, and for which check.
+func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, deadline *Deadline, log func(string)) *Member {
+	g := r.groupNamed(policy.Group)
+	m := &Member{
+		Policy: policy, client: client, group: g, guest: guest, deadline: deadline, log: log,
+		name: proxmox.NameGuest(guest.GuestKind(), guest.VMID, policy.Name, ""), watch: nodeWatch{down: make(chan struct{})},
+	}
+	g.update(func() {
+		g.active[guest.VMID], g.joined[guest.VMID], g.lastJoin, m.isLate = m, policy.Checks, client.Clock.Now(), g.proceeding
+	})
+	return m
+}
+
+// Depart registers a member that is being destroyed or stopped for good. It counts as unavailable
+// while it has the group's tag, so the others wait until done is called.
+func (r *Run) Depart(policy Policy, guest proxmox.Guest) (done func()) {
+	g := r.groupNamed(policy.Group)
+	m := &Member{Policy: policy, group: g, guest: guest, name: proxmox.NameGuest(guest.GuestKind(), guest.VMID, policy.Name, "")}
+	g.update(func() { g.active[guest.VMID] = m })
+	return m.Leave
+}
+
+func (r *Run) groupNamed(name string) *group {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.groups == nil {
 		r.groups = map[string]*group{}
 	}
-	g := r.groups[policy.Group]
-	if g == nil {
-		g = &group{
+	if r.groups[name] == nil {
+		r.groups[name] = &group{
 			deciding: make(chan struct{}, 1), changed: make(chan struct{}),
-			active: map[int]*Member{}, ready: map[int]bool{}, unmanaged: map[int]bool{}, starting: map[int]time.Time{},
+			active: map[int]*Member{}, joined: map[int]Checks{}, ready: map[int]bool{}, served: map[int]proxmox.Guest{},
+			ill: map[int]Obstacle{}, unmanaged: map[int]bool{}, starting: map[int]time.Time{},
 		}
-		r.groups[policy.Group] = g
 	}
-	m := &Member{Policy: policy, client: client, group: g, guest: guest, name: name, log: log}
-	g.update(func() { g.active[guest.VMID] = m })
-	return m
+	return r.groups[name]
 }
 
 // update changes the group, and wakes the members that wait.
@@ -98,6 +129,15 @@ func (g *group) update(change func()) {
 	change()
 	close(g.changed)
 	g.changed = make(chan struct{})
+}
+
+// halt records a failure, unless there is an earlier one. The caller holds the lock.
+func (g *group) halt(failure Obstacle) {
+	delete(g.ready, failure.VMID)
+	failure.Failed = true
+	if g.failure == nil {
+		g.failure = &failure
+	}
 }
 
 // withTurn returns the names of the members that have a turn, sorted. The caller holds the lock.
@@ -121,34 +161,4 @@ func (g *group) decide(ctx context.Context, step func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// Obstacle is a member that keeps others from going down.
-type Obstacle struct {
-	VMID         int
-	Name, Reason string
-	// Failed is set if an update left it not ready or was rolled back. That halts the group,
-	// whatever max_unavailable is.
-	Failed bool
-}
-
-func (o Obstacle) String() string { return o.Name + ": " + o.Reason }
-
-// HaltedError reports that a member was not taken down.
-type HaltedError struct {
-	Group          string
-	MaxUnavailable int
-	Obstacles      []Obstacle
-}
-
-func (e *HaltedError) Error() string {
-	lines := make([]string, len(e.Obstacles))
-	for i, obstacle := range e.Obstacles {
-		lines[i] = "  " + obstacle.String()
-	}
-	why := fmt.Sprintf("only %d of its members may be unavailable at a time", e.MaxUnavailable)
-	if slices.ContainsFunc(e.Obstacles, func(o Obstacle) bool { return o.Failed }) {
-		why = "a member's update has failed"
-	}
-	return fmt.Sprintf("The group %q is halted, because %s:\n\n%s", e.Group, why, strings.Join(lines, "\n"))
 }

@@ -2,7 +2,6 @@ package rolling
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +21,8 @@ const (
 	pollInterval = 500 * time.Millisecond
 )
 
-// Member is one guest's create or update.
+// Member is one guest's create or update. Time that it spends on the others does not count against
+// its timeout.
 type Member struct {
 	Policy
 	// Source is a digest of what the update reinstalls the guest from, or "". If another member was
@@ -32,93 +32,143 @@ type Member struct {
 	// get the tag of a renamed group one by one.
 	Former string
 
-	client *proxmox.Client
-	group  *group
-	guest  proxmox.Guest
-	name   string
-	log    func(string)
-	// phase is guarded by the group's lock.
+	client   *proxmox.Client
+	group    *group
+	guest    proxmox.Guest
+	name     string
+	deadline *Deadline
+	log      func(string)
+	watch    nodeWatch
+	// listed is the group as it was when the member last read it.
+	listed map[int]listing
+	// unhealthy is set if the member runs, but failed its checks before its turn.
+	unhealthy bool
+	// hasFailed is set once it has halted the group.
+	hasFailed bool
+	// readyBy is when its ready_timeout ends, or zero if that has not started.
+	readyBy time.Time
+
+	// The other members read the rest, under the group's lock.
 	phase phase
-	// unhealthy is set if the member runs, but failed its checks before its turn. checked is set
-	// once they were run.
-	checked, unhealthy bool
+	// checked is set once its own checks were run.
+	checked bool
+	// wantsTurn is set from when its update is known to need a turn until it gets one.
+	wantsTurn bool
+	// isLate is set if its update started after the group's first turn.
+	isLate bool
+	// blockers are the VMIDs of the obstacles that it waits for.
+	blockers []int
 }
 
 // verdict is what a member found when it asked for a turn.
 type verdict struct {
 	// stopped is set if the member is not running, and so needs no turn.
 	stopped bool
+	// delay is how long to wait before asking again.
+	delay time.Duration
 	// awaits names the members to wait for. Without any, obstacles block the member for good.
 	awaits    []string
 	obstacles []Obstacle
 }
 
-// Admit returns a [*HaltedError] if the member cannot get a turn. An update calls it before it
-// changes anything. It does not wait for members that have a turn.
+func (v verdict) grants() bool {
+	return !v.stopped && v.delay <= 0 && len(v.awaits)+len(v.obstacles) == 0
+}
+
+// describe tells what the member waits for, or "".
+func (v verdict) describe() string {
+	var all []string
+	for _, obstacle := range v.obstacles {
+		all = append(all, fmt.Sprintf("%s (%s)", obstacle.Name, obstacle.Reason))
+	}
+	if len(all) == 0 {
+		all = v.awaits
+	}
+	return strings.Join(all, ", ")
+}
+
+// Admit returns a [*HaltedError] if the member cannot get a turn. An update that needs one calls it
+// before it changes anything. It does not wait for members that have a turn.
 func (m *Member) Admit(ctx context.Context) error {
-	m.group.mu.Lock()
-	moving := m.group.proceeding && m.group.failure == nil
-	m.group.mu.Unlock()
-	if moving {
-		return nil
+	g := m.group
+	g.mu.Lock()
+	m.wantsTurn = true
+	moving := g.proceeding && g.failure == nil
+	g.mu.Unlock()
+	if _, err := m.Checks.TLSConfig(); err != nil || moving {
+		return err
 	}
 	_, err := m.ask(ctx, false)
 	return err
 }
 
 // TakeTurn waits until the member may go down, or returns a [*HaltedError]. taken is false if the
-// member is stopped. The caller then tags it as not ready, and calls [Member.Confirm].
+// member is stopped. The caller then tags it as not ready, and calls [Member.BeginTurn].
 func (m *Member) TakeTurn(ctx context.Context) (taken bool, _ error) {
+	if _, err := m.Checks.TLSConfig(); err != nil {
+		return false, err
+	}
 	stopped, err := m.ask(ctx, true)
 	return err == nil && !stopped, err
 }
 
 // ask reads the group until the member may go down or never will.
 func (m *Member) ask(ctx context.Context, takes bool) (stopped bool, _ error) {
+	defer m.deadline.Suspend()()
 	g, logged := m.group, ""
-	m.enter(waiting)
+	g.update(func() { m.phase, m.wantsTurn = waiting, true })
 	for {
 		var v verdict
 		var changed <-chan struct{}
 		err := g.decide(ctx, func() (err error) {
-			if v, changed, err = m.judge(ctx); err == nil && takes && !v.stopped && len(v.awaits)+len(v.obstacles) == 0 {
-				g.update(func() { m.phase, g.proceeding, g.graceEnd = down, true, time.Time{} })
+			v, changed, err = m.judge(ctx, takes)
+			m.setBlockers(v.obstacles)
+			if err == nil && takes && v.grants() {
+				g.update(func() { m.phase, m.wantsTurn, g.proceeding, g.graceEnd = down, false, true, time.Time{} })
 				m.log(fmt.Sprintf("%s has its turn in the group %q", m.name, m.Group))
 			}
 			return err
 		})
-		switch awaits := strings.Join(v.awaits, ", "); {
-		case err != nil:
-		case awaits != "" && (takes || len(v.obstacles) > 0):
-			if awaits != logged {
-				m.log(fmt.Sprintf("%s waits for %s in the group %q", m.name, awaits, m.Group))
-			}
-			logged = awaits
-			select {
-			case <-changed:
-				continue
-			case <-ctx.Done():
-				err = ctx.Err()
-			}
-		case m.awaitsStart(v.obstacles):
-			if err = m.client.Clock.Sleep(ctx, startInterval); err == nil {
+		waits := takes && len(v.awaits) > 0 || len(v.obstacles) > 0
+		if what := v.describe(); waits && what != logged {
+			logged = what
+			m.log(fmt.Sprintf("%s waits for %s in the group %q", m.name, what, m.Group))
+		}
+		if err == nil && (waits || v.delay > 0) {
+			if err = m.await(ctx, v, changed); err == nil {
 				continue
 			}
-		case len(v.obstacles) > 0 && m.inGrace():
-			if err = m.client.Clock.Sleep(ctx, 2*pollInterval); err == nil {
-				continue
-			}
-		case len(v.obstacles) > 0:
-			err = &HaltedError{Group: m.Group, MaxUnavailable: m.MaxUnavailable, Obstacles: v.obstacles}
 		}
 		if err != nil || v.stopped || !takes {
-			m.enter(working)
+			g.update(func() { m.phase, m.blockers, m.wantsTurn = working, nil, err == nil && !v.stopped })
 		}
 		return v.stopped, err
 	}
 }
 
-func (m *Member) enter(next phase) { m.group.update(func() { m.phase = next }) }
+// await waits until a verdict may be different, or returns a [*HaltedError] if it will not be.
+func (m *Member) await(ctx context.Context, v verdict, changed <-chan struct{}) error {
+	switch {
+	case v.delay > 0:
+		return m.client.Clock.Sleep(ctx, v.delay)
+	case len(v.awaits) > 0:
+		select {
+		case <-changed:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	case m.awaitsStart(v.obstacles):
+		return m.client.Clock.Sleep(ctx, startInterval)
+	case m.inGrace():
+		return m.client.Clock.Sleep(ctx, 2*pollInterval)
+	}
+	return m.halted(v.obstacles)
+}
+
+func (m *Member) halted(obstacles []Obstacle) error {
+	return &HaltedError{Group: m.Group, MaxUnavailable: m.MaxUnavailable, Obstacles: obstacles}
+}
 
 // awaitsStart reports whether an obstacle is a member that this run has started, and that may still
 // become ready.
@@ -126,8 +176,7 @@ func (m *Member) awaitsStart(obstacles []Obstacle) bool {
 	g, now := m.group, m.client.Clock.Now()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return !slices.ContainsFunc(obstacles, func(o Obstacle) bool { return o.Failed }) &&
-		slices.ContainsFunc(obstacles, func(o Obstacle) bool { return now.Before(g.starting[o.VMID]) })
+	return !anyFailed(obstacles) && slices.ContainsFunc(obstacles, func(o Obstacle) bool { return now.Before(g.starting[o.VMID]) })
 }
 
 // Started gives a member that was started without a turn, such as a new one, up to timeout to become
@@ -150,143 +199,104 @@ func (m *Member) inGrace() bool {
 }
 
 // judge decides whether the member may go down now. changed is closed when that may be different.
-func (m *Member) judge(ctx context.Context) (v verdict, changed <-chan struct{}, _ error) {
+// With takes, the member keeps to the order, and all others are checked again.
+func (m *Member) judge(ctx context.Context, takes bool) (v verdict, changed <-chan struct{}, err error) {
 	g := m.group
 	g.mu.Lock()
-	turns, outside, changed := g.withTurn(), g.outside, g.changed
+	turns, outside, ahead, changed := g.withTurn(), g.outside, g.ahead(m), g.changed
 	g.mu.Unlock()
-	if m.checked && len(turns) > 0 && len(turns)+outside >= m.MaxUnavailable {
-		return verdict{awaits: turns}, changed, nil // There is no need to ask PVE.
+	switch { // There may be no need to ask PVE.
+	case m.checked && len(turns) > 0 && len(turns)+outside >= m.MaxUnavailable:
+		return verdict{awaits: turns}, changed, nil
+	case m.checked && takes && len(ahead) > 0:
+		return verdict{awaits: ahead}, changed, nil
 	}
-	listed, err := list(ctx, m.client, m.guest, m.Group, m.Former)
-	if err != nil {
-		return v, nil, fmt.Errorf("list the members of the group %q: %w", m.Group, err)
-	}
-	self := listed[m.guest.VMID]
-	if self.stopped {
-		return verdict{stopped: true}, nil, nil
-	}
-	if err := m.checkSelf(ctx); err != nil {
+	if err := m.readGroup(ctx); err != nil {
 		return v, nil, err
 	}
-	if m.unhealthy && self.tags.NotReady {
-		return verdict{}, nil, nil // The member that failed may always be changed.
+	if m.listed[m.guest.VMID].stopped {
+		return verdict{stopped: true}, nil, nil
 	}
-	obstacles := m.survey(ctx, listed)
+	if delay := m.gatheringLeft(m.listed); takes && delay > 0 {
+		return verdict{delay: delay}, nil, nil
+	}
+	if err := m.checkSelf(ctx); err != nil || m.isExempt() {
+		return v, nil, err
+	}
+	v = m.weigh(m.survey(ctx, m.listed, doubtful))
+	if takes && v.grants() {
+		g.mu.Lock()
+		v.awaits = g.ahead(m)
+		g.mu.Unlock()
+	}
+	if takes && v.grants() {
+		v = m.weigh(m.survey(ctx, m.listed, everyone))
+	}
+	return v, changed, ctx.Err()
+}
 
+func (m *Member) readGroup(ctx context.Context) error {
+	listed, err := list(ctx, m.client, m.guest, m.Group, m.Former)
+	if err != nil {
+		return fmt.Errorf("list the members of the group %q: %w", m.Group, err)
+	}
+	m.listed = listed
+	return nil
+}
+
+// isExempt reports whether the member is one that has failed, and so may always be changed.
+func (m *Member) isExempt() bool { return m.unhealthy && m.listed[m.guest.VMID].tags.NotReady }
+
+// weigh returns the verdict that follows from a survey.
+func (m *Member) weigh(obstacles []Obstacle) verdict {
+	g := m.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.failure != nil {
-		return verdict{obstacles: []Obstacle{*g.failure}}, changed, nil
+		return verdict{obstacles: []Obstacle{*g.failure}}
 	}
-	turns, g.outside = g.withTurn(), len(obstacles)
-	if len(turns)+len(obstacles) < m.MaxUnavailable && !slices.ContainsFunc(obstacles, func(o Obstacle) bool { return o.Failed }) {
-		return verdict{}, nil, nil
+	turns := slices.DeleteFunc(g.withTurn(), func(name string) bool { return name == m.name })
+	g.outside = len(obstacles)
+	if leavesRoom(obstacles, len(turns), m.MaxUnavailable) {
+		return verdict{}
 	}
 	for _, obstacle := range obstacles {
 		other := g.active[obstacle.VMID]
 		// A member that waits has been checked itself, unless it is the one to try a source first.
-		if other != nil && (other.phase == working || !other.checked || m.follows(listed[obstacle.VMID], self)) {
+		if other != nil && (other.phase == working || !other.checked || m.follows(m.listed[obstacle.VMID], m.listed[m.guest.VMID])) {
 			turns = append(turns, other.name)
 		}
 	}
-	return verdict{awaits: turns, obstacles: obstacles}, changed, nil
+	return verdict{awaits: turns, obstacles: obstacles}
 }
 
-// checkSelf runs the member's own checks, once.
+// checkSelf runs the member's own checks.
 func (m *Member) checkSelf(ctx context.Context) error {
-	if m.checked {
-		return nil
-	}
-	err := m.Checks.run(ctx, m.client, m.guest)
+	g := m.group
+	m.unhealthy = m.Checks.run(ctx, m.client, m.guest) != nil
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	m.group.update(func() { m.checked, m.unhealthy, m.group.ready[m.guest.VMID] = true, err != nil, err == nil })
-	return nil
-}
-
-// Confirm is called once the member is tagged as not ready. It returns a [*HaltedError] if another
-// process has taken a member down in the meantime.
-func (m *Member) Confirm(ctx context.Context) error {
-	tagged, err := listTagged(ctx, m.client, m.Group)
-	if err != nil || m.unhealthy {
-		return err
+	if !m.checked {
+		g.update(func() { m.checked = true })
 	}
-	g := m.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, other := range tagged {
-		if vmid := other.guest.VMID; other.tags.NotReady && g.active[vmid] == nil && !g.ready[vmid] && !g.unmanaged[vmid] && g.failure == nil {
-			obstacle := Obstacle{VMID: vmid, Name: other.name, Reason: "another apply is taking it down", Failed: true}
-			return &HaltedError{Group: m.Group, MaxUnavailable: m.MaxUnavailable, Obstacles: []Obstacle{obstacle}}
-		}
-	}
+	g.ready[m.guest.VMID] = !m.unhealthy
 	return nil
-}
-
-// NotReadyError reports that a member did not become ready.
-type NotReadyError struct {
-	// Reason is why the last check failed, and Err why the wait ended.
-	Reason string
-	Err    error
-}
-
-func (e *NotReadyError) Error() string {
-	if errors.Is(e.Err, context.DeadlineExceeded) {
-		return e.Reason
-	}
-	return e.Err.Error()
-}
-
-// Unwrap returns Err.
-func (e *NotReadyError) Unwrap() error { return e.Err }
-
-// AwaitReady waits until the member's checks have held for the pause without interruption.
-func (m *Member) AwaitReady(ctx context.Context) error {
-	var since time.Time
-	reason := notReadyError("it was not checked")
-	for {
-		err, wait := m.Checks.run(ctx, m.client, m.guest), pollInterval
-		now := m.client.Clock.Now()
-		switch {
-		case errors.As(err, &reason):
-			since = time.Time{}
-		case err != nil:
-			return &NotReadyError{Reason: string(reason), Err: err}
-		default:
-			if since.IsZero() {
-				since, reason = now, notReadyError(fmt.Sprintf("it has not been ready for %s", m.Pause))
-			}
-			const pauseInterval = 5 * time.Second
-			wait = min(pauseInterval, m.Pause-now.Sub(since))
-			if wait <= 0 {
-				return nil
-			}
-		}
-		if err := m.client.Clock.Sleep(ctx, wait); err != nil {
-			return &NotReadyError{Reason: string(reason), Err: err}
-		}
-	}
-}
-
-// EndTurn lets the next member go down. The member is ready, or was not taken down.
-func (m *Member) EndTurn() {
-	m.group.update(func() { m.phase, m.group.ready[m.guest.VMID] = working, true })
 }
 
 // Fail halts the group, because the member's update has left it not ready.
 func (m *Member) Fail(reason string) {
-	m.group.update(func() {
-		delete(m.group.ready, m.guest.VMID)
-		if m.group.failure == nil {
-			m.group.failure = &Obstacle{VMID: m.guest.VMID, Name: m.name, Reason: reason, Failed: true}
-		}
-	})
+	m.hasFailed = true
+	m.group.update(func() { m.group.halt(Obstacle{VMID: m.guest.VMID, Name: m.name, Reason: reason}) })
 }
 
 // Leave ends the member's create, update or destroy.
 func (m *Member) Leave() {
+	if m.watch.stop != nil {
+		m.watch.stop()
+	}
 	m.group.update(func() {
 		delete(m.group.active, m.guest.VMID)
 		m.group.outside = 0

@@ -262,9 +262,10 @@ func TestContainersWithAReadyURL(t *testing.T) {
 	downtime().want(t, 1, 1)
 }
 
-func TestCallsAreLinear(t *testing.T) {
+// Every turn checks all other members twice, with at most three calls for each check.
+func TestCallsOfATurnAreLinear(t *testing.T) {
 	t.Parallel()
-	calls := func(size int) (count int) {
+	perTurn := func(size int) (count int) {
 		f := newVMs(t, size, nil)
 		before := f.lab.Counters().Snapshot()
 		f.apply(t, 10, moreCores)
@@ -273,9 +274,9 @@ func TestCallsAreLinear(t *testing.T) {
 				count += n
 			}
 		}
-		return count
+		return count / size
 	}
-	if few, many := calls(3), calls(15); many > 6*few {
-		t.Errorf("3 members take %d calls and 15 take %d, want at most six times as many", few, many)
+	if few, many := perTurn(3), perTurn(15); many > few+12*7 {
+		t.Errorf("a turn takes %d calls among 3 members and %d among 15, want at most 7 more for each member", few, many)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -70,7 +71,8 @@ func (d *Draft) freeNode(ctx context.Context, group string, planned map[int]stri
 		taken[node] = true
 	}
 	for _, guest := range listed {
-		if _, isPlanned := planned[guest.VMID]; !isPlanned && placement.IsMember(d.Client, guest, group) {
+		_, isPlanned := planned[guest.VMID]
+		if !isPlanned && placement.IsMember(d.Client, guest, group) && !rolling.IsCopy(ctx, d.Client, rolling.GuestOf(guest)) {
 			taken[guest.Node] = true
 		}
 	}

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,8 @@ type Apply struct {
 	Diags    *diag.Diagnostics
 	// Private writes the private state.
 	Private tfbase.PrivateWriter
+	// OnHalt, if set, undoes what an earlier apply has prepared for a turn that the member cannot get.
+	OnHalt func(context.Context) error
 	// result and identity point into the response.
 	result   *tfsdk.State
 	identity *tfsdk.ResourceIdentity
@@ -188,6 +191,8 @@ func (e *DiscardedError) Error() string { return e.Cause + ". " + e.Remedy }
 type WaitError struct {
 	What string
 	Err  error
+	// last is the result of the last check, or "". limit names the timeout, unless it is the operation's.
+	last, limit string
 }
 
 func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.Err.Error() }
@@ -206,7 +211,7 @@ func (e *WaitError) outcome() string {
 // cause describes why the wait ended.
 func (e *WaitError) cause() string {
 	if e.Err == context.DeadlineExceeded { //nolint:errorlint // An error that wraps it has more to tell.
-		return "it was still not ready when the update timed out"
+		return cmp.Or(e.last, "its first check had not ended")
 	}
 	return e.Err.Error()
 }
@@ -233,7 +238,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	bounded, cancel := a.withDeadline(ctx)
 	defer cancel()
 	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
-	var halted *rolling.HaltedError
+	haltCause, haltDetail := rolling.Explain(err)
 	var rolledBack *RolledBackError
 	var waited *WaitError
 	var unwritten *lastWriteError
@@ -245,8 +250,8 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	switch {
 	case err == nil:
 		return true
-	case errors.As(err, &halted):
-		a.reportHalt(halted, err)
+	case haltCause != "":
+		a.Diags.AddError("Cannot "+a.action+": "+haltCause, haltDetail)
 	case errors.As(err, &changed):
 		changed.report(a.action, a.Diags)
 	case errors.As(err, &unplanned):

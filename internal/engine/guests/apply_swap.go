@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
@@ -40,12 +41,11 @@ func (a *Apply) ProveReady(ctx context.Context) error {
 // the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
 // VM.
 func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, error) {
-	config, err := a.Permit(ctx)
+	config, err := a.ReadStaged(ctx)
 	if err != nil {
 		return vmreinstall.Swap{}, err
 	}
 	swap, _ := vmreinstall.SwapOf(config)
-	a.staged = vmreinstall.StagedVolumes(config)
 	if !vmreinstall.HasStaged(config) && !a.Decided.RestoresOldDisks {
 		return swap, nil
 	}
@@ -131,21 +131,42 @@ func (a *Apply) FinishSwap(ctx context.Context) error {
 type RolledBackError struct {
 	// Cause is why, and Err what went wrong in the rollback, or nil.
 	Cause, Err error
+	// NotBack is why the old system's turn has not ended, although the VM runs with its old disks.
+	NotBack error
 }
 
-func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.Err).Error() }
+func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.NotBack, e.Err).Error() }
 
 // report adds the error of an apply.
 func (e *RolledBackError) report(action string, diags *diag.Diagnostics) {
-	cause := e.Cause.Error()
-	if waited := new(WaitError); errors.As(e.Cause, &waited) {
-		cause = fmt.Sprintf("The provider %s: %s", waited.outcome(), waited.cause())
-	}
-	if e.Err != nil {
+	cause := describeFailure(e.Cause)
+	switch {
+	case e.Err != nil:
 		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
-			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. Revert the configuration and apply, which goes on from here.", cause, e.Err))
-		return
+			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. Revert the configuration and apply, which goes on from here.", cause, errors.Join(e.NotBack, e.Err)))
+	case e.NotBack != nil:
+		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back, but the old system is not ready",
+			fmt.Sprintf("%s.\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
+				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.NotBack)))
+	default:
+		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
+			cause+".\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
 	}
-	diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
-		cause+".\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
+}
+
+// describeFailure returns an error's text, with the last result of a wait.
+func describeFailure(err error) string {
+	if waited := new(WaitError); errors.As(err, &waited) {
+		return fmt.Sprintf("The provider %s: %s", waited.outcome(), waited.cause())
+	}
+	return err.Error()
+}
+
+// ReadStaged reads the VM, and permits [Apply.FinishSwap] to delete the new disks that it has staged.
+func (a *Apply) ReadStaged(ctx context.Context) (*guestconfig.Config, error) {
+	config, err := a.Permit(ctx)
+	if err == nil {
+		a.staged = vmreinstall.StagedVolumes(config)
+	}
+	return config, err
 }

@@ -76,7 +76,7 @@ func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
 // Destroy destroys the guest and reports whether it is gone. It succeeds if the guest was already
 // deleted.
 func (d *Deletion) Destroy(ctx context.Context) bool {
-	defer leaving(d.groups, d.Client, d.kind, d.State)()
+	defer leaving(d.groups, d.kind, d.State)()
 	who, guest := d.kind.Describe(d.State), d.kind.managed(ctx, d.State, d.private, d.Diags)
 	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest.Guest, d.options(ctx, guest))
 	if err == nil && destroyed.Unmanaged != nil && !guest.HasFallbackIdentity() {

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
@@ -27,6 +29,8 @@ type turn struct {
 	notReady, served bool
 	// taken is set once the guest has had its turn, or needed none.
 	taken bool
+	// tagsTurn is set if this apply could tag the guest as being in its turn.
+	tagsTurn bool
 }
 
 // withDeadline returns the apply's context. A member's can be suspended.
@@ -40,16 +44,21 @@ func (a *Apply) withDeadline(ctx context.Context) (context.Context, context.Canc
 }
 
 // Afterwards returns a context with a new timeout, to clean up after ctx has timed out. It still
-// ends if the run is interrupted.
+// ends if the run is interrupted, or a member's node dies during its turn.
 func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
 	const least = 5 * time.Minute
-	again, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(a.ReadyTimeout(), least))
+	again, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(a.RollbackTimeout(), least))
+	var nodeDown <-chan struct{}
+	if a.turn.member != nil {
+		nodeDown = a.turn.member.NodeDown()
+	}
 	go func() {
 		select {
 		case <-a.interrupted:
-			cancel()
+		case <-nodeDown:
 		case <-again.Done():
 		}
+		cancel()
 	}()
 	return again, cancel
 }
@@ -57,7 +66,7 @@ func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.Cancel
 // inGroup calls work as a member of the guest's group, if it has one.
 func (a *Apply) inGroup(ctx context.Context, work func(context.Context) error) error {
 	if a.turn.deadline == nil {
-		defer leaving(a.turn.run, a.Client, a.Kind, a.State)()
+		defer leaving(a.turn.run, a.Kind, a.State)()
 		return work(ctx)
 	}
 	a.join(ctx)
@@ -74,27 +83,53 @@ func (a *Apply) inGroup(ctx context.Context, work func(context.Context) error) e
 	if err == nil && a.turn.served {
 		err = a.TagReady(ctx, "")
 	}
-	if m := a.turn.member; m != nil {
-		var halted *rolling.HaltedError
-		if err != nil && a.turn.notReady && !a.turn.served && !errors.As(err, &halted) {
-			m.Fail("its update failed in this apply")
-		}
-		if err == nil && a.Started && !a.turn.served {
-			m.Started(a.timeout)
-		}
-		m.Leave()
+	m := a.turn.member
+	if m == nil {
+		return err
+	}
+	defer m.Leave()
+	if err != nil {
+		return a.recordFailure(ctx, m.Cause(err))
+	}
+	if a.Started && !a.turn.served {
+		m.Started(cmp.Or(m.ReadyTimeout, a.timeout))
+	}
+	return nil
+}
+
+// recordFailure tells the group, and later applies, what a member's failed update leaves. It returns err.
+func (a *Apply) recordFailure(expired context.Context, err error) error {
+	if !a.turn.notReady {
+		return err
+	}
+	m := a.turn.member
+	var halted *rolling.HaltedError
+	if !a.turn.served && !errors.As(err, &halted) {
+		m.Fail("its update failed in this apply")
+	}
+	ctx, cancel := a.Afterwards(expired)
+	defer cancel()
+	// If a tag stays, the next update of this member removes it.
+	var waited *WaitError
+	a.permission = nil
+	switch {
+	case a.turn.served:
+		_ = a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady, tags.InTurn = false, false })
+	case errors.As(err, &waited) && !m.Hooks.Exist(): // It has been down, so its checks now tell whether it is back.
+		_ = a.retag(ctx, func(tags *records.FleetTags) { tags.InTurn = false })
 	}
 	return err
 }
 
 // leaving lets the other members wait for a guest that is stopped for good or destroyed, which counts
 // as unavailable while it still has the group's tag. The caller calls done afterwards.
-func leaving(run *rolling.Run, client *proxmox.Client, kind *Kind, state settings.Document) (done func()) {
+func leaving(run *rolling.Run, kind *Kind, state settings.Document) (done func()) {
 	policy := policyOf(state)
+	policy.Name = state.Text(kind.NameAttribute)
 	if policy.Group == "" {
 		return func() {}
 	}
-	return run.Join(client, policy, proxmox.Guest{Kind: kind.Kind, VMID: state.VMID()}, kind.Describe(state), nil).Leave
+	return run.Depart(policy, proxmox.Guest{Kind: kind.Kind, VMID: state.VMID()})
 }
 
 // loadNotReady finds out whether an earlier apply left the member not ready. The state does not tell
@@ -123,8 +158,8 @@ func (a *Apply) join(ctx context.Context) {
 		}
 		return a.Kind.Awaited(ctx, a.Client, config, own, policy.Checks.WaitFor)
 	}
-	name := fmt.Sprintf("%s %d %q", a.Kind, a.Guest.VMID, a.Plan.Text(a.Kind.NameAttribute))
-	a.turn.member = a.turn.run.Join(a.Client, policy, a.Guest, name, func(line string) { tfbase.LogInfo(ctx, line) })
+	policy.Name, policy.Hooks.Timeout, policy.Checks.ClientKey = a.Plan.Text(a.Kind.NameAttribute), a.timeout, clientKeyOf(a.Managed)
+	a.turn.member = a.turn.run.Join(a.Client, policy, a.Guest, a.turn.deadline, func(line string) { tfbase.LogInfo(ctx, line) })
 	a.turn.member.Source, a.turn.member.Former = a.Decided.SourceDigest, policyOf(a.State).Group
 }
 
@@ -134,38 +169,67 @@ func (a *Apply) admit(ctx context.Context) error {
 	if a.Unprovisioned || !goesDown {
 		return nil
 	}
-	defer a.turn.deadline.Suspend()()
-	return a.turn.member.Admit(ctx)
+	err := a.turn.member.Admit(ctx)
+	if a.OnHalt != nil && rolling.Halts(err) {
+		return errors.Join(err, a.OnHalt(ctx))
+	}
+	return err
 }
 
 func (a *Apply) restartsToMigrate() bool {
 	return a.Kind.Kind == guestconfig.KindContainer && a.Moves()
 }
 
-// TakeTurn waits until a member may go down, and tags it as not ready. Whatever takes a guest down
-// in an update calls it first.
+// TakeTurn waits until a member may go down, tags it as not ready, and runs its before_command.
+// Whatever takes a guest down in an update calls it first.
 func (a *Apply) TakeTurn(ctx context.Context) error {
 	m := a.turn.member
 	if m == nil || a.turn.taken || !a.State.Exists() {
 		return nil
 	}
-	resume := a.turn.deadline.Suspend()
 	taken, err := m.TakeTurn(ctx)
-	resume()
 	a.turn.taken = err == nil
 	if !taken {
 		return err
 	}
-	wasReady := !a.turn.notReady
-	a.permission, a.turn.notReady = nil, true
-	if err := a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady = true }); err != nil {
+	before, err := a.tagTurn(ctx)
+	if err != nil {
 		return fmt.Errorf("tag it as not ready: %w", err)
 	}
-	if err = m.Confirm(ctx); err != nil && wasReady {
-		a.turn.notReady = false
-		err = errors.Join(err, a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady = false }))
+	skipped, err := m.BeginTurn(ctx)
+	if skipped != nil {
+		a.Diags.AddWarning("The before_command of an unavailable member failed",
+			fmt.Sprintf("%s was not ready before its turn, so it is updated although %s.", a.Kind.Describe(a.State), skipped))
 	}
-	return err
+	if hook := new(rolling.HookError); err == nil || errors.As(err, &hook) {
+		return err
+	}
+	restored := a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady, tags.InTurn = before.NotReady, before.InTurn })
+	a.turn.notReady = before.NotReady || restored != nil
+	return errors.Join(err, restored)
+}
+
+// tagTurn tags a member that is about to go down, and returns the tags that it had.
+func (a *Apply) tagTurn(ctx context.Context) (before records.FleetTags, _ error) {
+	a.permission, a.turn.notReady, a.turn.tagsTurn = nil, true, true
+	isRead := false
+	tag := func(tags *records.FleetTags) {
+		if !isRead { // A later attempt may read what this one wrote.
+			before, isRead = *tags, true
+		}
+		tags.NotReady, tags.InTurn = true, tags.InTurn || a.turn.tagsTurn
+	}
+	err := a.retag(ctx, tag)
+	if !apierrors.IsPermission(err) {
+		return before, err
+	}
+	// The list of user-tag-access may be older than the tag of a turn.
+	a.turn.tagsTurn = false
+	if err = a.retag(ctx, tag); err == nil {
+		a.Diags.AddWarning("A second apply may not notice a member's turn",
+			"The API token may not set the tag tf-rolling-in-turn. Add it to user-tag-access, in Proxmox VE under Datacenter, Options.")
+	}
+	return before, err
 }
 
 // BeforeWrite takes a member's turn if the configuration that is about to be written needs a
@@ -188,19 +252,41 @@ func (a *Apply) takeTurnToReboot(ctx context.Context) error {
 	return err
 }
 
-// AwaitReady waits until a running member that is tagged as not ready is ready, and ends its turn.
+// AwaitReady waits until a running member that is tagged as not ready is ready, runs its
+// after_command, checks the others, and ends its turn.
 func (a *Apply) AwaitReady(ctx context.Context) error {
-	m := a.turn.member
-	if m == nil || !a.turn.notReady || a.turn.served || a.Status() != PowerRunning {
+	if !a.isExpectedBack() {
 		return nil
 	}
-	a.turn.deadline.Extend(m.Pause)
+	m := a.turn.member
 	if err := m.AwaitReady(ctx); err != nil {
-		return &WaitError{What: fmt.Sprintf("the %s to be ready", a.Kind), Err: err}
+		return &WaitError{What: fmt.Sprintf("the %s to be ready", a.Kind), Err: err, limit: a.waitLimit()}
 	}
-	a.turn.served = true
-	m.EndTurn()
-	return nil
+	hook, cancel := a.Afterwards(ctx) // A rollback may have used up its time.
+	defer cancel()
+	if err := m.RunAfterCommand(hook); err != nil {
+		return err
+	}
+	a.turn.served, a.permission = true, nil
+	lost, err := m.EndTurn(ctx)
+	if len(lost) > 0 {
+		a.Diags.AddWarning("A member of a rolling update group has become unavailable",
+			fmt.Sprintf("After the turn of %s, the group %q lacks:\n\n%s", a.Kind.Describe(a.State), m.Group, rolling.Lines(lost)))
+	}
+	return err
+}
+
+// isExpectedBack reports whether the guest is a running member that has yet to be seen ready.
+func (a *Apply) isExpectedBack() bool {
+	return a.turn.member != nil && a.turn.notReady && !a.turn.served && a.Status() == PowerRunning
+}
+
+// waitLimit names the setting that limits a wait for the guest, or is "" for the operation's timeout.
+func (a *Apply) waitLimit() string {
+	if a.isExpectedBack() && a.turn.member.UsesReadyTimeout() {
+		return "rolling_update.ready_timeout"
+	}
+	return ""
 }
 
 // HaltGroup keeps further members from going down, although this one may become ready again.
@@ -217,7 +303,8 @@ func (a *Apply) TagReady(ctx context.Context, rolledBack string) error {
 		return nil
 	}
 	err := a.retag(ctx, func(tags *records.FleetTags) {
-		tags.NotReady, tags.RolledBack = tags.NotReady && !a.turn.served, rolledBack
+		isHookDue := !a.turn.served && a.turn.member.Hooks.Exist()
+		tags.NotReady, tags.InTurn, tags.RolledBack = tags.NotReady && !a.turn.served, tags.InTurn && isHookDue, rolledBack
 	})
 	if err != nil {
 		return fmt.Errorf("remove its tag for not being ready: %w", err)
@@ -251,7 +338,7 @@ func (a *Apply) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 	}
 	_, err := lifecycle.Configure(ctx, a.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return a.retagging(config, func(tags *records.FleetTags) {
-			tags.NotReady = true
+			tags.NotReady, tags.InTurn = true, tags.InTurn || a.turn.tagsTurn
 			if guest.VMID != a.Guest.VMID {
 				tags.StandsFor, tags.AntiAffinity = a.Guest.VMID, ""
 			}
@@ -272,7 +359,7 @@ func (a *Apply) fleetTags(current records.FleetTags) records.FleetTags {
 	}
 	tags.Group, tags.Checks = policy.Group, policy.Checks.Digest(a.Kind.Kind)
 	if a.State.Exists() { // A new guest has those of its source.
-		tags.NotReady, tags.RolledBack = current.NotReady, current.RolledBack
+		tags.NotReady, tags.InTurn, tags.RolledBack = current.NotReady, current.InTurn, current.RolledBack
 	}
 	return tags
 }
@@ -288,19 +375,15 @@ func (a *Apply) writeFleetTags(w *settings.Writer, config *guestconfig.Config) {
 	w.Desired[tagsName], w.Actual[tagsName] = tags.Join(w.Desired[tagsName]), config.Wanted(tagsName)
 }
 
-// reportHalt adds the error of a member that was not taken down.
-func (a *Apply) reportHalt(halted *rolling.HaltedError, err error) {
-	a.Diags.AddError(fmt.Sprintf("Cannot %s: its rolling update group is halted", a.action),
-		fmt.Sprintf("%s\n\nThis %s was not taken down. A member that is unavailable may always be changed: fix it, start it, or revert its configuration, and apply again. "+
-			"To go on without it, remove it from the group %q, or destroy it.", err, a.Kind, halted.Group))
+// RollbackTimeout returns the time that a VM's old system gets to become ready.
+func (a *Apply) RollbackTimeout() time.Duration {
+	policy := policyOf(a.Plan)
+	return max(a.timeout, policy.ReadyTimeout) + policy.Pause
 }
-
-// ReadyTimeout returns the time that the guest gets to become ready: its timeout, and its group's pause.
-func (a *Apply) ReadyTimeout() time.Duration { return a.timeout + policyOf(a.Plan).Pause }
 
 // reportNotReady adds the error of a member that did not become ready.
 func (a *Apply) reportNotReady(waited *WaitError) {
 	a.Diags.AddError(fmt.Sprintf("Cannot %s: %s", a.action, waited.outcome()),
 		fmt.Sprintf("The cause: %s.\n\nNo other member of the group %q is taken down until this one is ready. Fix it or revert its configuration, and apply again. "+
-			"If it only needs more time, raise timeouts.update.", waited.cause(), policyOf(a.Plan).Group))
+			"If it only needs more time, raise %s.", waited.cause(), policyOf(a.Plan).Group, cmp.Or(waited.limit, "timeouts.update")))
 }

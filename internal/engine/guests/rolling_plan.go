@@ -12,11 +12,11 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -33,6 +33,8 @@ type plannedGroup struct {
 	replaced map[int]bool
 	// restarted names the running members that updates may take down, by VMID.
 	restarted map[int]string
+	// roster is read once, before an apply gives the first turn. It is nil until then.
+	roster *rolling.Roster
 }
 
 type sharedSetting struct{ value, member string }
@@ -40,6 +42,7 @@ type sharedSetting struct{ value, member string }
 // planGroups plans rolling_update and anti_affinity, except for what [Draft.planReadiness] adds.
 func (d *Draft) planGroups() {
 	d.Plan.Values[guestschema.RollingName], d.Plan.Values[guestschema.AntiAffinityName] = d.Config.Values[guestschema.RollingName], d.Config.Values[guestschema.AntiAffinityName]
+	setRolling(d.Plan, guestschema.ClientKeyName, types.StringNull())
 	// An update waits for a member that an earlier one left not ready, unless it is stopped.
 	prior := rollingFields(d.State)["ready"]
 	setRolling(d.Plan, "ready", types.BoolValue(!settings.IsFalse(prior) || d.State.Status() != PowerStopped || !shouldRun(d.Plan)))
@@ -57,7 +60,9 @@ func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
 	if group == "" {
 		return
 	}
-	d.checkReadyCommand()
+	d.checkCommands()
+	d.checkClientKey()
+	r.checkHookVM(ctx, d)
 	run := runfacts.Of[plannedGroups](r.Data.Facts)
 	run.mu.Lock()
 	defer run.mu.Unlock()
@@ -75,6 +80,7 @@ func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
 	case d.mayGoDown():
 		planned.restarted[d.State.VMID()] = d.Kind.Describe(d.State)
 		d.announceTurn()
+		d.warnOfOthers(ctx, group, planned)
 		d.checkMixed(group, planned)
 	default:
 		delete(planned.restarted, d.State.VMID())
@@ -88,26 +94,6 @@ func (d *Draft) checkReservedTags() {
 			d.Diags.AddAttributeError(settings.At(tagsName), "The tag "+tag+" is reserved", "The provider writes tags of this form for rolling_update and anti_affinity. Set those attributes, or choose another tag.")
 		}
 	}
-}
-
-// checkReadyCommand rejects a command that no agent can run.
-func (d *Draft) checkReadyCommand() {
-	here := settings.At(guestschema.RollingName).AtName("ready_command")
-	switch {
-	case settings.IsNull(rollingFields(d.Config)["ready_command"]) || !d.Changes():
-	case d.Kind.Kind == guestconfig.KindContainer:
-		d.Diags.AddAttributeError(here, "A container cannot have a ready_command", "Proxmox VE's API runs commands only through a VM's guest agent. Use ready_url instead.")
-	case settings.IsFalse(settings.Fields(d.PlannedSettings()["agent"])["enabled"]):
-		d.Diags.AddAttributeError(here, "ready_command needs the guest agent", "Set agent = { enabled = true }, with the agent installed in the guest, or use ready_url instead.")
-	}
-}
-
-// rollingUses returns the capabilities that the ready checks require.
-func (d *Draft) rollingUses() []tfbase.Use {
-	if len(policyOf(d.Plan).Checks.Command) == 0 || d.Kind.Kind != guestconfig.KindVM {
-		return nil
-	}
-	return []tfbase.Use{{Capability: "probe.service", Action: "run rolling_update.ready_command"}}
 }
 
 // checkAgreement rejects a member whose settings for the group differ from another's.
@@ -154,6 +140,32 @@ func (d *Draft) announceTurn() {
 	}
 	d.Diags.AddAttributeWarning(settings.At(guestschema.RollingName), fmt.Sprintf("Members of the group %q go down %s at a time", policy.Group, limit),
 		fmt.Sprintf("If its update needs downtime, %s waits for its turn. A member is ready again when %s. The first one that does not become ready halts the group.", d.Kind.Describe(d.State), ready))
+}
+
+// warnOfOthers warns of members that keep this one from going down already, and of those whose
+// checks it cannot run.
+func (d *Draft) warnOfOthers(ctx context.Context, group string, planned *plannedGroup) {
+	if planned.roster == nil {
+		roster, err := rolling.RosterOf(ctx, d.Client, group)
+		if err != nil {
+			return // The apply reads the group again, and reports it.
+		}
+		planned.roster = &roster
+	}
+	here, fields, policy := settings.At(guestschema.RollingName), rollingFields(d.Plan), policyOf(d.Plan)
+	if blockers := planned.roster.Blockers(d.State.VMID(), policy.MaxUnavailable); len(blockers) > 0 && !fields["max_unavailable"].IsUnknown() {
+		d.Diags.AddAttributeWarning(here, "A rolling update group is blocked already",
+			fmt.Sprintf("%s cannot go down while these members of the group %q are unavailable:\n\n%s\n\n"+
+				"Its update fails unless they are ready by then, or this apply makes them ready.", d.Kind.Describe(d.State), group, rolling.Lines(blockers)))
+	}
+	const named = 5
+	guest := proxmox.Guest{Kind: d.Kind.Kind, VMID: d.State.VMID()}
+	if names := planned.roster.Uncheckable(ctx, d.Client, guest, named, policy.Checks, policyOf(d.State).Checks); len(names) > 0 {
+		d.Diags.AddAttributeWarning(here, "Members of a rolling update group cannot check each other",
+			fmt.Sprintf("%s cannot run the checks of other members of the group %q, such as %s. It may go down while they fail them.\n\n"+
+				"Give all members the same checks. In ready_url, %s and %s stand for the member that is checked.",
+				d.Kind.Describe(d.State), group, strings.Join(names, ", "), rolling.NamePlaceholder, rolling.AddressPlaceholder))
+	}
 }
 
 const replaceRemedy = "Terraform destroys all guests that it replaces before it creates one, so replacements cannot take turns. " +

@@ -30,19 +30,36 @@ func policyOf(d settings.Document) rolling.Policy {
 	limit, _ := fields["max_unavailable"].(types.Int64)
 	// These values are validated.
 	pause, _ := time.ParseDuration(settings.TextOf(fields["pause"]))
+	readyTimeout, _ := time.ParseDuration(settings.TextOf(fields["ready_timeout"]))
 	ca, _ := textfile.Certificates(settings.TextOf(fields["ready_ca_pem"]))
+	certificate, _ := textfile.Certificates(settings.TextOf(fields[guestschema.ClientCertificateName]))
+	hookVMID, _ := fields["hook_vmid"].(types.Int64)
 	policy := rolling.Policy{
-		Group: settings.TextOf(fields["group"]), MaxUnavailable: max(1, int(limit.ValueInt64())), Pause: pause,
-		Checks: rolling.Checks{URL: textfile.Value(settings.TextOf(fields["ready_url"])), CA: ca},
-	}
-	command, _ := fields["ready_command"].(types.List)
-	for _, word := range command.Elements() {
-		policy.Checks.Command = append(policy.Checks.Command, settings.TextOf(word))
+		Group: settings.TextOf(fields["group"]), MaxUnavailable: max(1, int(limit.ValueInt64())), Pause: pause, ReadyTimeout: readyTimeout,
+		Checks: rolling.Checks{
+			Command: wordsOf(fields["ready_command"]), URL: textfile.Value(settings.TextOf(fields["ready_url"])), CA: ca, ClientCertificate: certificate,
+		},
+		Hooks: rolling.Hooks{Before: wordsOf(fields[rolling.BeforeCommand]), After: wordsOf(fields[rolling.AfterCommand]), VMID: int(hookVMID.ValueInt64())},
 	}
 	if Waits(d) {
 		policy.Checks.WaitFor = d.Text("wait_for")
 	}
 	return policy
+}
+
+// wordsOf returns the program and the arguments of a command.
+func wordsOf(command attr.Value) (words []string) {
+	list, _ := command.(types.List)
+	for _, word := range list.Elements() {
+		words = append(words, settings.TextOf(word))
+	}
+	return words
+}
+
+// clientKeyOf returns the validated key for ready_url from a document with write-only values, or "".
+func clientKeyOf(d settings.Document) string {
+	key, _ := textfile.PrivateKey(settings.TextOf(rollingFields(d)[guestschema.ClientKeyName]))
+	return key
 }
 
 // shouldRun reports whether a guest is not configured as stopped or paused.
@@ -66,8 +83,12 @@ func (f *Refresh) readFleet(state settings.Document) {
 	if f.Inspection.Ownership.Owned() && !f.isFinished() {
 		return
 	}
-	if group := policyOf(state).Group; group != "" && group != tags.Group {
+	switch policy := policyOf(state); {
+	case policy.Group == "":
+	case policy.Group != tags.Group:
 		setRolling(state, "group", types.StringValue(tags.Group))
+	case !tags.NotReady && tags.Checks != policy.Checks.Digest(f.Inspection.Config.Kind): // The others would not check it.
+		setRolling(state, "ready", types.BoolNull())
 	}
 	if group := state.Text(guestschema.AntiAffinityName); group != "" && group != tags.AntiAffinity {
 		state.Values[guestschema.AntiAffinityName] = tfbase.TextOrNull(tags.AntiAffinity)

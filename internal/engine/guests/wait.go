@@ -2,11 +2,14 @@ package guests
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Waits reports whether a document sets wait_for. Without a wait, a guest that was just started has
@@ -21,6 +24,11 @@ func (a *Apply) Wait(ctx context.Context, what string) error {
 	if !Waits(a.Plan) || !a.Started || a.Status() != PowerRunning {
 		return nil
 	}
+	if a.isExpectedBack() {
+		limited, done := a.turn.member.LimitWait(ctx)
+		defer done()
+		ctx = limited
+	}
 	config := *a.Latest
 	config.Node = a.Guest.Node
 	return a.poll(ctx, what, func() (bool, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.WaitFor()) })
@@ -33,20 +41,25 @@ const pollInterval = time.Second
 // unavailable. A permission error or a command that the agent rejects ends the wait with a
 // [WaitError], which keeps the guest.
 func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error)) error {
+	last := ""
 	for {
 		done, err := ask()
 		switch {
 		case err == nil && done:
 			return nil
 		case ctx.Err() != nil:
-			return &WaitError{What: what, Err: ctx.Err()} // The request that it ended is not the cause.
+			return &WaitError{What: what, Err: ctx.Err(), last: last, limit: a.waitLimit()} // The request that it ended is not the cause.
 		case apierrors.IsPermission(err), apierrors.IsAgentRefusal(err):
 			return &WaitError{What: what, Err: err}
 		case err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err):
 			return err
 		}
+		if result := rolling.WaitResult(a.Plan.WaitFor(), err); result != last {
+			last = result
+			tfbase.LogInfo(ctx, fmt.Sprintf("%s %d is not ready: %s", a.Kind, a.Guest.VMID, result))
+		}
 		if err := a.Client.Clock.Sleep(ctx, pollInterval); err != nil {
-			return &WaitError{What: what, Err: err}
+			return &WaitError{What: what, Err: err, last: last, limit: a.waitLimit()}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package guestschema
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"net/url"
 	"slices"
 
@@ -16,6 +17,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -25,6 +27,12 @@ import (
 const (
 	RollingName      = "rolling_update"
 	AntiAffinityName = "anti_affinity"
+)
+
+// The attributes of rolling_update that authenticate a request of ready_url.
+const (
+	ClientCertificateName = "ready_client_cert_pem"
+	ClientKeyName         = "ready_client_key_wo"
 )
 
 func groupValidators() []validator.String {
@@ -37,7 +45,7 @@ func rollingAttribute(kind string) schema.Attribute {
 		Optional: true,
 		MarkdownDescription: fmt.Sprintf("Makes the %s a member of a group whose guests are taken down in turns. Whatever takes a running member down in an update, such as a reboot "+
 			"or a reinstall, waits until the members before it are ready again, and the first failure halts the group. "+
-			"See [Rolling out a new image](../guides/rolling-out-a-new-image.md).", kind),
+			"See [Rolling updates](../guides/rolling-out-a-new-image.md).", kind),
 		Attributes: map[string]schema.Attribute{
 			"group": schema.StringAttribute{
 				Required: true, Validators: groupValidators(),
@@ -50,35 +58,66 @@ func rollingAttribute(kind string) schema.Attribute {
 			},
 			"pause": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.Duration()},
-				MarkdownDescription: "How long a member must be ready before the next one goes down, such as `\"30s\"`. All members must have the same value. Defaults to none.",
+				MarkdownDescription: "How long a member must be ready before its old disks are deleted and the next one goes down, such as `\"2m\"`. " +
+					"All members must have the same value. Defaults to none.",
 			},
-			"ready_command": schema.ListAttribute{
-				Optional: true, ElementType: types.StringType,
-				Validators: []validator.List{
-					listvalidator.SizeAtLeast(1), listvalidator.NoNullValues(),
-					listvalidator.ValueStringsAre(validators.AgentText("Put it into a script in the guest, and run that instead.")),
-				},
-				MarkdownDescription: "A program and its arguments, in ASCII, which the guest agent runs without a shell until it exits with 0. It must be safe to repeat. " +
-					"Requires `VM.GuestAgent.Unrestricted`. Only for VMs.",
+			"ready_timeout": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{validators.Duration()},
+				MarkdownDescription: "How long a member may take from its start until it is ready, such as `\"5m\"`. `pause` is added to it. " +
+					"It does not count against `timeouts.update`, and does not shorten a rollback. Defaults to what is left of `timeouts.update`.",
 			},
+			"ready_command": commandAttribute("A program and its arguments, in ASCII, which the guest agent runs without a shell until it exits with 0. It must be safe to repeat. " +
+				"Requires `VM.GuestAgent.Unrestricted`. Only for VMs."),
 			"ready_url": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{readyValidator{checkReadyURL}},
-				MarkdownDescription: "An HTTP or HTTPS URL that responds with a 2xx status once the guest is ready. It is requested from the machine that runs Terraform, " +
-					"without any of the provider's credentials. Redirects are not followed.",
+				MarkdownDescription: "An HTTP or HTTPS URL that responds with a 2xx status once the guest is ready. `{name}` stands for the name of the member that is checked, " +
+					"and `{address}` for the first IPv4 address of its network devices, or else the first IPv6 address: the one that it reports, or else its static one. " +
+					"It is requested from the machine that runs Terraform, without any of the provider's credentials. Redirects are not followed.",
 			},
 			"ready_ca_pem": schema.StringAttribute{
-				Optional:            true,
-				Validators:          []validator.String{readyValidator{checkReadyCA}, stringvalidator.AlsoRequires(path.MatchRelative().AtParent().AtName("ready_url"))},
+				Optional: true, Validators: []validator.String{readyValidator{checkCertificates}, requires("ready_url")},
 				MarkdownDescription: "The CA certificates, in PEM, that verify `ready_url`. Defaults to the system's.",
+			},
+			ClientCertificateName: schema.StringAttribute{
+				Optional: true, Validators: []validator.String{readyValidator{checkCertificates}, requires("ready_url"), requires(ClientKeyName)},
+				MarkdownDescription: "The client certificate, in PEM, that is presented to `ready_url`.",
+			},
+			ClientKeyName: schema.StringAttribute{
+				Optional: true, Sensitive: true, WriteOnly: true, Validators: []validator.String{keyValidator{}, requires(ClientCertificateName)},
+				MarkdownDescription: "The private key of `ready_client_cert_pem`, in PEM. It is never stored, and is read in every apply, so it has no version.",
+			},
+			rolling.BeforeCommand: commandAttribute("A program and its arguments, in ASCII, which a guest agent runs without a shell before the member goes down, such as a drain. " +
+				"If it does not exit with 0 within `timeouts.update`, the member stays up and the group halts. It has the placeholders of `ready_url`, and must be safe to repeat. " +
+				"Requires `VM.GuestAgent.Unrestricted`."),
+			rolling.AfterCommand: commandAttribute("Like `before_command`, but run once the member is ready again, also after a rollback, a killed apply or a failed `before_command`. " +
+				"The member's turn ends when it has exited with 0."),
+			"hook_vmid": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{validators.VMID()},
+				MarkdownDescription: "The managed VM in which `before_command` and `after_command` run. Defaults to the member itself, which must then be a VM with an agent.",
 			},
 			"allow_replace": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Allows a plan to replace more running members than `max_unavailable`, as is safe with `create_before_destroy`. " +
 					"Terraform does not replace guests in turns. All members must have the same value. Defaults to `false`.",
 			},
-			"ready": computed.Bool("`false` if an apply took the guest down and did not see it ready again. No other member goes down until it is ready."),
+			"ready": computed.Bool("`false` if an apply took the guest down and did not see it ready again. No other member goes down until it is ready. " +
+				"Null if the tag of its checks was changed outside Terraform, until the next apply restores it."),
 		},
 	}
+}
+
+func commandAttribute(description string) schema.Attribute {
+	return schema.ListAttribute{
+		Optional: true, ElementType: types.StringType, MarkdownDescription: description,
+		Validators: []validator.List{
+			listvalidator.SizeAtLeast(1), listvalidator.NoNullValues(),
+			listvalidator.ValueStringsAre(validators.AgentText("Put it into a script in the guest, and run that instead.")),
+		},
+	}
+}
+
+func requires(sibling string) validator.String {
+	return stringvalidator.AlsoRequires(path.MatchRelative().AtParent().AtName(sibling))
 }
 
 func antiAffinityAttribute(kind string) schema.Attribute {
@@ -104,7 +143,7 @@ func (v readyValidator) ValidateString(_ context.Context, req validator.StringRe
 	text := req.ConfigValue.ValueString()
 	switch err := v.check(text); {
 	case err != nil && textfile.HasPrivateKey(text):
-		validators.AddPrivateKeyError(&resp.Diagnostics, req.Path, "A ready check needs only the CA's certificate.")
+		validators.AddPrivateKeyError(&resp.Diagnostics, req.Path, "This attribute takes only certificates. The key of a client certificate belongs in "+ClientKeyName+".")
 	case err != nil:
 		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", fmt.Sprintf("%s: %s.", req.Path, err))
 	case textfile.HasDamagedCertificate(text):
@@ -112,14 +151,27 @@ func (v readyValidator) ValidateString(_ context.Context, req validator.StringRe
 	}
 }
 
+// keyValidator validates a private key without quoting it.
+type keyValidator struct{ readyValidator }
+
+func (keyValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+	if !settings.IsKnown(req.ConfigValue) {
+		return
+	}
+	if _, err := textfile.PrivateKey(req.ConfigValue.ValueString()); err != nil {
+		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", fmt.Sprintf("%s: %s.", req.Path, err))
+	}
+}
+
 func checkReadyURL(text string) error {
-	if parsed, err := url.Parse(textfile.Value(text)); err != nil || parsed.Hostname() == "" || !slices.Contains([]string{"http", "https"}, parsed.Scheme) {
-		return fmt.Errorf("it must be an HTTP or HTTPS URL, such as %s", "https://10.0.0.11:2379/health")
+	example := rolling.Values{Name: "name", Address: netip.IPv4Unspecified()}
+	if parsed, err := url.Parse(example.InURL(textfile.Value(text))); err != nil || parsed.Hostname() == "" || !slices.Contains([]string{"http", "https"}, parsed.Scheme) {
+		return fmt.Errorf("it must be an HTTP or HTTPS URL, such as %s", "https://{address}:2379/health")
 	}
 	return nil
 }
 
-func checkReadyCA(text string) error {
+func checkCertificates(text string) error {
 	_, err := textfile.Certificates(text)
 	return err
 }

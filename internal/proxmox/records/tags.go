@@ -18,6 +18,9 @@ type FleetTags struct {
 	Checks string
 	// NotReady is set from before an update takes the guest down until it is ready again.
 	NotReady bool
+	// InTurn is set with NotReady for as long as passing its checks does not show that the guest is
+	// back: an apply may be about to take it down, or its after_command is due.
+	InTurn bool
 	// RolledBack is a digest of the source of a reinstall that was rolled back.
 	RolledBack string
 	// StandsFor is set on the holder of a container that is being reinstalled, to that container's
@@ -31,6 +34,7 @@ const (
 	tagGroup        = "tf-rolling."
 	tagChecks       = "tf-rolling-checks."
 	tagNotReady     = "tf-rolling-not-ready"
+	tagInTurn       = "tf-rolling-in-turn"
 	tagRolledBack   = "tf-rolling-rolled-back."
 	tagStandsFor    = "tf-rolling-for."
 	tagAntiAffinity = "tf-anti-affinity."
@@ -59,8 +63,12 @@ func IsFleetTag(tag string) bool { return new(FleetTags).take(strings.ToLower(ta
 
 // take reads a tag, and reports whether it is a fleet tag.
 func (t *FleetTags) take(tag string) bool {
-	if tag == tagNotReady {
+	switch tag {
+	case tagNotReady:
 		t.NotReady = true
+		return true
+	case tagInTurn:
+		t.InTurn = true
 		return true
 	}
 	for prefix, field := range map[string]*string{tagGroup: &t.Group, tagChecks: &t.Checks, tagRolledBack: &t.RolledBack, tagAntiAffinity: &t.AntiAffinity} {
@@ -86,6 +94,9 @@ func (t FleetTags) Join(user string) string {
 	}
 	if t.NotReady {
 		all = append(all, tagNotReady)
+	}
+	if t.InTurn {
+		all = append(all, tagInTurn)
 	}
 	if t.StandsFor != 0 {
 		all = append(all, tagStandsFor+strconv.Itoa(t.StandsFor))

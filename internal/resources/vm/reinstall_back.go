@@ -19,45 +19,66 @@ func rollsBack(d settings.Document) bool {
 // unstageIfHalted deletes the new disks of a VM that gets no turn, so that it is as it was. It returns
 // err. swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
 func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) error {
-	var halted *rolling.HaltedError
-	if !errors.As(err, &halted) || swapped {
+	if !rolling.Halts(err) || swapped {
 		return err
 	}
-	_, discarded := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, nil, "")
-	if discarded == nil {
-		discarded = a.finishSwap(ctx)
+	return errors.Join(err, a.unstage(ctx))
+}
+
+// unstageEarlier deletes the new disks that a killed apply has left on a VM that now gets no turn. A
+// restart would attach them beside the old ones.
+func (a *vmApply) unstageEarlier(ctx context.Context) error {
+	config, err := a.ReadStaged(ctx)
+	if err != nil {
+		return err
 	}
-	return errors.Join(err, discarded)
+	begun, _ := vmreinstall.SwapOf(config)
+	if !vmreinstall.HasStaged(config) || begun.Again || begun.Swapped(config) {
+		return nil
+	}
+	if begun.Copies {
+		if err := vmreinstall.DestroyLeftCopies(ctx, a.Client, a.Guest); err != nil {
+			return err
+		}
+	}
+	return a.unstage(ctx)
+}
+
+func (a *vmApply) unstage(ctx context.Context) error {
+	if _, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, nil, ""); err != nil {
+		return err
+	}
+	return a.finishSwap(ctx)
 }
 
 // goBack handles a VM that did not become ready with its new disks. It rolls the VM back if that is
 // configured, and otherwise tells that the old disks are kept. It returns the apply's error.
 func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error) error {
-	var halted *rolling.HaltedError
 	switch {
 	case a.Decided.RestoresOldDisks, swap.From == "": // The record of an earlier release does not name the old disks' slots.
 		a.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
 			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
-	case !rollsBack(a.Plan), !a.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), errors.As(cause, &halted):
+	case !rollsBack(a.Plan), !a.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
 		a.Diags.AddWarning("The VM's old disks are kept as unused disks",
 			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
 	}
 	a.HaltGroup("it did not become ready, and was rolled back")
-	return &guests.RolledBackError{Cause: cause, Err: a.rollBack(ctx)}
+	notBack, err := a.rollBack(ctx)
+	return &guests.RolledBackError{Cause: cause, NotBack: notBack, Err: err}
 }
 
 // rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones. The
 // apply has timed out, and the wait may time out too, so each part gets a timeout of its own.
-func (a *vmApply) rollBack(expired context.Context) error {
+func (a *vmApply) rollBack(expired context.Context) (notBack, _ error) {
 	ctx, cancel := a.Afterwards(expired)
 	defer cancel()
 	if err := a.RollBack(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
-	patience, cancel := context.WithTimeout(ctx, a.ReadyTimeout())
+	patience, cancel := context.WithTimeout(ctx, a.RollbackTimeout())
 	defer cancel()
 	waited := a.wait(patience)
 	if waited == nil {
@@ -65,7 +86,7 @@ func (a *vmApply) rollBack(expired context.Context) error {
 	}
 	ctx, cancel = a.Afterwards(expired)
 	defer cancel()
-	return errors.Join(waited, a.finishSwap(ctx), a.TagReady(ctx, a.Decided.SourceDigest))
+	return waited, errors.Join(a.finishSwap(ctx), a.TagReady(ctx, a.Decided.SourceDigest))
 }
 
 // warnBlindRollback warns that nothing tells a broken system from a working one.
@@ -74,4 +95,17 @@ func (d *vmDraft) warnBlindRollback() {
 		d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
 			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", kind.Describe(d.State)))
 	}
+}
+
+// wayBack tells what happens to a VM that does not become ready with its new disks.
+func (d *vmDraft) wayBack() string {
+	switch {
+	case d.Decided.RestoresOldDisks:
+		return "They are the disks that it had before its last reinstall."
+	case !d.WillRun(false) || !guests.ChecksReadiness(d.Plan):
+		return "Nothing checks that the new system works, so there is no way back."
+	case rollsBack(d.Plan):
+		return "If it does not become ready, it is rolled back to its old disks (reinstall.rollback). Once it is ready, there is no way back."
+	}
+	return "If it does not become ready, its old disks are kept; reinstall.rollback would also start it with them. Once it is ready, there is no way back."
 }

@@ -221,7 +221,8 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	if !r.hasSwapped(d.Plan) {
 		d.Diags.AddAttributeWarning(here, "The VM "+verb+" reinstalled",
 			fmt.Sprintf("VM %d %s reinstalled. ", vmid, verb)+
-				"The new disks are created first; a running VM is then shut down, and started with them. The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
+				"The new disks are created first; a running VM is then shut down, and started with them. "+d.wayBack()+
+				" The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
 	}
 }
 

@@ -21,6 +21,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a := &vmApply{Apply: begun, seed: seedWork{saved: saved}}
+	if a.Decided.RunsReinstall {
+		a.OnHalt = a.unstageEarlier
+	}
 	r.NoteApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.checkHeldFree(ctx); err != nil {

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // explanation is the user-facing description of an error.
@@ -178,10 +179,14 @@ func accessDenied(err error) (explanation, bool) {
 
 // restrictedTag explains that adding or removing a tag is restricted.
 func restrictedTag(tag, where, privilege string) explanation {
+	advice := "Choose another tag, allow this one there"
+	if records.IsFleetTag(tag) {
+		advice = "The provider needs this tag for rolling_update or anti_affinity. Allow it there, with the other tags that the guide Rolling updates lists"
+	}
 	return explanation{
 		cause: fmt.Sprintf("the API token lacks %s on %s, which the tag %q requires", privilege, where, tag),
 		remedy: "The tag is a registered tag, or the cluster restricts which tags users may add and remove (registered-tags and user-tag-access, in " +
-			"Proxmox VE under Datacenter, Options). Choose another tag, allow this one there, or grant the privilege, which also allows changing " +
+			"Proxmox VE under Datacenter, Options). " + advice + ", or grant the privilege, which also allows changing " +
 			"the cluster's settings.\n\n" + PrivilegeSeparationHint,
 	}
 }

@@ -1,0 +1,89 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/agent"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// checkCommands rejects a command of rolling_update that no agent can run.
+func (d *Draft) checkCommands() {
+	fields := rollingFields(d.Config)
+	const elsewhere = "set hook_vmid to a VM that runs it"
+	d.checkCommand("ready_command", "use ready_url instead")
+	if settings.IsNull(fields["hook_vmid"]) {
+		d.checkCommand(rolling.BeforeCommand, elsewhere)
+		d.checkCommand(rolling.AfterCommand, elsewhere)
+	}
+}
+
+// checkCommand rejects a command that is to run in a guest without an agent.
+func (d *Draft) checkCommand(name, alternative string) {
+	here := settings.At(guestschema.RollingName).AtName(name)
+	switch {
+	case !settings.IsKnown(rollingFields(d.Config)[name]) || !d.Changes():
+	case d.Kind.Kind == guestconfig.KindContainer:
+		d.Diags.AddAttributeError(here, "A container cannot run its "+name, "Proxmox VE's API runs commands only through a VM's guest agent, so "+alternative+".")
+	case settings.IsFalse(settings.Fields(d.PlannedSettings()["agent"])["enabled"]):
+		d.Diags.AddAttributeError(here, name+" needs the guest agent", "Set agent = { enabled = true }, with the agent installed in the guest, or "+alternative+".")
+	}
+}
+
+// checkClientKey rejects a key that does not belong to the client certificate.
+func (d *Draft) checkClientKey() {
+	checks := rolling.Checks{ClientCertificate: policyOf(d.Config).Checks.ClientCertificate, ClientKey: clientKeyOf(d.Config)}
+	if _, err := checks.TLSConfig(); err != nil && checks.ClientKey != "" {
+		d.Diags.AddAttributeError(settings.At(guestschema.RollingName).AtName(guestschema.ClientKeyName), "The client certificate and its key do not match", err.Error()+".")
+	}
+}
+
+// rollingUses returns the capabilities that the commands which run in the guest itself require.
+func (d *Draft) rollingUses() (uses []tfbase.Use) {
+	if d.Kind.Kind != guestconfig.KindVM {
+		return nil
+	}
+	policy := policyOf(d.Plan)
+	if len(policy.Checks.Command) > 0 {
+		uses = append(uses, tfbase.Use{Capability: "probe.service", Action: "run rolling_update.ready_command"})
+	}
+	if policy.Hooks.Exist() && settings.IsNull(rollingFields(d.Plan)["hook_vmid"]) {
+		uses = append(uses, hookUse())
+	}
+	return uses
+}
+
+func hookUse() tfbase.Use {
+	return tfbase.Use{Capability: "guest.command", Action: "run rolling_update.before_command and after_command"}
+}
+
+// checkHookVM rejects a hook_vmid in which the provider may not run commands. A VM that does not exist
+// may still be created before the member's turn.
+func (r *Resource) checkHookVM(ctx context.Context, d *Draft) {
+	hooks, use := policyOf(d.Plan).Hooks, hookUse()
+	if !hooks.Exist() || settings.IsNull(rollingFields(d.Plan)["hook_vmid"]) || !d.Changes() {
+		return
+	}
+	here := settings.At(guestschema.RollingName).AtName("hook_vmid")
+	if hooks.VMID != 0 && !r.Data.LosesSystem(hooks.VMID) && len(d.Client.View.PlannedGuests(hooks.VMID)) == 0 {
+		switch _, err := agent.FindVM(ctx, d.Client, hooks.VMID, ""); {
+		case err == nil:
+			use.Scope = privileges.Scope{"vmid": {strconv.Itoa(hooks.VMID)}}
+		case proxmox.HasOwnership(err, proxmox.Gone) && !d.mayGoDown(), r.Data.IsChanging(hooks.VMID): // The change may adopt it.
+		case proxmox.HasOwnership(err, proxmox.Unreachable) && !d.mayGoDown():
+		default:
+			explain.AddAttributeError(d.Diags, here, fmt.Sprintf("run before_command and after_command in VM %d", hooks.VMID), err)
+			return
+		}
+	}
+	use.Check(ctx, d.Client, d.Diags)
+}
