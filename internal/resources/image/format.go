@@ -54,6 +54,8 @@ func (m model) remedy(found imagefile.Format) string {
 		return "run `git lfs pull`, or use a URL that leads to the file itself"
 	case found == imagefile.Companion:
 		return "use the image itself, whose name usually lacks the last extension"
+	case found == imagefile.AndroidSparse:
+		return "convert it with `simg2img`, and set source_file to the result"
 	case !found.IsDisk() && !found.IsPacked():
 		return "use the image itself, or a URL that leads straight to it without a login"
 	case content == "vztmpl" && found.IsStream():
@@ -185,6 +187,9 @@ func (d *draft) checkNewFormat(ctx context.Context) {
 	}
 	if err == nil && found == "" && m.isReadable() && !m.FileName.IsUnknown() {
 		found, err = glance(ctx, m.origin(ctx))
+	}
+	if isUploadedAsItIs := !m.SourceFile.IsNull() && m.Compression.IsNull(); err == nil && isUploadedAsItIs && found != "" && m.checkFormat(found) == nil {
+		err = m.checkLocalDisk(d.diags)
 	}
 	_, unread := errors.AsType[*imagefile.ReadError](err)
 	switch {

@@ -63,7 +63,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		tfbase.DropPrivate(ctx, resp.Private, privateURLSizes, &resp.Diagnostics)
 	}
 	source, digest := plan.source(ctx, local), plan.digest(local)
-	image, err := plan.prepare(ctx)
+	image, err := plan.prepare(ctx, &resp.Diagnostics)
 	if err != nil {
 		resp.Diagnostics.AddError(fmt.Sprintf("Cannot prepare %s for the upload", plan.originName()), err.Error()+".\n\nNothing was uploaded.")
 		return
@@ -105,11 +105,15 @@ type prepared struct {
 	staged *imagefile.Staged
 }
 
-func (m model) prepare(ctx context.Context) (prepared, error) {
+func (m model) prepare(ctx context.Context, diags *diag.Diagnostics) (prepared, error) {
 	switch {
 	case m.isStaged():
 		staged, err := m.origin(ctx).Stage(ctx, m.checkFormat)
 		if err != nil {
+			return prepared{}, err
+		}
+		if err := m.checkDisk(staged, staged.Size, diags); err != nil {
+			staged.Close()
 			return prepared{}, err
 		}
 		return prepared{staged.Format, staged}, nil
@@ -117,10 +121,13 @@ func (m model) prepare(ctx context.Context) (prepared, error) {
 		return prepared{}, nil
 	}
 	format, err := m.inspect(ctx)
-	if err != nil {
-		return prepared{}, err
+	if err == nil {
+		err = m.checkFormat(format)
 	}
-	return prepared{format: format}, m.checkFormat(format)
+	if err == nil {
+		err = m.checkLocalDisk(new(diag.Diagnostics)) // The plan has warned.
+	}
+	return prepared{format: format}, err
 }
 
 // Read checks that the file still exists and is unchanged.

@@ -47,6 +47,12 @@ var (
 	taggedLine = regexp.MustCompile(`^(?:\w+: ?)?(?P<algorithm>[\w/-]*) ?\((?P<file>.*)\) *= *(?P<value>[[:xdigit:]]+)$`)
 	// plainLine matches a value with an optional algorithm before it and an optional file after it.
 	plainLine = regexp.MustCompile(`^(?:(?P<algorithm>[g-zG-Z][\w/-]*|(?i:blake)[\w-]*)(?: (?i:checksum|hash|sum))?\s*[:=\s-]\s*)?\\?(?P<value>[[:xdigit:]]{16,})(?:\s+\*?(?P<file>.+))?$`)
+	// heading matches a line that names the algorithm of the lines below it, as in Gentoo's DIGESTS.
+	heading         = regexp.MustCompile(`(?i)^[#\s]*(?:checksums-)?((?:md5|sha|blake|b2|whirlpool|rmd|ripemd|sm3|streebog)[\w/-]*?)(?: ?(?:hash|checksum|sum)(?:e?s)?)?:?$`)
+	unsupportedName = regexp.MustCompile(`(?i)^(sha-?3[-_]|sha-?512[/_-]2|shake|[^ms]|sm3|streebog)`)
+	comment         = regexp.MustCompile(`\s+#.*`)
+	// sizeColumn matches a file's size before or after its name.
+	sizeColumn = regexp.MustCompile(`^\d+\s+\*?|\s+\(?\d+( bytes)?\)?$`)
 	// algorithmNoise matches what the spellings of an algorithm add to its name: SHA-256, SHA2-256, sha256sum.
 	algorithmNoise = regexp.MustCompile(`2-|[-_]|(check)?sum$|^hash$`)
 	valueAfterText = regexp.MustCompile(`[^[:xdigit:]\s].*\s[[:xdigit:]]{32,}$`)
@@ -56,6 +62,19 @@ var (
 
 // listed is a line of a list of checksums.
 type listed struct{ algorithm, value, file string }
+
+func (l listed) isFor(file string) bool {
+	return l.file == file || sizeColumn.ReplaceAllString(l.file, "") == file
+}
+
+// isKeyID reports whether the line may be the id or the fingerprint of the key that signed the list.
+func (l listed) isKeyID() bool {
+	return l.file == "" && (len(l.value) == 16 || len(l.value) == 40) && algorithmName(l.algorithm) != "sha1"
+}
+
+func algorithmName(spelled string) string {
+	return algorithmNoise.ReplaceAllString(strings.ToLower(spelled), "")
+}
 
 // ParseChecksum reads a checksum as vendors publish it and tools print it. From a list it takes the
 // strongest one for the named file. The error completes a sentence whose subject is the text.
@@ -70,10 +89,13 @@ func ParseChecksum(text, file string) (Checksum, error) {
 	case file == "" && slices.ContainsFunc(lines, func(line listed) bool { return line.file != "" }):
 		return Checksum{}, ErrSeveralFiles
 	}
+	if slices.ContainsFunc(lines, func(line listed) bool { return line.file != "" }) {
+		lines = slices.DeleteFunc(lines, listed.isKeyID)
+	}
 	var found []Checksum
 	problem := fmt.Errorf("lists %d checksums, but none for %s: keep only the line of the file at url", len(lines), file)
 	for _, line := range lines {
-		if line.file != "" && line.file != file {
+		if line.file != "" && !line.isFor(file) {
 			continue
 		}
 		sum, err := line.checksum()
@@ -99,14 +121,22 @@ func ParseChecksum(text, file string) (Checksum, error) {
 // listedIn returns the lines that have a checksum. Others, such as comments and a signature, are skipped.
 func listedIn(text string) []listed {
 	var lines []listed
+	var unsupported string // A supported algorithm is known by its length.
 	for line := range strings.Lines(text) {
 		line = textfile.Value(line)
+		if match := heading.FindStringSubmatch(line); match != nil && !plainLine.MatchString(line) {
+			if unsupported = match[1]; !unsupportedName.MatchString(unsupported) {
+				unsupported = ""
+			}
+			continue
+		}
+		line = comment.ReplaceAllString(line, "")
 		for _, form := range []*regexp.Regexp{taggedLine, plainLine} {
 			match := form.FindStringSubmatch(line)
 			if match == nil {
 				continue
 			}
-			found := listed{algorithm: match[form.SubexpIndex("algorithm")], value: match[form.SubexpIndex("value")]}
+			found := listed{algorithm: cmp.Or(match[form.SubexpIndex("algorithm")], unsupported), value: match[form.SubexpIndex("value")]}
 			if file := match[form.SubexpIndex("file")]; file != "" {
 				found.file = path.Base(strings.ReplaceAll(file, `\`, "/"))
 			}
@@ -119,7 +149,7 @@ func listedIn(text string) []listed {
 
 // checksum checks the line. Without an algorithm, the value's length decides.
 func (l listed) checksum() (Checksum, error) {
-	sum := Checksum{Algorithm: algorithmNoise.ReplaceAllString(strings.ToLower(l.algorithm), ""), Value: strings.ToLower(l.value)}
+	sum := Checksum{Algorithm: algorithmName(l.algorithm), Value: strings.ToLower(l.value)}
 	fitting := ""
 	for name, newHash := range algorithms {
 		if 2*newHash().Size() == len(sum.Value) {

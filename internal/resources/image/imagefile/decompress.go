@@ -2,6 +2,7 @@ package imagefile
 
 import (
 	"bufio"
+	"cmp"
 	"compress/bzip2"
 	"encoding/binary"
 	"errors"
@@ -44,7 +45,7 @@ func decompress(file *bufio.Reader, format Format) (*decoder, error) {
 	case XZ:
 		d.stream, err = xz.NewReader(file, maxWindow)
 	case Bzip2:
-		d.stream = bzip2.NewReader(file)
+		d.stream = bzip2Streams{bzip2.NewReader(file), file}
 	case Zstd:
 		var frames *zstd.Decoder
 		if frames, err = zstd.NewReader(file, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow)); err == nil {
@@ -63,15 +64,29 @@ func (d *decoder) Read(p []byte) (int, error) {
 	switch {
 	case err == nil:
 		return n, nil
-	case errors.Is(err, io.EOF), errors.Is(err, errAfterBzip2):
+	case errors.Is(err, io.EOF):
 		d.stream = strings.NewReader("")
 		return n, io.EOF
 	}
 	return n, d.explain(err)
 }
 
-// errAfterBzip2 is the error for bytes that follow a complete stream, which bzip2 itself ignores.
+// bzip2Streams reads all streams of a bzip2 file, and checks what follows them.
+type bzip2Streams struct {
+	streams io.Reader
+	file    *bufio.Reader
+}
+
+// errAfterBzip2 is the error for bytes that follow a complete stream.
 const errAfterBzip2 = bzip2.StructuralError("bad magic value in continuation file")
+
+func (b bzip2Streams) Read(p []byte) (int, error) {
+	n, err := b.streams.Read(p)
+	if errors.Is(err, errAfterBzip2) {
+		err = cmp.Or(checkTrailer(b.file), io.EOF)
+	}
+	return n, err
+}
 
 func (d *decoder) explain(err error) error {
 	switch {
@@ -108,8 +123,8 @@ func unsupportedFilter(head []byte) string {
 	return "a filter or an option of xz"
 }
 
-// gzipMembers reads all members of a gzip file and, like gzip, ignores what follows them. OpenWrt
-// appends a signature.
+// gzipMembers reads all members of a gzip file and the padding between them, and checks what
+// follows them.
 type gzipMembers struct {
 	file   *bufio.Reader
 	member gzip.Reader
@@ -131,12 +146,15 @@ func (g *gzipMembers) Read(p []byte) (int, error) {
 
 // next begins the next member, if there is one.
 func (g *gzipMembers) next() error {
+	if err := skipZeros(g.file); err != nil {
+		return err
+	}
 	magic, err := g.file.Peek(len(gzipMagic))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if g.ended = len(magic) == 0 || !strings.HasPrefix(gzipMagic, string(magic)); g.ended {
-		return nil
+		return checkTrailer(g.file)
 	}
 	if err = g.member.Reset(g.file); errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -33,6 +33,8 @@ const (
 	LFSPointer Format = "lfs"
 	// Companion is what a vendor publishes beside an image, under nearly the same name.
 	Companion Format = "companion"
+	// AndroidSparse is the format of fastboot, which qemu-img does not read.
+	AndroidSparse Format = "simg"
 )
 
 // headSize is the number of bytes that detect needs.
@@ -66,6 +68,8 @@ var formats = []traits{
 	{"vdi", disk, "a VDI image", ".vdi", 64, []string{"\x7f\x10\xda\xbe"}},
 	{"qed", disk, "a QED image", ".qed", 0, []string{"QED\x00"}},
 	{"parallels", disk, "a Parallels image", "", 0, []string{"WithoutFreeSpace", "WithouFreSpacExt"}},
+	{AndroidSparse, other, "an Android sparse image", "", 0, []string{"\x3a\xff\x26\xed"}},
+	{"script", other, "a script", "", 0, []string{"#!/", "#! /"}},
 	{"vma", other, "a backup of a VM (VMA)", ".vma", 0, []string{"VMA\x00"}},
 	{Gzip, packed, "compressed with gzip", ".gz .gzip .tgz", 0, []string{gzipMagic}},
 	{XZ, packed, "compressed with xz", ".xz .txz", 0, []string{"\xfd7zXZ\x00"}},
@@ -108,6 +112,9 @@ const httpError = `(?i:(error:? )?([45]\d\d[ :-]+)?((file |page |entry )?not fou
 // pageStart matches markup, JSON or an error, without the control characters that any boot sector has.
 var pageStart = regexp.MustCompile(`^\s*(<[!?a-zA-Z]|[{\[]\s*["{]|` + httpError + `)[^\x00-\x08]*$`)
 
+// checksumStart matches a list of checksums, which may begin with comments.
+var checksumStart = regexp.MustCompile(`^\s*(#.*\s+)*([[:xdigit:]]{32,128}(\s|$)|[A-Z][\w-]+ ?\(.+\) ?= ?[[:xdigit:]]{32})[^\x00-\x08]*$`)
+
 // isTarHeader checks the checksum of a tar header. The oldest format has no magic bytes, and all begin
 // with a file's name, which may look like another format's.
 func isTarHeader(head []byte) bool {
@@ -137,8 +144,11 @@ func detect(head []byte) Format {
 			return each.format
 		}
 	}
-	if pageStart.MatchString(textfile.Decode(string(head))) {
+	switch text := textfile.Decode(string(head)); {
+	case pageStart.MatchString(text):
 		return Page
+	case checksumStart.MatchString(text):
+		return Companion
 	}
 	return Raw
 }

@@ -66,6 +66,9 @@ func (s Source) Stage(ctx context.Context, accept func(Format) error) (*Staged, 
 // Open returns a reader of the image.
 func (s *Staged) Open() io.Reader { return io.NewSectionReader(s.file, 0, s.Size) }
 
+// ReadAt reads a part of the image.
+func (s *Staged) ReadAt(p []byte, offset int64) (int, error) { return s.file.ReadAt(p, offset) }
+
 // Close deletes the temporary file.
 func (s *Staged) Close() { s.file.remove() }
 

@@ -21,3 +21,22 @@ rm -f ./*.zip
 zip -q -fz zip64.zip disk.raw
 zip -q -P secret encrypted.zip disk.raw
 zip -q -Z bzip2 bzip2.zip disk.raw
+
+# Disks with data in three places, as qemu-img writes them.
+truncate -s 4M holes.raw
+for mib in 0 1 3; do
+  yes "data at $mib" | head -c 128K | dd of=holes.raw bs=1M seek=$mib conv=notrunc status=none
+done
+convert() {
+  name=$1
+  shift
+  qemu-img convert -f raw -O "${name#*.}" "$@" holes.raw "$name"
+  xz -f "$name"
+}
+convert plain.qcow2
+convert compressed.qcow2 -c
+convert v2.qcow2 -o compat=0.10
+convert subclusters.qcow2 -o extended_l2=on
+convert sparse.vmdk
+convert stream.vmdk -o subformat=streamOptimized
+rm holes.raw

@@ -1,0 +1,179 @@
+package imagefile
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+const sectorSize = 512
+
+// CheckDisk reads the structure of an unpacked disk image. It returns an error if the image is
+// incomplete, and otherwise a doubt, or "", that completes a sentence whose subject is the file.
+func CheckDisk(file io.ReaderAt, size int64) (doubt string, err error) {
+	head := make([]byte, min(size, headSize))
+	if _, err := file.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
+		return "", &ReadError{err}
+	}
+	hasBootSector := len(head) == sectorSize && strings.HasSuffix(string(head), "\x55\xaa")
+	switch format := detect(head); {
+	case format == QCOW2:
+		return "", checkQCOW2(file, size, head)
+	case format == VMDK:
+		return "", checkVMDK(file, size, head)
+	case format != Raw:
+	case hasBootSector:
+		// Some firmware images end in the middle of their last sector.
+		if end := partitionsEnd(head); end >= size+sectorSize {
+			return fmt.Sprintf("has %d bytes, but its partitions end at byte %d", size, end), nil
+		}
+	case strings.HasPrefix(string(head), "hsqs"):
+		return "is a SquashFS file system without a partition table, from which no VM boots", nil
+	case size%sectorSize != 0:
+		return fmt.Sprintf("has no boot sector, and its %d bytes are no whole number of sectors", size), nil
+	}
+	return "", nil
+}
+
+// partitionsEnd returns where the last partition of a boot sector ends, or 0 if it has no partition
+// table. A disk with GPT has one partition there that covers all of it.
+func partitionsEnd(bootSector []byte) (end int64) {
+	const tableAt, entrySize, bootable, anySize = 446, 16, 0x80, 1<<32 - 1
+	for entry := range slices.Chunk(bootSector[tableAt:tableAt+4*entrySize], entrySize) {
+		if entry[0]&^bootable != 0 {
+			return 0
+		}
+		first, count := binary.LittleEndian.Uint32(entry[8:]), binary.LittleEndian.Uint32(entry[12:])
+		if isUsed := entry[4] != 0; isUsed && count != anySize {
+			end = max(end, (int64(first)+int64(count))*sectorSize)
+		}
+	}
+	return end
+}
+
+var errCutDisk = errors.New("it is truncated: its tables refer to data beyond its end. Download or copy it again")
+
+// checkQCOW2 checks that the file has each cluster that its tables refer to. PVE accepts a truncated
+// one, and the guest reads zeros. An invalid header is left to PVE.
+func checkQCOW2(file io.ReaderAt, size int64, head []byte) error {
+	var header struct {
+		_            [4]byte
+		Version      uint32
+		_            [12]byte
+		ClusterBits  uint32
+		_            [12]byte
+		Tables       uint32
+		TablesAt     uint64
+		_            [24]byte
+		Incompatible uint64
+	}
+	const (
+		externalData, subclusters = 1 << 2, 1 << 4
+		offsetMask                = 1<<56 - sectorSize
+		compressed, readsZeros    = 1 << 62, 1
+		maxTables                 = 4 << 20
+	)
+	_, err := binary.Decode(head, binary.BigEndian, &header)
+	if header.Version == 2 { // Its header ends earlier.
+		header.Incompatible = 0
+	}
+	isKnown := err == nil && (header.Version == 2 || header.Version == 3) && header.ClusterBits >= 9 && header.ClusterBits <= 21
+	if !isKnown || header.Tables > maxTables || header.Incompatible&externalData != 0 {
+		return nil
+	}
+	end, entrySize := uint64(size), 8 //nolint:gosec // A size is not negative.
+	if header.Incompatible&subclusters != 0 {
+		entrySize = 16
+	}
+	tables, table := make([]byte, 8*header.Tables), make([]byte, 1<<header.ClusterBits)
+	if err := readWithin(file, tables, header.TablesAt, end); err != nil {
+		return err
+	}
+	// No more tables are read than fit into the file.
+	for room := end / uint64(len(table)); len(tables) > 0 && room > 0; tables = tables[8:] {
+		tableAt := binary.BigEndian.Uint64(tables) & offsetMask
+		if tableAt == 0 {
+			continue
+		}
+		if err := readWithin(file, table, tableAt, end); err != nil {
+			return err
+		}
+		room--
+		for entries := table; len(entries) > 0; entries = entries[entrySize:] {
+			entry := binary.BigEndian.Uint64(entries)
+			lastAt := entry & offsetMask
+			if entry&compressed != 0 { // The upper bits count its further sectors.
+				offsetBits := 70 - header.ClusterBits
+				lastAt = entry&(1<<offsetBits-sectorSize) + entry&(compressed-1)>>offsetBits*sectorSize
+			} else if entry&readsZeros != 0 {
+				continue
+			}
+			if lastAt >= end {
+				return errCutDisk
+			}
+		}
+	}
+	return nil
+}
+
+// checkVMDK checks the end of a stream-optimized VMDK, as appliances have it, and the last grain
+// of a sparse one.
+func checkVMDK(file io.ReaderAt, size int64, head []byte) error {
+	var header struct {
+		Magic                  [4]byte
+		_, Flags               uint32
+		Sectors, GrainSectors  uint64
+		_                      [16]byte
+		TableEntries           uint32
+		_, DirectoryAt, DataAt uint64
+	}
+	const directoryAtEnd, tableEntries, maxSectors = 1<<64 - 1, 512, 1 << 37
+	_, err := binary.Decode(head, binary.LittleEndian, &header)
+	isKnown := err == nil && string(header.Magic[:]) == "KDMV" && header.TableEntries == tableEntries
+	if !isKnown || header.GrainSectors < 8 || header.GrainSectors > maxSectors || header.Sectors > maxSectors {
+		return nil
+	}
+	end := uint64(size) //nolint:gosec // A size is not negative.
+	if header.DirectoryAt == directoryAtEnd {
+		footer := make([]byte, len(header.Magic)) // A copy of the header, in the last sector but one.
+		if err := readWithin(file, footer, end-2*sectorSize, end); err != nil || string(footer) == "KDMV" {
+			return err
+		}
+		return errCutDisk
+	}
+	covered := header.GrainSectors * tableEntries
+	directory, table := make([]byte, 4*((header.Sectors+covered-1)/covered)), make([]byte, 4*tableEntries)
+	if err := readWithin(file, directory, header.DirectoryAt*sectorSize, end); err != nil {
+		return err
+	}
+	for room := end / uint64(len(table)); len(directory) > 0 && room > 0; directory = directory[4:] {
+		tableAt := uint64(binary.LittleEndian.Uint32(directory)) * sectorSize
+		if tableAt <= sectorSize { // The values 0 and 1 stand for zeros.
+			continue
+		}
+		if err := readWithin(file, table, tableAt, end); err != nil {
+			return err
+		}
+		room--
+		for entries := table; len(entries) > 0; entries = entries[4:] {
+			if uint64(binary.LittleEndian.Uint32(entries))*sectorSize >= end {
+				return errCutDisk
+			}
+		}
+	}
+	return nil
+}
+
+// readWithin fills a buffer from a file of the size end.
+func readWithin(file io.ReaderAt, into []byte, at, end uint64) error {
+	if at > end || uint64(len(into)) > end-at {
+		return errCutDisk
+	}
+	if n, err := file.ReadAt(into, int64(at)); n < len(into) { //nolint:gosec // It is below the file's size.
+		return &ReadError{err}
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package imagefile
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+// TestTruncatedDisksAreRejected cuts images that qemu-img has written.
+func TestTruncatedDisksAreRejected(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"plain.qcow2", "compressed.qcow2", "v2.qcow2", "subclusters.qcow2", "sparse.vmdk", "stream.vmdk"} {
+		whole, err := unpacked(t, local(t, fixture(t, name+".xz"), XZ))
+		must(t, err)
+		if doubt, err := CheckDisk(strings.NewReader(whole), int64(len(whole))); doubt != "" || err != nil {
+			t.Errorf("%s: got %q, %v for the whole file", name, doubt, err)
+		}
+		lastData := (len(strings.TrimRight(whole, "\x00")) - 1) &^ (64<<10 - 1)
+		for _, size := range []int{1024, lastData / 2, lastData} {
+			if _, err := CheckDisk(strings.NewReader(whole[:size]), int64(size)); !errors.Is(err, errCutDisk) {
+				t.Errorf("%s: got %v for %d of %d bytes", name, err, size, len(whole))
+			}
+		}
+	}
+}
+
+func TestDoubtsAboutRawDisks(t *testing.T) {
+	t.Parallel()
+	sector := strings.Repeat("\x00", 510)
+	// Its partition is sector 1 to 7.
+	partitioned := sector[:446] + "\x80\x00\x00\x00\x83\x00\x00\x00\x01\x00\x00\x00\x07\x00\x00\x00" + sector[:48] + "\x55\xaa" + rawDisk
+	for content, want := range map[string]string{
+		partitioned[:4096]: "", partitioned[:4000]: "", partitioned[:3584]: "partitions end at byte 4096", strings.Repeat("code", 127) + "..\x55\xaa": "",
+		rawDisk: "", sector + "\x55\xaa" + "a last partition": "", rawDisk[:5000]: "5000 bytes", "\x7fELF" + sector: "no boot sector", "hsqs" + sector[2:]: "SquashFS",
+	} {
+		if doubt, err := CheckDisk(strings.NewReader(content), int64(len(content))); err != nil || (doubt == "") != (want == "") || !strings.Contains(doubt, want) {
+			t.Errorf("%.8q: got %q, %v; want %q", content, doubt, err, want)
+		}
+	}
+}
