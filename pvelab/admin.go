@@ -261,8 +261,9 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 			SkipCloudInit  *bool   `json:"skip_cloud_init"`
 			Frozen         *bool   `json:"frozen"`
 
-			BlockRPCs []string          `json:"block_rpcs"`
-			Services  map[string]string `json:"services"`
+			BlockRPCs      []string          `json:"block_rpcs"`
+			RemovePrograms []string          `json:"remove_programs"`
+			Services       map[string]string `json:"services"`
 		}{}
 		err := decodeStrict(r, &body)
 		if err == nil && body.IgnoreShutdown != nil {
@@ -273,6 +274,9 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 		}
 		if err == nil && body.BlockRPCs != nil {
 			a.lab.faults.BlockRPCs(vmid, body.BlockRPCs...)
+		}
+		if err == nil && body.RemovePrograms != nil {
+			a.lab.faults.RemovePrograms(vmid, body.RemovePrograms...)
 		}
 		if err == nil && body.Frozen != nil {
 			a.lab.faults.FreezeGuest(vmid, *body.Frozen)

@@ -61,7 +61,11 @@ func (e *endpoint) respond(req *http.Request) *response {
 	if isPage(req) {
 		return e.pageOf(req.URL.Query())
 	}
-	path, found := strings.CutPrefix(req.URL.Path, apiPrefix)
+	prefix, format := apiPrefix, inJSON
+	if strings.HasPrefix(req.URL.Path, extJSPrefix) {
+		prefix, format = extJSPrefix, inExtJS
+	}
+	path, found := strings.CutPrefix(req.URL.Path, prefix)
 	if !found || path != "" && path[0] != '/' {
 		return e.otherPath(req.URL.Path)
 	}
@@ -72,10 +76,10 @@ func (e *endpoint) respond(req *http.Request) *response {
 	e.server.lab.counter.request(req.Method, rt)
 	plan := e.server.lab.faults.match(req.Method, path, req.UserAgent())
 	if resp := plan.before(e.server.ctx, e.server.lab.clock); resp != nil {
-		return e.logRequest(req, path, resp)
+		return format(e.logRequest(req, path, resp))
 	}
 	resp := e.serveCall(req, path, rt, values)
-	return e.logRequest(req, path, plan.after(e.server.ctx, resp))
+	return format(e.logRequest(req, path, plan.after(e.server.ctx, resp)))
 }
 
 // otherPath responds to paths outside the JSON API. The web interface is not simulated; the lab

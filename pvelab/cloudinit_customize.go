@@ -22,7 +22,9 @@ const (
 
 	signalInterval = 50 * time.Millisecond
 	// bootReads and bootReadBytes are about what a guest reads from its seed while it boots.
-	bootReads, bootReadBytes = 37, 65536
+	bootReads, bootReadBytes = 37, 155648
+	// firmwareReadBytes is the one sector in which SeaBIOS looks for a boot record.
+	firmwareReadBytes = 2048
 )
 
 // SkipCloudInit makes a guest boot without running cloud-init, like an image that lacks it. Passing
@@ -93,12 +95,12 @@ func (l *Lab) signals(g *guest) int64 {
 func (l *Lab) driveStatistics(g *guest) map[string]map[string]int64 {
 	seed := g.run.seed
 	if l.withoutCloudInit[g.vmid] {
-		seed = l.readSeed(g) // It is in the drive, and never read.
+		seed = l.readSeed(g) // It is in the drive, and only the firmware reads it.
 	}
 	if seed == nil || !seed.customizes {
 		return nil
 	}
-	var operations, bytes int64
+	operations, bytes := int64(1), int64(firmwareReadBytes)
 	if seed.signal != 0 {
 		signals := l.signals(g)
 		operations, bytes = bootReads+signals, bootReadBytes+signals*seed.signal

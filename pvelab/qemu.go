@@ -22,6 +22,8 @@ type qemuState struct {
 	// systems are frozen, by VMID.
 	blockedRPCs map[int][]string
 	frozen      map[int]bool
+	// removedPrograms are the programs that a guest lacks, by VMID.
+	removedPrograms map[int][]string
 	// cloudInitErrors are the injected cloud-init errors, by VMID.
 	cloudInitErrors map[int]string
 	// withoutCloudInit are the guests in which cloud-init does not run.
@@ -76,7 +78,7 @@ func (l *Lab) initQemu() {
 	l.locks = newGuestLocks()
 	l.lastPID = 8000
 	l.ignoresShutdown, l.agentMuted, l.services = map[int]bool{}, map[int]bool{}, map[int]map[string]string{}
-	l.blockedRPCs, l.frozen = map[int][]string{}, map[int]bool{}
+	l.blockedRPCs, l.removedPrograms, l.frozen = map[int][]string{}, map[int][]string{}, map[int]bool{}
 	l.cloudInitErrors, l.withoutCloudInit, l.mediaHeld = map[int]string{}, map[int]bool{}, map[int]bool{}
 }
 

@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,12 +35,34 @@ func agentExec(c *call) (any, error) {
 	if len(command) == 0 {
 		return nil, fail("Agent error: Parameter 'path' is missing")
 	}
+	if cause := c.lab.whyNotExecutable(g, command[0]); cause != "" {
+		return nil, fail("Agent error: Failed to execute child process “%s” (%s)", command[0], cause)
+	}
 	r := c.lab.execute(g, command, input)
 	r.started = c.lab.clock.Now()
 	pid := firstGuestPID + g.run.execCount
 	g.run.execs[pid] = r
 	g.run.execCount++
 	return map[string]any{"pid": pid}, nil
+}
+
+// RemovePrograms makes a guest lack programs, by their names without a directory. Passing none
+// clears the fault. The guest need not exist yet.
+func (f *Faults) RemovePrograms(vmid int, names ...string) {
+	f.lab.locked(func() { f.lab.removedPrograms[vmid] = names })
+}
+
+// whyNotExecutable returns the system's error for a program that cannot be started, or "". A space
+// outside a path of Windows is treated as a command line in place of a program.
+func (l *Lab) whyNotExecutable(g *guest, program string) string {
+	_, exists := l.guestFile(g, program)
+	switch {
+	case exists && slices.Contains([]string{"/etc/hostname", "/etc/machine-id", "/etc/os-release"}, program):
+		return "Permission denied"
+	case slices.Contains(l.removedPrograms[g.vmid], path.Base(program)), !exists && strings.Contains(program, " ") && !strings.Contains(program, `\`):
+		return "No such file or directory"
+	}
+	return ""
 }
 
 // agentExecStatus reports a command's state. The agent forgets the command once it has reported
@@ -68,11 +91,21 @@ func agentExecStatus(c *call) (any, error) {
 	return status, nil
 }
 
+// writesZeros matches the command that prints fewer than 100 MB of zeros, or writes them to a file.
+var writesZeros = regexp.MustCompile(`^(?:head -c (\d{1,8}) /dev/zero|sh -c head -c (\d{1,8}) /dev/zero > ?(/\S+))$`)
+
 // execute simulates a few ordinary programs. Any other prints its command line.
 func (l *Lab) execute(g *guest, command []string, input []byte) execResult {
 	program, args := path.Base(command[0]), command[1:]
 	line := strings.Join(args, " ")
-	switch {
+	switch zeros := writesZeros.FindStringSubmatch(program + " " + line); {
+	case zeros != nil:
+		size, _ := strconv.Atoi(zeros[1] + zeros[2])
+		if file := zeros[3]; file != "" {
+			g.run.writeFile(file, make([]byte, size))
+			return execResult{}
+		}
+		return execResult{out: strings.Repeat("\x00", size)}
 	case program == "true":
 		return execResult{}
 	case program == "false":

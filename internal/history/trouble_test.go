@@ -132,7 +132,7 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Method == http.MethodGet {
 		return n.transport.RoundTrip(req)
 	}
-	fault := pvelab.Fault{Method: req.Method, Path: regexp.QuoteMeta(strings.TrimPrefix(req.URL.Path, "/api2/json"))}
+	fault := pvelab.Fault{Method: req.Method, Path: regexp.QuoteMeta(strings.TrimPrefix(strings.TrimPrefix(req.URL.Path, "/api2/json"), "/api2/extjs"))}
 	switch n.troubleOfNextChange() {
 	case killedBefore:
 		n.die()

@@ -86,7 +86,7 @@ func (s *recordedPVE) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if len(body) > 0 {
 		params, _ = url.ParseQuery(string(body))
 	}
-	call := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/api2/json")
+	call := r.Method + " " + strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/api2/json"), "/api2/extjs")
 	if s.isQuorate(call) {
 		data(standalone[call]).write(w)
 		return

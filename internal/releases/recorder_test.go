@@ -59,7 +59,7 @@ func startRecorder(t *testing.T, target *acctest.Target) *recorder {
 // RoundTrip forwards changes one at a time, so that they are recorded in the order the lab received
 // them.
 func (r *recorder) RoundTrip(sent *http.Request) (*http.Response, error) {
-	path := strings.TrimPrefix(sent.URL.EscapedPath(), apiPrefix)
+	path := strings.TrimPrefix(strings.TrimPrefix(sent.URL.EscapedPath(), apiPrefix), "/api2/extjs")
 	if sent.Method == http.MethodGet || changesNothing.MatchString(path) {
 		return r.transport.RoundTrip(sent)
 	}

@@ -240,7 +240,7 @@ func (p *Proxy) exchange(client, pve *side) error {
 		return pve.raw.Bytes(), err
 	}
 
-	path := strings.TrimPrefix(request.URL.Path, "/api2/json")
+	path := strings.TrimPrefix(strings.TrimPrefix(request.URL.Path, "/api2/json"), "/api2/extjs")
 	p.counted(request.Method, path)
 	begun := time.Now()
 	response, err := p.matchFault(request.Method, path).through(pass)

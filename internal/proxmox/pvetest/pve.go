@@ -142,7 +142,7 @@ func (s *scripted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // CallOf formats a request in the form that [On] takes.
 func CallOf(r *http.Request) string {
-	call := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/api2/json")
+	call := r.Method + " " + strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/api2/json"), "/api2/extjs")
 	if r.URL.RawQuery != "" {
 		call += "?" + r.URL.Query().Encode()
 	}

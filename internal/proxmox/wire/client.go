@@ -54,11 +54,11 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 		return c
 	}
 
-	// The layers of a request, innermost first: logging, the limit on requests in flight,
+	// The layers of a request, innermost first: the path of commands, logging, the limit on requests in flight,
 	// credentials, error conversion, failover, retries.
 	innermost := newTransports(config, requests)
 	innermost.proxy, innermost.instead = proxy, o.Transport
-	var chain http.RoundTripper = innermost
+	var chain http.RoundTripper = execTransport{innermost}
 	chain = &logTransport{next: chain, log: o.Log, clock: o.Clock}
 	chain = &limitTransport{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
 	chain = &authTransport{next: chain, credentials: credentials}

@@ -33,7 +33,7 @@ const (
 )
 
 var (
-	errTooLarge = fmt.Errorf("the response is larger than %d MiB", maxResponseSize>>20)
+	errTooLarge = errors.New("the response is too large")
 	errTooSlow  = errors.New("timed out reading the response")
 )
 
@@ -108,14 +108,15 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	inTime := time.AfterFunc(w.timeout, cancel).Stop
-	body, err := readWhole(io.LimitReader(resp.Body, maxResponseSize+1), resp.ContentLength)
+	limit := responseLimit(req)
+	body, err := readWhole(io.LimitReader(resp.Body, int64(limit)+1), resp.ContentLength)
 	switch late := !inTime(); {
 	case err != nil && late && req.Context().Err() == nil:
 		return nil, errTooSlow
 	case err != nil:
 		return nil, fmt.Errorf("reading the response: %w", err)
-	case len(body) > maxResponseSize:
-		return nil, errTooLarge
+	case len(body) > limit:
+		return nil, fmt.Errorf("%w: it is larger than %d MiB", errTooLarge, limit>>20)
 	}
 	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	return resp, nil
