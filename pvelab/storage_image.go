@@ -17,6 +17,12 @@ func (t *task) checkImage(name volumeName, file string, data []byte) error {
 		return fail("ova archive has no .ovf file inside")
 	case name.format == "qcow2" && !diskimage.HasMagic(data, diskimage.QCOW2Magic):
 		problem = "Image is not in qcow2 format"
+	case name.format == "qcow2":
+		if version, isOverlay := diskimage.QCOW2Header(data); version == 1 {
+			problem = "Unsupported qcow2 version 1"
+		} else if isOverlay {
+			return fail("backing file not allowed for untrusted image '%s'!", file)
+		}
 	case name.format == "vmdk" && !diskimage.HasMagic(data, diskimage.VMDKMagic):
 		problem = "invalid VMDK image descriptor"
 	}

@@ -75,7 +75,7 @@ func TestCompressedImages(t *testing.T) {
 func TestChangedCompressedFileForcesReplacement(t *testing.T) {
 	t.Parallel()
 	local := filepath.Join(t.TempDir(), "a.img.gz")
-	protocol.Must(t, os.WriteFile(local, []byte(gzipped("one")), 0o600))
+	protocol.Must(t, os.WriteFile(local, []byte(gzipped(rawDisk)), 0o600))
 	image, config := newLab(t).Manage(t, kind), forImport(protocol.Object{"source_file": local, "compression": "gz"})
 	apply(t, image, config)
 	config["max_size_gib"] = 2

@@ -6,6 +6,18 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
+func TestRejectedQCOW2LeavesNoFile(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	for cause, header := range map[string]string{
+		"backing file not allowed": "QFI\xfb\x00\x00\x00\x03\x00\x00\x00\x00\x00\x00\x02\x10", "Unsupported qcow2 version 1": "QFI\xfb\x00\x00\x00\x01",
+	} {
+		plan, _ := mustPlan(t, lab.Manage(t, kind), forImport(protocol.Object{"source_file": localFile(t, "bad.qcow2", header+string(make([]byte, 1024)))}))
+		plan.Apply(t).Single(t, cause)
+	}
+	wantFiles(t, lab, "import/bad")
+}
+
 func TestFilesThatAreNoWholeDisks(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

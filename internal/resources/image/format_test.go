@@ -279,12 +279,12 @@ func TestRespelledChecksumChangesNothing(t *testing.T) {
 
 func TestChecksumOfADownloadScriptIsFoundInAList(t *testing.T) {
 	t.Parallel()
-	lab, server := newLab(t), serve(t, map[string]string{"/a.raw/download": "a disk", "/get": "a disk"})
-	list := sha256of("another")[7:] + "  b.raw\n" + sha256of("a disk")[7:] + "  a.raw\n"
+	lab, server := newLab(t), serve(t, map[string]string{"/a.raw/download": rawDisk, "/get": rawDisk})
+	list := sha256of("another")[7:] + "  b.raw\n" + sha256of(rawDisk)[7:] + "  a.raw\n"
 	for name, path := range map[string]string{"path.raw": "/a.raw/download", "query.raw": "/get?file=images/a.raw"} {
 		image := lab.Manage(t, kind)
 		apply(t, image, forImport(protocol.Object{"url": server + path, "file_name": name, "checksum": list, "download_by": "provider"}))
-		image.State.Want(t, protocol.Object{"sha256": sha256of("a disk")[7:]})
+		image.State.Want(t, protocol.Object{"sha256": sha256of(rawDisk)[7:]})
 	}
 }
 

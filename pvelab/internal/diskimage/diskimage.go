@@ -21,6 +21,12 @@ func HasMagic(data []byte, magic string) bool {
 	return len(data) >= imageHead && bytes.HasPrefix(data, []byte(magic))
 }
 
+// QCOW2Header returns the version of a qcow2 image, and whether it names a backing file. data must
+// have its magic.
+func QCOW2Header(data []byte) (version uint32, isOverlay bool) {
+	return binary.BigEndian.Uint32(data[4:]), binary.BigEndian.Uint64(data[8:]) != 0
+}
+
 // VirtualSize returns the virtual size of a disk image.
 func VirtualSize(format string, data []byte) int64 {
 	switch {
