@@ -23,11 +23,11 @@ func WithCustomization(config *guestconfig.Config, guest proxmox.Guest, r record
 }
 
 // isOtherBuild reports whether an unfinished VM with the name of a new one is the customization of
-// another template: one that failed, and so is tainted in a state, or one on another node.
+// another template: one that is tainted in a state, as every failed one is, or one on another node.
 func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 	found, ok := CustomizationOf(config)
 	own, _ := records.ParseCustomization(o.source)
-	return ok && found.Build != own.Build && (found.Stage == records.CustomizeFailed || config.Node != o.node)
+	return ok && found.Build != own.Build && (found.InState || found.Stage == records.CustomizeFailed || config.Node != o.node)
 }
 
 // SameBuild returns the VM that kept [CreateVM] from creating a template, and its record, if it is
@@ -65,6 +65,7 @@ func TakeOver(ctx context.Context, c *proxmox.Client, left proxmox.Guest) (Creat
 			if !unfinished {
 				return proxmox.ConfigUpdate{}, nil // A run that is still alive has finished it.
 			}
+			record.InState = false // No state has the new UID.
 			description, err := WithCustomization(config, guest, record)
 			return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 		})

@@ -29,6 +29,8 @@ const (
 	Reopened        = "changing"
 	swapPrefix      = "reinstall:"
 	customizePrefix = "customize:"
+	// inStateSuffix ends a [Customization]. It is no field of its own, because releases count the fields.
+	inStateSuffix   = "+state"
 	leftoversPrefix = "leftovers:"
 )
 

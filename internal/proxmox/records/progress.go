@@ -57,26 +57,33 @@ const (
 
 // Customization is the progress of a VM that boots once before it becomes a template:
 //
-//	customize:<stage>:<slot>:<storage>:<recipe>:<build>
+//	customize:<stage>:<slot>:<storage>:<recipe>:<build>[+state]
 type Customization struct {
 	Stage Stage
 	// Slot is the seed's drive, and Storage is where the seed is.
 	Slot, Storage string
 	// Recipe is a digest of what the guest runs. Build is a digest of the whole template.
 	Recipe, Build string
+	// InState is set once an interrupted create has returned the VM, which is then tainted in a state.
+	InState bool
 }
 
 // Encode returns the record as a marker's progress.
 func (r Customization) Encode() string {
-	return customizePrefix + strings.Join([]string{string(r.Stage), r.Slot, r.Storage, r.Recipe, r.Build}, ":")
+	progress := customizePrefix + strings.Join([]string{string(r.Stage), r.Slot, r.Storage, r.Recipe, r.Build}, ":")
+	if r.InState {
+		progress += inStateSuffix
+	}
+	return progress
 }
 
 // ParseCustomization parses a marker's progress.
 func ParseCustomization(progress string) (Customization, bool) {
 	rest, found := strings.CutPrefix(progress, customizePrefix)
+	rest, inState := strings.CutSuffix(rest, inStateSuffix)
 	parts := strings.Split(rest, ":")
 	if !found || len(parts) != 5 {
 		return Customization{}, false
 	}
-	return Customization{Stage: Stage(parts[0]), Slot: parts[1], Storage: parts[2], Recipe: parts[3], Build: parts[4]}, true
+	return Customization{Stage: Stage(parts[0]), Slot: parts[1], Storage: parts[2], Recipe: parts[3], Build: parts[4], InState: inState}, true
 }

@@ -157,7 +157,7 @@ func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[strin
 	if settings.IsNull(a.Managed.Values[vmsettings.CloudInitGroup.Name]) || driveLocationOf(config).slot != "" || a.leavesCloudInitDrive() {
 		return nil
 	}
-	place, slots := driveLocationIn(a.Managed), cloudInitSlots
+	place, slots := driveLocationIn(a.Managed), driveSlotsOf(a.Managed)
 	if slot := cmp.Or(place.slot, a.movedDrive.slot); slot != "" {
 		slots = []string{slot}
 	}

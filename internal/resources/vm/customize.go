@@ -7,7 +7,6 @@ import (
 	"maps"
 	"time"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -21,12 +20,6 @@ import (
 // powerOffTimeout is how long a customized guest may take to power off. Ubuntu first lets its
 // unattended upgrades finish.
 const powerOffTimeout = 10 * time.Minute
-
-// customizeFailure is why a guest did not become a template. Other errors, such as those of the API,
-// leave a build that can be resumed.
-type customizeFailure struct{ cause, remedy string }
-
-func (f customizeFailure) Error() string { return f.cause }
 
 // customize boots a VM once with the seed of customize, and leaves it stopped and without the seed.
 // It continues at the stage that the marker records, and does nothing if there is no record.
@@ -92,18 +85,18 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 	if _, err := lifecycle.Power(ctx, a.Client, a.Guest, a.TakePermission(), lifecycle.PowerRunning, a.PowerOptions(ctx)); err != nil {
 		return fmt.Errorf("cannot start the VM: %w", err)
 	}
-	return a.awaitSuccess(ctx, record.Slot, wanted.Limit())
+	return a.awaitSuccess(ctx, config, record.Slot, wanted.Limit())
 }
 
 // awaitSuccess waits for the guest's signal; see [seed.Listener].
-func (a *vmApply) awaitSuccess(ctx context.Context, slot string, limit time.Duration) error {
+func (a *vmApply) awaitSuccess(ctx context.Context, config *guestconfig.Config, slot string, limit time.Duration) error {
 	var listener seed.Listener
 	var outcome seed.Outcome
 	reported, read := false, false
 	ended, err := a.watch(ctx, "cloud-init to customize the template", limit, func(status proxmox.GuestStatus) bool {
 		if drive, ok := status.Drives[slot]; ok {
-			reported, read = true, read || drive.ReadBytes > 0
-			outcome = listener.Observe(seed.Reads{Operations: int64(drive.Reads), Bytes: int64(drive.ReadBytes)})
+			reads := seed.Reads{Operations: int64(drive.Reads), Bytes: int64(drive.ReadBytes)}
+			reported, read, outcome = true, read || reads.BySystem(), listener.Observe(reads)
 		}
 		return outcome != 0 || !status.Running()
 	})
@@ -111,21 +104,28 @@ func (a *vmApply) awaitSuccess(ctx context.Context, slot string, limit time.Dura
 	case err != nil || outcome == seed.Success:
 		return err
 	case outcome != 0:
-		return customizeFailure{cause: outcome.String()}
+		return customizeFailure{cause: outcome.String(), console: showsErrors}
 	case ended:
-		return customizeFailure{"the VM powered off before cloud-init had finished", "The user data must not power it off, and nothing else may stop it. "}
+		return customizeFailure{cause: "the VM powered off before cloud-init had finished", remedy: "The user data must not power it off, and nothing else may stop it. "}
 	case !reported:
 		return customizeFailure{
-			fmt.Sprintf("timed out after %s, and Proxmox VE never reported the statistics of the drive %s", limit, slot),
-			"The guest tells its result through them. Check that `qm status --verbose` shows blockstat for the VM. ",
+			cause:   fmt.Sprintf("timed out after %s, and Proxmox VE never reported the statistics of the drive %s", limit, slot),
+			remedy:  "The guest tells its result through them. Check that `qm status --verbose` shows blockstat for the VM. ",
+			console: showsBoot,
 		}
 	case !read:
 		return customizeFailure{
-			fmt.Sprintf("timed out after %s, and the guest never read the seed", limit),
-			fmt.Sprintf("Check that the image boots with this bios, and has cloud-init and a driver for the drive %s; cloud_init.%s selects another drive. ", slot, vmsettings.DriveSlotName),
+			cause: fmt.Sprintf("timed out after %s, and the guest never read the seed", limit),
+			remedy: fmt.Sprintf("Check that the image boots with this bios, and has cloud-init and a driver for the drive %s; cloud_init.%s selects another drive. %s",
+				slot, vmsettings.DriveSlotName, cpuAdvice(config)),
+			console: showsBoot,
 		}
 	}
-	return customizeFailure{fmt.Sprintf("timed out after %s waiting for cloud-init", limit), "Check that the image boots and has cloud-init, or raise customize.timeout. "}
+	return customizeFailure{
+		cause:   fmt.Sprintf("timed out after %s waiting for cloud-init", limit),
+		remedy:  "Check that the image boots and has cloud-init, or raise customize.timeout. " + cpuAdvice(config),
+		console: showsBoot,
+	}
 }
 
 // checkBootedOnce fails if someone has started the VM since an earlier run customized it. The tasks
@@ -152,7 +152,7 @@ func (a *vmApply) checkBootedOnce(ctx context.Context) error {
 func (a *vmApply) awaitPowerOff(ctx context.Context) error {
 	stopped, err := a.watch(ctx, "the customized VM to power off", powerOffTimeout, func(status proxmox.GuestStatus) bool { return !status.Running() })
 	if err == nil && !stopped {
-		return customizeFailure{cause: fmt.Sprintf("timed out after %s waiting for the guest to power off", powerOffTimeout)}
+		return customizeFailure{cause: fmt.Sprintf("timed out after %s waiting for the guest to power off", powerOffTimeout), console: showsBoot}
 	}
 	return err
 }
@@ -221,22 +221,4 @@ func (a *vmApply) restoreDevices(ctx context.Context, slot string) error {
 		return fmt.Errorf("cannot set the drives after the customization: %w", err)
 	}
 	return nil
-}
-
-// failCustomize records a failure and deletes the seed. The VM is left as it is.
-func (a *vmApply) failCustomize(ctx context.Context, config *guestconfig.Config, record records.Customization, failure customizeFailure) error {
-	err := a.ejectCustomizeSeed(ctx, record, records.CustomizeFailed)
-	if err == nil {
-		err = deleteCustomizeSeeds(ctx, a.Client, a.Guest, record.Storage)
-	}
-	remedy := failure.remedy + fmt.Sprintf("No template was created. VM %d is kept for you to look at: in Proxmox VE, select it on node %s and open Console", a.Guest.VMID, a.Guest.Node)
-	if config.Get("serial0") != "" {
-		remedy += fmt.Sprintf(", or run `qm terminal %d` on that node", a.Guest.VMID)
-	}
-	remedy += ". Press Enter there: cloud-init's errors are shown above the login prompt, and its whole output is in /var/log/cloud-init-output.log. " +
-		"The next apply destroys the VM and builds the template again."
-	if err != nil {
-		remedy += "\n\nThe seed could not be removed yet: " + err.Error()
-	}
-	return &guests.DiscardedError{Cause: failure.cause, Remedy: remedy}
 }

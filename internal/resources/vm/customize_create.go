@@ -1,12 +1,14 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -18,13 +20,29 @@ import (
 
 var errNoCustomizeSlot = errors.New("disks and cdrom take all IDE slots, so there is none for the seed of customize: free one, or set cloud_init." + vmsettings.DriveSlotName)
 
+// scsiDriveSlots are far from the slots in which clones add their disks.
+var scsiDriveSlots = []string{"scsi30", "scsi29", "scsi28", "scsi27"}
+
+// driveSlotsOf returns the slots for a new cloud-init drive, the best first. On q35 the IDE slots are
+// SATA ports, which the kernels of cloud images may not see, and with UEFI they may find the drive too
+// late. A customized template is known to run Linux, which has the VirtIO driver.
+func driveSlotsOf(d settings.Document) []string {
+	customizes := !settings.IsNull(d.Values[customizeName])
+	isQ35 := strings.Contains(settings.TextOf(settings.Fields(d.Values["machine"])["type"]), "q35")
+	hasVirtIO := strings.HasPrefix(cmp.Or(d.Text("scsi_controller"), newController), "virtio")
+	if customizes && hasVirtIO && (isQ35 || d.Text("bios") == "ovmf") {
+		return slices.Concat(scsiDriveSlots, cloudInitSlots)
+	}
+	return cloudInitSlots
+}
+
 // customizeSlot returns the drive for the seed: the one that later becomes the cloud-init drive. It
 // returns "" if none is free.
 func customizeSlot(d settings.Document) string {
 	if slot := driveLocationIn(d).slot; slot != "" {
 		return slot
 	}
-	for _, slot := range cloudInitSlots {
+	for _, slot := range driveSlotsOf(d) {
 		if d.Disks()[slot] == nil && d.CDROMs()[slot] == nil {
 			return slot
 		}

@@ -3,6 +3,7 @@ package vm
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -108,7 +109,9 @@ func (d *vmDraft) checkCustomize(ctx context.Context, c *guests.Checker) {
 	if !wanted.Storage.IsUnknown() && c.Node != "" {
 		seedconfig.CheckStorage(ctx, c.Client, c.Node, wanted.Storage.ValueString(), at.AtName("storage"), d.Diags)
 	}
-	if !d.HasUnknown("disks") && !d.HasUnknown("cdrom") && !isUnknown(d.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(d.Config) && customizeSlot(d.Config) == "" {
+	knowsSlots := !slices.ContainsFunc([]string{"disks", "cdrom", "machine", "bios"}, d.HasUnknown)
+	knowsDrive := !isUnknown(d.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(d.Config)
+	if knowsSlots && knowsDrive && customizeSlot(d.Config) == "" {
 		d.Diags.AddAttributeError(at, "The seed needs a drive", errNoCustomizeSlot.Error())
 	}
 	imports := d.HasUnknown("disks")

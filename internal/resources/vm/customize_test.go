@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
@@ -219,6 +220,14 @@ func (d *device) cutOffWhileRunning(t *testing.T, config block) {
 	d.wantSeeds(t, 1)
 }
 
+// killWhileRunning is cutOffWhileRunning for a run that writes nothing after the start.
+func (d *device) killWhileRunning(t *testing.T, config block) {
+	t.Helper()
+	d.cutOffWhileRunning(t, config)
+	description := d.configOf(t)["description"]
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"description": strings.Replace(description, "+state", "", 1)}))
+}
+
 // TestCustomizeResumes ends a create at each call. Without a state that is a kill; otherwise the
 // template is tainted, and either replaced or, after an untaint, finished.
 func TestCustomizeResumes(t *testing.T) {
@@ -301,7 +310,7 @@ func TestCustomizeAfterOthersActed(t *testing.T) {
 	t.Run("imported with other user data", func(t *testing.T) {
 		t.Parallel()
 		d := newTemplate(t, "9.2")
-		d.cutOffWhileRunning(t, customized(failingData))
+		d.killWhileRunning(t, customized(failingData))
 		d.Resource = d.lab.Manage(t, "proxmox_template")
 		d.Run(t, protocol.Step{Config: config}).Applying.Single(t, "did not finish", "import")
 		d.Resource, _ = d.lab.Import(t, "proxmox_template", "9100", nil)

@@ -68,9 +68,13 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 		}
 		return a.finishTemplate(ctx)
 	})
-	if a.Guest.VMID != 0 {
-		a.saveTemplate(ctx, &resp.State.Raw, resp.Identity, finished)
+	if a.Guest.VMID == 0 {
+		return
 	}
+	if customizes && !finished {
+		a.recordTaintedBuild(ctx)
+	}
+	a.saveTemplate(ctx, &resp.State.Raw, resp.Identity, finished)
 }
 
 // Read refreshes the state, and removes a deleted template from it.

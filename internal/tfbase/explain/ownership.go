@@ -54,7 +54,8 @@ func creation(err error) (explanation, bool) {
 		return explanation{
 			cause:   "an earlier run left it unfinished",
 			message: Sentence(unfinished.Error()),
-			remedy: fmt.Sprintf("To finish it: `terraform import <address> %d`, then apply. To start over: destroy %s %d in Proxmox VE, then apply.",
+			remedy: fmt.Sprintf("To finish it: `terraform import <address> %d`, then apply. To start over: destroy %s %d in Proxmox VE, then apply. "+
+				"If the state already has it, as a tainted resource with create_before_destroy, run `terraform untaint <address>` in place of the import.",
 				unfinished.VMID, unfinished.Kind, unfinished.VMID),
 		}, true
 	case errors.As(err, &taken):

@@ -11,11 +11,12 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// defaultCPU is PVE's default CPU type. It is written when PVE requires a type together with
+// DefaultCPU is PVE's default CPU type. It is written when PVE requires a type together with
 // another property.
-const defaultCPU = "kvm64"
+const DefaultCPU = "kvm64"
 
-var cpuType = settings.Prop{Name: "cputype", Bare: true, Off: defaultCPU}
+// CPUType is the place of the model in the key cpu.
+var CPUType = settings.Prop{Name: "cputype", Bare: true, Off: DefaultCPU}
 
 var cpuGroup = &settings.Group{
 	Name: "cpu",
@@ -34,37 +35,37 @@ var cpuGroup = &settings.Group{
 			Doc: "The number of hotplugged vCPUs, at most `cores` times `sockets`. Defaults to all of them.",
 		},
 		{
-			Name: "type", Key: "cpu", Place: cpuType, Absent: types.StringValue(defaultCPU),
+			Name: "type", Key: "cpu", Place: CPUType, Absent: types.StringValue(DefaultCPU),
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
-			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. " +
+			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. Rocky Linux, AlmaLinux and RHEL 9 need at least the latter, and version 10 `x86-64-v3`. " +
 				"A custom model is named `custom-…` and requires `Mapping.Use` on `/mapping/cpu/…` (PVE 8: `Sys.Audit` on `/nodes`).",
 		},
 		{
-			Name: "flags", Key: "cpu", Place: settings.Prop{Name: "flags", Head: &cpuType},
+			Name: "flags", Key: "cpu", Place: settings.Prop{Name: "flags", Head: &CPUType},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
 				stringvalidator.RegexMatches(regexp.MustCompile(`^[+-][A-Za-z0-9_.-]+$`), "must be + or - followed by a flag, such as +aes"))}},
 			Doc: "CPU flags to enable or disable, such as `[\"+aes\", \"-pcid\"]`. PVE allows only certain flags, and its error lists them.",
 		},
 		{
-			Name: "hidden", Key: "cpu", Place: settings.Prop{Name: "hidden", Head: &cpuType}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Name: "hidden", Key: "cpu", Place: settings.Prop{Name: "hidden", Head: &CPUType}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether to hide from the guest that it runs under KVM.",
 		},
 		{
-			Name: "hv_vendor_id", Key: "cpu", Place: settings.Prop{Name: "hv-vendor-id", Head: &cpuType},
+			Name: "hv_vendor_id", Key: "cpu", Place: settings.Prop{Name: "hv-vendor-id", Head: &CPUType},
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9]{1,12}$`), "must have at most 12 letters and digits")}},
 			Doc:  "The Hyper-V vendor id that Windows sees.",
 		},
 		{
-			Name: "phys_bits", Key: "cpu", Place: settings.Prop{Name: "phys-bits", Head: &cpuType},
+			Name: "phys_bits", Key: "cpu", Place: settings.Prop{Name: "phys-bits", Head: &CPUType},
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(host|[89]|[1-5][0-9]|6[0-4])$`), "must be host or a number from 8 to 64")}},
 			Doc:  "The width of physical addresses in bits, from `8` to `64`, or `host`.",
 		},
 		{
-			Name: "guest_phys_bits", Key: "cpu", Place: settings.Prop{Name: "guest-phys-bits", Head: &cpuType}, Form: settings.Integer{Least: 32, Most: 64}, Since: "9.0",
+			Name: "guest_phys_bits", Key: "cpu", Place: settings.Prop{Name: "guest-phys-bits", Head: &CPUType}, Form: settings.Integer{Least: 32, Most: 64}, Since: "9.0",
 			Doc: "How many bits of physical addresses the guest may use.",
 		},
 		{
-			Name: "level", Key: "cpu", Place: settings.Prop{Name: "level", Head: &cpuType}, Form: settings.Integer{Most: 4294967295}, Since: "9.2",
+			Name: "level", Key: "cpu", Place: settings.Prop{Name: "level", Head: &CPUType}, Form: settings.Integer{Most: 4294967295}, Since: "9.2",
 			Doc: "The highest basic CPUID leaf that the guest may ask for; 30 helps Windows with Hyper-V on recent Intel processors.",
 		},
 		{
