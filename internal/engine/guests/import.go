@@ -242,8 +242,12 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 	case marked && s.adopts:
 		return guest, fmt.Errorf("%s already has a marker, uid %s: import it as %d", who, marker.UID, config.VMID)
 	case s.adopts && !guest.HasFallbackIdentity():
-		return guest, fmt.Errorf("%s cannot be adopted without its %s, which the provider needs to recognize it until the marker is "+
-			"written: set that in Proxmox VE first", who, s.kind.FallbackIdentity)
+		missing := "an SMBIOS UUID (Options > SMBIOS settings)"
+		if config.Kind == guestconfig.KindContainer {
+			missing = "a network interface with a MAC address"
+		}
+		return guest, fmt.Errorf("%s cannot be adopted without %s, which the provider needs to recognize it until the marker is "+
+			"written: set that in Proxmox VE first", who, missing)
 	case s.adopts:
 		marker.UID = records.NewUID()
 	}
