@@ -260,6 +260,7 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 			CloudInitError *string `json:"cloud_init_error"`
 			SkipCloudInit  *bool   `json:"skip_cloud_init"`
 			Frozen         *bool   `json:"frozen"`
+			RefuseUnplug   *bool   `json:"refuse_unplug"`
 
 			BlockRPCs      []string          `json:"block_rpcs"`
 			RemovePrograms []string          `json:"remove_programs"`
@@ -277,6 +278,9 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 		}
 		if err == nil && body.RemovePrograms != nil {
 			a.lab.faults.RemovePrograms(vmid, body.RemovePrograms...)
+		}
+		if err == nil && body.RefuseUnplug != nil {
+			a.lab.faults.RefuseUnplug(vmid, *body.RefuseUnplug)
 		}
 		if err == nil && body.Frozen != nil {
 			a.lab.faults.FreezeGuest(vmid, *body.Frozen)

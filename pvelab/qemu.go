@@ -24,6 +24,8 @@ type qemuState struct {
 	frozen      map[int]bool
 	// removedPrograms are the programs that a guest lacks, by VMID.
 	removedPrograms map[int][]string
+	// refusesUnplug are the guests that release no device.
+	refusesUnplug map[int]bool
 	// cloudInitErrors are the injected cloud-init errors, by VMID.
 	cloudInitErrors map[int]string
 	// withoutCloudInit are the guests in which cloud-init does not run.
@@ -79,6 +81,7 @@ func (l *Lab) initQemu() {
 	l.lastPID = 8000
 	l.ignoresShutdown, l.agentMuted, l.services = map[int]bool{}, map[int]bool{}, map[int]map[string]string{}
 	l.blockedRPCs, l.removedPrograms, l.frozen = map[int][]string{}, map[int][]string{}, map[int]bool{}
+	l.refusesUnplug = map[int]bool{}
 	l.cloudInitErrors, l.withoutCloudInit, l.mediaHeld = map[int]string{}, map[int]bool{}, map[int]bool{}
 }
 

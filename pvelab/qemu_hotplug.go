@@ -47,9 +47,15 @@ type hotplugPass struct {
 // hotplugFeatureOf maps an option to the hotplug feature that is all it needs to be set or removed.
 var hotplugFeatureOf = map[string]string{"tablet": "usb", "vcpus": "cpu", "memory": "memory"}
 
+// RefuseUnplug makes a guest keep the devices, vCPUs and memory modules that it is asked to give up.
+// Passing false clears the fault. The guest need not exist yet.
+func (f *Faults) RefuseUnplug(vmid int, refuses bool) {
+	f.lab.locked(func() { f.lab.refusesUnplug[vmid] = refuses })
+}
+
 // guestReleases reports whether the guest OS gives up a device when it is asked to.
 func (p *hotplugPass) guestReleases() bool {
-	return p.c.lab.isUp(p.g)
+	return p.c.lab.isUp(p.g) && !p.c.lab.refusesUnplug[p.g.vmid]
 }
 
 // plugVCPUs changes the number of plugged vCPUs.

@@ -39,10 +39,13 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 }
 
 // Configure writes the configuration. The caller interprets the error if PVE rejects a value or the
-// node does not know a key.
+// node does not know a key. If the plan allows a restart, a refused hotplug stays pending for it.
 func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
-	own := a.TakePermission()
-	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, own, build)
+	own, configure := a.TakePermission(), lifecycle.Configure
+	if a.Decided.Restarts {
+		configure = lifecycle.ConfigureForRestart
+	}
+	before, err := configure(ctx, a.Client, a.Guest, own, build)
 	a.unspent = nil
 	if own != nil && !own.Spent() {
 		a.unspent = own

@@ -12,9 +12,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -41,7 +43,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.moveVolumes(ctx, config); err != nil {
 		return err
 	}
-	if err := a.RemoveVolumes(ctx); err != nil {
+	if err := a.removeVolumes(ctx); err != nil {
 		return err
 	}
 	if err := a.removeMisplacedDrive(ctx, config); err != nil {
@@ -55,6 +57,17 @@ func (a *vmApply) configure(ctx context.Context) error {
 	return a.recordVolumeUser(ctx)
 }
 
+// removeVolumes deletes the planned volumes. If the guest does not release one and the plan allows a
+// restart, it does so while the VM is stopped: a deletion is never left pending.
+func (a *vmApply) removeVolumes(ctx context.Context) error {
+	err := a.RemoveVolumes(ctx)
+	startsAgain := a.Plan.Power() != guests.PowerStopped && !a.Unprovisioned
+	if a.Decided.Restarts && startsAgain && apierrors.NeedsRestart(err) {
+		return a.ChangeStopped(ctx, a.RemoveVolumes)
+	}
+	return err
+}
+
 // write writes the configuration, omitting what the node does not support. PVE appends each written
 // CD-ROM drive to the boot order, either before or after it applies the order in the same request,
 // so a configured order needs a second write.
@@ -65,6 +78,9 @@ func (a *vmApply) write(ctx context.Context) error {
 	err := a.Configure(ctx, a.compare)
 	if a.skipUnsupportedUpgrade(err) {
 		err = a.Configure(ctx, a.compare)
+	}
+	if err == nil {
+		err = a.writePostponedPassword(ctx)
 	}
 	order := settings.At("boot_order")
 	switch {
@@ -106,6 +122,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	}
 	a.writesDrive = setsDrive(update)
 	a.outdatesImage = a.outdatesImage || outdatesImage(config, update)
+	a.postponePassword(config, w.Desired[osTypeKey], update)
 	return update, nil
 }
 
@@ -290,8 +307,8 @@ func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	isDue := a.Unprovisioned || changed || isAdded
 	switch {
 	case settings.IsKnown(password) && isDue:
-		update.Set["cipassword"] = textfile.Decode(settings.TextOf(password))
+		update.Set[passwordKey] = textfile.Decode(settings.TextOf(password))
 	case settings.IsNull(password) && a.Decided.Removed.Has(here):
-		update.Delete = append(update.Delete, "cipassword")
+		update.Delete = append(update.Delete, passwordKey)
 	}
 }

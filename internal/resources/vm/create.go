@@ -14,6 +14,8 @@ type vmApply struct {
 	seed seedWork
 	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
+	// postponesPassword is set if the last write has left out the password.
+	postponesPassword bool
 	// writesDrive is set if the last write sets a CD-ROM drive.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.

@@ -142,6 +142,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.checkImages(ctx, c)
 	d.checkImports(ctx, c)
 	d.checkSeed(ctx, c)
+	d.checkWindowsPassword(ctx, c)
 	d.checkNode(ctx, c)
 }
 
