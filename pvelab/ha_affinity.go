@@ -43,9 +43,9 @@ func (l *Lab) dependents(sid string) []string {
 	})...)
 }
 
-// blockers returns the services on a node that negative affinity keeps apart from a resource, or
-// from one that is tied to it.
-func (l *Lab) blockers(sid, node string) []string {
+// apart returns the resources that negative affinity keeps apart from a resource, or from one that
+// is tied to it.
+func (l *Lab) apart(sid string) harules.Set {
 	tied, apart := l.together(sid), harules.Set{}
 	for _, rule := range l.activeRules("affinity", "negative") {
 		if members := harules.SetOf(splitList(rule["resources"])); members.Common(tied) > 0 {
@@ -54,9 +54,15 @@ func (l *Lab) blockers(sid, node string) []string {
 			}
 		}
 	}
-	return slices.DeleteFunc(sortedKeys(apart), func(other string) bool {
+	maps.DeleteFunc(apart, func(other string, _ bool) bool { return tied[other] })
+	return apart
+}
+
+// blockers returns the services on a node that a resource has to stay apart from.
+func (l *Lab) blockers(sid, node string) []string {
+	return slices.DeleteFunc(sortedKeys(l.apart(sid)), func(other string) bool {
 		s := l.ha.services[other]
-		return tied[other] || s == nil || s.node != node || s.target != "" && s.target != node
+		return s == nil || s.node != node || s.target != "" && s.target != node
 	})
 }
 
@@ -73,9 +79,8 @@ func (l *Lab) queueMotion(sid, target string) {
 	}
 }
 
-// bestNodes returns the online nodes on which the manager wants a resource: those with the highest
-// priority in its rule or group, without those that negative affinity blocks.
-func (l *Lab) bestNodes(sid string) []string {
+// priorityNodes returns the online nodes with the highest priority in a resource's rule or group.
+func (l *Lab) priorityNodes(sid string) []string {
 	nodes, strict := l.preferred(sid)
 	var best []string
 	highest := -1
@@ -92,19 +97,52 @@ func (l *Lab) bestNodes(sid string) []string {
 			best = append(best, name)
 		}
 	}
-	return slices.DeleteFunc(best, func(node string) bool { return len(l.blockers(sid, node)) > 0 })
+	return best
+}
+
+// bestNodes returns the priority nodes of a resource without those that negative affinity blocks.
+func (l *Lab) bestNodes(sid string) []string {
+	return slices.DeleteFunc(l.priorityNodes(sid), func(node string) bool { return len(l.blockers(sid, node)) > 0 })
+}
+
+// affinityNodes counts, by node, the active services that a resource has to stay with, and returns
+// the nodes that it has to avoid. A migrating service attracts to its target, and repels from both nodes.
+func (l *Lab) affinityNodes(sid string) (with map[string]int, avoid harules.Set) {
+	with, avoid = map[string]int{}, harules.Set{}
+	tied, apart := l.together(sid), l.apart(sid)
+	for other, s := range l.ha.services {
+		switch {
+		case other == sid || s.state == haStopped:
+		case tied[other]:
+			with[cmp.Or(s.target, s.node)]++
+		case apart[other]:
+			avoid[s.node], avoid[s.target] = true, true
+		}
+	}
+	return with, avoid
 }
 
 // failbackNode returns the node that the manager moves a started service to, or "" if it stays.
 func (l *Lab) failbackNode(sid string, s *haService) string {
 	nodes, strict := l.preferred(sid)
-	if len(nodes) == 0 || !l.nodes[s.node].online {
+	if len(nodes)+len(l.ha.rules) == 0 || !l.nodes[s.node].online {
 		return ""
 	}
-	r, best := l.ha.resources[sid], l.bestNodes(sid)
+	r := l.ha.resources[sid]
+	with, avoid := l.affinityNodes(sid)
 	_, listed := nodes[s.node]
 	stays := r.conf["failback"] == "0" || l.ha.groups[r.conf["group"]]["nofailback"] == "1"
-	if len(best) == 0 || slices.Contains(best, s.node) || stays && (listed || !strict) {
+	if stays && (listed || !strict) && (with[s.node] > 0 || !avoid[s.node]) {
+		return ""
+	}
+	best := slices.DeleteFunc(l.priorityNodes(sid), func(node string) bool { return avoid[node] })
+	if len(best) == 0 {
+		return ""
+	}
+	if fullest := slices.MaxFunc(best, func(a, b string) int { return with[a] - with[b] }); with[fullest] > 0 {
+		best = []string{fullest}
+	}
+	if slices.Contains(best, s.node) {
 		return ""
 	}
 	return l.leastUsed(best)

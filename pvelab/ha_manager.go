@@ -377,12 +377,12 @@ func (s *haService) nextMigrate(wanted string) {
 	s.timeout = haShutdown
 }
 
-// moveWorker migrates a guest as the HA agent does: with its local disks, and a container in
-// restart mode.
+// moveWorker migrates a guest as the HA agent does: with its local disks. A container arrives
+// stopped, and the target's agent starts it in a later round.
 func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
 	m := migration{lab: l, vmid: g.vmid, from: g.node, to: target, online: g.run != nil, withDisks: true}
 	if g.kind == kindLXC {
-		return (&ctMigration{migration: m, shutdownTimeout: migrateShutdown}).work
+		return (&ctMigration{migration: m, shutdownTimeout: migrateShutdown, leavesStopped: true}).work
 	}
 	return m.work
 }

@@ -130,10 +130,19 @@ func (l *Lab) showRule(id string) map[string]any {
 	m := l.ha
 	out := m.rules[id].show("strict", "disable")
 	out["rule"], out["order"], out["digest"] = id, slices.Index(m.ruleOrder, id)+1, digestOf(m.rules)
-	if conflicts := harules.Conflicts(m.rules, len(l.nodes))[id]; len(conflicts) > 0 {
+	if conflicts := harules.Conflicts(m.rules, l.haNodeCount())[id]; len(conflicts) > 0 {
 		out["errors"] = map[string]any{"resources": conflicts}
 	}
 	return out
+}
+
+// haNodeCount returns the number of nodes that rules are checked against: those in the manager's
+// status, which is empty until its first round.
+func (l *Lab) haNodeCount() int {
+	if l.ha.master == "" {
+		return 0
+	}
+	return len(l.nodes)
 }
 
 func haRuleRead(c *call) (any, error) {
@@ -169,7 +178,7 @@ func (c *call) saveRule(id string, rule section) error {
 	rule.normalizeRule()
 	rules := maps.Clone(c.lab.ha.rules)
 	rules[id] = rule
-	if conflicts := harules.Conflicts(rules, len(c.lab.nodes))[id]; len(conflicts) > 0 {
+	if conflicts := harules.Conflicts(rules, c.lab.haNodeCount())[id]; len(conflicts) > 0 {
 		return fail("400 Rule '%s' is invalid.\nresources: %s", id, strings.Join(conflicts, ", "))
 	}
 	c.lab.ha.rules = rules

@@ -46,6 +46,8 @@ type ctMigration struct {
 	migration
 	online          bool
 	shutdownTimeout time.Duration
+	// leavesStopped is set for the HA agent's migration, which starts nothing.
+	leavesStopped bool
 }
 
 // migrateShutdown is how long a container may take to shut down before it is moved.
@@ -78,7 +80,7 @@ func (m *ctMigration) work(t *task) error {
 			m.cleanUp(t, failure)
 			node, where = m.from, "source"
 		}
-		if running {
+		if running && !m.leavesStopped {
 			m.logf(t, "start container on %s node", where)
 			err = t.step(func() error { return t.lab.launchCT(node, m.vmid) })
 		}

@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -81,4 +82,41 @@ func TestHARebalancesOnStart(t *testing.T) {
 	c.create("vmid=101")
 	c.must("POST", "/cluster/ha/resources", "sid=vm:101", "state=started")
 	eventually(t, "the start on the idle node", func() bool { return placeOf(l, 101) == "pve2 true" })
+}
+
+func TestMissingUSBMappingCrashesAMigration(t *testing.T) {
+	t.Parallel()
+	_, c := vmLab(t, Options{Speed: 1000})
+	c.create("vmid=100", "usb0=mapping=none")
+	const crash = "Can't use an undefined value as an ARRAY reference"
+	if status, reason := c.fails("GET", "/nodes/pve1/qemu/100/migrate", "target=pve2"); status != 500 || !strings.HasPrefix(reason, crash) {
+		t.Errorf("the check fails with %d %s", status, reason)
+	}
+	if exit := c.task("POST", "/nodes/pve1/qemu/100/migrate", "target=pve2"); exit == statusOK {
+		t.Error("the VM was migrated")
+	}
+	c.must("POST", "/cluster/mapping/usb", "id=none", "map=node=pve2,id=046d:c52b")
+	check, _ := c.must("GET", "/nodes/pve1/qemu/100/migrate").(map[string]any)
+	if got := fmt.Sprint(check["allowed_nodes"], check["not_allowed_nodes"]); got != "[pve2] map[pve2:map[] pve3:map[unavailable-resources:[usb0]]]" {
+		t.Errorf("with a mapping for pve2, the allowed and the other nodes are %s", got)
+	}
+}
+
+func TestHAKnowsNoNodesBeforeItsFirstRound(t *testing.T) {
+	t.Parallel()
+	l, c := vmLab(t, Options{Speed: 1000})
+	l.Faults().HangHA(true)
+	for _, vmid := range words("100 101") {
+		c.create("vmid=" + vmid)
+		c.must("POST", "/cluster/ha/resources", "sid=vm:"+vmid)
+	}
+	rule := words("rule=apart type=resource-affinity affinity=negative resources=vm:100,vm:101")
+	if _, reason := c.fails("POST", "/cluster/ha/rules", rule...); !strings.Contains(reason, "Rule 'apart' is invalid") {
+		t.Errorf("the rule fails with %s", reason)
+	}
+	l.Faults().HangHA(false)
+	eventually(t, "the starts", func() bool { return placeOf(l, 100) == "pve1 true" && placeOf(l, 101) == "pve1 true" })
+	c.must("POST", "/cluster/ha/rules", rule...)
+	// The second also avoids the node that the first is leaving.
+	eventually(t, "both migrations", func() bool { return placeOf(l, 100) == "pve2 true" && placeOf(l, 101) == "pve3 true" })
 }

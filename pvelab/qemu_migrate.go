@@ -52,6 +52,13 @@ func migratePreconditions(c *call) (any, error) {
 		if missing := c.lab.unusableStorages(g.conf, name); len(missing) > 0 {
 			against["unavailable_storages"] = missing
 		}
+		devices, err := c.lab.missingUSB(g, name)
+		if err != nil {
+			return nil, err
+		}
+		if len(devices) > 0 {
+			against["unavailable-resources"] = devices
+		}
 		refused[name] = against
 		if len(against) == 0 {
 			allowed = append(allowed, name)

@@ -40,18 +40,40 @@ func (g *guest) localResources() (bound []string, mapped map[string]string) {
 	return bound, mapped
 }
 
+// missingUSB returns the slots of a VM whose USB mappings have no device on a node. PVE crashes on
+// a mapping that does not exist.
+func (l *Lab) missingUSB(g *guest, node string) ([]string, error) {
+	var missing []string
+	_, mapped := g.localResources()
+	for _, key := range sortedKeys(mapped) {
+		if !strings.HasPrefix(key, "usb") {
+			continue
+		}
+		mapping, exists := l.objectFile("mapping/usb.cfg").byID[mapped[key]]
+		if !exists {
+			return nil, fail("Can't use an undefined value as an ARRAY reference at /usr/share/perl5/PVE/QemuMigrate/Helpers.pm line 63.")
+		}
+		if len(mappedTo(mapping["map"], node)) == 0 {
+			missing = append(missing, key)
+		}
+	}
+	return missing, nil
+}
+
 // checkDevices rejects migrating a VM that uses devices of its node. Mapped devices are allowed if
 // the VM is not running.
 func (m *migration) checkDevices(g *guest) error {
+	missing, err := m.lab.missingUSB(g, m.to)
+	if err != nil {
+		return err
+	}
 	bound, mapped := g.localResources()
 	blocking := slices.DeleteFunc(bound, func(key string) bool { return mapped[key] != "" })
 	if len(blocking) > 0 {
 		return fail("can't migrate VM which uses local devices: %s", strings.Join(blocking, ", "))
 	}
-	for _, key := range sortedKeys(mapped) {
-		if strings.HasPrefix(key, "usb") && len(mappedTo(m.lab.objectFile("mapping/usb.cfg").byID[mapped[key]]["map"], m.to)) == 0 {
-			return fail("can't migrate to '%s': missing mapped devices %s", m.to, key)
-		}
+	if len(missing) > 0 {
+		return fail("can't migrate to '%s': missing mapped devices %s", m.to, strings.Join(missing, ", "))
 	}
 	if g.run == nil || len(mapped) == 0 {
 		return nil
