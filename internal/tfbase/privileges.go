@@ -23,6 +23,9 @@ type Use struct {
 	// Scope lists the known objects. A guest that this run creates is checked against its pool. Any
 	// other that does not exist yet is omitted.
 	Scope privileges.Scope
+	// LikeGuest names an object, such as "source", that the apply creates in the pool of the scope's
+	// guest, and that is checked like that guest. It may be "".
+	LikeGuest string
 	// Skip reports whether a need does not apply to this plan. It may be nil.
 	Skip func(privileges.Need) bool
 }
@@ -45,6 +48,12 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 	capability, known := privileges.CapabilityOf(u.Capability)
 	if !known {
 		return nil, nil, fmt.Errorf("%q is not a capability: this is a bug in the provider", u.Capability)
+	}
+	if u.LikeGuest != "" {
+		capability.Needs = slices.Clone(capability.Needs)
+		for i, need := range capability.Needs {
+			capability.Needs[i].Path = strings.Replace(need.Path, "{"+u.LikeGuest+"}", "{vmid}", 1)
+		}
 	}
 	if u.Skip != nil {
 		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), u.Skip)

@@ -88,7 +88,10 @@ func (d *vmDraft) usesOfCopy(ctx context.Context) []tfbase.Use {
 	if template == nil || node == "" || template.Node == node {
 		return nil
 	}
-	uses := []tfbase.Use{{Capability: "vm.create", Action: "clone the template for the reinstall"}}
+	uses := []tfbase.Use{
+		{Capability: "vm.create", Action: "clone the template for the reinstall"},
+		{Capability: "vm.copy-disk", Action: "copy the disks of the reinstall's temporary clone, which is created in the VM's pool", LikeGuest: "source"},
+	}
 	if way, err := findCopyRoute(ctx, d.Client, template, d.vm, node); err == nil && way.local != "" {
 		uses = append(uses, tfbase.Use{Capability: "vm.migrate", Action: "migrate the template's clone to " + node})
 	}

@@ -206,8 +206,11 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	}
 	r.claimName(&plan, tfbase.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
 	r.Data.NoteManaged(state.VolumeID.ValueString())
-	updates := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
 	replaces := len(resp.RequiresReplace) > 0
+	if !replaces {
+		r.keepImmovableHolder(ctx, &plan, state, diags)
+	}
+	updates := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
 	if changes := updates || replaces; !changes || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
@@ -223,6 +226,29 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	}
 	r.planInPlace(ctx, &plan, state, ref, resp)
 	return plan
+}
+
+// keepImmovableHolder leaves the holder of a shared volume on its node if the token cannot migrate it.
+// The volume works from any node, and after a bulk migration an error would block every plan.
+func (r *Resource) keepImmovableHolder(ctx context.Context, plan, state *model, diags *diag.Diagnostics) {
+	client, node := r.Data.Client, state.Node.ValueString()
+	if plan.Node.IsUnknown() || plan.Node.Equal(state.Node) {
+		return
+	}
+	storages, _ := client.View.Storages(ctx, node) // The checks of the update report what cannot be read.
+	isShared := slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == state.Storage.ValueString() && bool(s.Shared) })
+	if _, err := client.View.Permissions(ctx); err != nil || !isShared || holderMigration(state).Check(ctx, client, &diag.Diagnostics{}) {
+		return
+	}
+	diags.AddAttributeWarning(path.Root("node"), "The holder VM of a volume is not migrated",
+		fmt.Sprintf("VM %d, which owns %s, is on %s, perhaps after a bulk migration, and the API token lacks VM.Migrate to move it to %s. "+
+			"The storage is shared, so the volume stays usable. Remove node or set it to %[3]q, or grant that privilege.",
+			state.HolderVMID.ValueInt64(), state, node, plan.Node.ValueString()))
+	plan.Node = state.Node
+}
+
+func holderMigration(state *model) tfbase.Use {
+	return tfbase.Use{Capability: "vm.migrate", Action: "migrate the helper VM that owns " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}
 }
 
 // planInPlace reads the volume. It plans the replacement of one that is missing or has only
@@ -276,7 +302,7 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual v
 					"back to %s instead; a running VM there may still have the deleted volume open, so first copy the data that it wrote since.",
 					storage.Storage, state.Node.ValueString(), v.Holder.VMID, plan.Node.ValueString()))
 		}
-		tfbase.Use{Capability: "vm.migrate", Action: "migrate the helper VM that owns " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
+		holderMigration(state).Check(ctx, client, diags)
 	}
 	if settings.IsKnown(plan.SizeGiB) && !plan.SizeGiB.Equal(state.SizeGiB) {
 		checkGrowth(ctx, client, v, plan, state, diags)

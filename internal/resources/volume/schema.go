@@ -48,7 +48,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The node of the holder VM. On a local storage, the data is on this node too. Defaults to the provider's " +
 					"`defaults.node`, or else to the first node that has the shared storage. The node can be changed only if the " +
-					"storage is shared; the holder VM is then migrated.",
+					"storage is shared; the holder VM is then migrated or, if the token lacks `VM.Migrate`, stays where it is with a warning.",
 			},
 			"format": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf("raw", "qcow2", "vmdk")},
