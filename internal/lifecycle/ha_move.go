@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // HAMove is what the HA rules make of the migration of an HA guest.
@@ -59,6 +60,31 @@ func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ta
 			strings.Join(unmanaged, ", ") + ". Take them out of the rule, or migrate the guest in Proxmox VE"
 	}
 	return move, nil
+}
+
+// IsTied reports whether a positive rule ties the guest to others, wherever they are.
+func (m HAMove) IsTied() bool { return len(m.affinity.Dependents) > 0 }
+
+// runningContainers returns the containers that run now, among the guest and those that go along. HA
+// stops them for the migration, and starts them in a later round.
+func (m HAMove) runningContainers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, runs bool) ([]proxmox.Guest, error) {
+	var running []proxmox.Guest
+	if runs && guest.GuestKind() == guestconfig.KindContainer {
+		running = append(running, guest)
+	}
+	for _, other := range m.Along {
+		if other.GuestKind() != guestconfig.KindContainer {
+			continue
+		}
+		status, _, err := statusAnywhere(ctx, c, other)
+		if err != nil {
+			return nil, err
+		}
+		if status.Running() {
+			running = append(running, other)
+		}
+	}
+	return running, nil
 }
 
 // AlongNames names the guests that HA migrates too.

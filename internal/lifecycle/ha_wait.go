@@ -108,7 +108,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 				o.Located(node)
 			}
 			return haDone, nil
-		case status.HA.State == proxmox.HAMigrate, status.HA.State == proxmox.HARebalance:
+		case status.HA.State == proxmox.HAMigrate, status.HA.State == proxmox.HARelocate, status.HA.State == proxmox.HARebalance:
 			return haActing, nil
 		case status.HA.State == proxmox.HAError:
 			return haWaiting, fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\": set its "+

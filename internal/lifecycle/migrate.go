@@ -18,6 +18,7 @@ import (
 // target. It returns the configuration from before the migration.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
+	var startedByHA []proxmox.Guest
 	before, err := PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if own.Node() == target {
 			return nil
@@ -34,6 +35,9 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			}
 			if move.Refusal != "" {
 				return fmt.Errorf("cannot migrate to %s: %s", target, move.Refusal)
+			}
+			if startedByHA, err = move.runningContainers(ctx, c, guest, status.Running()); err != nil {
+				return err
 			}
 		}
 		var upid codec.UPID
@@ -58,6 +62,12 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		}
 		return nil
 	})
+	for _, container := range startedByHA {
+		if err == nil {
+			container.Node = target
+			err = awaitHAPower(ctx, c, container, PowerRunning, PowerOptions{})
+		}
+	}
 	var failed *apierrors.TaskError
 	if restarts && errors.As(err, &failed) {
 		// PVE restarts the container itself, unless the task dies or fails before its first phase.

@@ -35,6 +35,8 @@ type HAStatus struct {
 	// Quorate is set if the responding node has quorum.
 	Quorate  bool
 	Services map[string]HAResource
+	// Nodes is the number of nodes that the manager knows. It is 0 until its first round.
+	Nodes int
 }
 
 // The states of an HA resource.
@@ -46,6 +48,8 @@ const (
 	HAError    = "error"
 	// HAMigrate is the state of a guest from the time that the manager accepts its migration.
 	HAMigrate = "migrate"
+	// HARelocate is that state for a container that the manager moves by itself.
+	HARelocate = "relocate"
 	// HARebalance is the state of a guest that is migrated before its start.
 	HARebalance = "request_start_balance"
 )
@@ -111,6 +115,8 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 		switch e.Type {
 		case "quorum":
 			s.Quorate = bool(e.Quorate)
+		case "lrm":
+			s.Nodes++
 		case "service":
 			s.Services[e.SID] = e.HAResource
 		}

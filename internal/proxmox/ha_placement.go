@@ -50,11 +50,10 @@ func (s *HAService) Affinity(ctx context.Context, kind guestconfig.Kind, node st
 	return affinity, err
 }
 
-// ParseHASID is the inverse of [HASID].
+// ParseHASID is the inverse of [HASID]. It also accepts a bare VMID.
 func ParseHASID(sid string) (kind guestconfig.Kind, vmid int) {
-	prefix, id, _ := strings.Cut(sid, ":")
-	vmid, _ = strconv.Atoi(id) // 0 is no guest.
-	if prefix == "ct" {
+	vmid, _ = strconv.Atoi(sid[strings.Index(sid, ":")+1:]) // 0 is no guest.
+	if strings.HasPrefix(sid, "ct:") {
 		return guestconfig.KindContainer, vmid
 	}
 	return guestconfig.KindVM, vmid

@@ -75,13 +75,19 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 	case refusal != "":
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", d.Kind, from, target),
 			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. Configure node = %q, or add %s to allowed_nodes.", refusal, from, from))
+	case d.choice != nil:
+		d.choice.how[target] = how
+		return true
 	default:
-		d.Diags.AddAttributeWarning(here, "The guest is migrated when this plan is applied",
-			fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. ", d.Kind.title(), d.State.VMID(), from, target)+
-				how)
+		d.announceMigration(target, how)
 		return true
 	}
 	return false
+}
+
+func (d *Draft) announceMigration(target, how string) {
+	d.Diags.AddAttributeWarning(settings.At("node"), "The guest is migrated when this plan is applied",
+		fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. %s", d.Kind.title(), d.State.VMID(), d.State.Node(), target, how))
 }
 
 // hasLeft reports whether a node says that it does not have the guest.

@@ -14,9 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// spreads reports whether a new guest's node is chosen during the apply.
+// spreads reports whether the apply chooses the node of a guest that is new, or has to leave its node.
 func spreads(config settings.Document) bool {
 	return !settings.IsNull(config.Values[guestschema.PlacementName])
 }
@@ -30,21 +31,60 @@ func memoryOf(values map[string]attr.Value) int64 {
 // defaultMemory is the memory of a VM or container that sets none, in bytes.
 const defaultMemory = 512 << 20
 
-// checkNodes runs a plan's checks. For a new guest with placement it runs them once per allowed
-// node, and returns the nodes that pass.
+// targetChoice is a migration whose target the apply chooses.
+type targetChoice struct {
+	// candidates are the allowed nodes that are online.
+	candidates []string
+	// how describes the migration to each candidate that was checked.
+	how map[string]string
+	// tied is set if HA migrates other guests along, so that all of them must have the same target.
+	tied bool
+}
+
+// MigrationCandidate returns a node that the guest may migrate to if the apply chooses among several,
+// and otherwise "".
+func (d *Draft) MigrationCandidate() string {
+	if d.choice == nil {
+		return ""
+	}
+	return d.choice.candidates[0]
+}
+
+// checkNodes runs a plan's checks. If the apply chooses the guest's node, it runs them once per
+// candidate, and returns the nodes that pass.
 func (d *Draft) checkNodes(check func()) []string {
-	if !d.Creates() || !spreads(d.Config) || d.Client == nil {
+	switch allowed := d.Config.AllowedNodes(); {
+	case d.Client != nil && d.choice != nil && len(d.Replaces) == 0:
+		return d.checkTargets(check)
+	case d.Client == nil || !d.Creates() || !spreads(d.Config):
 		check()
-		return nil
-	}
-	allowed := d.Config.AllowedNodes()
-	if len(allowed) == 0 { // Unknown until apply.
+	case len(allowed) == 0: // Unknown until apply.
 		d.Diags.Append(d.checkOn(types.StringUnknown(), check)...)
+	default:
+		return d.checkOnEach(allowed, "is created on", check)
+	}
+	return nil
+}
+
+// checkTargets returns the nodes that the guest can migrate to, and announces the migration.
+func (d *Draft) checkTargets(check func()) []string {
+	d.choice.how = map[string]string{}
+	fit := d.checkOnEach(d.choice.candidates, "is migrated to", check)
+	if len(fit) == 0 {
 		return nil
 	}
+	if d.choice.tied {
+		fit = fit[:1]
+	}
+	d.announceMigration(strings.Join(fit, " or "), d.choice.how[fit[0]])
+	return fit
+}
+
+// checkOnEach returns the nodes on which the checks pass. outcome is what happens to the guest there.
+func (d *Draft) checkOnEach(nodes []string, outcome string, check func()) []string {
 	var fit, reasons []string
 	var failures []diag.Diagnostics
-	for _, node := range slices.Sorted(slices.Values(allowed)) {
+	for _, node := range slices.Sorted(slices.Values(nodes)) {
 		found := d.checkOn(types.StringValue(node), check)
 		d.Diags.Append(slices.DeleteFunc(found.Warnings(), isAboutNode)...)
 		if !found.HasError() {
@@ -59,7 +99,7 @@ func (d *Draft) checkNodes(check func()) []string {
 	}
 	if len(reasons) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
-			fmt.Sprintf("%s\n\nThe %s is created on %s.", strings.Join(reasons, "\n"), d.Kind, strings.Join(fit, " or ")))
+			fmt.Sprintf("%s\n\nThe %s %s %s.", strings.Join(reasons, "\n"), d.Kind, outcome, strings.Join(fit, " or ")))
 	}
 	return fit
 }
@@ -87,9 +127,15 @@ func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
 	return found
 }
 
-// withPlacement calls work, after choosing the node if the guest is new.
+// withPlacement calls work, after choosing the node if the plan has left that to the apply.
 func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) error) error {
-	if _, isGuest := a.Managed.Values[guestschema.PlacementName]; !isGuest || a.State.Exists() {
+	switch _, isGuest := a.Managed.Values[guestschema.PlacementName]; {
+	case isGuest && a.State.Exists() && len(a.Decided.Nodes) > 0:
+		if err := a.chooseTarget(ctx); err != nil {
+			return fmt.Errorf("choose its node: %w", err)
+		}
+		return work(ctx)
+	case !isGuest || a.State.Exists():
 		return work(ctx)
 	}
 	guest, err := a.place(ctx)
@@ -98,8 +144,22 @@ func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) er
 	}
 	if a.Guest.VMID == 0 {
 		a.placements.Forget(guest)
+	} else {
+		runfacts.NewGuests.Add(a.Client.Facts, a.Guest.VMID)
 	}
 	return err
+}
+
+// chooseTarget chooses the node that a guest migrates to, and counts it there from now on.
+func (a *Apply) chooseTarget(ctx context.Context) error {
+	guest := &placement.Guest{Name: a.State.Text(a.Kind.NameAttribute), Group: a.Plan.Text(guestschema.AntiAffinityName), Memory: a.Decided.Memory}
+	placements := runfacts.Of[placement.Run](a.Client.Facts)
+	placements.RecordCreated(a.State.VMID())
+	if err := placements.Spread(ctx, a.Client, guest, a.Decided.Nodes); err != nil {
+		return err
+	}
+	a.Plan.SetNode(guest.Node)
+	return nil
 }
 
 // place chooses the node of a new guest with placement. Any new guest whose node and memory are

@@ -67,6 +67,8 @@ type Draft struct {
 	verbatim func(at string, partlyUnknown bool) bool
 	// offline lists the nodes that the guest cannot migrate to because they are offline.
 	offline []string
+	// choice is set if the apply chooses the node that the guest migrates to.
+	choice *targetChoice
 }
 
 // newDraft loads the configuration and state into a Draft. It returns nil on error.

@@ -130,8 +130,8 @@ func (r *Resource) checkReplacement(ctx context.Context, d *Draft, req resource.
 	r.checkTemplateReplacement(ctx, d)
 }
 
-// checkChanges checks a plan with changes. For a new guest with placement it returns the nodes that
-// fit.
+// checkChanges checks a plan with changes. If the apply chooses the guest's node, it returns the
+// nodes that fit.
 func (r *Resource) checkChanges(ctx context.Context, d *Draft, planner Planner) []string {
 	planner.CheckSettings()
 	return d.checkNodes(func() {
@@ -147,6 +147,7 @@ func (r *Resource) checkNeighbors(ctx context.Context, d *Draft) {
 	if !d.Kind.OnlyTemplates {
 		r.warnSharedAddresses(d)
 		r.CheckGroups(ctx, d)
+		d.announceToHARules()
 	}
 }
 

@@ -107,9 +107,15 @@ func (d *Draft) findOfflineNodes(ctx context.Context) {
 // a destroy.
 func (d *Draft) planMigration() {
 	targets := d.migrationTargets()
-	if i := slices.IndexFunc(targets, func(node string) bool { return !slices.Contains(d.offline, node) }); i >= 0 {
-		d.Plan.SetNode(targets[i])
-	} else if len(targets) > 0 {
+	online := slices.DeleteFunc(slices.Clone(targets), func(node string) bool { return slices.Contains(d.offline, node) })
+	switch {
+	case len(online) > 0 && len(targets) > 1 && spreads(d.Config) && !d.Unfinished():
+		// The plan that the apply repeats finds other guests moved, and could not repeat a choice.
+		d.choice = &targetChoice{candidates: online}
+		d.Plan.SetUnknown("node")
+	case len(online) > 0:
+		d.Plan.SetNode(online[0])
+	case len(targets) > 0:
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline",
 			fmt.Sprintf("%s stays on %s until %s is online again. To keep it on its current node permanently, add %[2]s to allowed_nodes.",
 				d.Kind.Describe(d.State), d.State.Node(), strings.Join(targets, " or ")))

@@ -106,7 +106,8 @@ func placementAttribute(kind string) schema.Attribute {
 		},
 		MarkdownDescription: fmt.Sprintf("How the node of a new %[1]s is chosen. The only value, `spread`, chooses during the apply: of the `allowed_nodes` that are online and have "+
 			"the %[1]s's storages and bridges, it takes the node with the least configured guest memory relative to its total memory. "+
-			"With `anti_affinity`, the node with the fewest members comes first. Guests that the same apply creates are counted. It never moves an existing %[1]s.", kind),
+			"With `anti_affinity`, the node with the fewest members comes first. Guests that the same apply creates are counted. "+
+			"An existing %[1]s stays where it is, unless its node leaves `allowed_nodes`: its new node is then chosen in the same way.", kind),
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package placement chooses the node of a new guest, by anti-affinity and then by configured memory.
+// Package placement chooses the node of a new or migrating guest, by anti-affinity and then by configured memory.
 package placement
 
 import (
@@ -45,8 +45,8 @@ func (p *Run) RecordCreated(vmid int) {
 // Run tracks the node choices of one run.
 type Run struct {
 	mu sync.Mutex
-	// created lists the guests that this run is creating or has created. The cluster lists a new
-	// guest late, and at first with its template's node and memory.
+	// created lists the guests that this run creates, or migrates to a node of its choice. The cluster
+	// lists a new guest late, and at first with its template's node and memory.
 	created []*Guest
 	// vmids is the set of their VMIDs, once they have one.
 	vmids map[int]bool
@@ -66,7 +66,7 @@ func (p *Run) add(guest *Guest) {
 	}
 }
 
-// Spread sets the node of a new guest to the least loaded of the candidates, and counts it there.
+// Spread sets the node of a guest to the least loaded of the candidates, and counts it there.
 func (p *Run) Spread(ctx context.Context, client *proxmox.Client, guest *Guest, candidates []string) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,7 +126,7 @@ func (p *Run) configuredMemory(ctx context.Context, client *proxmox.Client) (map
 	}
 	for _, guest := range listed {
 		mayBeNew := counted[guest.Name] || guest.Lock != ""
-		isCounted := client.IDs.IsOurs(guest.VMID) && mayBeNew
+		isCounted := (client.IDs.IsOurs(guest.VMID) || p.vmids[guest.VMID]) && mayBeNew
 		if !isCounted && !bool(guest.Template) {
 			memory[guest.Node] += int64(guest.MaxMem)
 		}

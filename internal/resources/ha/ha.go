@@ -28,32 +28,35 @@ var haRule = objects.Kind{
 	Name: "ha_rule", Noun: "HA rule", ID: "{name}",
 	Doc: "Manages an HA rule, which sets either the nodes that guests run on (`nodes`) or whether guests run together or apart " +
 		"(`affinity`).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
-		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.",
+		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.\n\nHA migrates guests as soon as a rule asks for it. The plan names " +
+		"them, and fails if that would restart several containers of a `rolling_update` group at once.",
 	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
 	Decode:   decodeRule, Encode: encodeRule, Check: checkRule, Guests: objects.GuestsIn("guests"),
-	Settings: settings.Group{Arrange: planRuleType, Settings: []settings.Setting{
-		haName("rule", "The rule's name."),
-		{
-			Name: "guests", Key: "resources", Place: settings.Whole{}, Shrinks: true, Source: settings.Required,
-			Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "The VMIDs of the guests that the rule applies to.",
-		},
-		haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` the guests run on `pve1`, and " +
-			"on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. A guest can be in only one rule " +
-			"with `nodes`. If the guest is also in a rule with `affinity`, all nodes must have the same priority."),
-		{
-			Name: "strict", Key: "strict", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",
-		},
-		{
-			Name: "affinity", Key: "affinity", Place: settings.Whole{},
-			Form: settings.Text{Words: affinities, Validators: []validator.String{stringvalidator.OneOf(affinities...), stringvalidator.ExactlyOneOf(path.MatchRoot("nodes"))}},
-			Doc:  "Whether the guests run together or apart: `positive` keeps them on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. Switching between `affinity` and `nodes` forces replacement.",
-		},
-		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
-		rows.Comment(ruleComment),
-		{Name: "type", Key: "type", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
-	}},
+	Settings: settings.Group{Arrange: planRuleType, Settings: ruleSettings},
+}
+
+var ruleSettings = []settings.Setting{
+	haName("rule", "The rule's name."),
+	{
+		Name: "guests", Key: "resources", Place: settings.Whole{}, Shrinks: true, Source: settings.Required,
+		Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "The VMIDs of the guests that the rule applies to.",
+	},
+	haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` the guests run on `pve1`, and " +
+		"on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. A guest can be in only one rule " +
+		"with `nodes`. If the guest is also in a rule with `affinity`, all nodes must have the same priority."),
+	{
+		Name: "strict", Key: "strict", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+		Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",
+	},
+	{
+		Name: "affinity", Key: "affinity", Place: settings.Whole{},
+		Form: settings.Text{Words: affinities, Validators: []validator.String{stringvalidator.OneOf(affinities...), stringvalidator.ExactlyOneOf(path.MatchRoot("nodes"))}},
+		Doc:  "Whether the guests run together or apart: `positive` keeps them on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. Switching between `affinity` and `nodes` forces replacement.",
+	},
+	{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
+	rows.Comment(ruleComment),
+	{Name: "type", Key: "type", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
 }
 
 var haGroup = objects.Kind{
@@ -61,20 +64,22 @@ var haGroup = objects.Kind{
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Until: 8, Instead: "The upgrade to Proxmox VE 9 has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
-	Check:    checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
-	Settings: settings.Group{Settings: []settings.Setting{
-		haName("group", "The group's name."),
-		haNodes("The group's nodes, as a map of node name to priority. Guests run on the available nodes with the highest priority."),
-		{
-			Name: "restricted", Key: "restricted", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",
-		},
-		{
-			Name: "failback", Key: "nofailback", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
-			Doc: "Whether a guest moves back to a node of higher priority when that is available again.",
-		},
-		rows.Comment(settings.Comment | settings.Latin1),
-	}},
+	Encode:   encodeHAGroup, Check: checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
+	Settings: settings.Group{Settings: groupSettings},
+}
+
+var groupSettings = []settings.Setting{
+	haName("group", "The group's name."),
+	haNodes("The group's nodes, as a map of node name to priority. Guests run on the available nodes with the highest priority."),
+	{
+		Name: "restricted", Key: "restricted", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+		Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",
+	},
+	{
+		Name: "failback", Key: "nofailback", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
+		Doc: "Whether a guest moves back to a node of higher priority when that is available again.",
+	},
+	rows.Comment(settings.Comment | settings.Latin1),
 }
 
 var (
@@ -91,10 +96,21 @@ func decodeRule(rule proxmox.Object) {
 	rule["resources"], rule["comment"] = haKind.ReplaceAllString(rule["resources"], ""), ruleComment.Encode(rule["comment"])
 }
 
-func checkHAGroup(_ context.Context, c *objects.Change) {
+// encodeHAGroup changes no parameter. A new group has no guests to guard.
+func encodeHAGroup(ctx context.Context, req objects.Request) error {
+	if !req.IsUpdate {
+		return nil
+	}
+	return guardRequest(ctx, req, req.Names["group"])
+}
+
+func checkHAGroup(ctx context.Context, c *objects.Change) {
 	runfacts.HAGroups.Expect(c.Client.Facts, c.Plan.Text("name"))
 	if c.Plan.Exists() && settings.IsNull(c.Plan.Values["nodes"]) {
 		c.Diags.AddAttributeError(path.Root("nodes"), "Missing nodes of the HA group", "Name at least one node, such as nodes = { pve1 = 1 }.")
+	}
+	if c.State.Exists() {
+		checkMoves(ctx, c, groupSettings)
 	}
 }
 
@@ -132,9 +148,12 @@ func planRuleType(config, planned, _ map[string]attr.Value) {
 	}
 }
 
-// encodeRule adds the type of a new rule and the "vm:" or "ct:" prefix of each guest, which PVE
-// requires. It enables a rule by deleting "disable", because PVE ignores disable=0.
+// encodeRule guards a request, and adds the type of a new rule and the "vm:" or "ct:" prefix of each
+// guest, which PVE requires. It enables a rule by deleting "disable", because PVE ignores disable=0.
 func encodeRule(ctx context.Context, req objects.Request) error {
+	if err := guardRequest(ctx, req, req.Names["rule"]); err != nil {
+		return err
+	}
 	enables := req.Params.Get("disable") == "0"
 	if enables {
 		req.Params.Del("disable")
@@ -166,8 +185,13 @@ func encodeRule(ctx context.Context, req objects.Request) error {
 	return nil
 }
 
-// checkRule rejects affinity rules that PVE would reject at apply.
-func checkRule(_ context.Context, c *objects.Change) {
+func checkRule(ctx context.Context, c *objects.Change) {
+	checkAffinity(c)
+	checkMoves(ctx, c, ruleSettings)
+}
+
+// checkAffinity rejects affinity rules that PVE would reject at apply.
+func checkAffinity(c *objects.Change) {
 	guests, known := c.Plan.Values["guests"].(types.Set)
 	if !known || settings.IsNull(c.Plan.Values["affinity"]) {
 		return

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,19 +16,24 @@ import (
 // migrationQuery is PVE's response to whether the VM can be migrated.
 type migrationQuery struct {
 	proxmox.Migration
-	err error
+	target string
+	err    error
+}
+
+func (d *vmDraft) queryMigration(ctx context.Context, target string) {
+	migration, err := d.Client.VMs.CheckMigration(ctx, d.State.Node(), d.State.VMID(), target)
+	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
+	d.migration = migrationQuery{migration, target, err}
 }
 
 // resolveMigration asks PVE about a planned migration, and plans the seed again if it cannot follow.
 func (d *vmDraft) resolveMigration(ctx context.Context) {
-	target := d.Plan.Node()
+	target := cmp.Or(d.Plan.Node(), d.MigrationCandidate())
 	if !d.Moves() || target == "" {
 		return
 	}
-	migration, err := d.Client.VMs.CheckMigration(ctx, d.State.Node(), d.State.VMID(), target)
-	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
-	d.migration = migrationQuery{migration, err}
-	if err == nil && slices.ContainsFunc(migration.Images(), d.isOwnSeed) {
+	d.queryMigration(ctx, target)
+	if d.migration.err == nil && slices.ContainsFunc(d.migration.Images(), d.isOwnSeed) {
 		d.leavesSeed = true
 		d.planSeed(ctx)
 	}
@@ -41,6 +47,9 @@ func (d *vmDraft) isOwnSeed(volid string) bool {
 // describeMigration returns how the VM is migrated, or why it cannot be. The VM's own seed does not
 // prevent that, because it is recreated on the target node.
 func (d *vmDraft) describeMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+	if d.migration.target != d.Plan.Node() { // The apply chooses among several.
+		d.queryMigration(ctx, d.Plan.Node())
+	}
 	if d.migration.err != nil {
 		return "", "", d.migration.err
 	}

@@ -1,0 +1,97 @@
+package proxmox
+
+import (
+	"context"
+	"net/url"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// The affinities of an HA rule.
+const (
+	HAPositive = "positive"
+	HANegative = "negative"
+)
+
+// HARule is an HA rule or, before PVE 9, an HA group.
+type HARule struct {
+	Name string
+	// Guests are the VMIDs of a rule. A group has none: its guests name it.
+	Guests []int
+	// Priorities has the listed nodes. It is nil if the rule has an Affinity.
+	Priorities map[string]int
+	Affinity   string
+	// Strict is set if the guests may not run on other nodes. NoFailback is a group's.
+	Strict, NoFailback, Disabled bool
+	// Conflicts is set if the manager ignores the rule because it cannot be satisfied.
+	Conflicts bool
+}
+
+// Rules lists the HA rules, or the groups before PVE 9. It needs Sys.Audit on /.
+func (s *HAService) Rules(ctx context.Context) ([]HARule, error) {
+	var listed []struct {
+		Name      string     `json:"rule"`
+		Nodes     string     `json:"nodes"`
+		Resources NameList   `json:"resources"`
+		Affinity  string     `json:"affinity"`
+		Strict    codec.Bool `json:"strict"`
+		Disable   codec.Bool `json:"disable"`
+		Errors    *struct{}  `json:"errors"`
+	}
+	err := s.c.get(ctx, at("cluster", "ha", "rules"), nil, &listed)
+	if apierrors.IsNotImplemented(err) {
+		return s.groupsAsRules(ctx)
+	}
+	rules := make([]HARule, len(listed))
+	for i, each := range listed {
+		rules[i] = HARule{Name: each.Name, Guests: haVMIDs(each.Resources), Affinity: each.Affinity, Strict: bool(each.Strict), Disabled: bool(each.Disable), Conflicts: each.Errors != nil}
+		if each.Nodes != "" {
+			rules[i].Priorities = haPriorities(each.Nodes)
+		}
+	}
+	return rules, err
+}
+
+func (s *HAService) groupsAsRules(ctx context.Context) ([]HARule, error) {
+	groups, err := s.Groups(ctx)
+	rules := make([]HARule, len(groups))
+	for i, group := range groups {
+		rules[i] = HARule{Name: group.Name, Priorities: haPriorities(group.Nodes), Strict: bool(group.Restricted), NoFailback: bool(group.NoFailback)}
+	}
+	return rules, err
+}
+
+func haVMIDs(sids []string) []int {
+	vmids := make([]int, len(sids))
+	for i, sid := range sids {
+		_, vmids[i] = ParseHASID(sid)
+	}
+	return vmids
+}
+
+// After returns the rule or group as a request with these parameters leaves it.
+func (r HARule) After(params url.Values) HARule {
+	if params.Has("resources") {
+		r.Guests = haVMIDs(codec.SplitList(params.Get("resources")))
+	}
+	if params.Has("nodes") {
+		r.Priorities = haPriorities(params.Get("nodes"))
+	}
+	if params.Has("affinity") {
+		r.Affinity = params.Get("affinity")
+	}
+	flags := map[string]*bool{"strict": &r.Strict, "restricted": &r.Strict, "nofailback": &r.NoFailback, "disable": &r.Disabled}
+	for key, flag := range flags {
+		if params.Has(key) {
+			*flag = params.Get(key) == codec.FormatBool(true)
+		}
+	}
+	for _, key := range codec.SplitList(params.Get("delete")) {
+		if flag := flags[key]; flag != nil {
+			*flag = false
+		}
+	}
+	r.Conflicts = false // PVE would reject the request.
+	return r
+}

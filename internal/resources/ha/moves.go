@@ -1,0 +1,246 @@
+package ha
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// cluster is what decides where HA runs guests, and a change to one of its rules or groups.
+type cluster struct {
+	client *proxmox.Client
+	// before and after are the rules without and with the change, which is the first of after.
+	before, after []proxmox.HARule
+	online        []string
+	status        proxmox.HAStatus
+	listed        map[int]proxmox.Resource
+	// afterUpdates is set in a plan, which expects the guests' own updates to come first.
+	afterUpdates bool
+}
+
+// readCluster reads the cluster, and changes the named rule as a request with the parameters would.
+func readCluster(ctx context.Context, client *proxmox.Client, name string, params url.Values) (*cluster, error) {
+	rules, rulesErr := client.HA.Rules(ctx)
+	status, statusErr := client.View.HA(ctx)
+	nodes, nodesErr := client.View.Nodes(ctx)
+	guests, guestsErr := client.View.Guests(ctx)
+	c := &cluster{client: client, before: rules, after: []proxmox.HARule{{Name: name}}, status: status, listed: map[int]proxmox.Resource{}}
+	for _, rule := range rules {
+		if rule.Name == name {
+			c.after[0] = rule
+		} else {
+			c.after = append(c.after, rule)
+		}
+	}
+	c.after[0] = c.after[0].After(params)
+	for _, node := range nodes {
+		if node.Online() {
+			c.online = append(c.online, node.Node)
+		}
+	}
+	slices.Sort(c.online)
+	for _, guest := range guests {
+		c.listed[guest.VMID] = guest
+	}
+	return c, cmp.Or(rulesErr, statusErr, nodesErr, guestsErr)
+}
+
+// services returns the guests that HA keeps running, or will once the change is made, and the
+// guests of each group.
+func (c *cluster) services() (services map[int]service, groups map[string][]int) {
+	services, groups = map[int]service{}, map[string][]int{}
+	known := maps.Clone(c.status.Services)
+	for _, vmid := range c.after[0].Guests {
+		guest := c.listed[vmid]
+		sid := proxmox.HASID(guestconfig.Kind(guest.Type), vmid)
+		if _, managed := known[sid]; !managed && guest.Status == "running" {
+			known[sid] = proxmox.HAResource{Requested: proxmox.HAStarted}
+		}
+	}
+	for sid, resource := range known {
+		_, vmid := proxmox.ParseHASID(sid)
+		// The manager learns of a migration only in its next round.
+		each := service{sid: sid, node: cmp.Or(c.listed[vmid].Node, resource.Node), failback: resource.Failback == nil || bool(*resource.Failback)}
+		runs, group := resource.WantsUp(), resource.Group
+		if update, isUpdated := runfacts.GuestUpdates.Get(c.client.Facts, vmid); isUpdated && c.afterUpdates {
+			each.node, runs, group = update.Node, update.Runs, cmp.Or(update.Group, group)
+			if update.Failback != nil {
+				each.failback = *update.Failback
+			}
+		}
+		if runs {
+			services[vmid], groups[group] = each, append(groups[group], vmid)
+		}
+	}
+	return services, groups
+}
+
+// moves returns the guests that HA migrates because of the change, with their possible nodes.
+func (c *cluster) moves() map[int][]string {
+	services, groups := c.services()
+	under := func(rules []proxmox.HARule) map[int][]string {
+		m := manager{online: c.online, services: services}
+		for _, rule := range rules {
+			if rule.Guests = slices.Concat(rule.Guests, groups[rule.Name]); !rule.Disabled && !rule.Conflicts {
+				m.rules = append(m.rules, rule)
+			}
+		}
+		return m.moves()
+	}
+	moves, anyway := under(c.after), under(c.before)
+	maps.DeleteFunc(moves, func(vmid int, nodes []string) bool { return slices.Equal(nodes, anyway[vmid]) })
+	return moves
+}
+
+// outageError is a change that would take too many members of a rolling update group down.
+type outageError struct{ rolling.Outage }
+
+func (e *outageError) Error() string {
+	text := fmt.Sprintf("HA would restart these members of the group %q without taking turns: %s.", e.Group, strings.Join(e.Restarted, ", "))
+	if len(e.Unavailable) > 0 {
+		text += " These are already unavailable: " + strings.Join(e.Unavailable, ", ") + "."
+	}
+	return text + " Migrate them with their node or allowed_nodes, which takes turns. If the current rule or group prevents that, first apply " +
+		"enabled = false to the rule, or failback = false and restricted = false to the group"
+}
+
+// checkOutages returns an [*outageError] if the moves leave more than one member of a group
+// unavailable. A group's max_unavailable is not in PVE, so the apply of a rule cannot know it. A
+// guest that this run creates does not serve yet.
+func (c *cluster) checkOutages(ctx context.Context, moves map[int][]string) error {
+	serving := slices.DeleteFunc(slices.Collect(maps.Keys(moves)), func(vmid int) bool { return runfacts.NewGuests.Has(c.client.Facts, vmid) })
+	outages, err := rolling.OutagesOf(ctx, c.client, serving)
+	for _, outage := range outages {
+		if len(outage.Restarted)+len(outage.Unavailable) > 1 {
+			return &outageError{outage}
+		}
+	}
+	return err
+}
+
+// describe returns a line for each move.
+func (c *cluster) describe(moves map[int][]string) string {
+	var lines []string
+	for _, vmid := range slices.Sorted(maps.Keys(moves)) {
+		name, how := fmt.Sprint("guest ", vmid), ""
+		if guest, visible := c.listed[vmid]; visible {
+			name, how = proxmox.NameGuest(guestconfig.Kind(guest.Type), vmid, guest.Name, guest.Node), "; it keeps running"
+			if guestconfig.Kind(guest.Type) == guestconfig.KindContainer {
+				how = "; it restarts"
+			}
+		}
+		lines = append(lines, fmt.Sprintf("  %s to %s%s", name, strings.Join(moves[vmid], " or "), how))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// plannedParams returns the planned settings by PVE's keys. It reports false if one that decides on
+// nodes is unknown.
+func plannedParams(rows []settings.Setting, plan settings.Document) (_ url.Values, known bool) {
+	params := url.Values{}
+	for _, row := range rows {
+		switch value := plan.Values[row.Name]; {
+		case row.Name == "comment", row.Name == "type":
+		case hasUnknown(value):
+			return nil, false
+		case settings.IsNull(value):
+			params.Set("delete", params.Get("delete")+","+row.Key)
+		default:
+			params.Set(row.Key, row.Form.Print(value))
+		}
+	}
+	return params, true
+}
+
+// checkMoves names the guests that a new or changed rule or group moves, and rejects one that takes a
+// rolling update group down.
+func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Setting) {
+	if !change.Plan.Exists() || change.Deletes || change.Diags.HasError() {
+		return // A replacement is checked in its successor's plan.
+	}
+	params, known := plannedParams(rows, change.Plan)
+	if !known {
+		change.Diags.AddWarning("HA may migrate guests when this plan is applied",
+			"A value of the HA rule or group is unknown until apply, so the plan cannot name the guests that it moves. A running container restarts for that.")
+		return
+	}
+	name := change.Plan.Text("name")
+	c, err := readCluster(ctx, change.Client, name, params)
+	if err != nil {
+		explain.AddError(change.Diags, "check which guests HA would migrate", err)
+		return
+	}
+	c.afterUpdates = true
+	moves := c.moves()
+	var outage *outageError
+	switch err := c.checkOutages(ctx, moves); {
+	case errors.As(err, &outage):
+		change.Diags.AddError(fmt.Sprintf("The change of %q would take the rolling update group %q down", name, outage.Group), outage.Error()+".")
+	case err != nil:
+		explain.AddError(change.Diags, "check which guests HA would migrate", err)
+	case len(moves) > 0:
+		change.Diags.AddWarning("HA migrates guests when this plan is applied",
+			fmt.Sprintf("Seconds after %q is saved, HA migrates these guests at the same time, and the apply does not wait for it:\n%s\n\n"+
+				"Their node or allowed_nodes must allow that.", name, c.describe(moves)))
+	}
+}
+
+// guardRequest checks a request against where the guests are now, and waits until PVE can accept it.
+func guardRequest(ctx context.Context, req objects.Request, name string) error {
+	req.Client.View.Drop("")
+	c, err := readCluster(ctx, req.Client, name, req.Params)
+	if err != nil {
+		return err
+	}
+	if c.needsManager() {
+		if err := awaitManager(ctx, req.Client); err != nil {
+			return err
+		}
+	}
+	return c.checkOutages(ctx, c.moves())
+}
+
+// needsManager reports whether PVE would reject the change because the manager has not run yet: a
+// negative rule is checked against the nodes in its status. The first HA resource starts it.
+func (c *cluster) needsManager() bool {
+	rule := c.after[0]
+	return rule.Affinity == proxmox.HANegative && !rule.Disabled && c.status.Nodes == 0 && len(c.status.Services) > 0
+}
+
+// managerTimeout is how long the HA manager may take to start.
+const managerTimeout = 3 * time.Minute
+
+func awaitManager(ctx context.Context, client *proxmox.Client) error {
+	for since := client.Clock.Now(); client.Clock.Now().Sub(since) < managerTimeout; {
+		if err := client.Clock.Sleep(ctx, time.Second); err != nil {
+			return fmt.Errorf("wait for the HA manager to start: %w", err)
+		}
+		if status, err := client.HA.Status(ctx); err != nil || status.Nodes > 0 {
+			return err
+		}
+	}
+	return fmt.Errorf("the HA manager did not start within %s, and Proxmox VE accepts no negative rule before: check the service pve-ha-crm", managerTimeout)
+}
+
+// hasUnknown reports whether a value, or an element of a set or map, is unknown.
+func hasUnknown(value attr.Value) bool {
+	set, _ := value.(types.Set)
+	return value.IsUnknown() || slices.ContainsFunc(slices.AppendSeq(set.Elements(), maps.Values(settings.Entries(value))), attr.Value.IsUnknown)
+}
