@@ -3,8 +3,6 @@ package rolling
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // checkTimeout limits one run of a guest's checks.
@@ -37,8 +36,7 @@ func (c Checks) Digest(kind guestconfig.Kind) string {
 	if c.WaitFor == "" && len(c.Command) == 0 && c.URL == "" {
 		return ""
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %q %q %q", kind, c.WaitFor, c.Command, c.URL))
-	return hex.EncodeToString(sum[:4])
+	return records.ChecksDigest(kind.String(), c.WaitFor, c.Command, c.URL)
 }
 
 // forMember returns the checks that a guest of the given kind can run on another member, and

@@ -46,8 +46,28 @@ var reservationForm = regexp.MustCompile(reservationInfix + `[0-9]+$`)
 // IsReservation reports whether a pool reserves a VMID, below whichever parent.
 func IsReservation(pool string) bool { return reservationForm.MatchString(pool) }
 
-// FirewallTag returns the end of the comment of a firewall rule that belongs to a tag.
-func FirewallTag(tag string) string { return firewallPrefix + tag + "]" }
+// FirewallTag marks the firewall rules of one resource, at the end of their comments.
+type FirewallTag string
+
+func (t FirewallTag) String() string { return firewallPrefix + string(t) + "]" }
+
+// Join returns the comment of a rule with this tag.
+func (t FirewallTag) Join(user string) string { return strings.TrimSpace(user + " " + t.String()) }
+
+// IsIn reports whether a comment has the tag.
+func (t FirewallTag) IsIn(comment string) bool {
+	return comment == t.String() || strings.HasSuffix(comment, " "+t.String())
+}
+
+// Strip returns the user's part of a comment.
+func (t FirewallTag) Strip(comment string) string {
+	return strings.TrimSpace(strings.TrimSuffix(comment, t.String()))
+}
+
+// ChecksDigest identifies the ready checks of a kind of guest in its tags.
+func ChecksDigest(kind, waitFor string, command []string, url string) string {
+	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Appendf(nil, "%s %q %q %q", kind, waitFor, command, url)))
+}
 
 // Seed is the name of a cloud-init image's volume. It contains the owner's unique ID and the image's
 // digest, so that a new image never overwrites one that a guest still reads.

@@ -197,6 +197,19 @@ func TestReleasedTags(t *testing.T) {
 	})
 }
 
+func TestReleasedFirewallComments(t *testing.T) {
+	t.Parallel()
+
+	const tag = FirewallTag("web")
+	parse := accepted(func(comment string) (string, bool) { return tag.Strip(comment), tag.IsIn(comment) })
+	checkBothWays(t, parse, tag.Join, map[string]string{"[terraform:web]": "", "from the office [terraform:web]": "from the office"})
+	for comment, want := range map[string]bool{"[terraform:web]": true, "": false, "a[terraform:web]": false, "[terraform:web2]": false, "[terraform:web] a": false} {
+		if got := tag.IsIn(comment); got != want {
+			t.Errorf("%q has the tag: %v, want %v", comment, got, want)
+		}
+	}
+}
+
 func TestReleasedPoolsAndSeeds(t *testing.T) {
 	t.Parallel()
 
@@ -226,7 +239,6 @@ func TestReleasedNames(t *testing.T) {
 		"reinstalls-20001":        TemplateCopyName(20001),
 		"pc-i440fx-99.0":          GuardMachine,
 		"terraform-volume-holder": GuardMapping,
-		"[terraform:web]":         FirewallTag("web"),
 		"7501206d508f11ed":        ContainerSource("local:vztmpl/debian-13.tar.zst", "v2"),
 		"991e38965fcd1f92":        VMSource(9000, "", nil, nil),
 		"31e865111c711048":        VMSource(9000, "v2", []string{"scsi1", "scsi2"}, images),

@@ -111,28 +111,28 @@ func positions(rules []proxmox.FirewallRule) map[proxmox.FirewallRule]int {
 }
 
 // marker tags the rules of a resource with ownership = "tagged".
-type marker string
+type marker records.FirewallTag
 
 // String returns the marker as it appears at the end of a comment.
-func (m marker) String() string { return records.FirewallTag(string(m)) }
+func (m marker) String() string { return records.FirewallTag(m).String() }
 
 // put appends the marker to a rule's comment. An empty marker changes nothing.
 func (m marker) put(r proxmox.FirewallRule) proxmox.FirewallRule {
 	if m != "" {
-		r.Comment = strings.TrimSpace(r.Comment + " " + m.String())
+		r.Comment = records.FirewallTag(m).Join(r.Comment)
 	}
 	return r
 }
 
 // has reports whether a rule carries the marker. An empty marker matches all rules.
 func (m marker) has(r proxmox.FirewallRule) bool {
-	return m == "" || r.Comment == m.String() || strings.HasSuffix(r.Comment, " "+m.String())
+	return m == "" || records.FirewallTag(m).IsIn(r.Comment)
 }
 
 // strip removes the marker from a rule.
 func (m marker) strip(r proxmox.FirewallRule) proxmox.FirewallRule {
 	if m != "" {
-		r.Comment = strings.TrimSpace(strings.TrimSuffix(r.Comment, m.String()))
+		r.Comment = records.FirewallTag(m).Strip(r.Comment)
 	}
 	return r
 }
