@@ -111,6 +111,11 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 		explain.AddAttributeError(d.Diags, here, "use the image "+image, err)
 		return
 	}
+	if strings.HasPrefix(image, storage+":iso/") {
+		d.Diags.AddAttributeError(here, "Cannot import "+image,
+			`A file of the content type iso cannot be imported: store it with content = "import" and a file_name that ends in .qcow2 or .raw.`)
+		return
+	}
 	var found proxmox.NodeStorage
 	var ok bool
 	copies := codec.VolumeOwner(image) != 0

@@ -14,8 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// diskSource matches a volume that PVE can copy to a disk.
-var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
+// diskSource matches a volume that PVE can copy to a disk, or a file in iso/ from which another tool
+// has created one.
+var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|iso/[^,]+|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
 
 // DisksGroup is the attribute for disks.
 var DisksGroup = &settings.Group{
@@ -33,11 +34,11 @@ var DisksGroup = &settings.Group{
 		{
 			Name: "import_from", Source: settings.Local, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(diskSource, "must be the volume id of a disk image, such as local:import/debian.qcow2. "+
-				"For an OVA, add the name of a disk in it (`tar -tf` lists them), such as local:import/app.ova/disk1.vmdk. "+
-				"A file of the content type iso cannot be imported: store it with content = \"import\" and a file_name that ends in .qcow2 or .raw")}},
+				"For an OVA, add the name of a disk in it (`tar -tf` lists them), such as local:import/app.ova/disk1.vmdk")}},
 			Doc: "The image to import as a new disk: a volume of content type `import`, such as `local:import/debian.qcow2`, a disk in an OVA, such as `local:import/app.ova/disk1.vmdk`, " +
 				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guestschema.Recreates("VM") + " With `reinstall` it replaces the VM's " +
-				"disks instead. Not needed once the disk exists; null after an import, because PVE does not record the source of a disk.",
+				"disks instead. Not needed once the disk exists; null after an import, because PVE does not record the source of a disk. " +
+				"A file of the content type `iso` is accepted only for a disk that exists.",
 		},
 		{
 			Name: "attach", Source: settings.Local,
