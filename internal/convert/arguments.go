@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
 	"terraform-provider-proxmox/internal/convert/expr"
@@ -31,15 +32,28 @@ type translation struct {
 	position, slot expr.Expr
 	// cloned is the condition under which a guest is a clone.
 	cloned expr.Expr
+	// optional is set inside a dynamic block.
+	optional bool
 	// own is the argument that the current row converts, or nil.
 	own *item
 }
 
 // shared is what all blocks of a resource have in common.
 type shared struct {
-	facts expr.Facts
+	// inProvider is set in a provider block, which cannot call that provider's functions.
+	inProvider bool
+	// preconditions take the place of arguments that are only passed through.
+	preconditions []precondition
+	// arguments are the expressions that get a local if the conversion repeats them.
+	arguments []namedExpr
 	// siblings are blocks that the resource needs beside it.
 	siblings []string
+}
+
+func (t translation) facts() expr.Facts {
+	facts := t.frame.facts()
+	facts.WithoutFunctions = t.inProvider
+	return facts
 }
 
 // Get implements [mapping.Source].
@@ -55,7 +69,39 @@ func (t translation) Get(name string) expr.Expr {
 		return ""
 	}
 	argument.used = true
-	return t.text(argument.value)
+	text := t.text(argument.value)
+	if vmid, changed := withoutToString(text); changed && t.file.source(argument.value.Range()) != string(text) {
+		text = vmid // An attribute converts it by itself.
+	}
+	t.offer(argument.name, text)
+	return text
+}
+
+// Examples implements [mapping.Source].
+func (t translation) Examples() []expr.Expr {
+	var all []expr.Expr
+	for _, origin := range t.facts().Of(t.Get("").Parse()) {
+		if origin.Value.IsWhollyKnown() {
+			all = append(all, expr.Literal(origin.Value))
+		}
+	}
+	return all
+}
+
+// Exists implements [mapping.Source].
+func (t translation) Exists() bool { return t.owner != nil && len(t.owner.stored()) > 0 }
+
+// IsInISO implements [mapping.Source].
+func (t translation) IsInISO() bool {
+	if t.own == nil {
+		return false
+	}
+	for _, variable := range t.own.value.Variables() {
+		if res := t.module.resourceOf(variable); res != nil && constantText(res.block.Body, "content_type") == "iso" && (!res.diskImage || !res.converts()) {
+			return true
+		}
+	}
+	return strings.Contains(string(t.Get("")+expr.Join(t.Examples(), "")), ":iso/")
 }
 
 // Stored implements [mapping.Source].
@@ -73,7 +119,7 @@ func (t translation) Stored(name string) expr.Expr {
 
 // Fill implements [mapping.Source].
 func (t translation) Fill(form expr.Form, values ...expr.Expr) expr.Expr {
-	return form.Fill(t.facts, func(name string) expr.Expr {
+	return form.Fill(t.facts(), func(name string) expr.Expr {
 		if n, err := strconv.Atoi(name); err == nil {
 			return values[n-1]
 		}
@@ -111,11 +157,12 @@ func (t translation) subject() (hcl.Range, string) {
 // the name is not set.
 func (t translation) Template(name expr.Expr) expr.Expr {
 	res := t.owner
-	needed := t.Fill(`$1 != null && $1 != ""`, name)
+	needed := t.Fill(`!($1 == null || $1 == "")`, name)
 	if needed == expr.False {
 		return ""
 	}
-	if t.facts.Chance(name.Parse(), cty.NullVal(cty.String)) != expr.Seen && t.facts.Chance(name.Parse(), cty.StringVal("")) != expr.Seen {
+	seenUnset := t.facts().Chance(name.Parse(), expr.Nothing) == expr.Seen || t.facts().Chance(name.Parse(), cty.StringVal("")) == expr.Seen
+	if res.repeats() && !seenUnset {
 		needed = expr.True
 	}
 	if res.templateName == "" {
@@ -133,10 +180,12 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 		head, vmid, needed = "count = "+string(expr.If(needed, "1", "0"))+"\n", "one("+address+"[*].vmid)", expr.True
 	}
 	t.Note("a template that is rebuilt under another VMID now replaces the VM, unless template is in ignore_changes")
+	t.Note("every plan now needs the template: before you rename or delete it, remove template and its data source, which leaves existing VMs unchanged")
 	if needed != expr.True {
-		t.Note("the data source proxmox_template fails for an instance without a template")
+		t.Manual("the data source proxmox_template fails for an instance without a template: limit it to the clones")
 	}
-	t.siblings = append(t.siblings, `data "proxmox_template" "`+res.templateName+"\" {\n"+res.providerLine()+head+"name = "+string(name)+"\n}")
+	const comment = "# Every plan needs this template. VMs that exist do not: to retire it, remove this block and their template.\n"
+	t.siblings = append(t.siblings, comment+`data "proxmox_template" "`+res.templateName+"\" {\n"+res.providerLine()+head+"name = "+string(name)+"\n}")
 	return vmid
 }
 
@@ -186,12 +235,13 @@ func (t translation) argument(row mapping.Row, out *node) {
 		return
 	}
 	if row.Manual != "" {
-		if t.own.value == nil || !isUnsetConstant(row, t.Get("")) {
-			t.Manual(row.Manual)
-		}
+		t.Require(isUnsetForm(append([]expr.Expr{expr.Null, `""`}, row.Unset...)), row.Manual)
 		return
 	}
 	value := t.value(row)
+	if _, constant := expr.Evaluate(onlyArgument(value), nil); constant && t.own != nil {
+		t.Manual("this provider's function rejects the value")
+	}
 	if onBus := t.onBus(row); onBus != expr.True && !value.IsNull() {
 		if onBus == expr.False && value != expr.False {
 			t.Note("dropped: it has no effect on this bus")
@@ -207,6 +257,25 @@ func (t translation) argument(row mapping.Row, out *node) {
 	if t.own != nil {
 		target.comments, t.own.comments = append(target.comments, t.own.comments...), nil
 	}
+	if row.Note != "" {
+		t.Note(row.Note)
+	}
+	if row.Comment != "" {
+		target.comments = append(target.comments, "# "+row.Comment)
+	}
+}
+
+// onlyArgument returns the only argument of a call of this provider's function, or nil.
+func onlyArgument(value expr.Expr) hclsyntax.Expression {
+	if call, ok := value.Parse().(*hclsyntax.FunctionCallExpr); ok && strings.HasPrefix(call.Name, expr.Provider) && len(call.Args) == 1 {
+		return call.Args[0]
+	}
+	return nil
+}
+
+// isUnsetForm returns the condition that the value at hand is one of several.
+func isUnsetForm(values []expr.Expr) expr.Form {
+	return expr.Form("$ == " + expr.Join(values, " || $ == "))
 }
 
 // onBus returns the condition under which a disk's option has an effect.
@@ -240,21 +309,21 @@ func (t translation) value(row mapping.Row) expr.Expr {
 	otherwise := expr.Null
 	if t.hasDefault(row) {
 		otherwise = expr.If(t.applies(row.Scope), row.Default, expr.Null)
+		if row.Scope == mapping.Cloned { // Such a default is what any other guest has anyway.
+			otherwise = row.Default
+		}
 	}
-	var guards []string
-	if row.Form != "" || otherwise != expr.Null {
-		guards = append(guards, "$ == null")
+	form, unset := cmp.Or(row.Form, "$"), append([]expr.Expr{expr.Null}, row.Unset...)
+	if !slices.Contains(unset, `""`) && t.facts().Chance(value.Parse(), cty.StringVal("")) == expr.Seen {
+		unset = append(unset, `""`)
 	}
-	for _, unset := range row.Unset {
-		guards = append(guards, "$ == "+string(unset))
+	needsGuard := slices.ContainsFunc(unset, func(each expr.Expr) bool {
+		return t.Fill(`$ == $1`, each) != expr.False && form.Fill(expr.Facts{}, func(string) expr.Expr { return each }) != otherwise
+	})
+	if !needsGuard {
+		return t.Fill(form)
 	}
-	if !slices.Contains(row.Unset, `""`) && t.facts.Chance(value.Parse(), cty.StringVal("")) == expr.Seen {
-		guards = append(guards, `$ == ""`)
-	}
-	if len(guards) == 0 {
-		return value
-	}
-	return t.Fill(expr.Form(strings.Join(guards, " || ")+" ? $1 : (")+cmp.Or(row.Form, "$")+")", otherwise)
+	return t.Fill(isUnsetForm(unset)+" ? $1 : ("+form+")", otherwise)
 }
 
 // fallback writes the old provider's default for an argument that is not set.
@@ -276,7 +345,7 @@ func (t translation) applies(scope mapping.Scope) expr.Expr {
 	case mapping.Cloned:
 		return t.cloned
 	case mapping.Fresh:
-		return t.Fill(`!$1`, t.cloned)
+		return expr.Not(t.cloned)
 	default:
 		return expr.True
 	}
@@ -311,7 +380,7 @@ func (t translation) hasDefault(row mapping.Row) bool {
 		for name := range strings.SplitSeq(row.From, "|") {
 			value := stored.get(name)
 			if value != "" && row.Form != "" {
-				value = row.Form.Fill(t.facts, func(string) expr.Expr { return value })
+				value = row.Form.Fill(t.facts(), func(string) expr.Expr { return value })
 			}
 			if !value.IsNull() && value != row.Default {
 				t.report.note(t.at, t.path+name+": the old default is not written out, because the state has another value")

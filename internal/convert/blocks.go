@@ -1,6 +1,8 @@
 package convert
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +30,18 @@ func (r repetition) filter() expr.Expr {
 	if r.condition == expr.True {
 		return ""
 	}
-	return " if " + r.condition.Branch()
+	return " if " + r.condition
+}
+
+// occurs returns the condition that the block occurs at all.
+func (r repetition) occurs() expr.Expr {
+	switch {
+	case r.over == "":
+		return r.condition
+	case r.condition == expr.True:
+		return expr.Call("length", r.over) + " > 0"
+	}
+	return "anytrue([" + r.head() + r.condition + "])"
 }
 
 // counter counts the blocks before the current one.
@@ -99,36 +112,63 @@ func (t translation) block(row mapping.Row, block *item, count *counter) convert
 		count.static++
 		return t.content(row, block, before.plus(""))
 	}
+	t.offer(block.name, t.rewrite(block.over, true))
+	outer := t
+	t.optional = true
 	if condition, element := t.zeroOrOne(block.over); element != nil {
+		outer.offer("has_"+block.name, condition)
 		count.dynamic = append(count.dynamic, "("+expr.If(condition, "1", "0")+")")
 		t.scope = t.with(block.iterator, binding{pair: true, key: "0", value: t.text(element)})
+		t.frame = t.frame.assuming(condition.Parse(), false)
+		first := len(t.preconditions)
 		result := t.content(row, block, before.plus(""))
 		result.condition = expr.If(condition, result.condition, expr.False) // Before Terraform 1.12, && evaluates both sides.
+		t.limitPreconditions(first, func(holds expr.Expr) expr.Expr { return expr.If(condition, holds, expr.True) })
 		return result
 	}
-	name := expr.Expr(block.iterator)
-	over, key, index, referent := t.rewrite(block.over, true), name+"_key", name+"_index", t.elementOf(block.over)
-	count.dynamic = append(count.dynamic, expr.Call("length", over))
-	with := func(key, value expr.Expr) (converted, string) {
+	count.dynamic = append(count.dynamic, expr.Call("length", t.rewrite(block.over, true)))
+	return t.loop(row, block, before)
+}
+
+// loop converts a dynamic block that may occur any number of times.
+func (t translation) loop(row mapping.Row, block *item, before counter) converted {
+	name, over, first := expr.Expr(block.iterator), t.rewrite(block.over, true), len(t.preconditions)
+	key, index := name+"_key", name+"_index"
+	with := func(in frame, key, value, index expr.Expr) (converted, string) {
 		inner := t
-		inner.scope = t.with(block.iterator, binding{pair: true, key: key, value: value, referent: referent})
+		t.preconditions, in.collection = t.preconditions[:first], over.Parse()
+		inner.scope = t.with(block.iterator, binding{pair: true, key: key, value: value, referent: t.elementOf(block.over)})
+		inner.frame = t.frame.loop(in)
 		result := inner.content(row, block, before.plus(index))
-		return result, string(result.key + result.condition + result.tree.render())
+		return result, fmt.Sprint(result.key, result.condition, result.tree.render(), t.preconditions[first:])
 	}
-	result, text := with(key, name)
-	variables := name
-	switch usesKey, usesIndex := strings.Contains(text, string(key)), strings.Contains(text, string(index)); {
-	case usesKey && usesIndex:
-		result, _ = with(name+".key", name+".value")
-		variables, over = index+", "+name, "[for key, value in "+over.Branch()+" : { key = key, value = value }]"
-	case usesIndex:
-		variables, over = index+", "+name, "[for value in "+over.Branch()+" : value]"
-	case usesKey:
+	result, text := with(frame{value: string(name), key: string(key)}, key, name, index)
+	usesKey, usesIndex := strings.Contains(text, string(key)), strings.Contains(text, string(index))
+	isList := t.facts().Type(over.Parse()).Equals(expr.List)
+	if !wordI.MatchString(t.file.source(block.at) + text) {
+		index = "i"
+	}
+	variables := index + ", " + name
+	switch {
+	case !usesKey && !usesIndex:
+		variables = name
+	case isList:
+		result, _ = with(frame{value: string(name), key: string(index)}, index, name, index)
+	case !usesIndex:
 		variables = key + ", " + name
+	case usesKey:
+		result, _ = with(frame{pair: string(name)}, name+".key", name+".value", index)
+		over = "[for key, value in " + over.Branch() + " : { key = key, value = value }]"
+	default:
+		result, _ = with(frame{value: string(name)}, key, name, index)
+		over = "[for value in " + over.Branch() + " : value]"
 	}
 	result.variables, result.over = string(variables), over
+	t.limitPreconditions(first, func(holds expr.Expr) expr.Expr { return "alltrue([" + result.head() + holds + result.filter() + "])" })
 	return result
 }
+
+var wordI = regexp.MustCompile(`\bi\b`)
 
 // zeroOrOne recognizes `condition ? [element] : []`.
 func (t translation) zeroOrOne(over hclsyntax.Expression) (condition expr.Expr, element hclsyntax.Expression) {
@@ -144,7 +184,7 @@ func (t translation) zeroOrOne(over hclsyntax.Expression) (condition expr.Expr, 
 	case len(then.Exprs) == 1:
 		return t.text(choice.Condition), then.Exprs[0]
 	}
-	return t.Fill(`!$1`, t.text(choice.Condition)), otherwise.Exprs[0]
+	return expr.Not(t.text(choice.Condition)), otherwise.Exprs[0]
 }
 
 // content converts what is inside a block.
@@ -236,7 +276,7 @@ func (t translation) place(row mapping.Row, block *item, result converted, out *
 		target := out.at(position, key)
 		target.comments = append(target.comments, child.comments...)
 		if child.isObject() {
-			target.merged, target.optional = append(target.merged, value), true
+			target.merged, target.present = append(target.merged, value), append(target.present, result.occurs())
 		} else {
 			target.set(value, false)
 		}

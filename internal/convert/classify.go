@@ -51,6 +51,8 @@ type resource struct {
 	// templateName and aclNames are the names of the blocks that were added beside it.
 	templateName string
 	aclNames     []string
+	// localNames has the names of the locals that were added for it, by their arguments.
+	localNames map[string]string
 }
 
 func (r *resource) converts() bool { return r.stays == "" && !r.settled }
@@ -189,8 +191,10 @@ func (r *resource) isTemplate() bool {
 	if attribute := r.block.Body.Attributes["template"]; attribute != nil && len(r.module.instancesOf(r.address())) == 0 {
 		return r.module.facts(r.block.Body).Chance(attribute.Expr, cty.True) == expr.Seen
 	}
-	return slices.ContainsFunc(r.module.instancesOf(r.address()), func(i instance) bool { return i.Attributes.get("template") == expr.True })
+	return slices.ContainsFunc(r.module.instancesOf(r.address()), isTemplate)
 }
+
+func isTemplate(i instance) bool { return i.Attributes.get("template") == expr.True }
 
 // asTemplate prepares a template's conversion, or returns why it stays.
 func (r *resource) asTemplate() string {
@@ -256,6 +260,8 @@ func visitAttributes(body *hclsyntax.Body, name string, visit func(block string,
 // resourceOf returns the old resource that a reference starts with, or nil.
 func (m *module) resourceOf(reference hcl.Traversal) *resource {
 	switch steps := stepsOf(reference[1:]); {
+	case len(steps) > 1 && reference.RootName() == "data":
+		return m.byAddress["data."+steps[0].name+"."+steps[1].name]
 	case len(steps) > 1 && reference.RootName() == "resource":
 		return m.byAddress[steps[0].name+"."+steps[1].name]
 	case len(steps) > 0:

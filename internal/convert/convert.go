@@ -94,6 +94,8 @@ func Convert(dir string, options Options) (*Result, error) {
 		}
 	}
 	for _, m := range c.modules {
+		r.handOverShared(m)
+		r.reportReaders(m)
 		r.reportTests(m)
 		r.convertProviders(m)
 	}

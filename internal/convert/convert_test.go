@@ -12,6 +12,10 @@ func TestReferences(t *testing.T) {
 	for old, want := range map[string]string{
 		`@vm.a[0].vm_id`:                            `proxmox_vm.a[0].vmid`,
 		`"${@vm.a[@container.c.vm_id].id}"`:         `"${tostring(proxmox_vm.a[proxmox_container.c.vmid].vmid)}"`,
+		`"vm:${@container.c.id}"`:                   `"vm:${proxmox_container.c.vmid}"`,
+		`tonumber(@container.c.id)`:                 `proxmox_container.c.vmid`,
+		`@vm.a[0].ipv4_addresses[7][0]`:             `proxmox_vm.a[0].ipv4_address`,
+		`@vm.a[0].network_device[*].mtu`:            `[for slot, nic in proxmox_vm.a[0].network : nic.mtu]`,
 		`@vm.a.*.node_name[0]`:                      `proxmox_vm.a.*.node[0]`,
 		`@vm.a[*].id`:                               `[for instance in proxmox_vm.a[*] : tostring(instance.vmid)]`,
 		`[for vm in @vm.a : vm.cpu[0].cores]`:       `[for vm in proxmox_vm.a : vm.cpu.cores]`,
@@ -53,7 +57,11 @@ func TestIgnoreChanges(t *testing.T) {
 		{"proxmox_vm_qemu", "", `disks[0].scsi[0].scsi1[0].disk[0].size, desc`, `disks["scsi1"].size_gib, description`, "!ignore_changes"},
 	} {
 		got := run(t, tree{"main.tf": block(c.typ, "a", c.body+"; lifecycle { ignore_changes = ["+c.old+"] }")}, options(""))
-		expect(t, strings.NewReplacer("[ ", "[", ", ]", "]").Replace(squeeze(got.files["main.tf"])), "ignore_changes = ["+c.want+"]")
+		want := "ignore_changes = [" + c.want + "]"
+		if c.want == "" {
+			want = "!lifecycle"
+		}
+		expect(t, strings.NewReplacer("[ ", "[", ", ]", "]").Replace(squeeze(got.files["main.tf"])), want)
 		expect(t, got.report, c.report)
 	}
 }

@@ -2,8 +2,6 @@ package convert
 
 import (
 	"maps"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -15,15 +13,13 @@ import (
 // knowledge is what a module has found out about its values.
 type knowledge struct {
 	constants *hcl.EvalContext
-	chances   map[string]expr.Chance
+	origins   map[string][]expr.Origin
+	handovers map[string]*hclsyntax.Block
 	aliases   map[string]*referent
 }
 
 // maxInstances limits how many instances are evaluated to learn an expression's values.
 const maxInstances = 256
-
-// alwaysSet are the attributes of this provider's resources that are never null, empty or zero.
-var alwaysSet = []string{"vmid", "name", "hostname", "node", "volume_id", "user_id", "token_id", "security_group", "id"}
 
 // constantText returns an attribute that is a constant string, number or bool, and "" otherwise.
 func constantText(body *hclsyntax.Body, name string) string {
@@ -31,12 +27,7 @@ func constantText(body *hclsyntax.Body, name string) string {
 	if attribute == nil {
 		return ""
 	}
-	value, constant := expr.Evaluate(attribute.Expr, nil)
-	if !constant {
-		return ""
-	}
-	text, _ := expr.TextOf(value)
-	return text
+	return textOf(attribute.Expr)
 }
 
 // context returns an evaluation context with the locals that are constant.
@@ -106,70 +97,4 @@ func repetitionOf(body *hclsyntax.Body) (string, *hclsyntax.Attribute) {
 }
 
 // facts returns what is known about the references in a block, which may be nil.
-func (m *module) facts(body *hclsyntax.Body) expr.Facts {
-	return func(node hclsyntax.Expression, value cty.Value) expr.Chance {
-		if values, known := m.valuesOf(node, body); known {
-			chance := expr.Never
-			for _, each := range values {
-				chance = max(chance, expr.ChanceOf(each, value))
-			}
-			return chance
-		}
-		base, steps := flatten(node)
-		root := rootOf(base)
-		switch {
-		case len(steps) == 0:
-		case root == "count" || root == "each" && steps[0].name == "key" && (value.IsNull() || value.RawEquals(cty.StringVal(""))):
-			return expr.Never
-		case (root == "data" || strings.HasPrefix(root, "proxmox_")) && slices.Contains(alwaysSet, steps[len(steps)-1].name) && isUnset(value):
-			return expr.Never
-		case len(steps) == 1 && (root == "var" || root == "local"):
-			return m.chanceOfName(root, steps[0].name, value)
-		}
-		return expr.Unknown
-	}
-}
-
-func isUnset(value cty.Value) bool {
-	text, _ := expr.TextOf(value)
-	return text == "" || text == "0" || text == "-1"
-}
-
-func (m *module) chanceOfName(root, name string, value cty.Value) expr.Chance {
-	key := root + "." + name + "=" + string(expr.Literal(value))
-	if chance, known := m.chances[key]; known {
-		return chance
-	}
-	if m.chances == nil {
-		m.chances = map[string]expr.Chance{}
-	}
-	m.chances[key] = expr.Unknown // For a cycle.
-	if local, declared := m.locals[name]; root == "local" && declared {
-		m.chances[key] = m.facts(nil).Chance(local.node, value)
-	} else if variable, declared := m.variables[name]; root == "var" && declared {
-		m.chances[key] = m.chanceOfVariable(variable.node, value)
-	}
-	return m.chances[key]
-}
-
-// chanceOfVariable goes by the default and the callers. A root module's variable can be given any
-// value, except that null is only expected where it is the default.
-func (m *module) chanceOfVariable(variable *hclsyntax.Block, value cty.Value) expr.Chance {
-	chance := expr.Never
-	fallback := variable.Body.Attributes["default"]
-	switch {
-	case value.IsNull() && constantText(variable.Body, "nullable") == "false":
-		return expr.Never
-	case fallback != nil:
-		chance = m.facts(nil).Chance(fallback.Expr, value)
-	}
-	if m.isRoot() && !value.IsNull() {
-		return max(chance, expr.Unknown)
-	}
-	for _, caller := range m.callers {
-		if argument := caller.block.Body.Attributes[variable.Labels[0]]; argument != nil {
-			chance = max(chance, caller.parent.facts(caller.block.Body).Chance(argument.Expr, value))
-		}
-	}
-	return chance
-}
+func (m *module) facts(body *hclsyntax.Body) expr.Facts { return m.frameOf(body).facts() }

@@ -179,8 +179,8 @@ run "a" {
 func TestUnknownKeysOfPropertyStringsAreReported(t *testing.T) {
 	t.Parallel()
 	for argument, want := range map[string]string{
-		`ipconfig0 = "ip=10.0.0.2/24,gateway=10.0.0.1"`:       "to do: ipconfig0: it has the key gateway,",
-		`ipconfig1 = var.x ? "ip=dhcp" : "ip=${var.y},mtu=9"`: "to do: ipconfig1: it has the key mtu,",
+		`ipconfig0 = "ip=10.0.0.2/24,gateway=10.0.0.1"`:       "note: ipconfig0: dropped: Telmate ignores the key gateway,",
+		`ipconfig1 = var.x ? "ip=dhcp" : "ip=${var.y},mtu=9"`: "note: ipconfig1: dropped: Telmate ignores the key mtu,",
 		`ipconfig0 = format("ip=%s,dns=%s", var.x, var.y)`:    "to do: ipconfig0: it has the key dns,",
 
 		`ipconfig0 = "dhcp"`:                                 "to do: ipconfig0: it has a value without a key",

@@ -23,10 +23,10 @@ func (t translation) has(names ...string) expr.Expr {
 			if condition, _ = t.zeroOrOne(each.over); condition == "" {
 				condition = expr.Call("length", t.rewrite(each.over, true)) + " > 0"
 			}
-		case each.value != nil && t.facts.Chance(each.value, cty.NullVal(cty.String)) == expr.Seen:
+		case each.value != nil && t.facts().Chance(each.value, cty.NullVal(cty.String)) == expr.Seen:
 			condition = t.Fill(`$1 != null`, t.text(each.value))
 		}
-		present = t.Fill(`$1 || $2`, present, condition)
+		present = expr.Or(present, condition)
 	}
 	return present
 }
@@ -40,7 +40,7 @@ func (t translation) finishGuest(res *resource, tree *node) {
 		case enabled != nil:
 			wait = t.Fill(`$1 == true ? "addresses" : null`, enabled.value)
 		case tree.find("agent") != nil:
-			wait = t.Fill(`try($1.enabled, null) == true ? "addresses" : null`, tree.find("agent").render())
+			wait = t.Fill(`$1 == true ? "addresses" : null`, tree.find("agent").render().Attribute("enabled"))
 		default:
 			wait = expr.Null
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"terraform-provider-proxmox/internal/convert/expr"
@@ -16,7 +17,10 @@ import (
 // HandoverFile is the file in each module with the blocks that are needed until the first apply.
 const HandoverFile = "pveconvert.tf"
 
-const needsState = "run pveconvert with -state, or write its import block"
+const (
+	needsState         = "run pveconvert with -state, or write its import block"
+	tokenWithoutSecret = "OpenTofu imports this token without its secret, so secret is null: the token keeps working, but save its value first"
+)
 
 // isForgotten reports whether a converted resource is removed from the state instead of moved.
 func (r *resource) isForgotten() bool {
@@ -35,14 +39,7 @@ func (r *resource) isForgotten() bool {
 func (s scope) handOver(res *resource) {
 	m, at := s.module, res.block.DefRange()
 	instances := m.instancesOf(res.address())
-	for _, each := range instances {
-		switch {
-		case each.Deposed != "":
-			s.report.manual(at, each.address(res.address())+" has a deposed object: apply with the old provider first", "")
-		case each.Status == "tainted" && !res.isForgotten():
-			s.report.manual(at, each.address(res.address())+" is tainted: run terraform untaint before the switch, and replace it afterwards", "")
-		}
-	}
+	s.report.unsound(at, res.address(), instances, !res.isForgotten())
 	switch {
 	case res.data || res.address() == res.newAddress():
 		return
@@ -65,6 +62,18 @@ func (s scope) handOver(res *resource) {
 	s.writeImports(res, importer, instances)
 }
 
+// unsound reports the instances that cannot be handed over as they are.
+func (p *report) unsound(at hcl.Range, address string, instances []instance, moved bool) {
+	for _, each := range instances {
+		switch {
+		case each.Deposed != "":
+			p.manual(at, each.address(address)+" has a deposed object: apply with the old provider first", "")
+		case each.Status == "tainted" && moved:
+			p.manual(at, each.address(address)+" is tainted: run terraform untaint before the switch, and replace it afterwards", "")
+		}
+	}
+}
+
 // writeImports imports the instances of importer, which is res or one of its parts, as those of res.
 func (s scope) writeImports(res, importer *resource, instances []instance) {
 	arguments, at := importer.block.Body.Attributes, res.block.DefRange()
@@ -81,7 +90,7 @@ func (s scope) writeImports(res, importer *resource, instances []instance) {
 		}
 	}
 	if res.typ.To == "proxmox_user_token" {
-		s.report.manual(at, "OpenTofu imports this token without its secret, so secret is null: the token keeps working, but save its value first", "")
+		s.report.manual(at, tokenWithoutSecret, "")
 	}
 }
 
@@ -136,7 +145,7 @@ func (t translation) extractACLs(res *resource) {
 	case "for_each":
 		base += "[each.key]"
 	}
-	principal := res.typ.Principal.Fill(t.facts, func(string) expr.Expr { return base })
+	principal := res.typ.Principal.Fill(t.facts(), func(string) expr.Expr { return base })
 	n := 0
 	for _, block := range t.body.items {
 		if block.name != "acl" || block.content == nil || block.over != nil {
@@ -163,20 +172,7 @@ func (t translation) importACL(res *resource, address string, principal, role, p
 	if t.module.state != nil && len(instances) == 0 {
 		return true
 	}
-	var imports [][2]string
-	for _, each := range instances {
-		entries := slices.DeleteFunc(each.Attributes.blocks("acl"), func(entry stateObject) bool {
-			return differs(role, entry.get("role_id")) || differs(path, entry.get("path"))
-		})
-		if len(entries) == 1 {
-			stored := expr.Form(`$group_id != null ? "@${$group_id}" : $user_id`).Fill(t.facts, each.Attributes.get)
-			imports = append(imports, [2]string{each.address(address), string(expr.Concat(stored, `":"`, entries[0].get("role_id"), `":"`, entries[0].get("path")))})
-		}
-	}
-	if len(imports) > 0 && len(imports) == len(instances) {
-		for _, each := range imports {
-			t.writeImport(each[0], expr.Expr(each[1]))
-		}
+	if t.importStoredACL(instances, address, role, path) {
 		return true
 	}
 	if !t.module.isRoot() || res.repeats() || role == "" || path == "" {
@@ -184,6 +180,28 @@ func (t translation) importACL(res *resource, address string, principal, role, p
 	}
 	t.writeImport(address, expr.Concat(principal, `":"`, role, `":"`, path))
 	return true
+}
+
+// importStoredACL imports the one entry of each user or group that a proxmox_acl can mean, and
+// reports whether each has one.
+func (s scope) importStoredACL(instances []instance, address string, role, path expr.Expr) bool {
+	var imports [][2]string
+	for _, each := range instances {
+		entries := slices.DeleteFunc(each.Attributes.blocks("acl"), func(entry stateObject) bool {
+			return differs(role, entry.get("role_id")) || differs(path, entry.get("path"))
+		})
+		if len(entries) == 1 {
+			stored := expr.Form(`$group_id != null ? "@${$group_id}" : $user_id`).Fill(expr.Facts{}, each.Attributes.get)
+			imports = append(imports, [2]string{each.address(address), string(expr.Concat(stored, `":"`, entries[0].get("role_id"), `":"`, entries[0].get("path")))})
+		}
+	}
+	if len(imports) > 0 && len(imports) == len(instances) {
+		for _, each := range imports {
+			s.writeImport(each[0], expr.Expr(each[1]))
+		}
+		return true
+	}
+	return false
 }
 
 // differs reports whether a configured value is known not to be the stored one.
@@ -234,5 +252,5 @@ func (r *run) reportUnseen() {
 }
 
 func (r *run) isUnseen(m *module, stored *stateResource) bool {
-	return len(stored.Instances) > 0 && !strings.Contains(stored.Provider, r.Source) && (m == nil || m.byAddress[stored.Type+"."+stored.Name] == nil)
+	return len(stored.Instances) > 0 && !strings.Contains(stored.Provider, r.Source) && (m == nil || !m.accountsFor(stored.Type+"."+stored.Name))
 }

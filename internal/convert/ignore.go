@@ -38,7 +38,7 @@ func (s scope) ignoreChanges(res *resource, attribute *hclsyntax.Attribute) []ed
 		steps = append([]step{{name: rootOf(base)}}, steps...)
 		quiet := s
 		quiet.report = &report{}
-		g := &ignoring{translation: translation{scope: quiet, shared: &shared{facts: s.module.facts(res.block.Body)}}}
+		g := &ignoring{translation: translation{scope: quiet, shared: &shared{}}}
 		g.stored = stored
 		g.walk(res.typ.Rows, content, steps, "")
 		_, computed := longestRead(res.typ.Reads, steps)
@@ -50,6 +50,9 @@ func (s scope) ignoreChanges(res *resource, attribute *hclsyntax.Attribute) []ed
 		defer func() { seen[target] = true }()
 		return seen[target]
 	})
+	if len(targets) == 0 {
+		return []edit{replace(attribute.SrcRange, "")}
+	}
 	text := strings.Join(targets, ", ")
 	if len(text) > maxInline {
 		text = "\n" + strings.Join(targets, ",\n") + ",\n"
@@ -126,7 +129,7 @@ func (g *ignoring) device(row mapping.Row, block *item, index int, rest []step, 
 	}
 	slot, literal := key.Text()
 	if !literal && row.Shape == mapping.Slots && row.Func == nil && len(row.Form.Names()) > 0 && t.Stored(row.Form.Names()[0]) != "" {
-		slot, literal = row.Form.Fill(t.facts, t.Stored).Text()
+		slot, literal = row.Form.Fill(t.facts(), t.Stored).Text()
 	}
 	switch {
 	case !literal:

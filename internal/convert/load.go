@@ -25,20 +25,25 @@ type config struct {
 	state   *state
 	// keys checks converted blocks. It is nil without a schema.
 	keys *keycheck.Config
+	// attributeNames caches [config.readsAttribute].
+	attributeNames map[string]bool
 	// skipped reports what was not read, and the marked comments of an earlier run.
 	skipped []Finding
 }
 
 type module struct {
 	*config
-	dir       string
-	files     []*file
-	tests     []testFile
-	variables map[string]placed[*hclsyntax.Block]
-	locals    map[string]placed[hclsyntax.Expression]
-	calls     map[string]*call
-	callers   []*call
-	providers requirements
+	dir   string
+	files []*file
+	tests []testFile
+	// variableFiles are the .tfvars files of a root module.
+	variableFiles []*hclsyntax.Body
+	outputs       map[string]placed[*hclsyntax.Block]
+	variables     map[string]placed[*hclsyntax.Block]
+	locals        map[string]placed[hclsyntax.Expression]
+	calls         map[string]*call
+	callers       []*call
+	providers     requirements
 	// resources are those of the old providers, in source order; byAddress finds them.
 	resources []*resource
 	byAddress map[string]*resource
@@ -46,6 +51,8 @@ type module struct {
 	taken map[string]bool
 	// handover has the blocks that are needed until the first apply.
 	handover []string
+	// changedOutputs has the outputs whose values have changed, and is true if that left something to do.
+	changedOutputs map[string]bool
 	knowledge
 }
 
@@ -76,6 +83,7 @@ func load(dir string, options Options) (*config, error) {
 			return nil, err
 		}
 	}
+	root.variableFiles = readVariableFiles(dir)
 	lock, _ := os.ReadFile(filepath.Join(dir, ".terraform.lock.hcl")) //nolint:gosec // The user names the directory.
 	c.OpenTofu = c.OpenTofu || bytes.Contains(lock, []byte(openTofuRegistry))
 	if options.State != nil {
@@ -99,7 +107,7 @@ func (c *config) loadModule(dir, name string) (*module, error) {
 	}
 	m := &module{
 		config: c, dir: name, variables: map[string]placed[*hclsyntax.Block]{}, locals: map[string]placed[hclsyntax.Expression]{},
-		calls: map[string]*call{}, byAddress: map[string]*resource{}, taken: map[string]bool{},
+		outputs: map[string]placed[*hclsyntax.Block]{}, calls: map[string]*call{}, byAddress: map[string]*resource{}, taken: map[string]bool{},
 	}
 	c.byDir[resolved], c.modules = m, append(c.modules, m)
 	if err := m.readFiles(dir); err != nil {
@@ -109,8 +117,10 @@ func (c *config) loadModule(dir, name string) (*module, error) {
 		switch {
 		case block.Type == "locals":
 			for name, attribute := range block.Body.Attributes {
-				m.locals[name] = placed[hclsyntax.Expression]{f, attribute.Expr}
+				m.locals[name], m.taken["local."+name] = placed[hclsyntax.Expression]{f, attribute.Expr}, true
 			}
+		case block.Type == "output" && len(block.Labels) == 1 && block.Body.Attributes["value"] != nil:
+			m.outputs[block.Labels[0]] = placed[*hclsyntax.Block]{f, block}
 		case block.Type == "variable" && len(block.Labels) == 1:
 			m.variables[block.Labels[0]] = placed[*hclsyntax.Block]{f, block}
 		case block.Type == "module" && len(block.Labels) == 1:
@@ -199,7 +209,7 @@ func (m *module) isRoot() bool { return m == m.modules[0] }
 
 // reset forgets the output of a pass.
 func (m *module) reset() {
-	m.handover = nil
+	m.handover, m.changedOutputs = nil, map[string]bool{}
 	for _, f := range m.files {
 		f.edits = nil
 	}

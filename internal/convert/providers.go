@@ -48,6 +48,11 @@ func (r *run) uses(m *module, provider *mapping.Provider, least use) bool {
 			most = max(most, involves)
 		}
 	}
+	for from, block := range m.handoverBlocks() {
+		if name, _, _ := strings.Cut(from, "."); providerByType(name) == provider && !r.modules[0].providers.hasOurs {
+			most = max(most, map[string]use{"moved": involves, "removed": forgets}[block.Type])
+		}
+	}
 	for _, block := range m.blocks {
 		if block.Type == "removed" && m.providers.nameOf(provider) != "" {
 			most = max(most, forgets)
@@ -107,11 +112,13 @@ func (r *run) convertProviders(m *module) {
 }
 
 func (r *run) hasProviderBlock() bool {
-	for _, m := range r.modules {
-		for _, block := range m.blocks {
-			if m.providers.converts(block) {
-				return true
-			}
+	return slices.ContainsFunc(r.modules, (*module).hasProviderBlock)
+}
+
+func (m *module) hasProviderBlock() bool {
+	for _, block := range m.blocks {
+		if m.providers.converts(block) {
+			return true
 		}
 	}
 	return false
@@ -129,7 +136,7 @@ func (s scope) convertProvider(block *hclsyntax.Block, written map[string]bool) 
 		s.report.note(at, "the converted resources of this provider block use the other one's connection")
 	} else {
 		written[alias] = true
-		t := translation{scope: s, shared: &shared{facts: m.facts(block.Body)}, body: s.file.readBody(block), at: at}
+		t := translation{scope: s, shared: &shared{inProvider: true}, body: s.file.readBody(block), at: at}
 		tree := &node{}
 		t.apply(slices.Concat(providerMeta, provider.Config), tree)
 		t.reportLeftovers()
@@ -170,14 +177,15 @@ func (r *run) hasUnseen(root *module) bool {
 func (s scope) convertCall(called *call) {
 	q, source := s.module.providers, constantText(called.block.Body, "source")
 	if called.child == nil && len(q.old) > 0 && s.run.mayUseOld(called) {
-		message := "the module is not local, so it is not converted: its resources stay with their provider"
+		message := "the module is not local, so it is not converted: its resources stay with their provider. To switch them, copy it from " +
+			".terraform/modules into your repository and set source to that path before you convert"
 		if strings.Contains(strings.ToLower(source), "proxmox") || strings.Contains(source, "pve") {
 			s.report.manual(called.block.DefRange(), message, "")
 		} else {
 			s.report.note(called.block.DefRange(), message)
 		}
 	}
-	if called.child != nil && strings.HasPrefix(called.child.dir, "..") && !called.child.providers.hasOurs && len(called.child.resources) > 0 {
+	if called.child != nil && called.child.isOutside() && !called.child.providers.hasOurs && len(called.child.resources) > 0 {
 		s.report.note(called.block.DefRange(), "the module is outside this directory: convert every other configuration that calls it too")
 	}
 	attribute := called.block.Body.Attributes["providers"]

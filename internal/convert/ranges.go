@@ -72,16 +72,17 @@ func (r *run) vmids() vmids {
 				ids.add(res)
 			}
 		}
-		if r.state == nil || !m.providers.hasOurs {
-			continue
-		}
-		for address, stored := range r.state.in[m] { // A module that was converted for another root.
-			for _, provider := range mapping.Providers {
-				if typ := provider.Find(stored[0].Type, false); typ != nil && typ.Role == mapping.Guest && m.byAddress[address] == nil {
-					ids.addInstances(m.instancesOf(address), &ids.guests)
-				}
+		for _, each := range m.handedOver() {
+			switch {
+			case each.typ.Role != mapping.Guest:
+			case slices.ContainsFunc(each.instances, isTemplate):
+				ids.addInstances(each.instances, &ids.templates)
+			default:
+				ids.addInstances(each.instances, &ids.guests)
 			}
 		}
+		// Without a state, the guests of a module that was converted for another root are not known.
+		ids.incomplete = ids.incomplete || r.state == nil && m.providers.hasOurs && len(m.handoverBlocks()) > 0
 	}
 	return ids
 }

@@ -18,20 +18,22 @@ var (
 
 // attribute rewrites the path after one instance of a resource, whose new text is base.
 func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
+	text := s.newAttribute(node, res, base, path)
+	if s.onRead != nil {
+		s.onRead(res, path[0].name, text)
+	}
+	return text
+}
+
+func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
+	path = s.interfaceOf(node, res, path)
 	argument, to, used := configured(res.typ.Rows, res.block.Body, path)
 	// A list of devices has only some of their attributes, so the argument itself is better.
 	if read, length := longestRead(res.typ.Reads, path); length > 0 && (length >= used || argument == nil || !s.canInline(res, base, argument)) {
-		form, used := read.To, length
-		if read.Note != "" {
-			s.report.note(node.Range(), path[0].name+": "+read.Note)
-		}
-		if !res.addressesRead && res.role() == mapping.Guest && readsIP.MatchString(string(form)) {
-			res.addressesRead, s.run.again = true, true
-		}
-		if s.static {
-			return base + expr.Expr(strings.TrimPrefix(firstAttribute.FindString(string(form)), "$"))
-		}
-		return form.Fill(s.module.facts(nil), func(string) expr.Expr { return base }).Operand() + s.stepsText(path[used:])
+		return s.read(node, res, base, read, path[length:])
+	}
+	if difference := differentValues[res.typ.To+"."+to]; difference != "" && !s.static {
+		s.report.note(node.Range(), to+": "+difference)
 	}
 	switch {
 	case to != "" && res.role() != mapping.FirewallPart && res.role() != mapping.GuestPart:
@@ -47,6 +49,180 @@ func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Exp
 	}
 	s.unreadable(node, res, path[0].name+" of "+res.address()+" has no counterpart, or is null unless it is configured: rewrite the reference")
 	return base + s.stepsText(path)
+}
+
+// differentValues says how attributes differ that keep their names.
+var differentValues = map[string]string{
+	"proxmox_vm.tags": "it is now a set, which is sorted and has no index", "proxmox_container.tags": "it is now a set, which is sorted and has no index",
+	"proxmox_container.description": "it no longer ends in a newline",
+}
+
+// read rewrites a reference by an entry of the mapping. rest is the path after it.
+func (s scope) read(node hclsyntax.Expression, res *resource, base expr.Expr, read mapping.Read, rest []step) expr.Expr {
+	name, _, _ := strings.Cut(read.From, ".")
+	form := read.To
+	if read.Note != "" {
+		s.report.note(node.Range(), name+": "+read.Note)
+	}
+	if s.static {
+		return base + expr.Expr(strings.TrimPrefix(firstAttribute.FindString(string(form)), "$"))
+	}
+	if read.Fields != nil {
+		form, rest = s.listOf(node, res, read, rest)
+	}
+	if !res.addressesRead && res.role() == mapping.Guest && readsIP.MatchString(string(form)) {
+		res.addressesRead, s.run.again = true, true
+	}
+	text := form.Fill(expr.Facts{}, func(placeholder string) expr.Expr {
+		switch argument := res.block.Body.Attributes[placeholder]; {
+		case placeholder == "":
+			return base
+		case placeholder == "has_agent":
+			return res.hasAgent(base)
+		case argument != nil && s.canInline(res, base, argument):
+			return s.inline(res, argument)
+		}
+		s.unreadable(node, res, name+" of "+res.address()+" depends on its "+placeholder+": rewrite the reference")
+		return expr.Null
+	})
+	return text.Operand() + s.stepsText(rest)
+}
+
+// hasAgent returns the condition that the agent of a VM's instance is enabled.
+func (r *resource) hasAgent(base expr.Expr) expr.Expr {
+	for _, block := range r.block.Body.Blocks {
+		if enabled := constantText(block.Body, "enabled"); block.Type == "agent" && (enabled == "true" || enabled == "false") {
+			return expr.Expr(enabled)
+		}
+	}
+	if !strings.Contains(r.file.source(r.block.Range()), "agent") {
+		return expr.False
+	}
+	return "try(" + base + ".agent.enabled, null) == true"
+}
+
+// interfaceOf handles an index into bpg's lists of interfaces that is beyond the VM's network
+// devices. It counts interfaces inside the guest, which this provider does not report.
+func (s scope) interfaceOf(node hclsyntax.Expression, res *resource, path []step) []step {
+	lists := []string{"ipv4_addresses", "ipv6_addresses", "mac_addresses", "network_interface_names"}
+	if len(path) < 2 || res.role() != mapping.Guest || !slices.Contains(lists, path[0].name) {
+		return path
+	}
+	devices := 0
+	for _, block := range res.block.Body.Blocks {
+		if block.Type == "dynamic" && slices.Equal(block.Labels, []string{"network_device"}) {
+			return path
+		}
+		if block.Type == "network_device" {
+			devices++
+		}
+	}
+	if i, constant := indexOf(path[1]); !constant || i <= max(devices, 1) {
+		return path
+	}
+	if devices != 1 {
+		s.unreadable(node, res, path[0].name+" now lists only the loopback interface and the network devices: read addresses by slot")
+		return path
+	}
+	s.report.note(node.Range(), path[0].name+path[1].text+" is assumed to be the VM's one network device; other interfaces inside the guest are not reported")
+	return slices.Concat(path[:1], []step{{name: "1", text: "[1]", index: true}}, path[2:])
+}
+
+// listOf returns the form of a list of objects with the attributes that are read, and the path after it.
+func (s scope) listOf(node hclsyntax.Expression, res *resource, read mapping.Read, rest []step) (expr.Form, []step) {
+	wanted, selects := s.wanted, len(rest) > 1 && (rest[0].splat || rest[0].index)
+	switch {
+	case selects:
+		wanted = []string{rest[1].name}
+	case len(wanted) == 0 || len(rest) > 0:
+		wanted = nil
+		for _, field := range read.Fields {
+			if field.Common || s.run.readsAttribute(field.Name) {
+				wanted = append(wanted, field.Name)
+			}
+		}
+		s.report.note(node.Range(), read.From+": the elements have only the attributes "+strings.Join(wanted, ", "))
+		if res.data { // It can simply stay with its provider.
+			wanted = append(wanted, slices.DeleteFunc(slices.Clone(read.Lacks), func(name string) bool { return !s.run.readsAttribute(name) })...)
+		}
+	}
+	var items []string
+	for _, name := range wanted {
+		i := slices.IndexFunc(read.Fields, func(field mapping.Field) bool { return field.Name == name })
+		switch {
+		case i < 0:
+			s.unreadable(node, res, read.From+"."+name+" of "+res.address()+" has no counterpart: rewrite the reference")
+		case selects && len(rest) == 2 && rest[0].splat:
+			return "[" + read.To + " : " + read.Fields[i].Form + "]", nil
+		default:
+			items = append(items, name+" = "+string(read.Fields[i].Form))
+		}
+	}
+	return "[" + read.To + " : { " + expr.Form(strings.Join(items, ", ")) + " }]", rest
+}
+
+// attributesRead returns the attributes that a for expression reads from its elements, or nil if it
+// uses an element as a whole.
+func attributesRead(loop *hclsyntax.ForExpr) []string {
+	var names []string
+	for _, part := range expr.Children(loop)[1:] {
+		for _, variable := range part.Variables() {
+			switch steps := stepsOf(variable[1:]); {
+			case variable.RootName() != loop.ValVar:
+			case len(steps) == 0:
+				return nil
+			case !slices.Contains(names, steps[0].name):
+				names = append(names, steps[0].name)
+			}
+		}
+	}
+	return names
+}
+
+var attributeAccess = regexp.MustCompile(`(\w*)\.(\w+)`)
+
+// readsAttribute reports whether any expression seems to read an attribute of a name from an element.
+func (c *config) readsAttribute(name string) bool {
+	if c.attributeNames == nil {
+		c.attributeNames = map[string]bool{}
+		for _, m := range c.modules {
+			for _, f := range m.files {
+				for _, match := range attributeAccess.FindAllStringSubmatch(f.text, -1) {
+					c.attributeNames[match[2]] = c.attributeNames[match[2]] || match[1] != "var" && match[1] != "local"
+				}
+			}
+		}
+	}
+	return c.attributeNames[name]
+}
+
+// withoutToString returns the VMID of `tostring(….vmid)`, which is how an id is read.
+func withoutToString(e expr.Expr) (expr.Expr, bool) {
+	if call, ok := e.Parse().(*hclsyntax.FunctionCallExpr); ok && call.Name == "tostring" && len(call.Args) == 1 && strings.HasSuffix(string(e), ".vmid)") {
+		return expr.Cut(string(e), call.Args[0]), true
+	}
+	return e, false
+}
+
+// numericID rewrites `tonumber(guest.id)`.
+func (s scope) numericID(node hclsyntax.Expression) (expr.Expr, bool) {
+	call, ok := node.(*hclsyntax.FunctionCallExpr)
+	if !ok || call.Name != "tonumber" || len(call.Args) != 1 || !strings.HasSuffix(s.file.source(call.Args[0].Range()), ".id") {
+		return "", false
+	}
+	return withoutToString(s.text(call.Args[0]))
+}
+
+// partEdits appends the changes to a part of a template, which converts a number by itself if it has
+// other parts.
+func (s scope) partEdits(all []edit, part hclsyntax.Expression, converts bool) []edit {
+	before := len(all)
+	all = s.edits(all, part, false)
+	if converts && len(all) == before+1 && all[before].start == part.Range().Start.Byte && all[before].end == part.Range().End.Byte {
+		vmid, _ := withoutToString(expr.Expr(all[before].text))
+		all[before].text = string(vmid)
+	}
+	return all
 }
 
 // longestRead returns the read that matches the most steps, and their number.
@@ -109,7 +285,7 @@ func (s scope) canInline(res *resource, base expr.Expr, argument *hclsyntax.Attr
 			return false
 		}
 	}
-	return !s.inlining
+	return !s.inlining && (s.module == res.module || len(variables) == 0)
 }
 
 // inline returns an argument of a resource in place of a reference to it.

@@ -18,6 +18,8 @@ type scope struct {
 	module *module
 	file   *file
 	report *report
+	// frame knows the values that are in scope.
+	frame *frame
 	// owner is the resource that the block declares, if it is one of an old provider.
 	owner *resource
 	// names are loop variables, iterators of dynamic blocks, `each` and `self`.
@@ -26,6 +28,10 @@ type scope struct {
 	static bool
 	// inlining is set inside an argument that was copied in place of a reference to it.
 	inlining bool
+	// wanted, if set, has the attributes that are read from the elements of the list at hand.
+	wanted []string
+	// onRead, if set, is called with the new text of each attribute that is read.
+	onRead func(res *resource, old string, text expr.Expr)
 }
 
 // referent is a converted resource, or one of its instances, as the value of an expression.
@@ -140,16 +146,27 @@ func (s scope) edits(all []edit, node hclsyntax.Expression, followed bool) []edi
 			return append(all, replace(node.Range(), string(text)))
 		}
 	}
+	if text, changed := s.numericID(node); changed {
+		return append(all, replace(node.Range(), string(text)))
+	}
+	s.wanted = nil
 	children := expr.Children(node)
 	switch n := node.(type) {
 	case *hclsyntax.ForExpr:
-		all = s.edits(all, n.CollExpr, true)
+		over := s
+		over.wanted = attributesRead(n)
+		all = over.edits(all, n.CollExpr, true)
 		s, children, followed = s.with(n.KeyVar, binding{}).with(n.ValVar, binding{referent: s.elementOf(n.CollExpr)}), children[1:], false
 	case *hclsyntax.FunctionCallExpr:
 		if passesOn(n) && !followed && s.referentOf(n) != nil {
 			s.reportWhole(n, s.referentOf(n).resource)
 		}
 		followed = passesOn(n) || n.Name == "length" || n.Name == "keys"
+	case *hclsyntax.TemplateExpr:
+		for _, part := range n.Parts {
+			all = s.partEdits(all, part, len(n.Parts) > 1)
+		}
+		return all
 	case *hclsyntax.ParenthesesExpr:
 	case *hclsyntax.TupleConsExpr:
 		followed = followed && s.static
@@ -196,6 +213,8 @@ func (s scope) head(base hclsyntax.Expression, steps []step) (found *referent, u
 			return nil, 0, ""
 		}
 		return found, 1, expr.Expr("local." + first)
+	case root == "module":
+		return s.outputHead(steps)
 	case root == "data" && len(steps) > 1:
 		used, root = 2, "data."+first+"."+steps[1].name
 	case root == "resource" && len(steps) > 1: // The prefix is optional.

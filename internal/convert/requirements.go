@@ -194,7 +194,7 @@ func (r *run) writeRequirements(m *module) {
 		case kept != name && q.old[kept] != nil:
 		case r.uses(m, required.provider, keeps):
 			text = entry(kept, source, version, required.aliases())
-		case m.isRoot() || version != "" && r.modules[0].providers.textOf(required.provider) == "":
+		case m.isRoot() || m.hasProviderBlock() && r.uses(m, required.provider, forgets) || version != "" && r.modules[0].providers.textOf(required.provider) == "":
 			text = "# Needed until the first apply, because the state refers to it.\n" + entry(kept, source, version, nil)
 		}
 		if text != "" {

@@ -23,7 +23,7 @@ var (
 
 // scopeOf returns the scope of a top-level block.
 func (r *run) scopeOf(m *module, f *file, block *hclsyntax.Block, p *report) scope {
-	s := scope{run: r, module: m, file: f, report: p}
+	s := scope{run: r, module: m, file: f, report: p, frame: m.frameOf(block.Body)}
 	if name, repeat := repetitionOf(block.Body); name == "for_each" {
 		s = s.with("each", binding{pair: true, referent: s.elementOf(repeat.Expr)})
 	}
@@ -44,6 +44,7 @@ func (r *run) convertModule(m *module) {
 	for f, block := range m.blocks {
 		p := &report{}
 		s := r.scopeOf(m, f, block, p)
+		s.reportTriggers(block)
 		switch res := s.owner; {
 		case block.Type == "moved" || block.Type == "removed" || block.Type == "terraform" || m.providers.converts(block):
 		case block.Type == "import":
@@ -52,6 +53,8 @@ func (r *run) convertModule(m *module) {
 			for _, local := range attributesOf(block.Body) {
 				f.edits = s.edits(f.edits, local.Expr, s.alias(local.Name) != nil)
 			}
+		case block.Type == "output" && len(block.Labels) == 1 && m.outputs[block.Labels[0]].node == block:
+			s.convertOutput(block)
 		case res == nil || res.settled:
 			f.edits = s.bodyEdits(f.edits, block.Body)
 			s.reportNestedData(block)
@@ -109,7 +112,7 @@ func format(text string) string { return string(hclwrite.Format([]byte(text))) }
 // translate applies a resource's rows, and reports what they leave.
 func (s scope) translate(res *resource) (*node, *shared) {
 	content := res.file.readBody(res.block)
-	t := translation{scope: s, body: content, at: res.block.DefRange(), shared: &shared{facts: res.module.facts(res.block.Body)}}
+	t := translation{scope: s, body: content, at: res.block.DefRange(), shared: &shared{}}
 	t.cloned, t.stored = t.has("clone", "clone_id"), res.stored()
 	for _, each := range content.items {
 		if each.value == nil && slices.Contains(behaviors, each.name) || slices.Contains(metaArguments, each.name) || each.name == res.typ.Owner {
@@ -168,7 +171,7 @@ func (s scope) convertResource(res *resource) string {
 	if slices.Sort(dependencies); len(dependencies) > 0 {
 		sections = append(sections, "depends_on = ["+string(expr.Join(slices.Compact(dependencies), ", "))+"]")
 	}
-	sections = append(sections, s.behaviors(res)...)
+	sections = append(sections, s.behaviors(res, common.preconditions)...)
 	header := fmt.Sprintf("%s %q %q", res.block.Type, res.typ.To, res.name)
 	s.verify(res, tree, renderBlock(header, sections...))
 	if problems := s.report.problems(); len(problems) > 0 && res.isAllOrNothing() {
@@ -176,10 +179,15 @@ func (s scope) convertResource(res *resource) string {
 	}
 	s.handOver(res)
 	text := s.finishText(header, sections, comments)
+	blocks := append(slices.Clone(common.siblings), text)
 	if res.typ.Principal != "" {
-		return format(strings.Join(append([]string{text}, common.siblings...), "\n\n"))
+		blocks = append([]string{text}, common.siblings...)
 	}
-	return format(strings.Join(append(common.siblings, text), "\n\n"))
+	original := map[string]bool{}
+	for line := range strings.Lines(s.file.source(res.block.Range())) {
+		original[strings.TrimSpace(line)] = true
+	}
+	return expr.Format(s.nameRepeated(res, strings.Join(blocks, "\n\n"), common.arguments), original)
 }
 
 // absorb adds a part's attributes to the tree of its leader.
@@ -263,7 +271,7 @@ func (s scope) dependencies(res, leader *resource) []expr.Expr {
 }
 
 // behaviors returns a resource's lifecycle, provisioner and connection blocks.
-func (s scope) behaviors(res *resource) []string {
+func (s scope) behaviors(res *resource, preconditions []precondition) []string {
 	var all []string
 	for _, block := range res.block.Body.Blocks {
 		if !slices.Contains(behaviors, block.Type) {
@@ -273,12 +281,17 @@ func (s scope) behaviors(res *resource) []string {
 		if ignored := block.Body.Attributes["ignore_changes"]; ignored != nil && block.Type == "lifecycle" {
 			edits = append(edits, s.ignoreChanges(res, ignored)...)
 		}
+		if block.Type == "lifecycle" {
+			inner := s.file.apply(block.OpenBraceRange.End.Byte, block.CloseBraceRange.Start.Byte, edits)
+			all, preconditions = append(all, lifecycle(inner, preconditions)), nil
+			continue
+		}
 		if block.Type == "provisioner" && changesGuests.MatchString(s.file.source(block.Range())) {
 			s.report.note(block.DefRange(), "the provisioner seems to change guests on the node: the next plan reverts what is also configured here")
 		}
 		all = append(all, s.file.apply(block.Range().Start.Byte, block.Range().End.Byte, edits))
 	}
-	return all
+	return append(all, lifecycle("", preconditions))
 }
 
 // verify checks a converted block against this provider's schema.

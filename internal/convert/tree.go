@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
 	"terraform-provider-proxmox/internal/convert/expr"
 )
 
@@ -20,8 +22,8 @@ type node struct {
 	children map[string]*node
 	keys     []string
 	merged   []expr.Expr
-	// optional is set if each of merged is null where its block is omitted.
-	optional bool
+	// present has the conditions under which the blocks of merged occur, if they are null otherwise.
+	present []expr.Expr
 	// position orders the attributes as their sources were.
 	position int
 	comments []string
@@ -73,14 +75,22 @@ func (n *node) set(value expr.Expr, fallback bool) {
 	case n.value == "" || n.fallback:
 		n.value, n.fallback = value, fallback
 	case n.value != value:
-		n.value = expr.Call("try", expr.Call("coalesce", n.value, value), expr.Null)
+		n.value = expr.Call("try", expr.Call("coalesce", withoutEmptyTest(n.value), withoutEmptyTest(value)), expr.Null)
 	}
+}
+
+// withoutEmptyTest undoes nullif(…, ""), which coalesce does not need.
+func withoutEmptyTest(e expr.Expr) expr.Expr {
+	if call, ok := e.Parse().(*hclsyntax.FunctionCallExpr); ok && call.Name == expr.Provider+"nullif" && len(call.Args) == 2 && strings.HasSuffix(string(e), `, "")`) {
+		return expr.Cut(string(e), call.Args[0])
+	}
+	return e
 }
 
 // add merges another tree into a node.
 func (n *node) add(other *node) {
 	n.set(other.value, other.fallback)
-	n.optional = n.optional || other.optional
+	n.present = append(n.present, other.present...)
 	n.merged, n.comments = append(n.merged, other.merged...), append(n.comments, other.comments...)
 	for _, key := range other.keys {
 		n.at(other.children[key].position, key).add(other.children[key])
@@ -113,10 +123,15 @@ func (n *node) render() expr.Expr {
 	case 1:
 		return parts[0]
 	}
-	if n.optional && len(parts) == len(n.merged) { // An empty object may add a device.
-		return "one([\nfor parts in [[for part in [\n" + expr.Join(parts, ",\n") + ",\n] : part if part != null]] : merge(parts...) if length(parts) > 0\n])"
+	merged := "merge(\n" + expr.Join(parts, ",\n") + ",\n)"
+	if len(n.present) < len(parts) {
+		return merged
 	}
-	return "merge(\n" + expr.Join(parts, ",\n") + ",\n)"
+	occurs := expr.False
+	for _, condition := range n.present {
+		occurs = expr.Or(occurs, condition)
+	}
+	return expr.If(occurs, merged, expr.Null) // An empty object may add a device.
 }
 
 // lines returns the literal entries, each with its comments.

@@ -3,6 +3,7 @@ package convert_test
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -25,13 +26,27 @@ func withElements(f func([]cty.Value) cty.Value) function.Function {
 	})
 }
 
+// terraform has the functions that converted text calls, with Terraform's behavior.
+var terraform = func() map[string]function.Function {
+	all := maps.Clone(expr.Functions)
+	all["one"] = withElements(func(all []cty.Value) cty.Value { return append(all, expr.Nothing)[0] })
+	all["length"] = withElements(func(all []cty.Value) cty.Value { return cty.NumberIntVal(int64(len(all))) })
+	all["anytrue"] = withElements(func(all []cty.Value) cty.Value { return cty.BoolVal(slices.ContainsFunc(all, cty.Value.True)) })
+	all["alltrue"] = withElements(func(all []cty.Value) cty.Value { return cty.BoolVal(!slices.ContainsFunc(all, cty.Value.False)) })
+	all["coalesce"] = function.New(&function.Spec{
+		VarParam: stdlib.CoalesceFunc.VarParam(),
+		Type:     function.StaticReturnType(cty.DynamicPseudoType),
+		Impl: func(arguments []cty.Value, _ cty.Type) (cty.Value, error) {
+			return stdlib.Coalesce(slices.DeleteFunc(slices.Clone(arguments), cty.StringVal("").RawEquals)...)
+		},
+	})
+	return all
+}()
+
 // valueOf evaluates an expression with var.x, and returns it without null attributes.
 func valueOf(t *testing.T, node hcl.Expression, x string) any {
 	t.Helper()
-	functions := maps.Clone(expr.Functions)
-	functions["one"], functions["coalesce"] = withElements(func(all []cty.Value) cty.Value { return append(all, cty.NullVal(cty.DynamicPseudoType))[0] }), stdlib.CoalesceFunc
-	functions["length"] = withElements(func(all []cty.Value) cty.Value { return cty.NumberIntVal(int64(len(all))) })
-	ctx := &hcl.EvalContext{Functions: functions}
+	ctx := &hcl.EvalContext{Functions: terraform}
 	input, diags := expr.Expr(x).Parse().Value(ctx)
 	ctx.Variables = map[string]cty.Value{"var": cty.ObjectVal(map[string]cty.Value{"x": input})}
 	value, more := node.Value(ctx)
@@ -76,7 +91,7 @@ func TestValues(t *testing.T) {
 			"[]": "null", "[1]": `{ drive_storage = "local-lvm" }`,
 		}},
 		{"@container", `dynamic "network_interface" {; for_each = ["a"]; content {}; }; initialization {; ip_config {; ipv4 {; address = var.x; gateway = "g"; }; }; }`, "network", map[string]string{
-			`"dhcp"`: `{ net0 = { bridge = "vmbr0", ipv4 = { method = "dhcp" } } }`,
+			`"dhcp"`: `{ net0 = { bridge = "vmbr0", ipv4 = { method = "dhcp", gateway = "g" } } }`,
 			`"a/24"`: `{ net0 = { bridge = "vmbr0", ipv4 = { address = "a/24", gateway = "g" } } }`,
 		}},
 		{"@container", `mount_point { volume = var.x }`, "mount_points", map[string]string{`"/srv"`: `{ mp0 = { volume = "/srv" } }`, `"zfs"`: `{ mp0 = { storage = "zfs" } }`}},
@@ -96,7 +111,7 @@ func TestValues(t *testing.T) {
 			`null`: `{ upgrade = false, interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }`,
 			`"a"`:  `{ upgrade = false, interfaces = { net0 = { ipv4 = { address = "a/24", gateway = "g" } } } }`,
 		}},
-		{"proxmox_vm_qemu", `tags = var.x`, "tags", map[string]string{`"a;b, c"`: `["a", "b", "c"]`, `""`: "[]"}},
+		{"proxmox_vm_qemu", `tags = var.x`, "tags", map[string]string{`"a;b, c"`: `["a", "b", "c"]`, `""`: "null"}},
 		{"proxmox_vm_qemu", `boot = var.x`, "boot_order", map[string]string{`"order=scsi0;net0"`: `["scsi0", "net0"]`, `"c"`: "null"}},
 		{"proxmox_vm_qemu", `cpu = "kvm64"; cores = var.x`, "cpu", map[string]string{"2": `{ type = "kvm64", cores = 2 }`}},
 		{"proxmox_vm_qemu", `cpu {; flags {; aes = var.x; md_clear = "off"; }; }`, "cpu", map[string]string{`"on"`: `{ type = "host", flags = ["+aes", "-md-clear"] }`}},

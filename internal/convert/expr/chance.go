@@ -1,9 +1,6 @@
 package expr
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 )
@@ -20,64 +17,98 @@ const (
 	Seen
 )
 
-// Facts returns the chance that a reference, or the result of a call, has a value.
-type Facts func(node hclsyntax.Expression, value cty.Value) Chance
+// Origin is one of the places from which an expression may get its value.
+type Origin struct {
+	// Value is a constant, or an unknown value of the type, as far as that is known.
+	Value cty.Value
+	// Excludes, if set, rules values out for an unknown Value.
+	Excludes func(cty.Value) bool
+	// Input is set for an input variable, or a part of one.
+	Input bool
+	// Example is set for what an input variable gets today. It does not limit what it gets tomorrow.
+	Example bool
+	// Editable is set for a constant in a local, which its owner expects to be able to change.
+	Editable bool
+}
 
-// nullable are the functions that can return null.
-var nullable = []string{"try", "lookup", "one", "element", "tostring", "tonumber", "tobool", "tolist", "toset", "tomap", "sensitive", "nonsensitive", "jsondecode", "yamldecode"}
+// Facts is what is known about the expressions in one place. The zero value knows only constants.
+type Facts struct {
+	Origins func(node hclsyntax.Expression) []Origin
+	// WithoutFunctions is set where this provider's functions cannot be called.
+	WithoutFunctions bool
+}
+
+// Of returns the origins of a node. There is at least one.
+func (facts Facts) Of(node hclsyntax.Expression) []Origin {
+	if constant, ok := Evaluate(node, nil); ok {
+		return []Origin{{Value: constant}}
+	}
+	if node != nil && facts.Origins != nil {
+		if all := facts.Origins(node); len(all) > 0 {
+			return all
+		}
+	}
+	return []Origin{{Value: cty.DynamicVal}}
+}
 
 // Chance returns the chance that a node has a value, which is null, a string, a number or a bool.
 func (facts Facts) Chance(node hclsyntax.Expression, value cty.Value) Chance {
-	switch n := Unwrap(node).(type) {
-	case nil:
+	chance := Never
+	for _, origin := range facts.Of(node) {
+		chance = max(chance, origin.Chance(value))
+	}
+	return chance
+}
+
+// Chance returns the chance that a value comes from the origin.
+func (o Origin) Chance(value cty.Value) Chance {
+	switch known := o.Value.IsKnown(); {
+	case known && Same(o.Value, value):
+		return Seen
+	case known && o.Editable && !MeansUnset(value):
 		return Unknown
-	case *hclsyntax.ConditionalExpr:
-		return max(facts.Chance(n.TrueResult, value), facts.Chance(n.FalseResult, value))
-	case *hclsyntax.TupleConsExpr, *hclsyntax.ObjectConsExpr, *hclsyntax.ForExpr:
+	case known || o.Example || o.Excludes != nil && o.Excludes(value):
 		return Never
 	}
-	if constant, ok := Evaluate(node, nil); ok {
-		return ChanceOf(constant, value)
-	}
-	switch n := Unwrap(node).(type) {
-	case *hclsyntax.BinaryOpExpr, *hclsyntax.UnaryOpExpr:
-		if value.Type() != cty.Bool {
-			return Never // A computed number is not meant as "unset".
-		}
-	case *hclsyntax.TemplateExpr:
-		text, _ := TextOf(value)
-		if value.IsNull() || slices.ContainsFunc(literalParts(n), func(part string) bool { return !strings.Contains(text, part) }) {
-			return Never
-		}
-	case *hclsyntax.FunctionCallExpr:
-		if value.IsNull() && !slices.Contains(nullable, n.Name) || n.Name == "cidrhost" {
-			return Never
-		}
-		if (n.Name == "try" || n.Name == "lookup") && len(n.Args) > 1 {
-			return max(Unknown, facts.Chance(n.Args[len(n.Args)-1], value))
-		}
-	}
-	return facts(Unwrap(node), value)
+	return Unknown
 }
 
-// ChanceOf compares two constants as Terraform does after converting an argument: "0" is 0.
-func ChanceOf(constant, value cty.Value) Chance {
-	a, isText := TextOf(constant)
-	b, wantsText := TextOf(value)
-	if constant.IsNull() && value.IsNull() || isText && wantsText && a == b {
-		return Seen
-	}
-	return Never
-}
-
-// literalParts returns the literal text of a template.
-func literalParts(template *hclsyntax.TemplateExpr) []string {
-	var all []string
-	for _, part := range template.Parts {
-		if literal, ok := part.(*hclsyntax.LiteralValueExpr); ok {
-			text, _ := TextOf(literal.Val)
-			all = append(all, text)
+// Type returns the type that a node has unless it is null. Of a collection it knows only the kind:
+// a list stands for a tuple too.
+func (facts Facts) Type(node hclsyntax.Expression) cty.Type {
+	var found []cty.Type
+	for _, origin := range facts.Of(node) {
+		typ := origin.Value.Type()
+		if typ.IsListType() || typ.IsTupleType() {
+			typ = List
+		}
+		if !origin.Example && !origin.Value.IsNull() {
+			found = append(found, typ)
 		}
 	}
-	return all
+	for _, typ := range found {
+		if !typ.Equals(found[0]) {
+			return cty.DynamicPseudoType
+		}
+	}
+	return append(found, cty.DynamicPseudoType)[0]
+}
+
+// List is the type of any list or tuple.
+var List = cty.List(cty.DynamicPseudoType)
+
+// Nothing is the value null.
+var Nothing = cty.NullVal(cty.DynamicPseudoType)
+
+// Same compares two constants as Terraform does after converting an argument: "0" is 0.
+func Same(a, b cty.Value) bool {
+	textA, isTextA := TextOf(a)
+	textB, isTextB := TextOf(b)
+	return a.IsNull() && b.IsNull() || isTextA && isTextB && textA == textB
+}
+
+// MeansUnset reports whether a value is one by which providers mean "not set".
+func MeansUnset(value cty.Value) bool {
+	text, isText := TextOf(value)
+	return value.IsNull() || isText && (text == "" || text == "0" || text == "-1")
 }

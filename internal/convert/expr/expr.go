@@ -181,20 +181,6 @@ func Join(parts []Expr, separator string) Expr {
 // Call returns a function call.
 func Call(name string, arguments ...Expr) Expr { return Expr(name) + "(" + Join(arguments, ", ") + ")" }
 
-// If returns a conditional, or one branch if the condition is constant.
-func If(condition, then, otherwise Expr) Expr {
-	text, _ := condition.Text()
-	switch {
-	case text == "true" || then == otherwise:
-		return then
-	case text == "false":
-		return otherwise
-	case then == True && otherwise == False:
-		return condition
-	}
-	return condition.Branch() + " ? " + then.Branch() + " : " + otherwise.Branch()
-}
-
 // Unwrap returns the node inside parentheses and "${…}".
 func Unwrap(node hclsyntax.Expression) hclsyntax.Expression {
 	for {

@@ -21,15 +21,15 @@ var placeholder = regexp.MustCompile(`\$\{|\$[a-z0-9_]*`)
 // prefix turns a placeholder into a variable.
 const prefix = "arg_"
 
-// Functions are those of Terraform's functions that are computed when their arguments are constant.
-var Functions = map[string]function.Function{
+// Functions are the functions of Terraform and of this provider that are computed when their arguments are constant.
+var Functions = withProvider(map[string]function.Function{
 	"can": tryfunc.CanFunc, "try": tryfunc.TryFunc, "basename": basename, "compact": stdlib.CompactFunc, "concat": stdlib.ConcatFunc,
 	"contains": stdlib.ContainsFunc, "join": stdlib.JoinFunc, "length": stdlib.LengthFunc, "lookup": stdlib.LookupFunc, "lower": stdlib.LowerFunc,
 	"merge": stdlib.MergeFunc, "regex": stdlib.RegexFunc, "regexall": stdlib.RegexAllFunc, "replace": stdlib.ReplaceFunc, "split": stdlib.SplitFunc,
 	"substr": stdlib.SubstrFunc, "tonumber": stdlib.MakeToFunc(cty.Number), "tostring": stdlib.MakeToFunc(cty.String),
 	"toset": stdlib.MakeToFunc(cty.Set(cty.DynamicPseudoType)), "trimprefix": stdlib.TrimPrefixFunc, "trimsuffix": stdlib.TrimSuffixFunc,
 	"upper": stdlib.UpperFunc,
-}
+})
 
 var basename = function.New(&function.Spec{
 	Params: []function.Parameter{{Type: cty.String}},
@@ -95,6 +95,9 @@ func (f filling) fill(node hclsyntax.Expression) Expr {
 	case *hclsyntax.ParenthesesExpr:
 		return f.fill(n.Expression)
 	case *hclsyntax.ConditionalExpr:
+		if subject, values := f.guard(n.Condition); subject != "" && subject == f.name(Unwrap(n.FalseResult)) {
+			return f.facts.orElse(f.arguments[subject], values, f.fill(n.TrueResult))
+		}
 		return If(f.fill(n.Condition), f.fill(n.TrueResult), f.fill(n.FalseResult))
 	case *hclsyntax.ObjectConsExpr:
 		var items []Expr
@@ -108,12 +111,24 @@ func (f filling) fill(node hclsyntax.Expression) Expr {
 		}
 		return "{\n" + Join(items, "\n") + "\n}"
 	}
-	if value, constant := Evaluate(node, f.ctx); constant && !isQuotient(node) {
+	if subject, values := f.guard(node); subject != "" {
+		return f.facts.isOneOf(f.arguments[subject], values)
+	}
+	if n, ok := node.(*hclsyntax.BinaryOpExpr); ok {
+		if simple := f.simplify(n); simple != "" {
+			return simple
+		}
+	}
+	if value, constant := Evaluate(node, f.ctx); constant {
 		return Literal(value)
 	}
 	switch n := node.(type) {
-	case *hclsyntax.BinaryOpExpr:
-		if simple := f.simplify(n); simple != "" {
+	case *hclsyntax.UnaryOpExpr:
+		if n.Op == hclsyntax.OpLogicalNot {
+			return Not(f.fill(n.Val))
+		}
+	case *hclsyntax.FunctionCallExpr:
+		if simple := f.call(n); simple != "" {
 			return simple
 		}
 	case *hclsyntax.TemplateExpr:
@@ -126,34 +141,49 @@ func (f filling) fill(node hclsyntax.Expression) Expr {
 	return f.splice(node)
 }
 
-// isQuotient reports whether a node is like 1 / 1024, which reads better than its value.
-func isQuotient(node hclsyntax.Expression) bool {
+// name returns the variable of the placeholder that a node is, or "".
+func (f filling) name(node hclsyntax.Expression) string {
+	if n, ok := node.(*hclsyntax.ScopeTraversalExpr); ok && len(n.Traversal) == 1 && f.arguments[n.Traversal.RootName()] != "" {
+		return n.Traversal.RootName()
+	}
+	return ""
+}
+
+// guard recognizes `$ == a || $ == b …`, which compares one placeholder with constants.
+func (f filling) guard(node hclsyntax.Expression) (subject string, values []cty.Value) {
 	n, ok := node.(*hclsyntax.BinaryOpExpr)
-	return ok && n.Op == hclsyntax.OpDivide && len(n.Variables()) == 0
+	switch {
+	case !ok:
+	case n.Op == hclsyntax.OpEqual:
+		if value, constant := Evaluate(n.RHS, nil); constant {
+			return f.name(n.LHS), []cty.Value{value}
+		}
+	case n.Op == hclsyntax.OpLogicalOr:
+		subject, values = f.guard(n.LHS)
+		if other, more := f.guard(n.RHS); other == subject {
+			return subject, append(values, more...)
+		}
+	}
+	return "", nil
 }
 
 // simplify returns a shorter form of a comparison or logical operation, or "".
 func (f filling) simplify(n *hclsyntax.BinaryOpExpr) Expr {
-	left, right := f.fill(n.LHS), f.fill(n.RHS)
 	switch n.Op {
 	case hclsyntax.OpEqual, hclsyntax.OpNotEqual:
-		if value, constant := right.Const(); constant && f.facts.Chance(left.Parse(), value) == Never {
-			return Literal(cty.BoolVal(n.Op == hclsyntax.OpNotEqual))
+		value, constant := f.fill(n.RHS).Const()
+		if !constant {
+			return ""
 		}
-	case hclsyntax.OpLogicalOr, hclsyntax.OpLogicalAnd:
-		decides, neutral, operator := True, False, Expr(" || ")
-		if n.Op == hclsyntax.OpLogicalAnd {
-			decides, neutral, operator = False, True, " && "
+		equal := f.facts.equals(f.fill(n.LHS), value)
+		if n.Op == hclsyntax.OpNotEqual {
+			return Not(equal)
 		}
-		switch {
-		case left == decides || right == decides:
-			return decides
-		case left == neutral:
-			return right
-		case right == neutral:
-			return left
-		}
-		return operand(n.LHS, left) + operator + operand(n.RHS, right)
+		return equal
+	case hclsyntax.OpLogicalOr:
+		return Or(f.fill(n.LHS), f.fill(n.RHS))
+	case hclsyntax.OpLogicalAnd:
+		return And(f.fill(n.LHS), f.fill(n.RHS))
 	}
 	return ""
 }

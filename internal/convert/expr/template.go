@@ -84,9 +84,8 @@ func (e Expr) Property(key string) Expr {
 	if e.IsNull() {
 		return Null
 	}
-	if choice, ok := Unwrap(e.Parse()).(*hclsyntax.ConditionalExpr); ok {
-		source := string(e)
-		return If(Cut(source, choice.Condition), Cut(source, choice.TrueResult).Property(key), Cut(source, choice.FalseResult).Property(key))
+	if condition, then, otherwise, ok := e.Branches(); ok {
+		return If(condition, then.Property(key), otherwise.Property(key))
 	}
 	if properties, ok := e.properties(); ok {
 		if value, found := properties[key]; found {
@@ -94,13 +93,7 @@ func (e Expr) Property(key string) Expr {
 		}
 		return Null
 	}
-	return `try(` + e.Match(key, `[^,\\s]+`) + `, null)`
-}
-
-// Match returns a call that yields a key's value in a property string if it matches a pattern, and
-// otherwise fails.
-func (e Expr) Match(key, pattern string) Expr {
-	return `regex("\\b` + Expr(key) + `=(` + Expr(pattern) + `)", ` + e + `)[0]`
+	return `try(regex("\\b` + Expr(key) + `=([^,\\s]+)", ` + e + `)[0], null)`
 }
 
 // HasLiteralKeys reports whether [Expr.Property] can split a property string without a function.

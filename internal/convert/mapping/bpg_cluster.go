@@ -130,5 +130,4 @@ var bpgData = []Type{
 	{From: "users", To: "proxmox_users", Role: Data, Reads: []Read{read("user_ids", `keys($.users)`)}},
 	{From: "groups", To: "proxmox_groups", Role: Data, Reads: []Read{read("group_ids", `keys($.groups)`)}},
 	{From: "roles", To: "proxmox_roles", Role: Data, Reads: []Read{read("role_ids", `keys($.roles)`)}},
-	{From: "file|files|datastores", Role: Data, Stays: "the data sources proxmox_storage and proxmox_node list files and storages"},
 }

@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	foundItself = "the provider finds the template's node, and retries when that is safe"
-	oneTimeout  = "`timeouts` limits a whole create, update or delete"
-	onlyDevices = "it lists the loopback interface and the network devices; other interfaces inside the guest are not reported"
+	foundItself   = "the provider finds the template's node, and retries when that is safe"
+	oneTimeout    = "`timeouts` limits a whole create, update or delete"
+	onlyDevices   = "it lists the loopback interface and the network devices; other interfaces inside the guest are not reported"
+	configuredToo = ". Without an agent it has the configured addresses, and is not empty"
 )
 
 var bpgStartup = block("startup", "startup", optional(minusOne, "order up_delay:up_seconds down_delay:down_seconds"))
@@ -30,11 +31,11 @@ var bpgVM = Type{
 			to("started", "power").as(power),
 			to("scsi_hardware", "scsi_controller").or(`"virtio-scsi-pci"`).only(Fresh),
 			to("keyboard_layout", "keyboard").or(`"en-us"`).only(Fresh),
-			to("boot_order", "boot_order").as(`length($) == 0 ? null : $`).
+			to("boot_order", "boot_order").as(filled).
 				doc("without `clone`, bpg's default is written out: the CD-ROM, the first disk of each bus, `net0`"),
 			to("hotplug", "hotplug").unset(empty).as(hotplug),
 			block("clone", "", each(
-				to("vm_id", "template").doc("with a `network_device`, `drop_inherited = [\"network\"]` is added"), to("full", "linked_clone").as(`$ ? null : true`),
+				to("vm_id", "template").doc("with a `network_device`, `drop_inherited = [\"network\"]` is added"), to("full", "linked_clone").as(linked),
 				to("datastore_id", "storage").as(`$full == false || $ == "" ? null : $`), dropped("node_name|retries", foundItself),
 			)),
 			block("cpu", "", same("cores:cpu.cores sockets:cpu.sockets numa:cpu.numa flags:cpu.flags"),
@@ -66,26 +67,24 @@ var bpgVM = Type{
 	),
 	Reads: reads("vm_id:vmid node_name:node name ipv4_addresses.1.0:ipv4_address ipv4_addresses.1:addresses.net0.ipv4 ipv6_addresses.1:addresses.net0.ipv6",
 		read("id", `tostring($.vmid)`),
-		devices("network_device", `bridge = nic.bridge, model = nic.model, vlan_id = nic.vlan, mac_address = $.addresses[slot].mac`),
+		devices("network_device", "bridge model vlan_id:vlan", "firewall disconnected:link_down mtu queues rate_limit:rate_mbps", mac("mac_address")),
 		read("network_device.0.mac_address", `$.addresses.net0.mac`), read("network_device.1.mac_address", `$.addresses.net1.mac`),
 		read("initialization.0.ip_config.0.ipv4.0.address", `coalesce($.cloud_init.interfaces.net0.ipv4.address, "dhcp")`),
 		read("initialization.0.ip_config.0.ipv4.0.gateway", `$.cloud_init.interfaces.net0.ipv4.gateway`),
-		Read{From: "network_interface_names", To: `concat(["lo"], [for nic in $.addresses : nic.interface])`, Note: onlyDevices},
+		Read{From: "network_interface_names", To: `concat(["lo"], values($.addresses)[*].interface)`, Note: onlyDevices},
 		Read{From: "ipv4_addresses.0.0", To: `$.ipv4_address`, Note: "it is now the first address of a network device, never the loopback address"},
-		Read{From: "ipv4_addresses", To: `concat([["127.0.0.1"]], [for nic in $.addresses : nic.ipv4])`, Note: onlyDevices},
-		Read{From: "ipv6_addresses", To: `concat([["::1"]], [for nic in $.addresses : nic.ipv6])`, Note: onlyDevices},
+		Read{From: "ipv4_addresses", To: `concat([["127.0.0.1"]], values($.addresses)[*].ipv4)`, Note: onlyDevices + configuredToo},
+		Read{From: "ipv6_addresses", To: `concat([["::1"]], values($.addresses)[*].ipv6)`, Note: onlyDevices + ", nor are link-local addresses" + configuredToo},
 		Read{
 			From: "mac_addresses", Note: "as with bpg, the loopback interface comes first if the agent is enabled; `addresses.net0.mac` is simpler",
-			To: `concat(try($.agent.enabled, null) == true ? ["00:00:00:00:00:00"] : [], [for nic in $.addresses : nic.mac])`,
+			To: `concat($has_agent ? ["00:00:00:00:00:00"] : [], values($.addresses)[*].mac)`,
 		},
 	),
 }
 
 // notTemplate is only reached for a guest that is not known to be a template.
 var notTemplate = Row{From: "template", Doc: "`true` makes bpg's VM a `proxmox_template`; any other template stays with the old provider", Func: func(s Source) expr.Expr {
-	if s.Fill(`$ == true`) != expr.False {
-		s.Manual("an instance that is a template cannot be moved: write a proxmox_template for those")
-	}
+	s.Require(`$ != true`, "a template is a different resource here: write a proxmox_template, or as_template")
 	return ""
 }}
 
@@ -132,13 +131,14 @@ var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`
 	))
 
 func importSource(s Source) expr.Expr {
-	file := s.Get("")
-	if strings.Contains(string(file), ":iso/") {
-		s.Manual("a disk is imported only from the content type import: store the image there as .qcow2 or .raw, and set import_from")
-		return ""
-	}
-	if !strings.HasPrefix(string(file), "proxmox_image.") {
-		s.Note("the image must have the content type import")
+	const advice = "a new disk is imported only from the content type import: store the image there as .qcow2 or .raw, and set import_from"
+	switch {
+	case s.IsInISO() && s.Exists():
+		s.Note("existing disks need the image no more, but " + advice + ". That replaces the VMs, unless import_from is in ignore_changes")
+	case s.IsInISO():
+		s.Manual(advice)
+	case !strings.HasPrefix(string(s.Get("")), "proxmox_image."):
+		s.Note("the image of a new disk must have the content type import")
 	}
 	return s.Fill(`$ == "" ? null : $`)
 }
@@ -149,7 +149,7 @@ var bpgNetwork = slots("network_device", "network", `"net${$position}"`,
 ).when(`$enabled != false`)
 
 var bpgDNS = block("dns", "dns", each(
-	to("domain", "domain").unset(empty), to("servers", "servers").as(`length($) == 0 ? null : $`), to("server", "servers").unset(empty).as(words),
+	to("domain", "domain").unset(empty), to("servers", "servers").as(filled), to("server", "servers").unset(empty).as(words),
 ))
 
 var bpgInitialization = block("initialization", "cloud_init", same("type upgrade"),
@@ -191,7 +191,7 @@ var bpgNewVM = Type{
 	Rows: rows(same("name id:vmid node_name:node description tags timeouts"), bpgDestroy, each(
 		to("started", "power").as(power), to("stop_on_destroy", "stop.shutdown_timeout").as(`$ ? "0s" : null`), notTemplate,
 		block("clone", "", same("source_vm_id:template id:template target_datastore:storage pool_id:pool bandwidth_limit:bandwidth_kib"),
-			each(to("full", "linked_clone").as(`$ ? null : true`), dropped("source_node_name|retries", foundItself))),
+			each(to("full", "linked_clone").as(linked), dropped("source_node_name|retries", foundItself))),
 		block("cpu", "", same("affinity:cpu.affinity architecture cores:cpu.cores flags:cpu.flags limit:cpu.limit numa:cpu.numa "+
 			"sockets:cpu.sockets type:cpu.type units:cpu.units vcpus:cpu.vcpus")),
 		block("memory", "memory", same("size:mib balloon:balloon_mib shares hugepages keep_hugepages")),
@@ -214,7 +214,7 @@ var bpgContainer = Type{
 		to("environment_variables", "environment").as(`[for name, value in $ : "${name}=${value}"]`),
 		block("operating_system", "", each(to("template_file_id", "template"), to("type", "os_type").or(`"unmanaged"`))),
 		block("clone", "", each(
-			to("vm_id", "clone_from"), to("full", "linked_clone").as(`$ ? null : true`),
+			to("vm_id", "clone_from"), to("full", "linked_clone").as(linked),
 			to("datastore_id", "root_volume.storage").unset(empty), dropped("node_name", foundItself),
 		)),
 		block("cpu", "", each(to("cores", "cpu.cores").or("1"), to("architecture", "architecture")), optional(zero, "limit:cpu.limit units:cpu.units")).implied().only(Fresh),
@@ -231,10 +231,10 @@ var bpgContainer = Type{
 		slots("network_interface", "network", `"net${$position}"`, same("name firewall host_managed"), optional(zero, "mtu rate_limit:rate_mbps vlan_id:vlan"),
 			each(to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty))).when(`$enabled != false`),
 		block("initialization", "", same("hostname entrypoint"), each(
-			bpgDNS, block("user_account", "", each(to("keys", "ssh_keys"), to("password", "password_wo").unset(empty))),
+			bpgDNS, block("user_account", "", each(to("keys", "ssh_keys"), containerPassword("password"))),
 			Row{From: "ip_config", To: "network", Shape: Slots, Form: `"net${$position}"`, Joins: true, Rows: each(
-				block("ipv4", "", each(containerAddress("address", "gateway", "ipv4", "dhcp", "manual"))),
-				block("ipv6", "", each(containerAddress("address", "gateway", "ipv6", "dhcp", "auto", "manual"))),
+				block("ipv4", "", each(addressRow("address", "gateway", "ipv4", "dhcp", "manual"))),
+				block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto", "manual"))),
 			)},
 		)),
 		block("wait_for_ip", "", each(to("ipv4", "wait_for").as(`$ == true || $ipv6 == true ? "addresses" : null`))),
@@ -246,7 +246,7 @@ var bpgContainer = Type{
 		"network_interface.0.mac_address:addresses.net0.mac initialization.0.ip_config.0.ipv4.0.gateway:network.net0.ipv4.gateway",
 		read("id", `tostring($.vmid)`),
 		read("initialization.0.ip_config.0.ipv4.0.address", `coalesce($.network.net0.ipv4.address, "dhcp")`),
-		devices("network_interface", `name = nic.name, bridge = nic.bridge, vlan_id = nic.vlan, mac_address = $.addresses[slot].mac`),
+		devices("network_interface", "name bridge vlan_id:vlan", "firewall mtu rate_limit:rate_mbps", mac("mac_address")),
 		read("ipv4", `{ for slot, nic in $.addresses : try(coalesce($.network[slot].name), replace(slot, "net", "eth")) => nic.ipv4[0] if length(nic.ipv4) > 0 }`),
 		read("ipv6", `{ for slot, nic in $.addresses : try(coalesce($.network[slot].name), replace(slot, "net", "eth")) => nic.ipv6[0] if length(nic.ipv6) > 0 }`),
 	),

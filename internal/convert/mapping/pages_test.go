@@ -252,7 +252,7 @@ func (w *writer) reads(typ Type) {
 		}
 		from := strings.NewReplacer(".0", "[0]", ".1", "[1]").Replace(read.From)
 		text := code(from) + "‡"
-		if len(to) <= longestExpression {
+		if len(to) <= longestExpression && read.Fields == nil {
 			text = renamed([]string{from}, to)
 		}
 		if read.Note == "" {

@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/convert/expr"
@@ -10,10 +11,12 @@ import (
 // Forms that several rows share.
 const (
 	negated expr.Form = `!$`
-	isOne   expr.Form = `contains(["1", "true"], tostring($))`
+	isOne             = expr.IsOne
+	linked  expr.Form = `$ == false ? true : null`
+	filled  expr.Form = `try(length($), 0) == 0 ? null : $`
 	power   expr.Form = `$ ? "running" : "stopped"`
 	seconds expr.Form = `"${$}s"`
-	words   expr.Form = `regexall("[^;,\\s]+", $)`
+	words   expr.Form = expr.Provider + `split_list($)`
 	hotplug expr.Form = `$ == "0" ? [] : split(",", $ == "1" ? "network,disk,usb" : $)`
 	listed  expr.Form = `[$]`
 )
@@ -46,6 +49,8 @@ func (r Row) recent() Row { r.Recent = true; return r }
 func (r Row) implied() Row { r.Implied = true; return r }
 
 func (r Row) doc(text string) Row { r.Doc = text; return r }
+
+func (r Row) note(text string) Row { r.Note = text; return r }
 
 func dropped(from, why string) Row { return Row{From: from, Dropped: why} }
 
@@ -95,33 +100,63 @@ func list(from, path string, inner ...[]Row) Row {
 
 // password returns the rows for a secret that becomes a write-only attribute with a version.
 func password(from, path string) []Row {
-	return each(to(from, path).unset(empty), to(from, path+"_version").unset(empty).by(func(s Source) expr.Expr {
-		return s.Fill(`$ == null || $ == "" ? null : 1`)
-	}))
+	version := to(from, path+"_version").unset(empty).by(func(s Source) expr.Expr { return s.Fill(`$ == null || $ == "" ? null : 1`) })
+	return each(to(from, path).unset(empty), versioned(version))
+}
+
+// versioned marks the row of the version of a secret.
+func versioned(row Row) Row {
+	row.Comment = "A new secret is only written when this number changes."
+	return row.note("a new value takes effect only if you also change " + row.To)
+}
+
+// containerPassword maps the password of a container's root.
+func containerPassword(from string) Row {
+	row := to(from, "password_wo").unset(empty).note("it is only set when a container is created: a new value no longer replaces the container")
+	row.Comment = "Only a new container gets this password."
+	return row
 }
 
 // gib converts a size such as "20G", "512M" or 20 to GiB.
 func gib(s Source) expr.Expr {
 	size := s.Get("")
+	if condition, then, otherwise, ok := size.Branches(); ok && otherwise.IsNull() {
+		if number, found := then.CutSuffix("G"); found {
+			return expr.If(condition, number, expr.Null)
+		}
+	}
 	if number, found := size.CutSuffix("G"); found {
 		if _, constant := number.Const(); !constant {
 			return number
 		}
 	}
-	return s.Fill(`$ == null || $ == "" ? null : tonumber(regex("^[0-9.]+", $)) * lookup({ K = 1 / 1048576, M = 1 / 1024, T = 1024 }, upper(substr($, -1, 1)), 1)`)
+	return s.Fill(expr.Provider + `gib($)`)
 }
 
-// address returns the ipv4 or ipv6 object for an address that may be the name of a method.
+// address returns the ipv4 or ipv6 object for an address that may be the name of a method. Only a
+// container has the method manual, and can have a gateway beside DHCP.
 func address(s Source, value, gateway expr.Expr, methods ...string) expr.Expr {
-	isMethod := make([]string, len(methods))
-	for i, method := range methods {
-		isMethod[i] = `$1 == "` + method + `"`
+	function, withGateway := expr.Form("vm_ip"), ""
+	if slices.Contains(methods, "manual") {
+		function, withGateway = "container_ip", "dhcp"
 	}
-	if text, _ := value.Text(); !gateway.IsNull() && gateway != empty && (value.IsNull() || slices.Contains(methods, text)) {
+	text, _ := value.Text()
+	isMethod := slices.Contains(methods, text)
+	if !gateway.IsNull() && gateway != empty && (value.IsNull() || isMethod && text != withGateway) {
 		s.Note("the gateway is dropped: it needs a static address")
 	}
-	return s.Fill(expr.Form(`$1 == null || $1 == "" ? null : `+strings.Join(isMethod, " || ")+
-		` ? { method = $1 } : { address = $1, gateway = $2 == "" ? null : $2 }`), value, gateway)
+	via := s.Fill(`$1 == "" ? null : $1`, gateway)
+	switch isStatic := s.Fill(expr.Form(`$1 == null || $1 == "" || $1 == "`+strings.Join(methods, `" || $1 == "`)+`"`), value) == expr.False; {
+	case value.IsNull() || value == empty:
+		return expr.Null
+	case isMethod && text != withGateway:
+		return s.Fill(`{ method = $1 }`, value)
+	case isMethod && !strings.HasPrefix(string(via), expr.Provider):
+		return s.Fill(`{ method = $1, gateway = $2 }`, value, via)
+	case isStatic && !strings.HasPrefix(string(via), expr.Provider):
+		return s.Fill(`{ address = $1, gateway = $2 }`, value, via)
+	}
+	return s.Fill(expr.Provider+function+`($1, $2)`, value, gateway)
 }
 
 // addressRow maps an address and the argument with its gateway.
@@ -130,15 +165,25 @@ func addressRow(from, gateway, path string, methods ...string) Row {
 		doc("`{ address, gateway }`, or `{ method }` for `" + strings.Join(methods, "`, `") + "`")
 }
 
-// containerAddress is addressRow for a container, which can have a gateway beside a method.
-func containerAddress(from, gateway, path string, methods ...string) Row {
-	return addressRow(from, gateway, path, methods...).by(func(s Source) expr.Expr {
-		value, via := s.Get(""), s.Fill(`$1 == "" ? null : $1`, s.Get(gateway))
-		if method, _ := value.Text(); method == "dhcp" {
-			return s.Fill(`{ method = $1, gateway = $2 }`, value, via)
+// parsed maps a property string to an object, for which this provider has a function. A word
+// "old:new" renames a key.
+func parsed(from, path, function, names string) Row {
+	return to(from, path).by(func(s Source) expr.Expr {
+		text, call := s.Get(""), s.Fill(expr.Form(expr.Provider+function+"($)"))
+		if _, folded := call.Const(); folded {
+			return call
 		}
-		return address(s, value, via, methods...)
-	}, gateway)
+		var keys, items []string
+		var values []expr.Expr
+		for i, row := range same(names) {
+			keys, values = append(keys, row.From), append(values, text.Property(row.From))
+			items = append(items, row.To+" = $"+strconv.Itoa(i+1))
+		}
+		if reportOtherKeys(s, keys...); !text.HasLiteralKeys() {
+			return call
+		}
+		return s.Fill(expr.Form("{ "+strings.Join(items, ", ")+" }"), values...)
+	}).doc("`" + expr.Provider + function + "()` parses it")
 }
 
 // properties maps the keys of a property string to attributes below a path. A word "old:new"
@@ -156,13 +201,22 @@ func properties(from, path, names string) []Row {
 	return all
 }
 
+// otherKeys returns the keys of a property string that are not known, also in its examples.
+func otherKeys(s Source, known ...string) string {
+	keys := s.Get("").Keys()
+	for _, example := range s.Examples() {
+		keys = append(keys, example.Keys()...)
+	}
+	keys = slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(known, key) })
+	slices.Sort(keys)
+	return strings.Join(slices.Compact(keys), ", ")
+}
+
 // reportOtherKeys reports the parts of a property string that no row converts. It quotes no value.
 func reportOtherKeys(s Source, known ...string) {
 	const converted = ", and only these are converted: "
-	other := slices.DeleteFunc(s.Get("").Keys(), func(key string) bool { return slices.Contains(known, key) })
-	slices.Sort(other)
-	if len(other) > 0 {
-		s.Manual("it has the key " + strings.Join(slices.Compact(other), ", ") + converted + strings.Join(known, ", "))
+	if other := otherKeys(s, known...); other != "" {
+		s.Manual("it has the key " + other + converted + strings.Join(known, ", "))
 	} else if _, constant := s.Get("").Text(); constant && !s.Get("").HasLiteralKeys() {
 		s.Manual("it has a value without a key" + converted + strings.Join(known, ", "))
 	}
@@ -170,10 +224,29 @@ func reportOtherKeys(s Source, known ...string) {
 
 func read(from string, form expr.Form) Read { return Read{From: from, To: form} }
 
-// devices maps a reference to the list of network blocks, with the attributes that are commonly read.
-func devices(from string, attributes expr.Form) Read {
-	return Read{From: from, To: `[for slot, nic in $.network : { ` + attributes + ` }]`, Note: "the list has only the common attributes; `network` and `addresses` have all, by slot"}
+// devices maps a reference to the list of network blocks.
+func devices(from, usual, others string, more ...Field) Read {
+	return Read{From: from, To: `for slot, nic in $.network`, Fields: slices.Concat(common(fields("nic", usual)), fields("nic", others), more)}
 }
+
+func common(all []Field) []Field {
+	for i := range all {
+		all[i].Common = true
+	}
+	return all
+}
+
+// fields returns attributes that are read from a loop variable. A word "old:new" renames one.
+func fields(variable, names string) []Field {
+	var all []Field
+	for _, row := range same(names) {
+		all = append(all, Field{Name: row.From, Form: expr.Form(variable + "." + row.To)})
+	}
+	return all
+}
+
+// mac is the field with a network device's MAC address.
+func mac(name string) Field { return Field{Name: name, Form: `$.addresses[slot].mac`, Common: true} }
 
 // reads returns references to attributes. A word "old:new" renames one.
 func reads(names string, more ...Read) []Read {

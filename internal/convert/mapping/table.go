@@ -75,10 +75,24 @@ type Type struct {
 type Read struct {
 	// From is the path after the resource, such as "ipv4_addresses.1.0".
 	From string
-	// To is the new reference, in which `$` is the resource.
+	// To is the new reference, in which `$` is the resource and `$name` one of its old arguments.
+	// `$has_agent` is the condition that a VM's agent is enabled.
 	To expr.Form
+	// Fields, if set, are the attributes of the objects in a list. To is then the start of a for
+	// expression, and the list gets the attributes that are read.
+	Fields []Field
+	// Lacks names the attributes of the old elements that have no counterpart.
+	Lacks []string
 	// Note is reported with each use.
 	Note string
+}
+
+// Field is an attribute of the elements of a list.
+type Field struct {
+	Name string
+	Form expr.Form
+	// Common is set if a list whose readers are not known has the attribute.
+	Common bool
 }
 
 // Shape is what a block becomes.
@@ -136,6 +150,8 @@ type Row struct {
 	Buses string
 	// Dropped says why the argument is not needed. Manual says what to do instead of converting it.
 	Dropped, Manual string
+	// Note is reported, and Comment is written above the attribute, if it gets a value.
+	Note, Comment string
 	// Doc is a remark for the mapping page.
 	Doc string
 
@@ -167,6 +183,14 @@ type Source interface {
 	Note(message string)
 	// Manual reports that the row's argument cannot be converted.
 	Manual(message string)
+	// Require reports that the row's argument cannot be converted unless it meets a condition.
+	Require(condition expr.Form, message string)
+	// Examples returns the constants that the configuration has for the row's argument.
+	Examples() []expr.Expr
+	// Exists reports whether the state has the resource.
+	Exists() bool
+	// IsInISO reports whether the row's argument is known to name a file of the content type iso.
+	IsInISO() bool
 }
 
 // Find returns the mapping of a type name, or nil.

@@ -36,7 +36,7 @@ var telmate = Provider{
 var telmateGuest = rows(same("target_node:node"), optional(empty, "pool"), each(
 	to("target_nodes", "allowed_nodes"), to("target_nodes", "placement").by(func(s Source) expr.Expr { return s.Fill(`$ == null ? null : "spread"`) }),
 	to("hastate", "ha").as(`$ == null || $ == "" ? null : { state = $ == "enabled" ? "started" : $, group = $hagroup == "" ? null : $hagroup }`),
-), properties("startup", "startup", "order up:up_seconds down:down_seconds"), each(
+	parsed("startup", "startup", "startup", "order up:up_seconds down:down_seconds"),
 	block("startup_shutdown", "startup", optional(minusOne, "order startup_delay:up_seconds shutdown_timeout:down_seconds")),
 	to("automatic_reboot", "reboot").as(`$ ? "auto" : "never"`).doc("Telmate's default, `true`, is not written out: without `reboot`, changes stay pending"),
 	dropped("automatic_reboot_severity", "the plan warns of pending changes, and `reboot_required` lists them"),
@@ -51,7 +51,7 @@ var telmateVM = Type{
 		to("description|desc", "description").or(`"Managed by Terraform."`).recent(),
 		to("vmid", "vmid").unset(zero), to("tags", "tags").as(words),
 		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID; `drop_inherited` is added for the devices that Telmate removes"),
-		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(`$ ? null : true`),
+		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(linked),
 		to("start_at_node_boot|onboot", "on_boot").or("false").only(Cloned),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`), to("oncreate", "power").as(`$ ? null : "stopped"`),
 		to("qemu_os", "os_type").or(`"l26"`), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
@@ -72,10 +72,10 @@ var telmateVM = Type{
 		manual("os_network_config", "use `cloud_init` or `seed`"),
 		manual("force_recreate_on_change_of", "put the value into a terraform_data, and name that in replace_triggered_by"),
 	)),
-	Reads: reads("name vmid target_node:node current_node:node default_ipv4_address:ipv4_address default_ipv6_address:ipv6_address ssh_host:ipv4_address "+
+	Reads: reads("name vmid vm_state:status power_state:status target_node:node current_node:node default_ipv4_address:ipv4_address default_ipv6_address:ipv6_address ssh_host:ipv4_address "+
 		"network.0.macaddr:addresses.net0.mac network.1.macaddr:addresses.net1.mac",
-		read("id", `"${$.node}/qemu/${$.vmid}"`), read("ssh_port", `"22"`), read("tags", `join(";", $.tags)`),
-		devices("network", `bridge = nic.bridge, model = nic.model, tag = nic.vlan, macaddr = $.addresses[slot].mac`),
+		read("id", `"${$.node}/qemu/${$.vmid}"`), read("ssh_port", `"22"`), Read{From: "tags", To: `join(";", $.tags)`, Note: "the tags are now sorted"},
+		devices("network", "bridge model tag:vlan", "firewall link_down mtu queues rate:rate_mbps", mac("macaddr"), Field{Name: "id", Form: `tonumber(trimprefix(slot, "net"))`}),
 		read("ipconfig0", `join(",gw=", compact(["ip=${coalesce($.cloud_init.interfaces.net0.ipv4.address, "dhcp")}", $.cloud_init.interfaces.net0.ipv4.gateway]))`)),
 }
 
@@ -99,7 +99,7 @@ func bootOrder(s Source) expr.Expr {
 		s.Note("the legacy boot order is dropped: existing VMs keep theirs, and `boot_order` takes a list of slots")
 		return ""
 	}
-	return s.Fill(`$1 == null ? null : split(";", $1)`, s.Get("").Property("order"))
+	return s.Fill(expr.Provider+`split_list($1)`, s.Get("").Property("order"))
 }
 
 var flagNames = strings.Fields("aes amd_no_ssb amd_ssbd hv_evmcs hv_tlbflush ibpb md_clear pbpe1gb pcid spec_ctrl ssbd virt_ssbd")
@@ -119,23 +119,24 @@ var telmateCloudInit = below("cloud_init", password("cipassword", "password_wo")
 	to("ciuser", "user").unset(empty), to("sshkeys", "ssh_keys").unset(empty).as(listed),
 	to("nameserver", "dns.servers").unset(empty).as(words), to("searchdomain", "dns.domain").unset(empty),
 	to("cloudinit_cdrom_storage", "drive_storage").unset(empty),
-	to("ipconfig#", "interfaces.net#").by(ipconfig).doc("`{ ipv4, ipv6 }`, each `{ address, gateway }` or `{ method }`"),
-), properties("cicustom", "custom", "user vendor network meta"), each(
+	to("ipconfig#", "interfaces.net#").by(ipconfig).doc("`"+expr.Provider+"ipconfig()` parses it"),
+	parsed("cicustom", "custom", "cicustom", "user vendor network meta"),
 	to("ciupgrade", "upgrade").or("false").only(Beside).recent(),
 ))
 
 // ipconfig converts "ip=…,gw=…,ip6=…,gw6=…".
 func ipconfig(s Source) expr.Expr {
-	reportOtherKeys(s, "ip", "gw", "ip6", "gw6")
-	text := s.Get("")
-	family := func(key, gateway string, methods ...string) expr.Expr {
-		if text.HasLiteralKeys() {
-			return address(s, text.Property(key), text.Property(gateway), methods...)
-		}
-		return "try(\n{ method = " + text.Match(key, strings.Join(methods, "|")) + " },\n" +
-			"{ address = " + text.Match(key, `[^,\\s]+`) + ", gateway = " + text.Property(gateway) + " },\nnull,\n)"
+	text, known := s.Get(""), []string{"ip", "gw", "ip6", "gw6"}
+	_, _, _, branches := text.Branches()
+	switch other := otherKeys(s, known...); {
+	case !text.HasLiteralKeys() || branches && other == "":
+		reportOtherKeys(s, known...)
+		return s.Fill(expr.Provider + `ipconfig($)`)
+	case other != "":
+		s.Note("dropped: Telmate ignores the key " + other + ", since only these exist: " + strings.Join(known, ", "))
 	}
-	return s.Fill(`$ == null || $ == "" ? null : { ipv4 = $1, ipv6 = $2 }`, family("ip", "gw", "dhcp"), family("ip6", "gw6", "dhcp", "auto"))
+	return s.Fill(`$ == null || $ == "" ? null : { ipv4 = $1, ipv6 = $2 }`,
+		address(s, text.Property("ip"), text.Property("gw"), "dhcp"), address(s, text.Property("ip6"), text.Property("gw6"), "dhcp", "auto"))
 }
 
 var telmateDiskOptions = rows(same("backup"), optional(empty, "cache asyncio:aio serial"), each(

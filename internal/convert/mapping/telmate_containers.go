@@ -7,10 +7,10 @@ var containerID = read("id", `"${$.node}/lxc/${$.vmid}"`)
 var telmateLXC = Type{
 	From: "lxc", To: "proxmox_container", Role: Guest,
 	Rows: rows(same("hostname description protection onboot:on_boot console:console.enabled cmode:console.mode tty:console.tty_count memory:memory.mib"),
-		optional(empty, "ostemplate:template ostype:os_type arch:architecture hookscript:hook_script password:password_wo searchdomain:dns.domain "+
+		optional(empty, "ostemplate:template ostype:os_type arch:architecture hookscript:hook_script searchdomain:dns.domain "+
 			"clone:clone_from clone_storage:root_volume.storage"),
 		optional(zero, "vmid cores:cpu.cores cpulimit:cpu.limit"), telmateGuest, each(
-			to("tags", "tags").as(words), to("unprivileged", "unprivileged").or("false").only(Fresh),
+			containerPassword("password"), to("tags", "tags").as(words), to("unprivileged", "unprivileged").or("false").only(Fresh),
 			to("cpuunits", "cpu.units").or("1024"), to("swap", "memory.swap_mib").or("0"),
 			to("start", "power").as(power).doc("Telmate's default, `false`, is not written out, so that no running container is stopped: a new container is started"),
 			to("full", "linked_clone").as(`$clone == null || $ != false ? null : true`), asTemplate,
@@ -27,7 +27,7 @@ var telmateLXC = Type{
 			)),
 			slots("network", "network", "", same("name bridge firewall"), optional(zero, "mtu rate:rate_mbps"), each(
 				to("tag", "vlan").unset(zero, minusOne), to("hwaddr", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words),
-				containerAddress("ip", "gw", "ipv4", "dhcp", "manual"), containerAddress("ip6", "gw6", "ipv6", "dhcp", "auto", "manual"),
+				addressRow("ip", "gw", "ipv4", "dhcp", "manual"), addressRow("ip6", "gw6", "ipv6", "dhcp", "auto", "manual"),
 				dropped("type", "it is always veth"),
 			)).by(numbered("net", "id"), "id"),
 			dropped("force|unique|ignore_unpack_errors", "it only affected how the container was created"),
@@ -36,8 +36,9 @@ var telmateLXC = Type{
 			manual("restore", "set `restore_from` to the backup").unset(expr.False),
 		)),
 	Reads: reads("hostname vmid target_node:node current_node:node network.0.hwaddr:addresses.net0.mac", containerID,
-		devices("network", `name = nic.name, bridge = nic.bridge, tag = nic.vlan, ip = try(coalesce(nic.ipv4.address, nic.ipv4.method), null), `+
-			`gw = try(nic.ipv4.gateway, null), hwaddr = $.addresses[slot].mac`),
+		devices("network", "name bridge tag:vlan", "firewall mtu rate:rate_mbps", mac("hwaddr"),
+			Field{Name: "ip", Form: `try(coalesce(nic.ipv4.address, nic.ipv4.method), null)`, Common: true}, Field{Name: "gw", Form: `try(nic.ipv4.gateway, null)`, Common: true},
+			Field{Name: "ip6", Form: `try(coalesce(nic.ipv6.address, nic.ipv6.method), null)`}, Field{Name: "gw6", Form: `try(nic.ipv6.gateway, null)`}),
 		read("network.0.ip", `coalesce($.network.net0.ipv4.address, $.network.net0.ipv4.method)`)),
 }
 
@@ -59,7 +60,7 @@ var telmateLXCGuest = Type{
 	Rows: rows(same("name:hostname guest_id:vmid tags unprivileged start_at_node_boot:on_boot power_state:power memory:memory.mib swap:memory.swap_mib"),
 		telmateGuest, each(
 			to("description", "description").or(`"Managed by Terraform."`), to("privileged", "unprivileged").as(negated),
-			to("password", "password_wo").unset(empty), to("ssh_public_key|ssh_public_keys", "ssh_keys").unset(empty).as(listed),
+			containerPassword("password"), to("ssh_public_key|ssh_public_keys", "ssh_keys").unset(empty).as(listed),
 			block("template", "", each(to("file", "template").as(`"${$storage}:vztmpl/${$}"`))),
 			block("clone", "", same("id:clone_from linked:linked_clone storage:root_volume.storage"), each(manual("name", "set `clone_from` to the VMID"))),
 			block("cpu", "cpu", optional(zero, "cores limit units")), block("dns", "dns", same("searchdomain:domain nameserver:servers")),

@@ -1,0 +1,3 @@
+output "size_gib" {
+  value = provider::proxmox::gib("512M") # 0.5
+}

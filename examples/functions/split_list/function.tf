@@ -1,0 +1,3 @@
+output "tags" {
+  value = provider::proxmox::split_list("web;prod") # ["web", "prod"]
+}
