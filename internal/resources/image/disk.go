@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/image/imagefile"
 )
 
-// checkDisk returns an error for an incomplete disk image, and warns of a file that seems to be none.
+// checkDisk returns an error for an incomplete disk image, and warns of a file that seems to be none, or cut.
 // Any bytes are a valid raw disk, so that is no error.
 func (m model) checkDisk(file io.ReaderAt, size int64, diags *diag.Diagnostics) error {
 	if m.Content.ValueString() != "import" {
@@ -18,7 +18,7 @@ func (m model) checkDisk(file io.ReaderAt, size int64, diags *diag.Diagnostics) 
 	doubt, err := imagefile.CheckDisk(file, size)
 	if doubt != "" {
 		diags.AddAttributeWarning(m.sourceAttribute(), "An image does not seem to be a whole disk",
-			"The image in "+m.originName()+" "+doubt+". It is stored as a raw disk. Check that the source is the disk image itself, and is complete.")
+			"The image in "+m.originName()+" "+doubt+". It is stored as it is. Check that the source is the disk image itself, and is complete.")
 	}
 	return err
 }

@@ -21,9 +21,11 @@ func CheckDisk(file io.ReaderAt, size int64) (doubt string, err error) {
 	hasBootSector := len(head) == sectorSize && strings.HasSuffix(string(head), "\x55\xaa")
 	switch format := detect(head); {
 	case format == QCOW2:
-		return "", checkQCOW2(file, size, head)
+		dataEnd, err := checkQCOW2(file, size, head)
+		return doubtOfEnd(size, dataEnd), err
 	case format == VMDK:
-		return "", checkVMDK(file, size, head)
+		dataEnd, err := checkVMDK(file, size, head)
+		return doubtOfEnd(size, dataEnd), err
 	case format != Raw:
 	case hasBootSector:
 		// Some firmware images end in the middle of their last sector.
@@ -54,17 +56,28 @@ func partitionsEnd(bootSector []byte) (end int64) {
 	return end
 }
 
+// doubtOfEnd returns the doubt about a file that ends within its last cluster. That is no error,
+// because the formats let a writer omit zeros there.
+func doubtOfEnd(size int64, dataEnd uint64) string {
+	if dataEnd <= uint64(size) { //nolint:gosec // A size is not negative.
+		return ""
+	}
+	return fmt.Sprintf("has %d bytes, but its data ends at byte %d", size, dataEnd)
+}
+
 var errCutDisk = errors.New("it is truncated: its tables refer to data beyond its end. Download or copy it again")
 
 // checkQCOW2 checks that the file has each cluster that its tables refer to. PVE accepts a truncated
-// one, and the guest reads zeros. An invalid header is left to PVE.
-func checkQCOW2(file io.ReaderAt, size int64, head []byte) error {
+// one, and the guest reads zeros. An invalid header is left to PVE. It returns where the last whole
+// cluster ends.
+func checkQCOW2(file io.ReaderAt, size int64, head []byte) (dataEnd uint64, _ error) {
 	var header struct {
 		_            [4]byte
 		Version      uint32
 		_            [12]byte
 		ClusterBits  uint32
-		_            [12]byte
+		Size         uint64
+		_            [4]byte
 		Tables       uint32
 		TablesAt     uint64
 		_            [24]byte
@@ -82,15 +95,16 @@ func checkQCOW2(file io.ReaderAt, size int64, head []byte) error {
 	}
 	isKnown := err == nil && (header.Version == 2 || header.Version == 3) && header.ClusterBits >= 9 && header.ClusterBits <= 21
 	if !isKnown || header.Tables > maxTables || header.Incompatible&externalData != 0 {
-		return nil
+		return 0, nil
 	}
 	end, entrySize := uint64(size), 8 //nolint:gosec // A size is not negative.
 	if header.Incompatible&subclusters != 0 {
 		entrySize = 16
 	}
 	tables, table := make([]byte, 8*header.Tables), make([]byte, 1<<header.ClusterBits)
+	hasWholeClusters := header.Incompatible&subclusters == 0 && header.Size%uint64(len(table)) == 0
 	if err := readWithin(file, tables, header.TablesAt, end); err != nil {
-		return err
+		return 0, err
 	}
 	// No more tables are read than fit into the file.
 	for room := end / uint64(len(table)); len(tables) > 0 && room > 0; tables = tables[8:] {
@@ -99,7 +113,7 @@ func checkQCOW2(file io.ReaderAt, size int64, head []byte) error {
 			continue
 		}
 		if err := readWithin(file, table, tableAt, end); err != nil {
-			return err
+			return 0, err
 		}
 		room--
 		for entries := table; len(entries) > 0; entries = entries[entrySize:] {
@@ -110,18 +124,20 @@ func checkQCOW2(file io.ReaderAt, size int64, head []byte) error {
 				lastAt = entry&(1<<offsetBits-sectorSize) + entry&(compressed-1)>>offsetBits*sectorSize
 			} else if entry&readsZeros != 0 {
 				continue
+			} else if lastAt != 0 && hasWholeClusters {
+				dataEnd = max(dataEnd, lastAt+uint64(len(table)))
 			}
 			if lastAt >= end {
-				return errCutDisk
+				return 0, errCutDisk
 			}
 		}
 	}
-	return nil
+	return dataEnd, nil
 }
 
-// checkVMDK checks the end of a stream-optimized VMDK, as appliances have it, and the last grain
-// of a sparse one.
-func checkVMDK(file io.ReaderAt, size int64, head []byte) error {
+// checkVMDK checks the footer of a stream-optimized VMDK, as appliances have it. For another sparse one
+// it returns where the last grain ends.
+func checkVMDK(file io.ReaderAt, size int64, head []byte) (dataEnd uint64, _ error) {
 	var header struct {
 		Magic                  [4]byte
 		_, Flags               uint32
@@ -130,41 +146,50 @@ func checkVMDK(file io.ReaderAt, size int64, head []byte) error {
 		TableEntries           uint32
 		_, DirectoryAt, DataAt uint64
 	}
-	const directoryAtEnd, tableEntries, maxSectors = 1<<64 - 1, 512, 1 << 37
+	const directoryAtEnd, tableEntries, maxSectors, compressed = 1<<64 - 1, 512, 1 << 37, 1 << 16
 	_, err := binary.Decode(head, binary.LittleEndian, &header)
 	isKnown := err == nil && string(header.Magic[:]) == "KDMV" && header.TableEntries == tableEntries
 	if !isKnown || header.GrainSectors < 8 || header.GrainSectors > maxSectors || header.Sectors > maxSectors {
-		return nil
+		return 0, nil
 	}
 	end := uint64(size) //nolint:gosec // A size is not negative.
 	if header.DirectoryAt == directoryAtEnd {
 		footer := make([]byte, len(header.Magic)) // A copy of the header, in the last sector but one.
 		if err := readWithin(file, footer, end-2*sectorSize, end); err != nil || string(footer) == "KDMV" {
-			return err
+			return 0, err
 		}
-		return errCutDisk
+		return 0, errCutDisk
 	}
 	covered := header.GrainSectors * tableEntries
 	directory, table := make([]byte, 4*((header.Sectors+covered-1)/covered)), make([]byte, 4*tableEntries)
 	if err := readWithin(file, directory, header.DirectoryAt*sectorSize, end); err != nil {
-		return err
+		return 0, err
 	}
+	var lastAt uint64
 	for room := end / uint64(len(table)); len(directory) > 0 && room > 0; directory = directory[4:] {
 		tableAt := uint64(binary.LittleEndian.Uint32(directory)) * sectorSize
 		if tableAt <= sectorSize { // The values 0 and 1 stand for zeros.
 			continue
 		}
 		if err := readWithin(file, table, tableAt, end); err != nil {
-			return err
+			return 0, err
 		}
 		room--
 		for entries := table; len(entries) > 0; entries = entries[4:] {
-			if uint64(binary.LittleEndian.Uint32(entries))*sectorSize >= end {
-				return errCutDisk
-			}
+			lastAt = max(lastAt, uint64(binary.LittleEndian.Uint32(entries))*sectorSize)
 		}
 	}
-	return nil
+	if lastAt <= sectorSize {
+		return 0, nil
+	}
+	marker := make([]byte, 12) // A compressed grain begins with its sector on the disk and its size.
+	if err := readWithin(file, marker, lastAt, end); err != nil {
+		return 0, err
+	}
+	if header.Flags&compressed != 0 {
+		return lastAt + uint64(len(marker)) + uint64(binary.LittleEndian.Uint32(marker[8:])), nil
+	}
+	return lastAt + header.GrainSectors*sectorSize, nil
 }
 
 // readWithin fills a buffer from a file of the size end.

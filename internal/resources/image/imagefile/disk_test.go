@@ -24,6 +24,18 @@ func TestTruncatedDisksAreRejected(t *testing.T) {
 	}
 }
 
+func TestDiskThatEndsInItsLastClusterIsDoubted(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"plain.qcow2", "v2.qcow2", "sparse.vmdk", "stream.vmdk"} {
+		whole, err := unpacked(t, local(t, fixture(t, name+".xz"), XZ))
+		must(t, err)
+		cut := whole[:len(strings.TrimRight(whole, "\x00"))-1]
+		if doubt, err := CheckDisk(strings.NewReader(cut), int64(len(cut))); !strings.Contains(doubt, "its data ends at") || err != nil {
+			t.Errorf("%s: got %q, %v for %d of %d bytes", name, doubt, err, len(cut), len(whole))
+		}
+	}
+}
+
 func TestDoubtsAboutRawDisks(t *testing.T) {
 	t.Parallel()
 	sector := strings.Repeat("\x00", 510)
