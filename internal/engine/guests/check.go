@@ -211,9 +211,12 @@ func (c *Checker) checkRoot() {
 		if s.Root == nil || !settings.IsKnown(value) || s.Form.Print(value) == "" || !s.Root(s.Form.Print(value)) {
 			return
 		}
-		c.draft.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can %s %s", verb, at),
-			"PVE accepts this only from root@pam logged in with its password, not even from a token of root. "+
-				"Log in that way, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged.")
+		detail := "PVE accepts this only from root@pam logged in with its password, not even from a token of root. " +
+			"Log in that way, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged."
+		if isHostDevice := s.Name == "host"; isHostDevice && verb == "set" {
+			detail += " To keep the token, set mapping in place of host, to a proxmox_pci_mapping or proxmox_usb_mapping."
+		}
+		c.draft.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can %s %s", verb, at), detail)
 	}
 	c.draft.eachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
 	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, prior attr.Value) {

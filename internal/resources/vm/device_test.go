@@ -287,6 +287,7 @@ func TestRootOnlySettingsAreRejected(t *testing.T) {
 	} {
 		d.wantPlanError(t, config(attributes), "Only root@pam can set "+at, "logged in with its password")
 	}
+	d.wantPlanError(t, config(block{"usb": block{"usb0": block{"host": "1234:5678"}}}), "set mapping in place of host")
 
 	lab := d.lab
 	root := protocol.New(t, provider.New("test")())
