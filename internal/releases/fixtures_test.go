@@ -74,7 +74,7 @@ func fixtureOf(t *testing.T, example string) fixture {
 		"container-with-data": {variables: `{"hostname": "db", "template": ` + debianImage + `, "data": {"storage": "local-lvm", "size_gib": 10}}`},
 		"first-fleet":         {names: bootstrapped},
 		"from-nothing":        {variables: `{"servers": {"a": 20}}`},
-		"kubernetes-nodes":    {variables: `{"cluster": "k8s", "storage": "shared-nfs", "control_plane": 1, "workers": 1}`},
+		"kubernetes-nodes":    {variables: `{"cluster": "k8s", "storage": "shared-nfs", "control_plane": 1, "workers": 1}`, names: bootstrapped},
 		"least-privilege":     {variables: `{"storage": "local-lvm"}`},
 		"rolling-update":      {variables: `{"storage": {"images": "local", "disks": "local-lvm"}, "web_servers": ["web-1"]}`},
 		"talos":               {variables: `{"nodes": {"control-1": "version: v1alpha1\nmachine: { type: controlplane }\n"}}`},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -142,7 +143,7 @@ func TestAccFleet_killed(t *testing.T) {
 func TestAccExamplesPlanWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	for example, variables := range map[string]string{
-		"kubernetes-nodes": `{"cluster": "k8s", "template": 9000, "storage": "shared-nfs", "join_token": "x", "workers": 1}`,
+		"kubernetes-nodes": `{"cluster": "k8s", "template": 9000, "storage": "shared-nfs", "seed_storage": "seeds", "join_token": "x", "workers": 1}`,
 		"rolling-update": `{"storage": {"images": "local", "disks": "local-lvm"}, "web_servers": ["a", "b"], "image": {"url": "https://images.example.com/a.qcow2", "file_name": "a.qcow2",
 			"checksum": "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"}}`,
 	} {
@@ -161,5 +162,33 @@ func TestAccExamplesPlanWhileANodeIsDown(t *testing.T) {
 			acctest.Must(t, target.Lab.Faults().NodeOffline("pve2"))
 			acctest.EmptyPlan(t, workspace)
 		})
+	}
+}
+
+// TestAccCanary runs the canary of the guide.
+func TestAccCanary(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "reads the lab's record of power states", pvelab.Options{Speed: speed})
+	guide, err := os.ReadFile("../../templates/guides/rolling-out-a-new-image.md")
+	acctest.Must(t, err)
+	_, shown, _ := strings.Cut(string(guide), "## A canary\n\n```terraform\n")
+	shown, _, _ = strings.Cut(shown, "```")
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(target.Provider()+shown))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	for _, step := range []struct {
+		variable string
+		want     []string
+	}{{"canary=9001", []string{"web-0"}}, {"stable=9001", []string{"web-1", "web-2"}}} {
+		since := watch(target.Lab)
+		acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var", step.variable)
+		found := since(target.First, target.Last)
+		found.want(t, len(step.want), 1)
+		for _, vmid := range found.stopped {
+			config, err := target.Hand.Config(t.Context(), vmid)
+			if acctest.Must(t, err); !slices.Contains(step.want, config["name"]) {
+				t.Errorf("%s stopped %s, want %v", step.variable, config["name"], step.want)
+			}
+		}
 	}
 }

@@ -1,8 +1,9 @@
 variables {
-  cluster    = "k8s"
-  template   = 9000
-  storage    = "shared-nfs"
-  join_token = "abcdef.0123456789abcdef"
+  cluster      = "k8s"
+  template     = 9000
+  storage      = "shared-nfs"
+  seed_storage = "seeds"
+  join_token   = "abcdef.0123456789abcdef"
 
   # The simulator's guests have no kubelet.
   ready_command = ["true"]
@@ -33,7 +34,19 @@ run "more_workers" {
   }
 
   assert {
-    condition     = length(proxmox_vm.machine) == 6 && output.placement["k8s-control-0"] == var.before["k8s-control-0"]
+    condition     = length(output.placement) == 6 && output.placement["k8s-control-0"] == var.before["k8s-control-0"]
     error_message = "The control plane moved."
+  }
+}
+
+run "larger_workers" {
+  variables {
+    workers = 3
+    size    = { worker = { cores = 4, mib = 2048 } }
+  }
+
+  assert {
+    condition     = alltrue([for vm in proxmox_vm.worker : vm.rolling_update.ready && length(vm.reboot_required) == 0])
+    error_message = "A worker has not had its turn."
   }
 }

@@ -104,7 +104,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"rolling_update.group anti_affinity": of("one", "two"), "rolling_update.pause": of("1s", "2s"), "ready_command": of("true", "-v"),
 		"ready_url": of(f.url+"/one", f.url+"/two"), "ready_ca_pem": of(chain).and(o{"ready_url": "https" + strings.TrimPrefix(f.url, "http")}),
 		"rolling_update": {vary: "group"}, "ready_timeout": of("1m", "2m"), "before_command after_command": of("true", "-v").and(o{"hook_vmid": 20001}).after(managedVM(20001)),
-		"hook_vmid":             of(20001, 20002).and(o{"before_command": []any{"true"}}).after(all(managedVM(20001), managedVM(20002))),
+		"hook_vmid":             of(20001, 20002).after(all(managedVM(20001), managedVM(20002))),
 		"ready_client_cert_pem": of(chain).and(o{"ready_url": f.url + "/one", "ready_client_key_wo": key}).needed(),
 		"ready_client_key_wo":   of(key).and(o{"ready_url": f.url + "/one", "ready_client_cert_pem": chain}).needed(),
 

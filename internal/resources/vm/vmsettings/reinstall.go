@@ -15,7 +15,7 @@ var ReinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
 	Doc: "Reinstalls the VM in place instead of replacing it when `template`, `import_from` or `trigger` changes. **The system disk and every other disk of the " +
 		"template or the configuration that is not in `keep` lose their data.** VMID, `uid`, MAC addresses, firewall, ACLs, HA and replication stay. " +
-		"See [Rolling out a new image](../guides/rolling-out-a-new-image.md).",
+		"See [Replace or reinstall](../guides/replace-or-reinstall.md).",
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType),
