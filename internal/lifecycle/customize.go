@@ -41,14 +41,6 @@ func SameBuild(err error, own records.Customization) (proxmox.Guest, records.Cus
 	return proxmox.Guest{Kind: left.Kind, VMID: left.VMID, Node: left.Node, UID: left.UID}, found, ok && found.Build == own.Build
 }
 
-// seedOwnerLength is how much of its UID a VM keeps when it is taken over.
-const seedOwnerLength = len("00000000-0000-0000-0000-")
-
-// SeedOwner returns the UID in the name of a customization's seed, which [TakeOver] does not change.
-func SeedOwner(uid string) string {
-	return uid[:min(len(uid), seedOwnerLength)] + "000000000000"
-}
-
 // TakeOver continues with the VM of a killed run. It gives the VM a new UID, because a state may
 // have it after all, as a tainted or deposed object, whose destroy must not reach the finished
 // template. Created.Guest is empty if the VM has gone, or someone else was first.
@@ -57,7 +49,7 @@ func TakeOver(ctx context.Context, c *proxmox.Client, left proxmox.Guest) (Creat
 		return Created{}, nil
 	}
 	guest := left
-	guest.UID = left.UID[:seedOwnerLength] + records.NewUID()[seedOwnerLength:]
+	guest.UID = records.SuccessorUID(left.UID)
 	settled, err := ResumeClone(ctx, c, left, codec.UPID{})
 	if err == nil {
 		_, err = Configure(ctx, c, left, settled.Own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

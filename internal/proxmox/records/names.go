@@ -89,3 +89,12 @@ func ParseSeed(volid string) (Seed, bool) {
 	}
 	return Seed{Storage: match[1], UID: match[2], Digest: match[3]}, true
 }
+
+// seedOwnerLength is how much of its UID a VM keeps when a later run takes it over.
+const seedOwnerLength = len("00000000-0000-0000-0000-")
+
+// SeedOwner returns the UID in the name of a customization's seed. It is the same for a [SuccessorUID].
+func SeedOwner(uid string) string { return uid[:min(len(uid), seedOwnerLength)] + "000000000000" }
+
+// SuccessorUID returns a new UID for a VM that a later run takes over.
+func SuccessorUID(uid string) string { return uid[:seedOwnerLength] + NewUID()[seedOwnerLength:] }

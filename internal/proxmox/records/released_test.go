@@ -137,7 +137,15 @@ func TestReleasedCustomizations(t *testing.T) {
 		"customize:started:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0": at(Customizing),
 		"customize:done:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0":    at(Customized),
 		"customize:failed:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0":  at(CustomizeFailed),
+
+		// Written by later code.
+		"customize:started:ide2:local:0a:f5+state": {Stage: Customizing, Slot: "ide2", Storage: "local", Recipe: "0a", Build: "f5", InState: true},
 	})
+	for _, each := range []string{uid, SuccessorUID(uid)} {
+		if got, want := SeedOwner(each), "3f2a91c0-5b7e-4d11-9c3a-000000000000"; got != want {
+			t.Errorf("the seed of %s belongs to %s, want %s", each, got, want)
+		}
+	}
 }
 
 func TestReleasedContainerHolders(t *testing.T) {
@@ -194,6 +202,9 @@ func TestReleasedTags(t *testing.T) {
 		"tf-rolling.web;tf-rolling-checks.0a1b;tf-rolling-rolled-back.2c3d;tf-rolling-not-ready": {
 			own: FleetTags{Group: "web", Checks: "0a1b", RolledBack: "2c3d", NotReady: true},
 		},
+
+		// Written by later code.
+		"tf-rolling-not-ready;tf-rolling-in-turn": {own: FleetTags{NotReady: true, InTurn: true}},
 	})
 }
 

@@ -58,7 +58,7 @@ func (a *vmApply) customize(ctx context.Context, config *guestconfig.Config) err
 
 // bootWithSeed starts the VM with the seed, and waits until the guest signals success.
 func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, record records.Customization, wanted seedconfig.Customize) error {
-	owner, macs := lifecycle.SeedOwner(a.Guest.UID), map[string]string{}
+	owner, macs := records.SeedOwner(a.Guest.UID), map[string]string{}
 	for slot, nic := range config.NICs() {
 		if nic.MAC != nil {
 			macs[slot] = *nic.MAC

@@ -22,7 +22,7 @@ func customizeSeeds(ctx context.Context, client *proxmox.Client, guest proxmox.G
 	}
 	var unused []string
 	for _, image := range images {
-		if name, ok := records.ParseSeed(image.VolID); !ok || name.UID != lifecycle.SeedOwner(guest.UID) {
+		if name, ok := records.ParseSeed(image.VolID); !ok || name.UID != records.SeedOwner(guest.UID) {
 			continue
 		}
 		users, err := otherUsers(ctx, client, seedImage{guest.Node, image.VolID})
