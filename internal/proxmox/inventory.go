@@ -16,6 +16,8 @@ import (
 type Inventory struct {
 	// Guests are the guests that the token can see.
 	Guests []Resource
+	// OfflineNodes are the nodes that the cluster has lost, sorted.
+	OfflineNodes []string
 	// indexes maps VMIDs to indexes in Guests.
 	indexes map[int]int
 	inUse   vmids.InUse
@@ -55,7 +57,9 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 				found.inUse.Reserved = append(found.inUse.Reserved, vmid)
 			}
 		case "node":
-			nodes[r.Node] = r.Status
+			if nodes[r.Node] = r.Status; r.Status == nodeOffline {
+				found.OfflineNodes = append(found.OfflineNodes, r.Node)
+			}
 		case "storage":
 			found.shared[r.Storage] = bool(r.Shared)
 			if r.Status == storageAvailable {
@@ -73,6 +77,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 			found.Guests[i].Status = statusUnknown
 		}
 	}
+	slices.Sort(found.OfflineNodes)
 	slices.Sort(found.inUse.Reserved)
 	slices.Sort(found.inUse.Guests)
 	nodes.addUnlisted(found.Guests)

@@ -19,14 +19,16 @@ import (
 // Serve returns the protocol server of a provider. A request passes messages, decoys, replan, moves
 // and packed before it reaches the framework.
 func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
-	return messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p)))
+	run := serveResources(ctx, p)
+	return messages.Wrap(ctx, decoys.Wrap(ctx, run), run.HasRefreshed)
 }
 
 // ServeWithoutDecoys returns a server whose schemas have only real attributes.
 func ServeWithoutDecoys(ctx context.Context, p provider.Provider) rawvalue.Server {
-	return messages.Wrap(ctx, serveResources(ctx, p))
+	run := serveResources(ctx, p)
+	return messages.Wrap(ctx, run, run.HasRefreshed)
 }
 
-func serveResources(ctx context.Context, p provider.Provider) rawvalue.Server {
+func serveResources(ctx context.Context, p provider.Provider) *replan.Server {
 	return replan.Wrap(moves.Serve(ctx, packed.Serve(ctx, p)))
 }

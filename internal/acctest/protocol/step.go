@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"encoding/json"
 	"slices"
 	"testing"
 
@@ -110,6 +111,9 @@ func (r *Resource) Save(t testing.TB, step Step) *Saved {
 
 	stored := *r
 	saved := &Saved{step: step}
+	if r.Tainted && !r.state.IsNull() {
+		r.showState(t)
+	}
 	if !step.NoRefresh && !r.state.IsNull() {
 		saved.Planning = r.Refresh(t)
 	}
@@ -125,6 +129,19 @@ func (r *Resource) Save(t testing.TB, step Step) *Saved {
 	}
 	saved.After = saved.plan.After
 	return saved
+}
+
+// showState has the provider decode the stored state, as the CLI does before each plan. Only for a
+// tainted resource is that more than the plan shows.
+func (r *Resource) showState(t testing.TB) {
+	t.Helper()
+
+	raw, err := json.Marshal(r.State)
+	Must(t, err)
+	_, err = r.server.server.UpgradeResourceState(t.Context(), &tfprotov6.UpgradeResourceStateRequest{
+		TypeName: r.name, Version: r.schema.Version, RawState: &tfprotov6.RawState{JSON: raw},
+	})
+	Must(t, err)
 }
 
 // early returns the configuration during the plan.

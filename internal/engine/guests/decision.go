@@ -69,7 +69,7 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	if !d.Changes() && !d.Config.HasNullEntries() && !d.State.HasNullEntries() {
 		return
 	}
-	d.reportForgotten(ctx)
+	d.reportForgotten()
 	d.Decided.NeedsRestart = policyOf(d.Plan).Group != "" && d.needsRestart()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
 	d.Decided.Removed = d.removedPaths()

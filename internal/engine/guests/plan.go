@@ -17,7 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Draft is a plan under construction.
@@ -63,9 +62,9 @@ type Draft struct {
 	// sameTags is set if the configured tags differ from the guest's only in case, and the cluster
 	// does not preserve case.
 	sameTags bool
-	// verbatim is [handover.Plan.Verbatim].
-	verbatim func(at string, partlyUnknown bool) bool
-	// offline lists the nodes that the guest cannot migrate to because they are offline.
+	// mayKeep lists the paths at which the plan that the apply repeats may keep the prior state.
+	mayKeep path.Paths
+	// offline lists the nodes that were offline at the last refresh.
 	offline []string
 	// choice is set if the apply chooses the node that the guest migrates to.
 	choice *targetChoice
@@ -79,7 +78,6 @@ func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest,
 		State:    settings.Load(ctx, req.State, &resp.Diagnostics),
 		Defaults: r.defaults(),
 		Diags:    &resp.Diagnostics,
-		verbatim: handover.PlanOf(ctx).Verbatim,
 	}
 	if r.Ready() {
 		d.Client = r.Client(d.Diags)
@@ -88,11 +86,12 @@ func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest,
 	d.Adopting, _ = tfbase.GetPrivate[string](ctx, req.Private, privateAdopting, d.Diags)
 	d.Imported, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateImported, d.Diags)
 	d.ownership, _ = tfbase.GetPrivate[string](ctx, req.Private, privateOwnership, d.Diags)
+	d.offline, _ = tfbase.GetPrivate[[]string](ctx, req.Private, privateOfflineNodes, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil
 	}
 	d.keepNullEntries()
-	d.forgetImported(ctx)
+	d.forgetImported()
 	d.recordListedVolumes()
 	d.forgetVanishedVolumes()
 	if d.Creates() {
@@ -100,7 +99,6 @@ func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest,
 	}
 	r.trackReplacement(ctx, d, req, resp)
 	d.sameTags = sameTags(ctx, d.Client, d.Config.Values[tagsName], d.State.Values[tagsName])
-	d.findOfflineNodes(ctx)
 	return d
 }
 
@@ -131,6 +129,9 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	d.planTable(d.Imported)
 	d.planGroups()
 	d.planMarker()
+	if d.mayBeOnlyImported() {
+		d.mayKeep = path.Paths{path.Empty()}
+	}
 }
 
 // PlanSettings plans the settings of the table.
@@ -190,12 +191,26 @@ func (d *Draft) OnlyImported() bool {
 	return d.Imported && d.State.Exists() && d.State.Provisioned() && !d.Changes() && !slices.ContainsFunc(d.Known, isLeftover)
 }
 
+// mayBeOnlyImported reports whether [Draft.OnlyImported] depends on values that are unknown.
+func (d *Draft) mayBeOnlyImported() bool {
+	isUndecided := d.Imported && d.State.Provisioned() && !d.forgets && !d.Config.IsFullyKnown()
+	if !isUndecided {
+		return false
+	}
+	for name, planned := range d.Plan.Values {
+		if !settings.MayStay(planned, d.State.Values[name]) {
+			return false
+		}
+	}
+	return true
+}
+
 func (d *Draft) planTable(keepLocal bool) {
-	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal, Verbatim: d.verbatim}
+	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal, MayKeep: &d.mayKeep}
 	config, state := d.Config.Object(), d.State.Object()
 	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), config, state))
 	d.planServices(p, config, state)
-	if d.sameTags && !d.verbatim(tagsName, false) {
+	if d.sameTags {
 		d.Plan.Values[tagsName] = d.State.Values[tagsName]
 	}
 }

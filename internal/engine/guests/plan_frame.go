@@ -79,6 +79,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 	planner.Report()
 	d.planInherited()
 	d.Record(ctx, resp)
+	d.allowPrior(ctx, req, resp)
 }
 
 // withoutChange runs checks, and fails the plan if they change it. They may remember what they

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
@@ -26,25 +29,17 @@ func (d *Draft) planNode(ctx context.Context) {
 	case d.Creates():
 		d.planNodeOfNew()
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
-	case d.hasUnknownAllowedNodes() && settings.IsKnown(config):
-		// The CLI accepts only the configured or the prior node here.
-		handover.PlanOf(ctx).Note(noteStays)
 	case d.hasUnknownAllowedNodes(), config.IsUnknown():
+		handover.PlanOf(ctx).Departs = settings.IsKnown(config)
 		d.Plan.SetUnknown("node")
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest may be migrated",
 			fmt.Sprintf("node or allowed_nodes is unknown until apply. If %s may then no longer stay on %s, the apply migrates it. A running container restarts for that.",
 				d.Kind.Describe(d.State), settings.TextOf(state)))
 	case settings.IsNull(config) && len(allowed) == 0:
-	case handover.PlanOf(ctx).Noted(noteStays):
-		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is migrated by the next apply",
-			fmt.Sprintf("allowed_nodes was unknown in the plan, which kept %s on %s. Plan and apply again to migrate it.", d.Kind.Describe(d.State), settings.TextOf(state)))
 	default:
 		d.planMigration()
 	}
 }
-
-// noteStays is left by a plan that keeps the guest's node although allowed_nodes is unknown.
-const noteStays = "node"
 
 // planNodeOfNew plans the configured node of a new guest or the provider's default, and otherwise
 // leaves it unknown.
@@ -89,16 +84,13 @@ func (d *Draft) migrationTargets() []string {
 	return allowed
 }
 
-// findOfflineNodes records the offline nodes if the guest would migrate.
-func (d *Draft) findOfflineNodes(ctx context.Context) {
-	if d.Client == nil || len(d.migrationTargets()) == 0 {
-		return
-	}
-	nodes, _ := d.Client.View.Nodes(ctx) // The migration check reports any error.
-	for _, node := range nodes {
-		if !node.Online() {
-			d.offline = append(d.offline, node.Node)
-		}
+// saveOfflineNodes records the offline nodes for the plan. A saved plan contains that record, so the
+// plan that its apply repeats chooses the same node, whichever are offline by then.
+func saveOfflineNodes(ctx context.Context, client *proxmox.Client, to PrivateState, diags *diag.Diagnostics) {
+	if inventory, _ := client.View.Inventory(ctx); len(inventory.OfflineNodes) > 0 { // The migration check reports any error.
+		tfbase.SetPrivate(ctx, to, privateOfflineNodes, inventory.OfflineNodes, diags)
+	} else {
+		tfbase.DropPrivate(ctx, to, privateOfflineNodes, diags)
 	}
 }
 
@@ -117,7 +109,7 @@ func (d *Draft) planMigration() {
 		d.Plan.SetNode(online[0])
 	case len(targets) > 0:
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline",
-			fmt.Sprintf("%s stays on %s until %s is online again. To keep it on its current node permanently, add %[2]s to allowed_nodes.",
+			fmt.Sprintf("%s stays on %s until %s is online again and a plan refreshes the guest. To keep it on its current node permanently, add %[2]s to allowed_nodes.",
 				d.Kind.Describe(d.State), d.State.Node(), strings.Join(targets, " or ")))
 	}
 }

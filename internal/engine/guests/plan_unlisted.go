@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -38,7 +39,7 @@ func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 	case !cli.OmitsNullEntries:
 		return d.Plan.ListedAs(d.Config, d.State)
 	case !d.Changes():
-		cli.Departs = d.Config.HasNullEntries() || d.State.HasNullEntries()
+		cli.Departs = cli.Departs || d.Config.HasNullEntries() || d.State.HasNullEntries()
 		return d.Plan
 	default:
 		for _, at := range d.keptNullEntries {
@@ -48,22 +49,21 @@ func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 			}
 		}
 		plan, undecided := d.Plan.Unlisted(d.Config)
-		cli.Departs = undecided || d.Config.HasNullEntries()
+		cli.Departs = cli.Departs || undecided || d.Config.HasNullEntries()
 		return plan
 	}
 }
 
-// Notes for the plan that the apply repeats, which must arrive at the same result.
-const (
-	// noteRecordsImport is left by a plan that changes an imported guest.
-	noteRecordsImport = "import"
-	// noteForgetsSlots is left by a plan that drops imported or inherited slots from the state.
-	noteForgetsSlots = "slots"
-)
+// allowPrior leaves unknown what the plan that the apply repeats may keep as it is in the state.
+func (d *Draft) allowPrior(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.State.Exists() && len(resp.RequiresReplace) == 0 && !d.Diags.HasError() {
+		handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, d.mayKeep)
+	}
+}
 
 // forgetImported removes from the Draft's state what the plan has to drop although the apply leaves
 // it as it is, so that no step mistakes it for a change.
-func (d *Draft) forgetImported(ctx context.Context) {
+func (d *Draft) forgetImported() {
 	d.prior = d.State
 	if d.Creates() {
 		return
@@ -74,17 +74,6 @@ func (d *Draft) forgetImported(ctx context.Context) {
 			d.State.SetNullAt(g.Name)
 			d.forgets = true
 		}
-	}
-	if !d.Imported && !d.Defaults.ReportInherited {
-		return
-	}
-	first := handover.PlanOf(ctx)
-	d.forgets = first.Noted(noteRecordsImport) || d.forgets
-	if first.Noted(noteForgetsSlots) {
-		d.forgets = true
-		listed := d.Kind.configuredPaths(d.Config)
-		maps.Copy(listed, d.Applied)
-		d.State.Put(d.Kind.Table.WithoutUnlisted(path.Empty(), listed, d.State.Object()))
 	}
 }
 
@@ -98,19 +87,13 @@ func (d *Draft) listedState() settings.Document {
 }
 
 // reportForgotten warns about values that the plan shows as removed, but that only leave the state.
-func (d *Draft) reportForgotten(ctx context.Context) {
+func (d *Draft) reportForgotten() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
-	}
-	if d.Imported {
-		handover.PlanOf(ctx).Note(noteRecordsImport)
 	}
 	var names []string
 	for _, at := range d.Kind.Table.Forgotten(path.Empty(), d.Applied, d.Plan.Object(), d.prior.Object()) {
 		names = append(names, at.String())
-		if settings.IsNull(d.Plan.At(at)) && settings.IsKnown(d.Plan.At(at.ParentPath())) {
-			handover.PlanOf(ctx).Note(noteForgetsSlots)
-		}
 	}
 	if len(names) > 0 {
 		d.Diags.AddWarning("The plan shows settings as removed that stay as they are",

@@ -32,6 +32,8 @@ const (
 	privateOwnership = "standing"
 	// privateFallbackIdentity stores the fallback identity, which identifies the guest if its marker is lost.
 	privateFallbackIdentity = "birth"
+	// privateOfflineNodes stores the nodes that were offline at the last refresh, if any.
+	privateOfflineNodes = "offline"
 	// privateJobs stores the IDs of the jobs that replication stands for.
 	privateJobs = "jobs"
 	// privateApplied and privateDisks are the legacy location of the applied settings and known

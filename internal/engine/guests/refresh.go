@@ -71,6 +71,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 		return ctx, nil, cancel
 	}
 	SaveOwnership(ctx, resp.Private, inspection.Ownership, diags)
+	saveOfflineNodes(ctx, client, resp.Private, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
 	return ctx, &Refresh{
 		Client: client, Diags: diags, State: state, Guest: guest, Inspection: inspection, Private: resp.Private,

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
@@ -42,7 +43,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
 	change.Config, change.Plan = config, config.Clone()
-	planner := settings.Planner{Applied: r.Kind.owned(change.State), Verbatim: handover.PlanOf(ctx).Verbatim}
+	var mayKeep path.Paths
+	planner := settings.Planner{Applied: r.Kind.owned(change.State), MayKeep: &mayKeep}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
 	if r.Kind.Adjust != nil && change.State.Exists() && r.Ready() {
 		change.Client = r.Client(change.Diags)
@@ -52,7 +54,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	change.Plan.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
 	if change.State.Exists() {
 		resp.RequiresReplace = append(resp.RequiresReplace, forcingReplacement(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
-		change.Deletes = len(resp.RequiresReplace) > 0
+		if change.Deletes = len(resp.RequiresReplace) > 0; !change.Deletes {
+			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
+		}
 		if r.Kind.Guests == nil || !r.IsReplaced(r.Kind.Guests(change.State)...) {
 			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
 		}
@@ -75,7 +79,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	case held == r.Kind.id(change.Plan):
 		r.checkForcedReplacement(ctx, &change)
 	default:
-		r.checkNew(ctx, &change, held)
+		r.checkNew(ctx, req, &change, held)
 	}
 }
 
@@ -172,7 +176,7 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 var plannedObjects runfacts.Map[string, string]
 
 // claim reports whether no other resource plans to create the object. The CLI may plan a replacement
-// twice, which the replaced object's id shows.
+// twice, which the replaced object's id shows. For a tainted resource, the refresh in between ends the claim.
 func (r *Resource) claim(change *Change, replaced string) bool {
 	first, isNew := plannedObjects.Claim(r.Data.Facts, r.Kind.describe(change.Plan), replaced)
 	return isNew || replaced != "" && replaced == first
@@ -181,12 +185,16 @@ func (r *Resource) claim(change *Change, replaced string) bool {
 // checkNew rejects a new object whose name is taken. If a resource of this run manages that name,
 // it may be this same resource: the CLI plans a tainted resource as a plain create. That gets a
 // warning, and the apply fails if the object still exists.
-func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string) {
+func (r *Resource) checkNew(ctx context.Context, req resource.ModifyPlanRequest, change *Change, replaced string) {
 	if r.Kind.AlwaysExists() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
 	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
-	if there && !r.Data.IsManaged(r.Kind.describe(change.Plan)) {
+	object := r.Kind.describe(change.Plan)
+	isThis := func(state tfsdk.State) bool {
+		return r.Kind.describe(settings.Load(ctx, state, change.Diags)) == object
+	}
+	if there && !r.Data.IsManaged(object) && !handover.PlanOf(ctx).IsStored(req.State, isThis) {
 		r.Kind.addExists(change.Diags, change.Plan)
 		return
 	}

@@ -24,8 +24,9 @@ type Planner struct {
 	// have. The state argument is then all of its actual settings, and anything missing there is
 	// unknown.
 	Whole bool
-	// Verbatim selects the settings that do not get the state's spelling. It may be nil.
-	Verbatim func(at string, partlyUnknown bool) bool
+	// MayKeep collects the paths at which the state's value is planned instead if the unknown values
+	// there turn out to change nothing. It may be nil.
+	MayKeep *path.Paths
 }
 
 // group plans a group from its configured value and its state. Either may be nil if the parent is
@@ -92,21 +93,35 @@ func (p Planner) slots(g *Group, at path.Path, config, state attr.Value) attr.Va
 	for slot, element := range Entries(config) {
 		elements[slot] = p.Object(g, at.AtMapKey(slot), element, held[slot])
 	}
-	changes := held == nil
+	changes, removes, dropsUnlisted := held == nil, false, false
 	for slot, element := range elements {
 		changes = changes || held[slot] == nil || !element.Equal(held[slot])
 	}
 	for slot := range held {
-		_, stays := elements[slot]
-		changes = changes || !stays && p.Applied.Has(at.AtMapKey(slot))
-		if !stays && p.Whole && !p.Applied.Has(at.AtMapKey(slot)) {
+		switch _, stays := elements[slot]; {
+		case stays:
+		case p.Applied.Has(at.AtMapKey(slot)):
+			changes, removes = true, true
+		case p.Whole:
 			elements[slot] = held[slot]
+		default:
+			dropsUnlisted = true
 		}
 	}
 	if !changes {
 		return state
 	}
-	return g.Mapping(elements)
+	planned := g.Mapping(elements)
+	if dropsUnlisted && !removes && MayStay(planned, state) {
+		p.mayKeep(at)
+	}
+	return planned
+}
+
+func (p Planner) mayKeep(at path.Path) {
+	if p.MayKeep != nil {
+		p.MayKeep.Append(at)
+	}
 }
 
 // Object plans one object of a group.
@@ -155,12 +170,10 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 
 // keepsSpelling reports whether the state's value is planned in place of the configured one.
 func (p Planner) keepsSpelling(s *Setting, at path.Path, config, state attr.Value) bool {
-	equivalent := canStandFor(s.Form, state, config)
-	if p.Verbatim == nil || s.Source == Structural || equivalent && state.Equal(config) {
-		return equivalent
+	if p.MayKeep != nil && containsUnknown(config) && mayStandFor(s.Form, state, config) {
+		p.mayKeep(at)
 	}
-	unknown := containsUnknown(config)
-	return (equivalent || unknown) && !p.Verbatim(at.String(), unknown)
+	return canStandFor(s.Form, state, config)
 }
 
 // unconfigured plans a setting that is not configured.

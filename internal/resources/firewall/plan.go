@@ -62,6 +62,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			resp.RequiresReplace.Append(path.Root(name))
 		}
 	}
+	if d.state != nil && len(resp.RequiresReplace) == 0 {
+		handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, d.mayKeep(ctx, req))
+	}
 	if !guestReplaced {
 		tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, d.diags)
 	}
@@ -138,23 +141,11 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 	if d.state == nil {
 		return want
 	}
-	mayKeep := func(name string, same bool) bool {
-		planned, unknown := d.plan[name], !d.plan[name].IsFullyKnown()
-		return (same || unknown) && planned.IsKnown() && !d.state[name].IsNull() && !planned.Equal(d.state[name]) &&
-			!handover.PlanOf(ctx).Verbatim(name, unknown)
-	}
-	sets, filters := want.byKind()
-	hadSets, hadFilters := was.byKind()
-	for name, same := range map[string]bool{
-		"scope":            d.plan["id"].Equal(d.state["id"]),
-		"options":          maps.Equal(want.options, was.options),
-		"rules":            want.managed == was.managed && slices.Equal(want.rules, was.rules),
-		"aliases":          maps.Equal(want.aliases, was.aliases),
-		"comments":         maps.Equal(want.comments, was.comments),
-		"ip_sets":          maps.EqualFunc(sets, hadSets, maps.Equal[members, members]),
-		"spoof_protection": maps.EqualFunc(filters, hadFilters, maps.Equal[members, members]),
-	} {
-		if mayKeep(name, same) && !hasNullEntry(d.plan[name]) {
+	mayKeep := func(name string) bool { return d.plan[name].IsFullyKnown() && d.isRespelled(name, d.plan[name]) }
+	same := want.sameAs(was)
+	same["scope"] = d.plan["id"].Equal(d.state["id"])
+	for name, isSame := range same {
+		if isSame && mayKeep(name) {
 			d.plan[name] = d.state[name]
 		}
 	}
@@ -162,10 +153,30 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 	if d.plan["ownership"].IsNull() && d.before.Ownership.ValueString() == ownsAll {
 		d.plan["ownership"] = d.state["ownership"]
 	}
-	if rules := d.plan["rules"]; !rules.IsNull() && mayKeep("rules", true) {
+	if rules := d.plan["rules"]; !rules.IsNull() && rules.IsKnown() && d.isRespelled("rules", rules) {
 		d.keepEnabled(want.rules, was.rules)
 	}
 	return want
+}
+
+// sameAs reports for each attribute that has several spellings whether two rulesets agree in it.
+func (r ruleset) sameAs(other ruleset) map[string]bool {
+	sets, filters := r.byKind()
+	otherSets, otherFilters := other.byKind()
+	return map[string]bool{
+		"options":          maps.Equal(r.options, other.options),
+		"rules":            r.managed == other.managed && slices.Equal(r.rules, other.rules),
+		"aliases":          maps.Equal(r.aliases, other.aliases),
+		"comments":         maps.Equal(r.comments, other.comments),
+		"ip_sets":          maps.EqualFunc(sets, otherSets, maps.Equal[members, members]),
+		"spoof_protection": maps.EqualFunc(filters, otherFilters, maps.Equal[members, members]),
+	}
+}
+
+// isRespelled reports whether the state has another value for an attribute, which the plan can keep
+// if the two are equivalent.
+func (d *draft) isRespelled(name string, planned tftypes.Value) bool {
+	return !d.state[name].IsNull() && !planned.Equal(d.state[name]) && !hasNullEntry(planned)
 }
 
 // hasNullEntry reports whether a value is a map with a null entry. The entry may have been unknown
@@ -193,11 +204,19 @@ func (d *draft) keepEnabled(want, was []proxmox.FirewallRule) {
 	for i, rule := range want {
 		at, stays := had[rule]
 		attributes := fields(rules[i])
-		if !stays || !attributes["enabled"].IsNull() {
+		switch {
+		case attributes == nil, !attributes["enabled"].IsNull():
 			continue
+		case !rules[i].IsFullyKnown() && slices.ContainsFunc(before, storesEnabled):
+			attributes["enabled"] = tftypes.NewValue(tftypes.Bool, tftypes.UnknownValue)
+		case stays && rules[i].IsFullyKnown():
+			attributes["enabled"] = fields(before[at])["enabled"]
 		}
-		attributes["enabled"] = fields(before[at])["enabled"]
 		rules[i] = tftypes.NewValue(rules[i].Type(), attributes)
 	}
 	d.plan["rules"] = tftypes.NewValue(d.plan["rules"].Type(), rules)
+}
+
+func storesEnabled(rule tftypes.Value) bool {
+	return fields(rule)["enabled"].Equal(tftypes.NewValue(tftypes.Bool, true))
 }

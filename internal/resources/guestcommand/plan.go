@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Keys of private state.
@@ -58,7 +58,14 @@ func (r *Resource) planRefusal(ctx context.Context, plan *model, resp *resource.
 		return
 	}
 	now, err := plan.refreshInstallation(ctx, r.Data.Client)
-	if err != nil || !r.Data.Client.Notes().Has(notes.Command, plan.runIn(now)) { // The create reports any error.
+	if err != nil {
+		return // The create reports it.
+	}
+	run := plan.runIn(now)
+	if handover.PlanOf(ctx).Refreshed && !unknownRuns.Has(r.Data.Facts, run) {
+		r.forgetUnknown(run) // The state no longer has it: it was removed on another machine.
+	}
+	if !r.mayHaveRun(run) {
 		return
 	}
 	plan.addRepeatWarning(&resp.Diagnostics)
@@ -77,7 +84,7 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 	}
 	if state.isUnknown() {
 		if r.Ready() {
-			r.Data.Client.Notes().Take(notes.Command, state.lastRun())
+			r.forgetUnknown(state.lastRun())
 		}
 		tfbase.SetPrivate(ctx, resp.Private, privateUntainted, true, diags)
 	}

@@ -12,8 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/agent"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
-	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -42,15 +40,14 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	now, err := plan.installation(ctx, client)
-	deleted, _ := runfacts.Of[deletedRuns](r.Data.Facts).Load(plan.request())
-	switch tainted, wasDeleted := deleted.(outcome); {
+	switch tainted, wasDeleted := deletedRuns.Get(r.Data.Facts, plan.request()); {
 	case wasDeleted && (err != nil || now == tainted.Installation.ValueString()):
 		plan.addRepeatError(diags)
 		plan.outcome = tainted
 	case err != nil:
 		plan.addError(err, "", diags)
 		return
-	case r.Data.Client.Notes().Has(notes.Command, plan.runIn(now)):
+	case r.mayHaveRun(plan.runIn(now)):
 		plan.addRepeatError(diags)
 		return // Without a new state, create_before_destroy keeps the tainted one.
 	case !plan.run(ctx, client, input, remedyTainted, diags):
@@ -171,10 +168,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	if !untainted || destroyed {
-		runfacts.Of[deletedRuns](r.Data.Facts).Store(state.request(), state.outcome)
+		deletedRuns.Put(r.Data.Facts, state.request(), state.outcome)
 	}
 	if untainted || destroyed {
-		r.Data.Client.Notes().Take(notes.Command, state.lastRun())
+		r.forgetUnknown(state.lastRun())
 	} else {
 		r.noteUnknown(state.vmid(), state.lastRun(), &resp.Diagnostics) // The apply may end before the create.
 	}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
@@ -17,19 +17,35 @@ import (
 // So whatever sees such a state notes it, the plan warns, and the create refuses. The plan never
 // fails for it, because the CLI makes a normal plan before that of a destroy.
 
+// unknownRuns has the runs with an unknown result that this process has seen in a state.
+var unknownRuns runfacts.Set[string]
+
+// mayHaveRun reports whether a run may have an unknown result.
+func (r *Resource) mayHaveRun(run string) bool {
+	return unknownRuns.Has(r.Data.Facts, run) || r.Data.Client.Notes().Has(notes.Command, run)
+}
+
+// forgetUnknown undoes [Resource.noteUnknown].
+func (r *Resource) forgetUnknown(run string) {
+	unknownRuns.Delete(r.Data.Facts, run)
+	r.Data.Client.Notes().Take(notes.Command, run)
+}
+
 // noteUnknown notes a run with an unknown result. The note is a file, because with
 // create_before_destroy nothing shows the old state to the process that creates.
 func (r *Resource) noteUnknown(vmid int, run string, diags *diag.Diagnostics) {
+	unknownRuns.Add(r.Data.Facts, run)
 	if err := r.Data.Client.Notes().Add(notes.Command, run); err != nil {
 		diags.AddWarning("A command with an unknown result may be sent again",
 			fmt.Sprintf("The provider cannot write the note that keeps an apply with create_before_destroy from repeating the command in VM %d: %s. "+
+				"Without it, -refresh=false repeats the command, and any other apply fails with an inconsistent final plan. "+
 				"Before you apply, set TMPDIR to a writable directory of your own.", vmid, err))
 	}
 }
 
 // deletedRuns has the outcome of each such command that this apply has deleted, by [model.request].
 // The create that refuses puts it back into the state.
-type deletedRuns struct{ sync.Map }
+var deletedRuns runfacts.Map[string, outcome]
 
 // request identifies what a model asks for, like [model.asksTheSame]. All values must be known.
 func (m *model) request() string {
@@ -68,5 +84,6 @@ func (m *model) addRepeatWarning(diags *diag.Diagnostics) {
 
 func (m *model) addRepeatError(diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("The command in VM %d may have run already: its result is unknown", m.vmid()),
-		"An earlier apply sent it and got no result, so it is not run again.\n\n"+remedyTainted)
+		"An earlier apply sent it and got no result, so it is not run again.\n\n"+remedyTainted+
+			" If the resource is no longer in the state, plan and apply on this machine, without -refresh=false.")
 }

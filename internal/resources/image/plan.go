@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/privileges"
@@ -19,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // ModifyPlan decides whether the file is created or replaced, and checks that this is possible. An
@@ -52,7 +54,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planFile(ctx)
 	d.awaitUnknown()
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
-		r.check(ctx, &d)
+		r.check(ctx, req, &d)
 		d.announce(ctx, r.Data.Client)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
@@ -241,7 +243,7 @@ func verifies(state, plan model) bool {
 }
 
 // check checks that the file can be stored at its planned location.
-func (r *Resource) check(ctx context.Context, d *draft) {
+func (r *Resource) check(ctx context.Context, req resource.ModifyPlanRequest, d *draft) {
 	client, node, storage, content := r.Data.Client, d.plan.Node.ValueString(), d.plan.Storage.ValueString(), d.plan.Content.ValueString()
 	if node == "" || !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
 		return
@@ -267,9 +269,12 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if err != nil && !runfacts.Storages.Expects(client.Facts, storage, node) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
+	isThis := func(state tfsdk.State) bool {
+		return managedName(new(tfbase.Get[model](ctx, state, d.diags)).file()) == managedName(file)
+	}
 	switch {
 	case !there || d.replacedVolume == file.VolID():
-	case r.Data.IsManaged(managedName(file)): // The CLI plans a tainted resource as a plain create.
+	case r.Data.IsManaged(managedName(file)), handover.PlanOf(ctx).IsStored(req.State, isThis): // The CLI plans a tainted resource as a plain create.
 		d.replacedVolume = file.VolID()
 		d.diags.AddAttributeWarning(path.Root("file_name"), "An existing image is planned to be created again",
 			file.VolID()+" is already in the Terraform state, possibly under another address. If this resource is tainted, the file is deleted and "+

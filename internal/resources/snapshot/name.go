@@ -6,11 +6,15 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // managedName identifies a snapshot among the objects that the resources of a run manage.
@@ -20,7 +24,7 @@ func (m *model) managedName() string {
 
 // checkName rejects a new snapshot whose name is taken. One that a resource of this run manages
 // only gets a warning, because the CLI plans a replacement, also of a tainted resource, as a plain create.
-func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan model, diags *diag.Diagnostics) {
+func (r *Resource) checkName(ctx context.Context, req resource.ModifyPlanRequest, guest proxmox.Guest, plan model, diags *diag.Diagnostics) {
 	client, name, at := r.Data.Client, plan.Name.ValueString(), path.Root("name")
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
 	if err != nil {
@@ -28,16 +32,18 @@ func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan mode
 	}
 	action := "create a snapshot of " + guest.String()
 	taken := &volumes.SnapshotExistsError{Guest: guest, Name: name}
+	isThis := func(state tfsdk.State) bool {
+		return new(tfbase.Get[model](ctx, state, diags)).managedName() == plan.managedName()
+	}
 	switch {
 	case !hasSnapshot(ctx, client, config, name):
 		explain.AddAttributeError(diags, at, action, volumes.CheckSnapshotName(ctx, client, config, name))
-	case r.Data.IsManaged(plan.managedName()):
+	case r.Data.IsManaged(plan.managedName()), handover.PlanOf(ctx).IsStored(req.State, isThis):
 		diags.AddAttributeWarning(at, "An existing snapshot is planned to be created again",
 			taken.Error()+", which is in the Terraform state. If this resource is tainted, the snapshot is deleted and taken again; `terraform untaint` "+
 				"prevents that. If you renamed or moved the resource, add a moved block.")
 	default:
-		diags.AddAttributeError(at, "Cannot "+action, taken.Error()+". "+notAdopted(guest.VMID, name)+
-			"\n\nIf it belongs to this resource, which is tainted, plan without -refresh=false.")
+		diags.AddAttributeError(at, "Cannot "+action, taken.Error()+". "+notAdopted(guest.VMID, name))
 	}
 }
 

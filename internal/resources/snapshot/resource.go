@@ -79,7 +79,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		diags.AddAttributeError(path.Root("include_ram"), "Cannot include RAM in the snapshot of a container", "Remove include_ram: Proxmox VE saves the memory of VMs only.")
 	}
 	if !plan.Name.IsUnknown() {
-		r.checkName(ctx, guest, plan, diags)
+		r.checkName(ctx, req, guest, plan, diags)
 	}
 	able, err := r.Data.Client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, vmid)
 	if err == nil && !able {

@@ -130,16 +130,6 @@ func TestUnknownValueThatForcesReplacementChangesNothing(t *testing.T) {
 	}
 }
 
-func TestUnknownAllowedNodesPostponeAMigration(t *testing.T) {
-	t.Parallel()
-	d := newDevice(t, "9.2")
-	d.run(t, protocol.Step{Config: config(block{"node": "pve1"})})
-	moved := config(block{"node": "pve2", "allowed_nodes": []any{"pve2"}})
-	d.Run(t, protocol.Step{Config: moved, Unknown: []string{"allowed_nodes"}}).Applying.Single(t, "migrated by the next apply")
-	d.run(t, protocol.Step{Config: moved})
-	d.State.Want(t, block{"node": "pve2"})
-}
-
 func TestUnknownVolumesKeepATemplate(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")

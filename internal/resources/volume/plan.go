@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -65,6 +66,27 @@ func (r *Resource) claimName(m *model, claim tfbase.VolumeClaim, diags *diag.Dia
 	}
 }
 
+// A new volume has nothing that identifies it, so each plan of one claims its name under a random ID.
+// The CLI may plan a tainted volume twice, with a refresh in between.
+var (
+	// claimants has the ID of the last such plan by name.
+	claimants runfacts.Map[string, string]
+	// refreshedNames has the names whose volume was refreshed since.
+	refreshedNames runfacts.Set[string]
+)
+
+// newClaimant returns the ID under which a new volume claims its name.
+func (r *Resource) newClaimant(plan *model) string {
+	facts, name := r.Data.Facts, plan.String()
+	id, isPlanned := claimants.Get(facts, name)
+	if !isPlanned || !refreshedNames.Has(facts, name) {
+		id = records.NewUID()
+	}
+	claimants.Put(facts, name, id)
+	refreshedNames.Delete(facts, name)
+	return id
+}
+
 func (r *Resource) planCreate(ctx context.Context, plan model, req resource.ModifyPlanRequest, diags *diag.Diagnostics) model {
 	plan.VolumeID, plan.HolderVMID, plan.UID, plan.Protected = types.StringUnknown(), types.Int64Unknown(), types.StringUnknown(), types.BoolValue(true)
 	if plan.Format.IsNull() {
@@ -78,7 +100,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		return plan
 	}
 	old, _ := tfbase.GetPrivate[string](ctx, req.Private, privatePlanned, diags)
-	r.claimName(&plan, tfbase.VolumeClaim{By: cmp.Or(old, records.NewUID())}, diags)
+	r.claimName(&plan, tfbase.VolumeClaim{By: cmp.Or(old, r.newClaimant(&plan))}, diags)
 	if old != "" {
 		r.checkReplaced(ctx, old, diags)
 	}
@@ -272,6 +294,10 @@ func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref refe
 	}
 	actual, err := volumes.ReadVolume(ctx, r.Data.Client, v)
 	switch {
+	case actual.Missing && state.Protected.ValueBool(): // A refresh that finds it missing clears that.
+		diags.AddError("Cannot update "+state.String()+": it has changed since the plan",
+			fmt.Sprintf("The storage no longer has %s. If the storage is not mounted, mount it. Otherwise plan again, without -refresh=false, "+
+				"to replace the volume with an empty one.", state.VolumeID.ValueString()))
 	case actual.Missing:
 		plan.VolumeID = types.StringUnknown()
 		resp.RequiresReplace.Append(path.Root("volume_id"))

@@ -103,6 +103,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	state.identify(ctx, resp.Identity, diags)
+	refreshedNames.Add(r.Data.Facts, state.String())
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}

@@ -22,6 +22,15 @@ import (
 type Store struct {
 	// TempDir replaces the system's temporary directory, and DataDir the CLI's data directory.
 	TempDir, DataDir string
+	// Command replaces what identifies the CLI command that started this process.
+	Command string
+}
+
+// InCommand returns a fact that only the processes of the same CLI command share, such as the plan
+// and the apply of one `terraform apply`. Containers may have equal process IDs, but not host names.
+func (s Store) InCommand(fact string) string {
+	host, _ := os.Hostname() // The process ID is enough on one machine.
+	return cmp.Or(s.Command, fmt.Sprint(host, "/", os.Getppid())) + " " + fact
 }
 
 type storeKey struct{}

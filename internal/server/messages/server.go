@@ -12,7 +12,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
@@ -23,20 +22,19 @@ type server struct {
 	rawvalue.Server
 	// schemas are needed only once a configuration is invalid.
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
-	// hasState is set once the CLI has refreshed a resource in its state.
-	hasState atomic.Bool
+	// hasRefreshed reports whether the CLI has refreshed a resource in its state.
+	hasRefreshed func() bool
 }
 
 // Wrap returns a server with edited diagnostics.
-func Wrap(ctx context.Context, inner rawvalue.Server) rawvalue.Server {
-	return &server{Server: inner, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
+func Wrap(ctx context.Context, inner rawvalue.Server, hasRefreshed func() bool) rawvalue.Server {
+	return &server{Server: inner, hasRefreshed: hasRefreshed, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
 		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
 	})}
 }
 
-// ConfigureProvider starts a run, and sanitizes the response's diagnostics.
+// ConfigureProvider sanitizes the response's diagnostics.
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
-	s.hasState.Store(false)
 	resp, err := s.Server.ConfigureProvider(ctx, req)
 	if err == nil {
 		clean(resp.Diagnostics)
@@ -58,9 +56,8 @@ func (s *server) ValidateResourceConfig(
 	return resp, nil
 }
 
-// ReadResource records that the state contains a resource, and sanitizes the diagnostics.
+// ReadResource sanitizes the diagnostics.
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
-	s.hasState.Store(true)
 	resp, err := s.Server.ReadResource(ctx, req)
 	if err == nil {
 		clean(resp.Diagnostics)
@@ -75,7 +72,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		return resp, err
 	}
 	clean(resp.Diagnostics)
-	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.hasState.Load() && !destroys {
+	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.hasRefreshed() && !destroys {
 		hintAtDestroy(resp.Diagnostics)
 	}
 	return resp, nil

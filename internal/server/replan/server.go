@@ -23,34 +23,34 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// During the apply, the CLI plans each change again with all values known. If an update has then
-// become a replacement, it fails with "Provider produced inconsistent final plan". The protocol
-// gives the repeated plan nothing of the first, so the first leaves a note, and the second reports
-// the cause instead. On another machine the note is missing, and the CLI's error is shown. Either
-// way nothing is changed.
-type server struct {
+// Server is the wrapper. During the apply, the CLI plans each change again with all values known. If
+// an update has then become a replacement, it fails with "Provider produced inconsistent final plan",
+// and nothing is changed. The first plan leaves a note, by which the second adds the cause.
+type Server struct {
 	rawvalue.Server
 	notes notes.Store
 	// endpoint is the provider's encoded endpoint, which separates the notes of clusters.
 	endpoint atomic.Pointer[rawvalue.Value]
-	// refreshed is set once a resource was refreshed, which an apply never does.
-	refreshed atomic.Bool
+	// refreshes counts the reads of resources, without those that complete an import.
+	refreshes atomic.Int64
+	stored    storedStates
 	// openTofu is set if the CLI may be OpenTofu.
 	openTofu atomic.Bool
 }
 
 // Wrap returns a server that fills the context as package handover describes.
-func Wrap(inner rawvalue.Server) rawvalue.Server {
-	s := &server{Server: inner}
+func Wrap(inner rawvalue.Server) *Server {
+	s := &Server{Server: inner}
 	s.endpoint.Store(new(rawvalue.Value))
 	return s
 }
 
 // ConfigureProvider starts a plan or an apply.
-func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+func (s *Server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	s.endpoint.Store(new(rawvalue.Of(req.Config).At("endpoint")))
 	s.notes = notes.StoreOf(ctx)
-	s.refreshed.Store(false)
+	s.refreshes.Store(0)
+	s.stored.clear()
 	s.openTofu.Store(mayBeOpenTofu(req.TerraformVersion))
 	return s.Server.ConfigureProvider(ctx, req)
 }
@@ -67,18 +67,31 @@ func mayBeOpenTofu(version string) bool {
 	return strings.HasPrefix(version, "1.11.") || strings.HasPrefix(version, "1.12.") || version == "1.13.0"
 }
 
-// ReadResource records that this is not an apply.
-func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
-	s.refreshed.Store(true)
+// HasRefreshed reports whether the run has refreshed a resource of its state. An apply never does,
+// and neither does a plan with -refresh=false.
+func (s *Server) HasRefreshed() bool { return s.refreshes.Load() > 0 }
+
+// ReadResource counts a refresh.
+func (s *Server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
+	s.refreshes.Add(1)
 	return s.Server.ReadResource(ctx, req)
 }
 
+// ImportResourceState discounts the read that follows an import even with -refresh=false.
+func (s *Server) ImportResourceState(ctx context.Context, req *tfprotov6.ImportResourceStateRequest) (*tfprotov6.ImportResourceStateResponse, error) {
+	resp, err := s.Server.ImportResourceState(ctx, req)
+	if err == nil {
+		s.refreshes.Add(-int64(len(resp.ImportedResources)))
+	}
+	return resp, err
+}
+
 // PlanResourceChange plans a resource, and remembers an update that depends on unknown values.
-func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
-	note := func(fact string) string { return s.note(req.TypeName, req.PriorState, fact) }
+func (s *Server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	plan := &handover.Plan{
 		IsNewTemplate: func(attribute string) bool { return isNewTemplate(rawvalue.Of(req.Config).At(attribute)) },
-		Noted:         func(fact string) bool { return s.take(note(fact)) },
+		Refreshed:     s.HasRefreshed(),
+		Stored:        func() []*tfprotov6.DynamicValue { return s.stored.of(req.TypeName) },
 
 		OmitsNullEntries: s.openTofu.Load(),
 	}
@@ -91,35 +104,59 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	case rawvalue.Of(req.PriorState).IsNull() && plan.NewTemplate:
 		markNewTemplate(resp.PlannedState, "vmid")
 	case rawvalue.Of(req.PriorState).IsNull(), rawvalue.Of(req.ProposedNewState).IsNull():
-	case len(resp.RequiresReplace) > 0 && !rawvalue.Of(req.Config).HasUnknown() && s.take(note("")):
-		resp.Diagnostics = []*tfprotov6.Diagnostic{unplannedReplacement(resp.RequiresReplace)}
+	case len(resp.RequiresReplace) > 0 && !rawvalue.Of(req.Config).HasUnknown():
+		s.explainReplacement(req, resp)
 	case len(resp.RequiresReplace) == 0 && rawvalue.Of(req.Config).HasUnknown():
-		for _, fact := range append(plan.Notes, "") {
-			_ = s.notes.Add(notes.Undecided, note(fact))
-		}
+		fact := s.undecided(req.TypeName, req.PriorState)
+		// Without the notes, only the CLI's error is shown.
+		_, _ = s.notes.Add(notes.Undecided, fact), s.notes.Add(notes.Undecided, s.notes.InCommand(fact))
 	}
 	return resp, nil
 }
 
 // ApplyResourceChange passes the plan's private state to the resource.
-func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+func (s *Server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	if !rawvalue.Of(req.PriorState).IsNull() {
-		s.notes.Take(notes.Undecided, s.note(req.TypeName, req.PriorState, ""))
+		s.takeUndecided(req.TypeName, req.PriorState)
 	}
 	return s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, req.PlannedPrivate), req)
 }
 
-// note identifies a fact about the plan for a prior state. The fact "" is that it is no replacement.
-func (s *server) note(typeName string, prior *tfprotov6.DynamicValue, fact string) string {
-	return fmt.Sprintf("%s %s %s %s", *s.endpoint.Load(), typeName, fact, canonical(prior))
+// undecided is the fact that a plan with unknown values kept the resource that has a prior state.
+func (s *Server) undecided(typeName string, prior *tfprotov6.DynamicValue) string {
+	return fmt.Sprintf("%s %s %s", *s.endpoint.Load(), typeName, canonical(prior))
 }
 
-// take removes a note, and reports whether it was left by the plan that this one repeats.
-func (s *server) take(note string) bool {
-	return s.notes.Take(notes.Undecided, note) && !s.refreshed.Load()
+// takeUndecided removes the notes of that fact, and reports whether any command, and this one, left it.
+func (s *Server) takeUndecided(typeName string, prior *tfprotov6.DynamicValue) (noted, inCommand bool) {
+	fact := s.undecided(typeName, prior)
+	return s.notes.Take(notes.Undecided, fact), s.notes.Take(notes.Undecided, s.notes.InCommand(fact))
 }
 
-func unplannedReplacement(paths []*tftypes.AttributePath) *tfprotov6.Diagnostic {
+// explainReplacement reports why a replacement is about to fail the apply. Only within one command is
+// that certain: the note of another may be from a plan that was discarded, and this may be a plan
+// with -refresh=false, which must not fail for it.
+func (s *Server) explainReplacement(req *tfprotov6.PlanResourceChangeRequest, resp *tfprotov6.PlanResourceChangeResponse) {
+	noted, inCommand := s.takeUndecided(req.TypeName, req.PriorState)
+	const remedy = "The resource was not changed. Plan and apply again: the next plan shows the replacement."
+	at, names := resp.RequiresReplace[0], pathNames(resp.RequiresReplace)
+	switch {
+	case s.HasRefreshed():
+	case inCommand:
+		resp.Diagnostics = []*tfprotov6.Diagnostic{{
+			Severity: tfprotov6.DiagnosticSeverityError, Attribute: at, Summary: "A value that was unknown in the plan forces replacement",
+			Detail: fmt.Sprintf("The plan kept this resource, but the change of %s turned out to force its replacement. %s", names, remedy),
+		}}
+	case noted:
+		resp.Diagnostics = append(resp.Diagnostics, &tfprotov6.Diagnostic{
+			Severity: tfprotov6.DiagnosticSeverityWarning, Attribute: at, Summary: "A value that was unknown in an earlier plan forces replacement",
+			Detail: fmt.Sprintf("That plan kept this resource, but the change of %s forces its replacement. If you are applying that plan, "+
+				"this is why the CLI reports an inconsistent final plan. %s", names, remedy),
+		})
+	}
+}
+
+func pathNames(paths []*tftypes.AttributePath) string {
 	names := make([]string, len(paths))
 	for i, at := range paths {
 		var steps []string
@@ -128,10 +165,5 @@ func unplannedReplacement(paths []*tftypes.AttributePath) *tfprotov6.Diagnostic 
 		}
 		names[i] = strings.Join(steps, ".")
 	}
-	return &tfprotov6.Diagnostic{
-		Severity: tfprotov6.DiagnosticSeverityError, Attribute: paths[0],
-		Summary: "A value that was unknown in the plan forces replacement",
-		Detail: fmt.Sprintf("The plan kept this resource, but the change of %s turned out to force its replacement. The resource was not changed. "+
-			"Plan and apply again: the next plan shows the replacement.", strings.Join(names, ", ")),
-	}
+	return strings.Join(names, ", ")
 }

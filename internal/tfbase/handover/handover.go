@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 )
 
 type (
@@ -45,46 +47,27 @@ type Plan struct {
 	// IsNewTemplate reports whether a configured value is the unknown VMID of a template that this
 	// run creates.
 	IsNewTemplate func(attribute string) bool
-	// Noted reports whether this plan repeats, during the apply, one that had unknown values and
-	// called [Plan.Note]. It is false if that plan ran on another machine.
-	Noted func(fact string) bool
+	// Refreshed is set if the run has refreshed a resource, which an apply never does.
+	Refreshed bool
+	// Stored returns the states of the resources of this type that the CLI has loaded so far. It may be nil.
+	Stored func() []*tfprotov6.DynamicValue
 	// OmitsNullEntries is set if the CLI may crash on a plan that has a null entry in a map of objects.
 	OmitsNullEntries bool
 
-	// Departs is set by a plan whose maps have other keys than the configuration's. The CLI is then
-	// asked to accept it.
+	// Departs is set by a plan whose maps have other keys than the configuration's, or that leaves a
+	// configured value unknown. The CLI is then asked to accept it.
 	Departs bool
 	// NewTemplate is set by a template whose planned vmid is unknown.
 	NewTemplate bool
-	// Notes lists the facts that the resource has passed to [Plan.Note].
-	Notes []string
-
-	verbatim map[string]bool
 }
 
-// Note records a choice that the repeated plan must make too, although it then knows all values.
-func (p *Plan) Note(fact string) {
-	if !slices.Contains(p.Notes, fact) {
-		p.Notes = append(p.Notes, fact)
-	}
-}
-
-// Verbatim reports whether a collection has to be planned as it is configured, even if the state
-// has an equivalent spelling. One with an unknown element is, so the repeated plan may not go back
-// to the state's spelling of its other elements.
-func (p *Plan) Verbatim(at string, partlyUnknown bool) bool {
-	fact := "verbatim " + at
-	if partlyUnknown {
-		p.Note(fact)
-		return true
-	}
-	if _, asked := p.verbatim[at]; !asked {
-		if p.verbatim == nil {
-			p.verbatim = map[string]bool{}
-		}
-		p.verbatim[at] = p.Noted(fact)
-	}
-	return p.verbatim[at]
+// IsStored reports whether the state has a resource of the planned type that matches. Without a
+// refresh, nothing else shows a tainted resource, which the CLI plans as a plain create.
+func (p *Plan) IsStored(like tfsdk.State, matches func(tfsdk.State) bool) bool {
+	return p.Stored != nil && slices.ContainsFunc(p.Stored(), func(encoded *tfprotov6.DynamicValue) bool {
+		raw, err := encoded.Unmarshal(like.Raw.Type())
+		return err == nil && !raw.IsNull() && matches(tfsdk.State{Schema: like.Schema, Raw: raw})
+	})
 }
 
 // WithPlan returns the context for a plan.
@@ -97,6 +80,5 @@ func PlanOf(ctx context.Context) *Plan {
 	if plan, exists := ctx.Value(planKey{}).(*Plan); exists {
 		return plan
 	}
-	never := func(string) bool { return false }
-	return &Plan{IsNewTemplate: never, Noted: never}
+	return &Plan{IsNewTemplate: func(string) bool { return false }}
 }

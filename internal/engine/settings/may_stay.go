@@ -1,0 +1,55 @@
+package settings
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// MayStay reports whether a planned value may turn out to change nothing once all of it is known. It
+// ignores the entries that only the state's maps have, and may err toward true.
+func MayStay(planned, state attr.Value) bool {
+	switch parts := members(planned); {
+	case IsUnknown(planned), IsNull(planned) && IsNull(state):
+		return true
+	case IsNull(planned), IsNull(state):
+		return false
+	case parts != nil:
+		before := members(state)
+		for name, part := range parts {
+			if !MayStay(part, before[name]) {
+				return false
+			}
+		}
+		return true
+	}
+	return containsUnknown(planned) || planned.Equal(state)
+}
+
+// mayStandFor reports whether the state's value may turn out to be another spelling of a configured
+// collection with unknown elements: the state has all that the known ones contain.
+func mayStandFor(f Form, state, config attr.Value) bool {
+	var items func(attr.Value) []string
+	switch f := f.(type) {
+	case TextList:
+		items = f.Spelling.folded
+	case TextSet:
+		items = f.Spelling.folded
+	case Pairs:
+		items = func(value attr.Value) []string { return strings.Split(f.Print(value), "\n") }
+	case Items:
+		items = func(value attr.Value) []string {
+			known := slices.DeleteFunc(elementsOf(value), containsUnknown)
+			return strings.Split(f.Print(types.SetValueMust(f.Typ().(types.SetType).ElemType, known)), "\n")
+		}
+	default:
+		return false // Its values have only one spelling.
+	}
+	had := items(state)
+	return !slices.ContainsFunc(items(config), func(item string) bool {
+		// Most clusters store tags in lower case.
+		return item != "" && !slices.ContainsFunc(had, func(other string) bool { return strings.EqualFold(item, other) })
+	})
+}

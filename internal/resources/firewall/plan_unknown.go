@@ -1,0 +1,68 @@
+package firewall
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+)
+
+// mayKeep returns the attributes that keep the state's spelling if their unknown values turn out
+// unchanged.
+func (d *draft) mayKeep(ctx context.Context, req resource.ModifyPlanRequest) (paths path.Paths) {
+	if req.Config.Raw.IsFullyKnown() {
+		return nil
+	}
+	var best model
+	unchanged := req.Config
+	unchanged.Raw = filledFrom(req.State.Raw, req.Config.Raw)
+	if d.diags.Append(unchanged.Get(ctx, &best)...); d.diags.HasError() {
+		return nil
+	}
+	filled := fields(unchanged.Raw)
+	for name, isSame := range best.ruleset().sameAs(d.before.ruleset()) {
+		if isSame && !d.plan[name].IsFullyKnown() && !d.state[name].IsNull() && !hasNullEntry(filled[name]) {
+			paths.Append(path.Root(name))
+		}
+	}
+	return paths
+}
+
+// filledFrom returns a configured value with the state's values in place of its unknown ones, and
+// null where the state has none.
+func filledFrom(state, config tftypes.Value) tftypes.Value {
+	switch {
+	case config.IsFullyKnown():
+		return config
+	case !config.IsKnown() && state.IsNull():
+		return tftypes.NewValue(config.Type(), nil)
+	case !config.IsKnown():
+		return state
+	}
+	if filled, before := fields(config), fields(state); filled != nil {
+		for name := range filled {
+			filled[name] = filledFrom(before[name], filled[name])
+		}
+		return tftypes.NewValue(config.Type(), filled)
+	}
+	filled, before := items(config), items(state)
+	if _, isSet := config.Type().(tftypes.Set); isSet {
+		isCovered := func(item tftypes.Value) bool { return !item.IsKnown() || slices.ContainsFunc(before, item.Equal) }
+		return tftypes.NewValue(config.Type(), append(slices.DeleteFunc(filled, isCovered), before...))
+	}
+	before = append(before, make([]tftypes.Value, len(filled))...)
+	for i := range filled {
+		filled[i] = filledFrom(before[i], filled[i])
+	}
+	return tftypes.NewValue(config.Type(), filled)
+}
+
+// items returns the elements of a list or set, or nil if it is null.
+func items(collection tftypes.Value) (all []tftypes.Value) {
+	if collection.IsNull() || collection.As(&all) != nil {
+		return nil
+	}
+	return slices.Clone(all)
+}
