@@ -39,6 +39,8 @@ func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 		// TLS between the CLI and a provider that it starts accounts for a quarter of such a run's
 		// cost.
 		Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
+
+		SavedPlansTravel: true,
 	})
 	Must(t, err)
 

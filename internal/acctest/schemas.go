@@ -10,7 +10,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
+	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
@@ -31,6 +33,14 @@ func newInProcess(ctx context.Context, used *usedTypes) tfprotov6.ProviderServer
 	server, _ := provider.Serve(ctx, "test").(rawvalue.Server)
 
 	return inProcess{server, used}
+}
+
+// ConfigureProvider gives the provider the directories that it would have as the workspace's process.
+func (p inProcess) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+	if p.used != nil {
+		ctx = notes.WithStore(ctx, notes.Store{TempDir: cli.TempDirOf(p.used.dir), DataDir: filepath.Join(p.used.dir, ".terraform")})
+	}
+	return p.Server.ConfigureProvider(ctx, req)
 }
 
 // GetProviderSchema implements tfprotov6.ProviderServer.

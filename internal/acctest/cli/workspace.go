@@ -24,6 +24,8 @@ type Workspace struct {
 	output    func(line []byte)
 	translate func(string) string
 	attach    string
+	// travels is [Options.SavedPlansTravel].
+	travels bool
 }
 
 // Options configures a workspace.
@@ -47,6 +49,9 @@ type Options struct {
 	// saves [Workspace.Run] from starting provider processes, which costs more than all their work.
 	// A process is still started if the provider's environment matters.
 	Attach string
+	// SavedPlansTravel gives the workspace its own temporary directory, and applies each saved plan as
+	// another machine would: without the files that the provider has left there and in .terraform.
+	SavedPlansTravel bool
 }
 
 // New prepares a directory. The CLI finds the provider through dev_overrides, so nothing is
@@ -73,13 +78,22 @@ func New(o Options) (*Workspace, error) {
 		return nil, err
 	}
 
+	env := os.Environ()
+	if o.SavedPlansTravel {
+		if err := os.MkdirAll(TempDirOf(o.Dir), 0o750); err != nil {
+			return nil, err
+		}
+		env = append(env, "TMPDIR="+TempDirOf(o.Dir), "PLUGIN_UNIX_SOCKET_DIR="+os.TempDir()) // Socket paths must be short.
+	}
+
 	return &Workspace{
+		travels:   o.SavedPlansTravel,
 		dir:       o.Dir,
 		binary:    o.CLI,
 		output:    o.Output,
 		translate: o.Translate,
 		attach:    o.Attach,
-		env: append(append(os.Environ(), o.Env...),
+		env: append(append(env, o.Env...),
 			"TF_CLI_CONFIG_FILE="+rc, "TF_CLI_ARGS=-no-color", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1"),
 	}, nil
 }
@@ -214,6 +228,9 @@ func (w *Workspace) Start(ctx context.Context, args ...string) (*Process, error)
 }
 
 func (w *Workspace) start(ctx context.Context, env []string, args ...string) (*Process, error) {
+	if err := w.travel(args); err != nil {
+		return nil, err
+	}
 	cmd := exec.CommandContext(ctx, w.binary, args...) //nolint:gosec // The CLI that was chosen for the tests.
 	cmd.Dir = w.dir
 	cmd.Env = env

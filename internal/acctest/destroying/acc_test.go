@@ -13,6 +13,7 @@ import (
 func TestAccConfiguredVMIDAndRefusals(t *testing.T) {
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
+	workspace.StayOnOneMachine() // Only a note keeps the holder from the configured VMID.
 	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
 resource "proxmox_volume" "data" {
   name     = "data"
