@@ -31,7 +31,11 @@ func (w *world) end() {
 		}
 	}
 	for _, v := range w.now.volumes {
-		if uid := uidPattern.FindString(v.ID); v.Content == "iso" && uid != "" && !w.forgotten[uid] {
+		switch uid := uidPattern.FindString(v.ID); {
+		case v.Content != "iso", uid == "", w.forgotten[uid]:
+		case w.excusable[placeOf(v)] == abandonedSeed:
+			w.counts[abandonedSeed]++
+		default:
 			w.fail("the destroy leaves a seed", "%s %s", v.Node, v.ID)
 		}
 	}
@@ -98,8 +102,12 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 				})
 			}
 			isLent := g.kind == "lxc" && isDisk(slot, g.config[slot]) && w.now.in(g, slot).VMID == namesake
-			if isLent && strings.Contains(errors, "startup for container '"+strconv.Itoa(g.vmid)) { // A VM's disk has no file system to mount.
-				do(g, "take the lent disk from", func(o operator) error { return o.configure(params{"protection": "0", "delete": slot}) })
+			if isLent && failedToStart(errors, g) { // A VM's disk has no file system to mount.
+				do(g, "take the lent disk from", func(o operator) error {
+					_ = o.call("PUT", "/cluster/ha/resources/ct:"+strconv.Itoa(g.vmid), params{"state": "disabled"}) // It may have no HA.
+					o.settle()
+					return o.configure(params{"protection": "0", "delete": slot})
+				})
 			}
 		}
 	}
@@ -161,6 +169,12 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 	}
 	return followed
+}
+
+// failedToStart reports whether the errors say that a container did not start, directly or through HA.
+func failedToStart(errors string, g *guest) bool {
+	vmid := strconv.Itoa(g.vmid)
+	return strings.Contains(errors, "startup for container '"+vmid) || strings.Contains(errors, "'ct:"+vmid+"' in error state")
 }
 
 // omitTakenVMIDs lets new guests get a free VMID if an operator's guest has the configured one.

@@ -41,6 +41,7 @@ func (r *run) judge() {
 	r.checkTurns()
 	r.checkGuests()
 	r.checkSeeds()
+	r.findAbandonedSeeds()
 	r.checkCommands()
 	r.checkLeftovers()
 	r.checkMissing()

@@ -42,3 +42,27 @@ func TestKilledReplacementTakesAFixedVMID(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}, Replace: "proxmox_container.c", Troubles: []trouble{{Is: "killed after a call", After: 4}}},
 	}})
 }
+
+func TestRestoredVMDropsTheSeedOfItsBackup(t *testing.T) {
+	const vm, seed = "proxmox_vm.a", `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`
+	for _, newSeed := range []string{"", seed} {
+		r := play(t, history{Version: "9.2", Storage: "local-lvm"}, counts{}, func(w *world) (step, bool) {
+			g := w.now.guestOf(w.state.values(vm))
+			switch len(w.history.Steps) {
+			case 0:
+				return step{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000}`}, {Of: vm, Path: "seed", Value: seed}}}, true
+			case 1:
+				return step{Before: []act{{Do: "back up", On: vm}}}, true
+			case 2:
+				return step{Edits: []edit{{Of: vm, Path: "template"}, {Of: vm, Path: "seed", Value: newSeed}, set(vm, "restore_from", w.now.lastBackup(g))}}, true
+			}
+			if get(w.state.values(vm), "restore_from") == nil || g == nil || !g.running {
+				w.fail("the restored VM does not run", "")
+			}
+			return step{}, false
+		})
+		if r.failure != nil {
+			t.Error(r)
+		}
+	}
+}

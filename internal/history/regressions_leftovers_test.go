@@ -29,3 +29,17 @@ func TestNewVolumeAfterADestroyThatFailedHalfway(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}, Replace: "proxmox_container.c", Troubles: []trouble{{Is: freeLocked, After: 1}}},
 	}})
 }
+
+func TestLeftoversOfATemporaryCloneAreDeleted(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v7"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock", After: 1}}},
+	}})
+}
+
+func TestCloudInitDriveThatAKilledApplyReplacedIsDeleted(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v3\n"}`}}, Troubles: []trouble{{Is: "killed after a call", After: 1}}},
+	}})
+}

@@ -40,3 +40,11 @@ func TestCloudInitDriveIsNotRenamedByAMigration(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}},
 	}})
 }
+
+func TestOldDiskThatIsBeingDeletedIsNoWayBack(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v0"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}}, Between: []act{{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused1"}}},
+	}})
+}

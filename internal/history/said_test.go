@@ -162,7 +162,7 @@ func (p *plan) fateOf(disk int) (deleted, kept bool) {
 			for _, warning := range change.Planning.Warnings() {
 				for _, sentence := range sentenceEnd.Split(warning.Detail, -1) {
 					switch {
-					case !names(sentence, v):
+					case !names(sentence, v), strings.Contains(sentence, "pvesm free"): // That is advice to the user.
 					case saysKept.MatchString(sentence) && !saysDeleted.MatchString(sentence):
 						kept = kept || !p.destroys(address) // The provider is not told of -replace.
 					case saysDeleted.MatchString(warning.Summary + sentence):

@@ -69,6 +69,8 @@ type memory struct {
 	accounted map[place]bool
 	// excusable has the documented limit under which a volume was left, should it stay.
 	excusable map[place]string
+	// uploaded has the seeds that killed applies have uploaded.
+	uploaded map[place]bool
 	// snapshots has the contents that each snapshot saved.
 	snapshots map[snapshotKey][]pvelab.Volume
 	// ranIn has the system disks in which each command was sent.
@@ -137,7 +139,8 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		directory: directory, counts: counted, config: configuration{}, state: state{},
 		memory: memory{
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
-			accounted: map[place]bool{}, excusable: map[place]string{}, snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{},
+			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{},
+			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{},
 		},
 	}
 	if h.Log {

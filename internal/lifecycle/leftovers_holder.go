@@ -117,6 +117,23 @@ func finishHolder(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return t.emptyHolder(ctx, t.guest)
 }
 
+// FinishDestroy deletes the leftovers of a destroyed VM, if the guest that is listed with its VMID is
+// their holder.
+func FinishDestroy(ctx context.Context, c *proxmox.Client, vm proxmox.Guest, listed proxmox.Resource) error {
+	if listed.Name != holderNameOf("", vm.VMID) {
+		return nil
+	}
+	seen, err := c.Gate.Observe(ctx, vm)
+	if err != nil {
+		return err
+	}
+	holder, err := findHolder(ctx, c, vm, seen.Config())
+	if holder == nil {
+		return err
+	}
+	return finishHolder(ctx, c, holder)
+}
+
 // findHolder returns the configuration of the holder of a guest's leftovers, or nil if another
 // guest has the VMID. found is what was read in the guest's place, or nil if that is of the other
 // kind.

@@ -30,6 +30,18 @@ func leftoversIn(known []string) []string {
 	return slices.DeleteFunc(slices.Clone(known), func(each string) bool { return !isLeftover(each) })
 }
 
+// LeftoversOf returns the volumes that a state has as leftovers.
+func LeftoversOf(state settings.Document) []string {
+	_, known := settings.AppliedIn(state)
+	return leftoversIn(known)
+}
+
+// AddLeftover makes the next apply delete a volume of the guest, if it still exists.
+func AddLeftover(state settings.Document, volid string) {
+	applied, known := settings.AppliedIn(state)
+	state.Values[settings.AppliedName] = applied.Value(slices.Compact(slices.Sorted(slices.Values(append(known, volid)))))
+}
+
 // HasLeftovers reports, with a warning, whether a guest that no longer exists must stay in the
 // state because its destroy is not finished. If not, it names the volumes that still have its VMID.
 func (f *Refresh) HasLeftovers(ctx context.Context) bool {
@@ -49,8 +61,7 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 // storagesIn returns the storages of a guest's own volumes. A template's state has no devices,
 // so its storages follow from its settings.
 func (k *Kind) storagesIn(state settings.Document, defaults tfbase.Defaults) (storages []string) {
-	_, known := settings.AppliedIn(state)
-	volids := leftoversIn(known)
+	volids := LeftoversOf(state)
 	for slot, device := range state.Devices() {
 		if value := settings.TextOf(device); k.isVolume(slot, value) {
 			volids = append(volids, codec.VolumeIn(value))
@@ -167,7 +178,7 @@ func (a *Apply) freeLeftovers(ctx context.Context) error {
 
 // saveLeftovers updates the leftovers in the state of an apply that did not write the configuration.
 func (a *Apply) saveLeftovers(state settings.Document) {
-	if _, before := settings.AppliedIn(a.State); !slices.Equal(leftoversIn(before), leftoversIn(a.Known)) {
+	if !slices.Equal(LeftoversOf(a.State), leftoversIn(a.Known)) {
 		state.Values[settings.AppliedName] = a.Applied.Value(a.Known)
 	}
 }

@@ -76,10 +76,13 @@ func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 		if r.Type != string(guestconfig.KindVM) || r.VMID == guest.VMID || !c.VMIDRange().Contains(r.VMID) {
 			continue
 		}
+		clone := proxmox.Guest{Kind: guestconfig.KindVM, VMID: r.VMID, Node: r.Node, UID: records.TemplateCopyUID(guest.UID)}
+		if err := lifecycle.FinishDestroy(ctx, c, clone, r); err != nil {
+			return fmt.Errorf("destroy the temporary clone, VM %d: %w", clone.VMID, err)
+		}
 		if named, err := lifecycle.MayBeNamed(ctx, c, r, records.TemplateCopyName(guest.VMID)); err == nil && !named {
 			continue
 		}
-		clone := proxmox.Guest{Kind: guestconfig.KindVM, VMID: r.VMID, Node: r.Node, UID: records.TemplateCopyUID(guest.UID)}
 		seen, err := lifecycle.AwaitSettled(ctx, c, clone, r.Node)
 		switch {
 		case err != nil:

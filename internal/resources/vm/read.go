@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -48,6 +49,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	readInherited(f, state)
 	readCloudInitDrive(state, f.Inspection.Config)
 	readSeed(ctx, f, state)
+	findReplacedCloudInitDrive(f, state)
 	checkDrives(ctx, f, state)
 	f.Save(ctx, state)
 }
@@ -59,4 +61,14 @@ func shownStatus(status string, d settings.Document) string {
 		return vmsettings.StatusInstalling
 	}
 	return status
+}
+
+// findReplacedCloudInitDrive makes a leftover of the cloud-init drive that a killed apply has replaced
+// with a seed. PVE does not delete it when a running VM's medium changes.
+func findReplacedCloudInitDrive(f *guests.Refresh, state settings.Document) {
+	slot := driveInState(f.State).slot
+	hasNewSeed := settings.IsNull(f.State.Values["seed"]) && !settings.IsNull(state.Values["seed"])
+	if slot != "" && hasNewSeed && driveLocationOf(f.Inspection.Config).slot == "" {
+		guests.AddLeftover(state, codec.VolumeIn(settings.TextOf(f.State.Devices()[slot])))
+	}
 }

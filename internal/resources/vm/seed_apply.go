@@ -31,6 +31,8 @@ type seedWork struct {
 	stateSlot string
 	// emptied lists other drives that had one of the VM's seeds.
 	emptied []string
+	// obsolete lists the drives in which a new VM has inherited a seed that it cannot use.
+	obsolete []string
 	// macs are the MAC addresses that the seed assigns to network devices that do not exist yet.
 	macs map[string]string
 	// bootOrder lists the devices that the VM booted from before the apply, or is nil.
@@ -38,11 +40,14 @@ type seedWork struct {
 }
 
 // placeSeed uploads the planned image before the guest's configuration refers to it.
-func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) error {
+func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (err error) {
 	prior, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
 	a.seed.stateSlot = prior.Slot.ValueString()
 	a.seed.rememberBootOrder(config)
 	wanted, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags)
+	if a.seed.obsolete, err = a.findObsoleteSeeds(ctx, config, ok); err != nil {
+		return err
+	}
 	if !ok {
 		a.seed.saved.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
 		return nil
@@ -96,6 +101,9 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	if own := seedDrives(guests.EffectiveValues(config), a.Guest.UID, a.Managed); len(own) > 0 {
 		return own[0] // An apply that failed has inserted it.
 	}
+	if len(a.seed.obsolete) > 0 {
+		return a.seed.obsolete[0]
+	}
 	for slot, drive := range drives {
 		if _, configured := images[slot]; drive.IsCloudInit() && !configured {
 			return slot
@@ -142,6 +150,9 @@ func newMAC() string {
 // attachSeed inserts the seed into its drive, and ejects one that is no longer wanted. actual
 // contains the current values, and now the desired ones.
 func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
+	for _, slot := range a.seed.obsolete {
+		now[slot] = vmsettings.EmptyDrive
+	}
 	if a.LeavesAttribute("seed") {
 		return nil
 	}
