@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -123,6 +124,9 @@ func (l *Lab) generateImage(g *guest) error {
 			return err
 		}
 	}
+	if err := l.recreateCloudInitVolume(g); err != nil {
+		return err
+	}
 	g.imageValues, g.imageAdded = guestConfig{}, map[string]bool{}
 	g.image = guestConfig{"name": g.name()}
 	for key, value := range g.conf {
@@ -131,6 +135,22 @@ func (l *Lab) generateImage(g *guest) error {
 		}
 	}
 	return nil
+}
+
+// recreateCloudInitVolume allocates the volume of a cloud-init drive if it is missing, as after a
+// rollback to a time before the drive was removed.
+func (l *Lab) recreateCloudInitVolume(g *guest) error {
+	volid := guestconf.ParseDrive(g.conf[g.conf.cloudInitSlot("")]).File()
+	storageID, name, isVolume := guestconf.VolumeParts(volid)
+	if _, missing := l.volume(g.node, volid); !isVolume || missing == nil {
+		return nil
+	}
+	s, err := l.storage(g.node, storageID)
+	if err != nil {
+		return err
+	}
+	_, err = s.alloc(g.node, g.vmid, orDefault(strings.TrimPrefix(path.Ext(name), "."), "raw"), path.Base(name), cloudInitDiskSize)
+	return err
 }
 
 // bootSystem boots the guest OS, which reads its drives. A reset does not regenerate the cloud-init

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab"
 )
 
 // attempts is how many undisturbed runs may be needed.
@@ -159,7 +161,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 		if strings.Contains(errors, "unknown_disks") {
 			for _, slot := range slices.Concat(g.unused(), g.disks()) {
-				if v := w.now.in(g, slot); v.ID != "" && names(errors, v) {
+				if names(errors, pvelab.Volume{ID: volumeIn(g.config[slot])}) || names(errors, pvelab.Volume{ID: volumeIn(g.current[slot])}) {
 					do(g, "delete "+slot+" of", func(o operator) error { return o.deleteDisk(slot) })
 				}
 			}

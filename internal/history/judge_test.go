@@ -142,6 +142,9 @@ func (r *run) checkTurns() {
 // checkDevices checks that a device changes only if the plan changes its slot, and the slot still
 // has the device that the plan showed.
 func (r *run) checkDevices(s said, before, after *guest) {
+	if get(s.Before, "devices") == nil && s.changes("provisioned") {
+		return // The guest was never read, and all that it has is from its creation.
+	}
 	slots := slices.Concat(keys(before.config), keys(after.config))
 	for _, slot := range slots {
 		var changed, isOther bool

@@ -66,3 +66,10 @@ func TestRestoredVMDropsTheSeedOfItsBackup(t *testing.T) {
 		}
 	}
 }
+
+func TestReinstallAddsAnInterfaceWithItsDefaults(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}, {Of: "proxmox_container.c", Path: "network.net1", Value: `{"bridge":"vmbr0"}`}}},
+	}})
+}

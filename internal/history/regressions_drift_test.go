@@ -40,3 +40,10 @@ func TestFailedHAMigrationCanBeRepeated(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}}, Troubles: []trouble{{Is: "a task fails"}}},
 	}})
 }
+
+func TestRollbackToARemovedCloudInitDrive(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_snapshot.a", Value: `{"name":"before","vmid":"${proxmox_vm.a.vmid}"}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"running"`}}, RollBack: "proxmox_vm.a"},
+	}})
+}

@@ -48,3 +48,11 @@ func TestOldDiskThatIsBeingDeletedIsNoWayBack(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}}, Between: []act{{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused1"}}},
 	}})
 }
+
+func TestUnfinishedReinstallKeepsNoSlotThatNeverExisted(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp1"]`}}},
+	}})
+}

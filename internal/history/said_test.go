@@ -143,7 +143,7 @@ var (
 
 // names reports whether a text has a volume's id.
 func names(text string, v pvelab.Volume) bool {
-	for rest := text; strings.Contains(rest, v.ID); {
+	for rest := text; v.ID != "" && strings.Contains(rest, v.ID); {
 		if _, rest, _ = strings.Cut(rest, v.ID); rest == "" || rest[0] < '0' || rest[0] > '9' {
 			return true
 		}

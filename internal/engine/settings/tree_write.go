@@ -95,6 +95,9 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	if s.Source != Configured && s.Source != Required || w.Unchanged.Has(at) {
 		return
 	}
+	if IsUnknown(config) {
+		return // A new device keeps its initial value.
+	}
 	isConfigured := !IsNull(config)
 	if !isConfigured && (!w.Applied.Has(at) || s.Kept) {
 		return

@@ -281,7 +281,7 @@ func (d *containerDraft) checkKept() {
 		case !listed:
 			d.Diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
 		case d.Device(slot) == "":
-			d.Diags.AddAttributeError(here, slot+" in reinstall.keep does not exist", "The container has no volume in that slot. Remove the slot from reinstall.keep.")
+			d.rejectMissingKept(slot)
 		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.VMID()):
 		case codec.ParseMount(d.Device(slot)).IsDirectorySubvolume():
 			d.Diags.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
@@ -316,3 +316,8 @@ func unwritable(c *guests.Checker, config *guestconfig.Config) []string {
 
 // knownSlots returns the slots of the volumes that may be destroyed or are kept.
 func (d *containerDraft) knownSlots() []string { return withConfigured(d.Known, d.Config, d.Plan) }
+
+func (d *containerDraft) rejectMissingKept(slot string) {
+	d.Diags.AddAttributeError(settings.At("reinstall").AtName("keep"), slot+" in reinstall.keep does not exist",
+		"The container has no volume in that slot. Remove the slot from reinstall.keep.")
+}

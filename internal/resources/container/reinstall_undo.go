@@ -30,6 +30,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	if !d.hasHolder {
 		d.planReturn(ctx)
 	}
+	d.checkStillKept(holders)
 	if len(holders) != 1 || !d.isReverted(holders[0]) {
 		return
 	}
@@ -47,6 +48,18 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be finished",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
 				"The container is created from the configured template, with its kept volumes.", guest.VMID))
+	}
+}
+
+// checkStillKept rejects a slot that was added to reinstall.keep while the reinstall was unfinished,
+// if the old container had nothing there.
+func (d *containerDraft) checkStillKept(holders []ctreinstall.Holder) {
+	for _, holder := range holders {
+		for _, slot := range keptSlots(d.Plan) {
+			if holder.OldConfig != nil && slot != "" && holder.OldConfig[slot] == "" && d.Device(slot) == "" {
+				d.rejectMissingKept(slot)
+			}
+		}
 	}
 }
 

@@ -70,7 +70,8 @@ func saveReinstallPrivate(ctx context.Context, f *guests.Refresh) {
 	if inProgress || vmreinstall.HasStaged(f.Inspection.Config) {
 		saved := reinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
 		saved.Detached, saved.Stopped, saved.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == records.SwapKept
-		if swap.CanReturn(f.Inspection.Config) {
+		isBeingDeleted := slices.ContainsFunc(guests.LeftoversOf(f.State), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
+		if swap.CanReturn(f.Inspection.Config) && !isBeingDeleted {
 			saved.From = swap.From
 		}
 		tfbase.SetPrivate(ctx, f.Private, privateReinstall, saved, f.Diags)
@@ -264,7 +265,10 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	if swap, _ := vmreinstall.SwapOf(d.vm); d.Decided.RestoresOldDisks {
 		d.sources, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.sources, func(slot, volid string) bool { return d.vm.Volumes()[slot] == volid })
-		return true
+		if len(d.sources) == 0 {
+			d.Diags.AddError(fmt.Sprintf("Cannot give VM %d its old disks back", vmid), "They were deleted or attached after the last refresh. Nothing was changed. Plan again.")
+		}
+		return len(d.sources) > 0
 	}
 	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !isUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
 		!slices.Contains(slices.Collect(maps.Values(configuredImages(d.Config))), "") && !slices.Contains(keptDisks(d.Plan), "") &&
