@@ -153,3 +153,15 @@ func TestTemporaryCloneIsFoundAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestCopyDoesNotCountForPlacement(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, newLab(t), "proxmox_vm", 1, spread(object{"allowed_nodes": []any{"pve1", "pve2"}}))
+	free := map[any]string{"pve1": "pve2", "pve2": "pve1"}[f.members[0].State["node"]]
+	for vmid := firstVMID + 50; vmid < firstVMID+52; vmid++ {
+		protocol.Must(t, f.lab.Hand.Clone(t.Context(), firstVMID, vmid, "copy", byhand.Params{"full": 1, "target": free}))
+	}
+	f.members = append(f.members, f.lab.Manage(t, "proxmox_vm"))
+	f.mustApply(t, nil)
+	f.members[1].State.Want(t, object{"node": free})
+}

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/rolling"
 )
 
 // members counts the members of an anti-affinity group on each node, with those that this run creates.
@@ -20,7 +21,11 @@ func (p *Run) members(ctx context.Context, client *proxmox.Client, group string)
 	}
 	listed, err := client.View.Guests(ctx)
 	for _, guest := range listed {
-		if IsMember(client, guest, group) && !p.vmids[guest.VMID] {
+		if !IsMember(client, guest, group) || p.vmids[guest.VMID] {
+			continue
+		}
+		// Only stopped guests are read, which most copies and few members are.
+		if guest.Status == proxmox.StatusRunning || !rolling.IsCopy(ctx, client, rolling.GuestOf(guest)) {
 			counts[guest.Node]++
 		}
 	}
