@@ -55,3 +55,15 @@ func TestCommandIsResentOnlyIfUnrouted(t *testing.T) {
 		}
 	}
 }
+
+// TestResponsesFitTheLargestDataOfAGuest checks the limits for streams of 16 MiB of control characters.
+func TestResponsesFitTheLargestDataOfAGuest(t *testing.T) {
+	t.Parallel()
+	const stream = len(`\u0000`) * 16 << 20
+	for call, fits := range map[string]bool{"file-read": true, "exec-status": true, "network-get-interfaces": false} {
+		req := httptest.NewRequest(http.MethodGet, apiPrefix+"/nodes/pve1/qemu/100/agent/"+call, nil)
+		if limit := responseLimit(req); limit > 2*stream != fits {
+			t.Errorf("%s: the limit is %d, want two streams to fit: %t", call, limit, fits)
+		}
+	}
+}

@@ -26,18 +26,14 @@ func TestMissingProgramIsNotStarted(t *testing.T) {
 	})
 }
 
-// TestBinaryDataOfAGuest reads zeros, each of which takes six bytes in PVE's response.
-func TestBinaryDataOfAGuest(t *testing.T) {
+// TestBinaryFileOfAGuest reads zeros, each of which takes six bytes in PVE's response.
+func TestBinaryFileOfAGuest(t *testing.T) {
 	t.Parallel()
 
 	f := newFixture(t, "8.4") // It cannot send a file in base64 or in parts.
-	succeeds(t, f.command.Run(t, step{Config: object{"vmid": 20000, "command": []any{"head", "-c", "6000000", "/dev/zero"}}}), protocol.Create)
-	if output, _ := f.command.State["stdout"].(string); output != strings.Repeat("\x00", 6000000) {
-		t.Errorf("the output has %d bytes, want 6000000 zeros", len(output))
-	}
-	f.InvokeAction(t, kind, object{"vmid": 20000, "command": []any{"sh", "-c", "head -c 16777215 /dev/zero >/tmp/data"}})
+	f.InvokeAction(t, kind, object{"vmid": 20000, "command": []any{"sh", "-c", "head -c 6000000 /dev/zero >/tmp/data"}})
 	file, said := f.ReadDataSource(t, "proxmox_guest_file", object{"vmid": 20000, "path": "/tmp/data"})
-	if encoded, _ := file["content_base64"].(string); encoded != strings.Repeat("A", 16777215/3*4) {
-		t.Errorf("the largest file has %d characters in base64: %s", len(encoded), said)
+	if encoded, _ := file["content_base64"].(string); encoded != strings.Repeat("A", 6000000/3*4) {
+		t.Errorf("the file has %d characters in base64: %s", len(encoded), said)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -47,4 +48,31 @@ resource "proxmox_vm" "test" {
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	checkNoOrphanedVolumes(t, target)
+}
+
+// TestAccTemplate_correctedAfterInterrupt interrupts a build, as someone does who sees a mistake, and
+// corrects its user data.
+func TestAccTemplate_correctedAfterInterrupt(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
+	storage, workspace := target.SeedStorage(t), target.Workspace(t)
+	seeds := len(target.Images(t, storage))
+	write := func(file string) {
+		acctest.Must(t, workspace.Write(golden(t, target, "acc-corrected", fmt.Sprintf(`
+  customize = { storage = %q, user_data = "#cloud-config\nruncmd: [touch /etc/%s]\n" }
+  lifecycle { create_before_destroy = true }`, storage, file))))
+	}
+	write("wrong")
+	if _, stopped := target.StopAt(t, workspace, proxy.Fault{Path: proxy.Polls("qmstart")}, (*cli.Process).Interrupt, applyArgs...); !stopped {
+		t.Fatal("the VM was not started")
+	}
+	target.Settle(t)
+	interrupted := target.One(t, "acc-corrected").VMID
+
+	write("right")
+	acctest.MustRun(t, workspace, applyArgs...)
+	if built := target.One(t, "acc-corrected").VMID; built == interrupted || len(target.Images(t, storage)) != seeds {
+		t.Errorf("VM %d is left, or its seed", interrupted)
+	}
+	acctest.MustRun(t, workspace, destroyArgs...)
 }
