@@ -24,6 +24,11 @@ var ElementType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"mac": types.StringType, InterfaceName: types.StringType, "ipv4": types.ListType{ElemType: types.StringType}, "ipv6": types.ListType{ElemType: types.StringType},
 }}
 
+// UnknownElement is the planned element of a network device that is added.
+var UnknownElement = types.ObjectValueMust(ElementType.AttrTypes, map[string]attr.Value{
+	"mac": types.StringUnknown(), InterfaceName: types.StringUnknown(), "ipv4": types.ListUnknown(types.StringType), "ipv6": types.ListUnknown(types.StringType),
+})
+
 // Settle fills in the unknown values of the planned devices. It adds no devices, because
 // the CLI would reject them.
 func Settle(planned, actual map[string]attr.Value) map[string]attr.Value {

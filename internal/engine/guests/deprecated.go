@@ -21,7 +21,13 @@ func (d *Draft) planDeprecated() {
 	isOpen := func(slot, name string) bool {
 		return d.Plan.Values["addresses"].IsUnknown() || settings.IsUnknown(settings.Fields(addresses[slot])[name])
 	}
-	if slices.ContainsFunc(append(guestnet.SortedSlots(addresses), ""), func(slot string) bool { return isOpen(slot, "mac") }) {
+	switch macs := macsIn(addresses); {
+	case d.Plan.Values["addresses"].IsUnknown():
+		d.Plan.SetUnknown(guestschema.MACAddressesName)
+	case macs.Equal(macsIn(d.State.Addresses())):
+	case settings.IsKnown(d.State.Values[guestschema.MACAddressesName]):
+		d.Plan.Values[guestschema.MACAddressesName] = macs
+	default:
 		d.Plan.SetUnknown(guestschema.MACAddressesName)
 	}
 	d.Kind.mapNetwork(d.Plan, d.Config.Values["network"], func(slot, family string, planned attr.Value) attr.Value {
@@ -32,18 +38,26 @@ func (d *Draft) planDeprecated() {
 	})
 }
 
+// macsIn returns the value of mac_addresses for the elements of "addresses".
+func macsIn(addresses map[string]attr.Value) attr.Value {
+	macs := map[string]attr.Value{}
+	for slot, device := range addresses {
+		macs[slot] = settings.Fields(device)["mac"]
+		if settings.IsNull(macs[slot]) {
+			macs[slot] = types.StringValue("")
+		}
+	}
+	return types.MapValueMust(types.StringType, macs)
+}
+
 // reportDeprecated copies "addresses" into a state's deprecated attributes. After an apply, planned
 // is the plan of "network", whose known values are kept. A refresh passes nil.
 func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 	settle := planned != nil
-	if !settle || state.Values[guestschema.MACAddressesName].IsUnknown() {
-		macs := map[string]attr.Value{}
-		for slot, mac := range guestnet.MACs(state) {
-			macs[slot] = types.StringValue(mac)
-		}
-		state.Values[guestschema.MACAddressesName] = types.MapValueMust(types.StringType, macs)
-	}
 	addresses := state.Addresses()
+	if !settle || hasUnknownEntry(state.Values[guestschema.MACAddressesName]) {
+		state.Values[guestschema.MACAddressesName] = macsIn(addresses)
+	}
 	k.mapNetwork(state, nil, func(slot, family string, prior attr.Value) attr.Value {
 		isPlanned := settings.IsKnown(prior) || settings.IsKnown(planned)
 		if settle && !prior.IsUnknown() && isPlanned {

@@ -15,11 +15,15 @@ import (
 // planAddresses marks the addresses that may change as unknown: those of all network devices if the
 // power state changes.
 func (d *Draft) planAddresses() {
-	if d.nicsChange() {
+	devices, changed := d.Plan.Addresses(), d.nicsChange()
+	if changed && (devices == nil || d.HasUnknown("network")) {
 		d.Plan.SetUnknown(addressAttributes...)
 		return
 	}
-	starts, devices, changed := d.changesPower() || d.reinstallChangesPower(), d.Plan.Addresses(), false
+	for _, slot := range Removed("network", d.Applied, d.Config) {
+		delete(devices, slot)
+	}
+	starts := d.changesPower() || d.reinstallChangesPower()
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), guestnet.Families
 		reconfigured := d.changesCloudInitOf(slot)
@@ -45,6 +49,11 @@ func (d *Draft) planAddresses() {
 	}
 	if !changed {
 		return
+	}
+	for slot := range d.Plan.Network() {
+		if devices[slot] == nil {
+			devices[slot] = guestnet.UnknownElement
+		}
 	}
 	d.Plan.SetUnknown("addresses_stale")
 	d.Plan.Values["addresses"] = types.MapValueMust(guestnet.ElementType, devices)

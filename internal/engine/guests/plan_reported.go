@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -29,11 +28,9 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	if waitsForBoot || len(d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
 		d.Plan.SetUnknown("reboot_required")
 	}
-	if slices.ContainsFunc(d.Kind.Table.Groups, d.changesDevices) {
-		d.planDevices()
-	}
+	d.planDevices()
 	if d.Moves() {
-		d.setDevicesUnknown(slices.Collect(maps.Keys(d.Plan.Devices()))...)
+		d.SetDevicesUnknown(slices.Collect(maps.Keys(d.Plan.Devices()))...)
 		d.Plan.SetUnknown("status")
 	}
 	if d.changesPower() {
@@ -72,7 +69,7 @@ func (d *Draft) planReinstalled() {
 	for slot, device := range d.State.Devices() {
 		mayBeReplaced := effects.IsUnknown() && d.Kind.isVolume(slot, settings.TextOf(device))
 		if mayBeReplaced || settings.TextOf(settings.Entries(effects)[slot]) == "replaced" {
-			d.setDevicesUnknown(slot)
+			d.SetDevicesUnknown(slot)
 		}
 	}
 }
@@ -96,80 +93,6 @@ func (d *Draft) PlanApplied() {
 	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.appliedAfter(), d.Applied) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
-}
-
-// changesDevices reports whether a group changes what "devices" shows.
-func (d *Draft) changesDevices(g *settings.Group) bool { return g.InDevices && d.Differs(g.Name) }
-
-// planDevices marks the changed devices as unknown. It marks the whole map only if devices are
-// removed or the affected slots cannot be determined, because the CLI displays that as if every
-// device were removed.
-func (d *Draft) planDevices() {
-	prior := d.State.Devices()
-	var changed []string
-	for _, g := range d.Kind.Table.Groups {
-		if !d.changesDevices(g) {
-			continue
-		}
-		before, after := settings.Entries(d.State.Values[g.Name]), settings.Entries(d.Plan.Values[g.Name])
-		for slot := range before {
-			if _, stays := after[slot]; !stays && d.Applied.Has(settings.At(g.Name).AtMapKey(slot)) {
-				d.Plan.SetUnknown("devices")
-				return
-			}
-		}
-		for slot, device := range after {
-			if !device.Equal(before[slot]) {
-				changed = append(changed, slot)
-			}
-		}
-		single := g.Device
-		if g.Slots == nil && single == "" {
-			single = CloudInitDrive(prior)
-		}
-		switch {
-		case hasUnknownEntry(d.Plan.Values[g.Name]): // It may turn out to be null.
-			d.Plan.SetUnknown("devices")
-			return
-		case after != nil:
-		case single != "" && settings.IsKnown(d.Plan.Values[g.Name]):
-			changed = append(changed, single)
-		default:
-			d.Plan.SetUnknown("devices")
-			return
-		}
-	}
-	for slot := range prior {
-		if isDetached(slot) { // It may be attached again.
-			d.Plan.SetUnknown("devices")
-			return
-		}
-	}
-	d.setDevicesUnknown(changed...)
-}
-
-// CloudInitDrive returns the slot of PVE's cloud-init drive, or "".
-func CloudInitDrive(devices map[string]attr.Value) string {
-	for slot, device := range devices {
-		if drive, err := codec.ParseDisk(settings.TextOf(device)); err == nil && drive.IsCloudInit() {
-			return slot
-		}
-	}
-	return ""
-}
-
-// setDevicesUnknown marks devices as unknown.
-func (d *Draft) setDevicesUnknown(slots ...string) {
-	planned := d.Plan.Values["devices"]
-	if !settings.IsKnown(planned) {
-		d.Plan.SetUnknown("devices")
-		return
-	}
-	devices := settings.Entries(planned)
-	for _, slot := range slots {
-		devices[slot] = types.StringUnknown()
-	}
-	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
 }
 
 // nicsChange reports whether a network device is added or removed.

@@ -60,7 +60,7 @@ func (a Applied) IsUnmarkedEmptySlot(at path.Path) bool {
 // with the guest.
 func AppliedIn(state Document) (applied Applied, volumes []string) {
 	applied = Applied{}
-	for _, each := range strings.Fields(state.Text(AppliedName)) {
+	for _, each := range expand(state.Text(AppliedName)) {
 		if slot, isVolume := strings.CutPrefix(each, volumeMark); isVolume {
 			volumes = append(volumes, slot)
 		} else {
@@ -76,7 +76,7 @@ func (a Applied) Value(volumes []string) attr.Value {
 	for _, slot := range slices.Sorted(slices.Values(volumes)) {
 		all = append(all, volumeMark+slot)
 	}
-	return types.StringValue(strings.Join(all, " "))
+	return types.StringValue(abbreviate(all))
 }
 
 // ConfiguredPaths returns the paths that are set in a configuration.

@@ -96,6 +96,11 @@ func valueOf(typ attr.Type, raw any) attr.Value {
 	return value
 }
 
+// UnknownLike returns an unknown value of another's type.
+func UnknownLike(value attr.Value) attr.Value {
+	return valueOf(value.Type(context.Background()), tftypes.UnknownValue)
+}
+
 // Save writes the document to a response's plan or state, which supplies the type.
 func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagnostics) {
 	if d.loaded != nil && maps.EqualFunc(d.loaded, d.Values, attr.Value.Equal) {
@@ -129,9 +134,10 @@ func (d Document) Object() attr.Value {
 }
 
 // IsFullyKnown reports whether the document contains no unknown value.
-func (d Document) IsFullyKnown() bool { return isFullyKnown(d.Object()) }
+func (d Document) IsFullyKnown() bool { return IsFullyKnown(d.Object()) }
 
-func isFullyKnown(value attr.Value) bool {
+// IsFullyKnown reports whether a value contains no unknown value.
+func IsFullyKnown(value attr.Value) bool {
 	if value.IsNull() || value.IsUnknown() {
 		return value.IsNull()
 	}
@@ -141,7 +147,7 @@ func isFullyKnown(value attr.Value) bool {
 		return err == nil && raw.IsFullyKnown()
 	}
 	for _, member := range all {
-		if !isFullyKnown(member) {
+		if !IsFullyKnown(member) {
 			return false
 		}
 	}

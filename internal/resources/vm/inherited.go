@@ -3,6 +3,7 @@ package vm
 import (
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -29,32 +30,62 @@ func effectiveAttribute() schema.Attribute {
 
 // Report plans the VM-specific attributes that are reported even if they are not configured.
 func (d *vmDraft) Report() {
-	changesExisting := d.State.Exists() && d.changesEffective()
-	if d.Unfinished() || changesExisting {
+	switch {
+	case d.Unfinished():
 		d.Plan.SetUnknown(effectiveName)
+	case d.State.Exists() && d.Differs(vmsettings.CloudInitGroup.Name):
+		d.planEffective()
 	}
 	if d.Creates() && d.Defaults.ReportInherited && settings.IsNull(d.Plan.Values["storage"]) {
 		d.Plan.SetUnknown("storage")
 	}
 }
 
-// changesEffective reports whether cloud_init changes in more than the location of its drive.
-func (d *vmDraft) changesEffective() bool {
-	planned, prior := settings.Fields(d.Plan.Values[vmsettings.CloudInitGroup.Name]), settings.Fields(d.State.Values[vmsettings.CloudInitGroup.Name])
-	if planned == nil || prior == nil {
-		return d.Differs(vmsettings.CloudInitGroup.Name)
+// planEffective plans what a change of cloud_init changes in cloud_init_effective. The CLI displays an
+// unknown object as if all its values were removed, so as little as possible is unknown.
+func (d *vmDraft) planEffective() {
+	name := vmsettings.CloudInitGroup.Name
+	effective := settings.Fields(d.State.Values[effectiveName])
+	if effective == nil || d.Plan.Values[name].IsUnknown() {
+		d.Plan.SetUnknown(effectiveName)
+		return
 	}
-	for name := range effectiveGroup.ObjectType().AttrTypes {
-		if !planned[name].Equal(prior[name]) {
-			return true
+	planned, prior, predicted := settings.Fields(d.Plan.Values[name]), settings.Fields(d.State.Values[name]), d.predictEffective()
+	for attribute, value := range effective {
+		switch want := planned[attribute]; {
+		case settings.IsSame(want, prior[attribute]):
+		case predicted == nil, want != nil && !settings.IsFullyKnown(want):
+			effective[attribute] = settings.UnknownLike(value)
+		default:
+			effective[attribute] = predicted[attribute]
 		}
 	}
-	return false
+	d.Plan.Values[effectiveName] = effectiveGroup.Object(effective)
+}
+
+// predictEffective writes the plan over the state's effective values as the apply would, and reads the
+// result. It uses nothing from the cluster, so the plan that the apply repeats predicts the same. It
+// returns nil if that fails.
+func (d *vmDraft) predictEffective() map[string]attr.Value {
+	g, prior := vmsettings.CloudInitGroup, d.State.Values[effectiveName]
+	w := &settings.Writer{Desired: map[string]string{}}
+	w.Object(g, settings.At(g.Name), "", prior, prior)
+	w.Applied = d.Applied
+	w.Object(g, settings.At(g.Name), "", d.Config.Values[g.Name], d.Plan.Values[g.Name])
+	if len(w.Problems) > 0 {
+		return nil
+	}
+	return settings.Fields(effectiveIn(w.Update().Set))
+}
+
+// effectiveIn returns cloud_init_effective for the values of a VM's configuration.
+func effectiveIn(values map[string]string) attr.Value {
+	return (&settings.Reader{Values: values, Purpose: settings.Importing}).Object(effectiveGroup, "", nil)
 }
 
 // reportEffective sets cloud_init_effective.
 func reportEffective(state settings.Document, config *guestconfig.Config) {
-	state.Values[effectiveName] = (&settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing}).Object(effectiveGroup, "", nil)
+	state.Values[effectiveName] = effectiveIn(guests.EffectiveValues(config))
 }
 
 // readInherited refreshes the VM-specific attributes that are reported even if they are not
@@ -87,11 +118,21 @@ func importedOnly(state settings.Document) bool {
 
 // saveInherited sets the values that [vmDraft.Report] left unknown.
 func (a *vmApply) saveInherited(state settings.Document) {
-	if a.Latest == nil {
-		return
+	planned := settings.Fields(state.Values[effectiveName])
+	actual := settings.Fields(a.State.Values[effectiveName])
+	if a.Latest != nil {
+		guests.SetIfUnknown(state, "storage", bootStorage(a.Latest))
+		actual = settings.Fields(effectiveIn(guests.EffectiveValues(a.Latest)))
 	}
-	guests.SetIfUnknown(state, "storage", bootStorage(a.Latest))
-	if state.Values[effectiveName].IsUnknown() {
+	switch {
+	case planned != nil:
+		for name, value := range planned {
+			if value.IsUnknown() {
+				planned[name] = actual[name]
+			}
+		}
+		state.Values[effectiveName] = effectiveGroup.Object(planned)
+	case a.Latest != nil && state.Values[effectiveName].IsUnknown():
 		reportEffective(state, a.Latest)
 	}
 }

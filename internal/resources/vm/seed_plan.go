@@ -9,6 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 )
 
@@ -23,9 +25,29 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 	if d.Creates() || !d.Differs("seed") {
 		return
 	}
-	d.Plan.SetUnknown("devices", "reboot_required")
+	d.Plan.SetUnknown("reboot_required")
+	d.planSeedDevices()
 	if d.seedNeedsDrive() {
 		d.AddsDrive = "a drive for the seed"
+	}
+}
+
+// planSeedDevices marks the devices that a changed seed affects as unknown: if it keeps its drive, only
+// the drives that may contain a seed.
+func (d *vmDraft) planSeedDevices() {
+	slot := settings.TextOf(d.State.Seed()["slot"])
+	keepsDrive := d.Device(slot) != "" && settings.TextOf(d.Plan.Seed()["slot"]) == slot
+	if !keepsDrive || driveInState(d.State).slot != "" {
+		d.Plan.SetUnknown("devices")
+		return
+	}
+	d.SetDevicesUnknown(slot)
+	for other := range d.State.Devices() {
+		device := d.Device(other)
+		hasImage := guestconfig.DiskSlots.Has(other) && vmsettings.IsDrive(device) && !hasNoMedium(device)
+		if hasImage && d.Config.CDROMs()[other] == nil {
+			d.SetDevicesUnknown(other)
+		}
 	}
 }
 

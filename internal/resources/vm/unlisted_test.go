@@ -76,7 +76,7 @@ func TestDeviceOfAnEarlierNullEntryStays(t *testing.T) {
 		return protocol.Step{Config: config(block{"serial": entries, "description": description})}
 	}
 	d.run(t, serial(block{"serial1": block{}}, "one"))
-	earlier := d.State.With(t, "applied", strings.Replace(d.State["applied"].(string), ` serial["serial1"]{}`, "", 1))
+	earlier := d.State.With(t, "applied", `description name serial["serial1"] volume:scsi0`)
 	stored, err := json.Marshal(earlier)
 	protocol.Must(t, err)
 	d.Resource, _ = d.lab.Open(t, "proxmox_vm", string(stored))

@@ -1,0 +1,88 @@
+package vm_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// wantPredicted applies a step, and checks that the plan knew the attributes as a refresh then finds them.
+func (d *device) wantPredicted(t *testing.T, config block, names ...string) {
+	t.Helper()
+	saved := d.run(t, protocol.Step{Config: config})
+	d.refreshed(t)
+	for _, name := range names {
+		if planned, actual := fmt.Sprint(saved.After[name]), fmt.Sprint(d.State[name]); planned != actual {
+			t.Errorf("%s is planned as\n%s, and is then\n%s", name, planned, actual)
+		}
+	}
+}
+
+func withIPv4(address block) block { return block{"net0": block{"ipv4": address}} }
+
+func TestPlanPredictsEffectiveCloudInit(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, config(nil))
+	for _, cloudInit := range []any{
+		block{"user": "one", "interfaces": withIPv4(block{"address": "192.0.2.7/24", "gateway": "192.0.2.1"})},
+		block{"user": "two", "ssh_keys": []any{"# Mine\n" + vmKey(1) + "\n\n" + vmKey(2) + "\n"}, "interfaces": withIPv4(block{"method": "dhcp"})},
+		block{"upgrade": false, "dns": block{"servers": []any{"192.0.2.53"}}, "interfaces": block{"net0": block{"ipv6": block{"method": "auto"}}}},
+		block{"type": "nocloud", "ssh_keys": []any{}, "dns": block{"domain": "example.org"}, "interfaces": block{"net0": block{}}},
+		nil,
+	} {
+		d.wantPredicted(t, config(block{"cloud_init": cloudInit}), "cloud_init_effective", "devices")
+	}
+}
+
+func vmKey(n int) string {
+	return fmt.Sprintf("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4%d key", n)
+}
+
+func TestEffectiveCloudInitWithUnknownValueAndDrift(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	with := func(user, domain string) block {
+		return config(block{"cloud_init": block{"user": user, "dns": block{"domain": domain}, "ssh_keys": []any{vmKey(1)}}})
+	}
+	d.apply(t, with("one", "one.example"))
+	saved := d.Save(t, protocol.Step{Config: with("two", "two.example"), Unknown: []string{"cloud_init.user"}})
+	saved.After.At(t, "cloud_init_effective").Want(t, block{"user": protocol.Unknown, "ssh_keys": []any{vmKey(1)}})
+	d.byHand(t, byhand.Params{"nameserver": "192.0.2.53"})
+	saved.Apply(t)
+	if len(saved.Applying.Errors()) > 0 {
+		t.Fatal(saved.Applying)
+	}
+	d.State.At(t, "cloud_init_effective").Want(t, block{"user": "two", "dns": block{"domain": "two.example", "servers": nil}})
+	d.refreshed(t)
+	d.State.At(t, "cloud_init_effective", "dns").Want(t, block{"servers": []any{"192.0.2.53"}})
+}
+
+func TestOtherDevicesStayKnown(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	nic := block{"bridge": "vmbr0"}
+	d.apply(t, config(block{"network": block{"net0": nic}, "disks": block{"scsi1": block{"size_gib": 1}}}))
+	protocol.Must(t, d.applyWithoutErrors(t, config(block{"network": block{"net0": nic}})))
+	unused := d.unusedSlot(t)
+
+	disks := block{"scsi0": block{"size_gib": 30}}
+	added := d.run(t, protocol.Step{Config: config(block{"network": block{"net0": nic, "net1": nic}, "disks": disks})})
+	want := []string{"addresses.net1", "devices.net1", "devices.scsi0", "mac_addresses.net1"}
+	var got []string
+	for _, name := range []string{"addresses", "devices", "mac_addresses"} {
+		before, after := added.Before.At(t, name), added.After.At(t, name)
+		for _, slot := range []string{"net0", "net1", "scsi0", unused} {
+			if fmt.Sprint(before[slot]) != fmt.Sprint(after[slot]) {
+				got = append(got, name+"."+slot)
+			}
+		}
+	}
+	if strings.Join(got, " ") != strings.Join(want, " ") {
+		t.Errorf("the plan changes %v, want %v", got, want)
+	}
+	d.wantPredicted(t, config(block{"network": block{"net0": nic}, "disks": disks}), "addresses", "devices", "mac_addresses")
+}
