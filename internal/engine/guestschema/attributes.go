@@ -76,7 +76,7 @@ func Attributes(w Texts) map[string]schema.Attribute {
 			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
 		},
 		"marked": computed.Bool("Whether the guest's notes contain its marker, the line that proves that this resource owns the guest. A guest without the marker stays in the Terraform state but is not changed; see `restore_marker`."),
-		settings.AppliedName: computed.String("Internal bookkeeping. Records the settings last applied from the configuration, " +
+		settings.AppliedName: computed.String("Internal bookkeeping, abbreviated. Records the settings last applied from the configuration, " +
 			"so that a removed setting is reset to PVE's default. Also records the slots of the volumes that are destroyed with the guest."),
 		"addresses": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure.",
