@@ -136,7 +136,7 @@ func (w idleWait) perform(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
 	for {
-		used, err := c.Gate.PerformAt(ctx, at, guest, own, func(own *proxmox.Owned) error {
+		used, err := performUnlocked(ctx, c, at, guest, own, func(own *proxmox.Owned) error {
 			if err := checkIdle(ctx, c, own.Config(), w.tasks); err != nil {
 				return err
 			}

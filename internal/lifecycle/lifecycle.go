@@ -23,7 +23,7 @@ func Perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 
 // PerformAt is like Perform, for a heavy task.
 func PerformAt(ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
-	used, err := c.Gate.PerformAt(ctx, at, guest, own, call)
+	used, err := performUnlocked(ctx, c, at, guest, own, call)
 	return used.Config(), err
 }
 

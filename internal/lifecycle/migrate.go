@@ -23,6 +23,9 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		if own.Node() == target {
 			return nil
 		}
+		if isSnapshotLock(own.Config().Lock()) {
+			return errSnapshotLock // Only the log of the failed task would name it.
+		}
 		status, err := c.Guests(guest.GuestKind()).Status(ctx, own.Node(), own.VMID())
 		if err != nil {
 			return err
