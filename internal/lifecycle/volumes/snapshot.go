@@ -44,10 +44,10 @@ func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r pro
 	if err := checkSnapshotName(held, config, r.Name); err != nil {
 		return TakenSnapshot{}, err
 	}
-	unrecorded := errors.Join(unread, recordSnapshotsOf(ctx, c, config, held, r.Name))
+	unrecorded := errors.Join(unread, recordSnapshotsOf(ctx, c, config, held, recordChange{adds: r.Name}))
 	made, err := takeSnapshot(ctx, c, guest, own, r, progress)
 	if err != nil && ctx.Err() == nil {
-		_ = updateSnapshotRecords(ctx, c, config, attachedForeign(config)) // At worst, the name stays recorded.
+		_ = updateSnapshotRecords(ctx, c, config, attachedForeign(config), recordChange{drops: r.Name}) // At worst, the name stays recorded.
 	}
 	return TakenSnapshot{Snapshot: made, Unrecorded: unrecorded}, err
 }
@@ -147,7 +147,7 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		return same, stale
 	}
 	if err == nil {
-		_ = updateSnapshotRecords(ctx, c, config, foreign) // At worst, the name stays recorded.
+		_ = updateSnapshotRecords(ctx, c, config, foreign, recordChange{drops: name}) // At worst, the name stays recorded.
 	}
 	return same, err
 }

@@ -72,5 +72,5 @@ func (s HeldSnapshots) Delete(ctx context.Context, c *proxmox.Client, guest prox
 		_, err := DeleteSnapshot(ctx, c, guest, name, func(proxmox.Snapshot) bool { return true })
 		failed = errors.Join(failed, err)
 	}
-	return errors.Join(failed, updateSnapshotRecords(ctx, c, s.config, s.volumes))
+	return errors.Join(failed, updateSnapshotRecords(ctx, c, s.config, s.volumes, recordChange{dropsAll: true}))
 }

@@ -46,13 +46,29 @@ func (v HeldVolume) checkSnapshotName(user *guestconfig.Config, name string) err
 	return nil
 }
 
-// recordSnapshots replaces the names that are recorded for the VM with that UID.
-func (v HeldVolume) recordSnapshots(ctx context.Context, c *proxmox.Client, uid string, names []string) error {
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if slices.Equal(v.recordedSnapshots(uid), names) {
+// recordChange is what an operation does to a VM's recorded names. It leaves the others, which may
+// be those of snapshots that are being taken at the same time.
+type recordChange struct {
+	// adds is a snapshot that is about to be taken, and drops one that may no longer exist. They may be "".
+	adds, drops string
+	// dropsAll is set if the VM is being destroyed, and so gets no further snapshot.
+	dropsAll bool
+}
+
+// apply returns the names to record, which include those of the existing snapshots.
+func (r recordChange) apply(recorded, existing []string) []string {
+	kept := slices.DeleteFunc(recorded, func(name string) bool { return r.dropsAll || name == r.drops })
+	names := slices.DeleteFunc(slices.Concat(kept, existing, []string{r.adds}), func(name string) bool { return name == "" })
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// recordSnapshots changes the names that are recorded for the VM with that UID.
+func (v HeldVolume) recordSnapshots(ctx context.Context, c *proxmox.Client, uid string, existing []string, change recordChange) error {
+	if slices.Equal(v.recordedSnapshots(uid), change.apply(v.recordedSnapshots(uid), existing)) {
 		return nil
 	}
-	return changeVolume(ctx, c, v, func(config *guestconfig.Config, _ HeldVolume) (proxmox.ConfigUpdate, error) {
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		names := change.apply(now.recordedSnapshots(uid), existing)
 		isGone := func(volid string) bool { return config.SlotOf(volid) == "" }
 		text := records.WithSnapshots(config.Description(), records.Snapshots{Volume: v.ID(), UID: uid, Names: names}, isGone)
 		description, err := records.JoinDescription(text, records.Marker{UID: v.Holder.UID, VMID: config.VMID})
@@ -84,8 +100,8 @@ func heldAmong(ctx context.Context, c *proxmox.Client, vmid int, volids []string
 }
 
 // recordSnapshotsOf records in each holder which of a guest's snapshots include its volume, and the
-// names that are about to be added.
-func recordSnapshotsOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, held []HeldVolume, adding ...string) error {
+// change.
+func recordSnapshotsOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, held []HeldVolume, change recordChange) error {
 	if len(held) == 0 {
 		return nil
 	}
@@ -95,13 +111,13 @@ func recordSnapshotsOf(ctx context.Context, c *proxmox.Client, config *guestconf
 	}
 	marker, _ := config.Marker()
 	for _, v := range held {
-		err = errors.Join(err, v.recordSnapshots(ctx, c, marker.UID, slices.Concat(snapshots[v.ID()], adding)))
+		err = errors.Join(err, v.recordSnapshots(ctx, c, marker.UID, snapshots[v.ID()], change))
 	}
 	return err
 }
 
 // updateSnapshotRecords is like recordSnapshotsOf, but reads the holders first.
-func updateSnapshotRecords(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string) error {
+func updateSnapshotRecords(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string, change recordChange) error {
 	held, unread := heldAmong(ctx, c, config.VMID, volids)
-	return errors.Join(unread, recordSnapshotsOf(ctx, c, config, held))
+	return errors.Join(unread, recordSnapshotsOf(ctx, c, config, held, change))
 }
