@@ -94,7 +94,7 @@ func (p vmPlanner) CheckCluster(ctx context.Context, c *guests.Checker) {
 func (d *vmDraft) fill(ctx context.Context) {
 	d.dropReportedVolumes()
 	d.PlanPlace(ctx)
-	d.leavesSeed = d.State.Exists() && d.Plan.Values["node"].IsUnknown()
+	d.leavesSeed = d.State.Exists() && d.Plan.Values["node"].IsUnknown() && d.MigrationCandidate() == ""
 	d.planStorage()
 	d.planSeed(ctx)
 	d.PlanRestore(knowsTemplate(d.State))
