@@ -54,7 +54,7 @@ var arrows = map[string][]string{
 	"engine":       {"tfbase", "rolling", "lifecycle", "privileges", "proxmox"},
 	"tfbase":       {"lifecycle", "fencing", "privileges", "proxmox"},
 	"lifecycle":    {"privileges", "proxmox"},
-	"rolling":      {"proxmox"},
+	"rolling":      {"lifecycle", "proxmox"},
 	"fencing":      {"privileges", "proxmox"},
 	"privileges":   {"proxmox"},
 	"proxmox":      {"wire", "vmids", "sharedread"},
