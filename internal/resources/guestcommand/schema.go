@@ -43,8 +43,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"until you change `triggers`. If that was its first run, the resource is tainted: plans warn, and applies fail at this resource until you " +
 			"change `triggers` or accept the run with `terraform untaint`. Other resources and `terraform destroy` are not held up.\n\n" +
 			"That has two limits. A run that is killed before it saves the state leaves no record of the command. And with `create_before_destroy`, " +
-			"the provider knows a tainted command only from a note that the failed apply and each refresh leave for 14 days in `.terraform` and in the temporary directory: " +
-			"on another machine, do not use `-refresh=false`, and copy `.terraform` with a saved plan.\n\n" +
+			"the provider knows a tainted command only from [a local file](../guides/saved-plans.md#local-files).\n\n" +
 			"Destroying the resource runs nothing. It cannot be imported, because Proxmox VE keeps no record of commands.",
 		Attributes: map[string]schema.Attribute{
 			"vmid":    schema.Int64Attribute{Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: docVMID},
