@@ -163,7 +163,9 @@ func (d *Draft) LoadActual(ctx context.Context) {
 func (d *Draft) configuresMore() bool {
 	more := false
 	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, _ path.Path, _, prior attr.Value) {
-		more = more || s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(prior)
+		if s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(prior) {
+			more = true
+		}
 	})
 	return more
 }

@@ -2,7 +2,7 @@ package guests
 
 import (
 	"context"
-	"reflect"
+	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -85,11 +85,17 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 // withoutChange runs checks, and fails the plan if they change it. They may remember what they
 // read, as in [Draft.Actual].
 func (d *Draft) withoutChange(checks func()) {
-	plan, decided, rebuilds, replaces := d.Plan.Clone(), d.Decided, d.RunsReinstall, len(d.Replaces)
+	plan, config, decisions := d.Plan.Clone(), d.Config.Clone(), d.printDecisions()
 	checks()
-	if !d.Plan.Equal(plan) || !reflect.DeepEqual(d.Decided, decided) || d.RunsReinstall != rebuilds || len(d.Replaces) != replaces {
+	if !d.Plan.Equal(plan) || !d.Config.Equal(config) || d.printDecisions() != decisions {
 		d.Diags.AddError("A check has changed the plan", "Planned values and decisions must be set before the checks run. This is a bug in the provider: please report it.")
 	}
+}
+
+// printDecisions returns a text of all that the draft has decided beside the planned values. Unlike a
+// copy, it shares no list or map with the draft.
+func (d *Draft) printDecisions() string {
+	return fmt.Sprintln(d.Decided, d.RunsReinstall, d.AddsDrive, d.Replaces, d.Known, d.forgets)
 }
 
 // planReplacement returns the attributes that force replacement. A guest that is gone but left
@@ -156,7 +162,8 @@ func (r *Resource) checkNeighbors(ctx context.Context, d *Draft) {
 func (d *Draft) planReadiness() {
 	isMember := d.Client != nil && settings.TextOf(rollingFields(d.Config)["group"]) != ""
 	isDown := d.State.Status() == PowerStopped && settings.IsFalse(rollingFields(d.State)["ready"])
-	if isMember && isDown && (d.RunsReinstall || d.changesPower()) {
+	mayStart := d.RunsReinstall || d.changesPower()
+	if isMember && isDown && mayStart {
 		setRolling(d.Plan, "ready", types.BoolUnknown())
 	}
 }

@@ -220,8 +220,10 @@ func (d *Draft) needsRestart() bool {
 	waits := func(l settings.Live) bool {
 		return settings.MayWait(l) && settings.WaitsWithout(settings.ItemsOf(prior["hotplug"]))(l)
 	}
-	return len(d.Kind.pendingAttributes(planned, prior, waits)) > 0 || len(d.Kind.rebootsFor(d.Plan, d.State.RebootRequired())) > 0 ||
-		rebootsForCloudInit(d.Plan) && slices.ContainsFunc(d.Kind.cloudInitInputs(d.Plan, d.State), func(name string) bool { return !sameValue(planned[name], prior[name]) })
+	differs := func(name string) bool { return !sameValue(planned[name], prior[name]) }
+	forCloudInit := rebootsForCloudInit(d.Plan) && slices.ContainsFunc(d.Kind.cloudInitInputs(d.Plan, d.State), differs)
+	forEarlierChanges := len(d.Kind.rebootsFor(d.Plan, d.State.RebootRequired())) > 0
+	return forCloudInit || forEarlierChanges || len(d.Kind.pendingAttributes(planned, prior, waits)) > 0
 }
 
 func sameValue(a, b attr.Value) bool { return a != nil && b != nil && a.Equal(b) }
@@ -236,5 +238,6 @@ func ChecksReadiness(d settings.Document) bool {
 // WillRun reports whether the guest may run after the update. resumes is set if the update starts a
 // guest that an earlier one has stopped.
 func (d *Draft) WillRun(resumes bool) bool {
-	return shouldRun(d.Plan) && (resumes || d.State.Status() == PowerRunning || d.changesPower())
+	isOrComesUp := resumes || d.State.Status() == PowerRunning || d.changesPower()
+	return shouldRun(d.Plan) && isOrComesUp
 }
