@@ -134,7 +134,7 @@ func newProof(c *proxmox.Client) *Proof {
 
 // check records a check. A failed check sets the state to otherwise, unless it is already worse.
 func (p *Proof) check(name string, passed bool, otherwise State, format string, a ...any) {
-	if held, seen := p.Checks[name]; !seen || held {
+	if passedBefore, seen := p.Checks[name]; !seen || passedBefore {
 		p.Checks[name] = passed
 	}
 	if passed {

@@ -104,7 +104,8 @@ func (f ofTexts[T]) Run(ctx context.Context, req function.RunRequest, resp *func
 	texts := make([]string, len(f.definition.Parameters))
 	for i := range texts {
 		var argument types.String
-		if resp.Error = req.Arguments.GetArgument(ctx, i, &argument); resp.Error != nil {
+		resp.Error = req.Arguments.GetArgument(ctx, i, &argument)
+		if resp.Error != nil {
 			return
 		}
 		texts[i] = argument.ValueString()

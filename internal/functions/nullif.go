@@ -33,7 +33,8 @@ func (nullIf) Definition(_ context.Context, _ function.DefinitionRequest, resp *
 func (nullIf) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
 	var value types.Dynamic
 	var unset []string
-	if resp.Error = req.Arguments.Get(ctx, &value, &unset); resp.Error != nil {
+	resp.Error = req.Arguments.Get(ctx, &value, &unset)
+	if resp.Error != nil {
 		return
 	}
 	if value.IsNull() || value.IsUnderlyingValueNull() {

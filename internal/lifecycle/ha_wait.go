@@ -35,10 +35,10 @@ const (
 
 // pollHA polls until HA has completed a request. It returns late if HA is inactive for longer than
 // patience. Transient poll errors are retried.
-func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, look func() (haProgress, error), late error) error {
+func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read func() (haProgress, error), late error) error {
 	since := c.Clock.Now()
 	for {
-		progress, err := look()
+		progress, err := read()
 		switch {
 		case err != nil && !apierrors.CanKeepPolling(err):
 			return err
@@ -60,7 +60,7 @@ func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, look
 // awaitMove waits until HA has migrated a guest, and fails if HA does not accept that in time. A node
 // migrates only a few HA guests at a time; the others wait without a lock.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) error {
-	look := func() (haProgress, error) {
+	read := func() (haProgress, error) {
 		s, err := c.Gate.Observe(ctx, guest)
 		switch {
 		case err != nil || s.Config() == nil:
@@ -75,7 +75,7 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	}
 	late := fmt.Errorf("timed out waiting for the HA manager to start migrating %s: check its HA rules, and its node's tasks for a failed migration", guest)
 	for {
-		if err := pollHA(ctx, c, proxmox.HARetryInterval, look, late); !errors.Is(err, late) {
+		if err := pollHA(ctx, c, proxmox.HARetryInterval, read, late); !errors.Is(err, late) {
 			return err
 		}
 		status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
@@ -98,7 +98,7 @@ func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid c
 // awaitHAPower waits until HA has started or stopped a guest on any node. It fails if HA reports an
 // error or takes too long.
 func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want PowerState, o PowerOptions) error {
-	look := func() (haProgress, error) {
+	read := func() (haProgress, error) {
 		status, node, err := statusAnywhere(ctx, c, guest)
 		switch {
 		case err != nil || status.Status == "":
@@ -117,7 +117,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		return haWaiting, nil
 	}
 	patience := haPowerTimeout + o.ShutdownTimeout
-	return pollHA(ctx, c, patience, look,
+	return pollHA(ctx, c, patience, read,
 		fmt.Errorf("the HA manager did not bring %s to the state %s within %s: check the HA status of the guest and of the manager", guest, want, patience))
 }
 

@@ -79,12 +79,12 @@ func (t *Traces) createHolder(ctx context.Context, volids []string, name, pool s
 
 // holderPool returns a pool through which the token may manage a new VM, or "" if it needs none.
 func holderPool(ctx context.Context, c *proxmox.Client) string {
-	held, _ := c.View.Permissions(ctx) // Without them, PVE reports what is missing.
-	if held.Below("/vms", "VM.Allocate") && held.Below("/vms", "VM.Config.Disk") {
+	granted, _ := c.View.Permissions(ctx) // Without them, PVE reports what is missing.
+	if granted.Below("/vms", "VM.Allocate") && granted.Below("/vms", "VM.Config.Disk") {
 		return ""
 	}
-	for _, path := range slices.Sorted(maps.Keys(held)) {
-		if pool, ok := strings.CutPrefix(path, "/pool/"); ok && held.Has(path, "VM.Allocate") && held.Has(path, "VM.Config.Disk") {
+	for _, path := range slices.Sorted(maps.Keys(granted)) {
+		if pool, ok := strings.CutPrefix(path, "/pool/"); ok && granted.Has(path, "VM.Allocate") && granted.Has(path, "VM.Config.Disk") {
 			return pool
 		}
 	}

@@ -57,7 +57,8 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 				found.inUse.Reserved = append(found.inUse.Reserved, vmid)
 			}
 		case "node":
-			if nodes[r.Node] = r.Status; r.Status == nodeOffline {
+			nodes[r.Node] = r.Status
+			if r.Status == nodeOffline {
 				found.OfflineNodes = append(found.OfflineNodes, r.Node)
 			}
 		case "storage":

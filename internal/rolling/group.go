@@ -1,7 +1,7 @@
 // Package rolling takes the members of a group of guests down in turns, and halts the group at the
 // first failure.
 //
-// PVE has the membership, and which member an update left not ready, as tags ([records.FleetTags]),
+// PVE has the membership, and which member an update left not ready, as tags ([records.GroupTags]),
 // so that a later run knows both. A [Run] has what this process is doing to the members.
 //
 // Readiness is a fact of the moment: all members are checked before and after every turn.

@@ -15,7 +15,7 @@ type listing struct {
 	guest proxmox.Guest
 	// name describes the guest in messages, and bareName is its name in PVE.
 	name, bareName string
-	tags           records.FleetTags
+	tags           records.GroupTags
 	// stopped is set if it is known not to run, and unreadable if its node does not tell.
 	stopped, unreadable bool
 }
@@ -25,7 +25,7 @@ func GuestOf(resource proxmox.Resource) proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.Kind(resource.Type), VMID: resource.VMID, Node: resource.Node}
 }
 
-func listingOf(resource proxmox.Resource, tags records.FleetTags) listing {
+func listingOf(resource proxmox.Resource, tags records.GroupTags) listing {
 	guest := GuestOf(resource)
 	return listing{guest: guest, name: proxmox.NameGuest(guest.Kind, guest.VMID, resource.Name, guest.Node), bareName: resource.Name, tags: tags}
 }
@@ -62,7 +62,7 @@ func list(ctx context.Context, client *proxmox.Client, self proxmox.Guest, group
 		resource, listed, _ := client.View.Guest(ctx, self.VMID)
 		found[self.VMID] = listing{guest: self}
 		if listed {
-			found[self.VMID] = listingOf(resource, records.FleetTags{})
+			found[self.VMID] = listingOf(resource, records.GroupTags{})
 		}
 	}
 	nodes, err := client.View.Nodes(ctx)

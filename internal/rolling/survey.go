@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -120,18 +121,8 @@ func (m *Member) examine(ctx context.Context, other, self listing, known record)
 	}
 	// Of several members whose turns an earlier apply did not end, one has to go on.
 	isInTurn := other.tags.InTurn && (!self.tags.InTurn || !known.isActive)
-	err := checks.run(ctx, m.client, other.guest)
 	needsPause := other.tags.NotReady && !known.isReady && !isInTurn && complete && m.Pause > 0
-	if err == nil && needsPause {
-		if err = m.client.Clock.Sleep(ctx, m.Pause); err == nil {
-			err = checks.run(ctx, m.client, other.guest)
-		}
-	}
-	for attempt := 1; known.hasServed && showsIllness(err) && attempt < illChecks; attempt++ {
-		if err = m.client.Clock.Sleep(ctx, 2*pollInterval); err == nil {
-			err = checks.run(ctx, m.client, other.guest)
-		}
-	}
+	err := m.checkOther(ctx, checks, other.guest, needsPause, known.hasServed)
 	obstacle := Obstacle{VMID: vmid, Name: other.name, Failed: other.tags.NotReady}
 	if known.hasServed && showsIllness(err) {
 		return m.fallsIll(ctx, obstacle, err)
@@ -158,6 +149,25 @@ func (m *Member) examine(ctx context.Context, other, self listing, known record)
 		g.ready[vmid] = true
 	}
 	return obstacle
+}
+
+// checkOther runs the checks on another member. With needsPause they must pass again after the pause. One
+// that has served gets several attempts before it counts as ill.
+func (m *Member) checkOther(ctx context.Context, checks Checks, other proxmox.Guest, needsPause, hasServed bool) error {
+	runAfter := func(delay time.Duration) error {
+		if err := m.client.Clock.Sleep(ctx, delay); err != nil {
+			return err
+		}
+		return checks.run(ctx, m.client, other)
+	}
+	err := checks.run(ctx, m.client, other)
+	if err == nil && needsPause {
+		err = runAfter(m.Pause)
+	}
+	for attempt := 1; hasServed && showsIllness(err) && attempt < illChecks; attempt++ {
+		err = runAfter(2 * pollInterval)
+	}
+	return err
 }
 
 // fallsIll halts the group for a member that fails its checks after its turn, and tags it as not

@@ -59,7 +59,8 @@ func (m *Member) confirm(ctx context.Context) error {
 		if len(rivals) == 0 {
 			break
 		}
-		if slices.SortFunc(rivals, byVMID); rivals[0].VMID < m.guest.VMID || !m.client.Clock.Now().Before(end) {
+		slices.SortFunc(rivals, byVMID)
+		if rivals[0].VMID < m.guest.VMID || !m.client.Clock.Now().Before(end) {
 			return m.halted(rivals)
 		}
 		if err := m.client.Clock.Sleep(ctx, pollInterval); err != nil {

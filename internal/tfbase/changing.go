@@ -22,8 +22,8 @@ func (b *ResourceBase) NoteChanging(vmid int, reinstalls bool) {
 	}
 }
 
-// NoteApplying records that such a change is applied.
-func (b *ResourceBase) NoteApplying() { applying.Set(b.Data.Facts) }
+// AnnounceApplying records that such a change is applied.
+func (b *ResourceBase) AnnounceApplying() { applying.Set(b.Data.Facts) }
 
 // IsChanging reports whether a plan creates or changes a VM, or runs a command in it. It is false
 // during the apply.

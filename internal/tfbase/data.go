@@ -49,8 +49,8 @@ func (d *ProviderData) Volumes() *VolumeRun { return runfacts.Of[VolumeRun](d.Fa
 // managed has the objects that this run has read for its resources.
 var managed runfacts.Set[string]
 
-// NoteManaged records that a resource of this run manages the object.
-func (d *ProviderData) NoteManaged(object string) { managed.Add(d.Facts, object) }
+// AnnounceManaged records that a resource of this run manages the object.
+func (d *ProviderData) AnnounceManaged(object string) { managed.Add(d.Facts, object) }
 
 // IsManaged reports whether a resource of this run manages the object.
 func (d *ProviderData) IsManaged(object string) bool { return managed.Has(d.Facts, object) }

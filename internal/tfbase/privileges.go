@@ -34,12 +34,12 @@ type Use struct {
 // at once. Privileges granted on only some objects are left for Proxmox VE to check. Privileges are
 // read once per run.
 func (u Use) Check(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) bool {
-	held, lacks, err := u.lacks(ctx, client)
+	granted, lacks, err := u.lacks(ctx, client)
 	if err != nil {
 		explain.AddError(diags, "read the API token's privileges", err)
 		return false
 	}
-	return !explain.AddMissingPrivileges(diags, u.Action, held, lacks)
+	return !explain.AddMissingPrivileges(diags, u.Action, granted, lacks)
 }
 
 // lacks returns the token's permissions and the required privileges that are missing or cannot be
@@ -58,7 +58,7 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 	if u.Skip != nil {
 		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), u.Skip)
 	}
-	held, err := client.View.Permissions(ctx)
+	granted, err := client.View.Permissions(ctx)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot read its privileges: %w", err)
 	}
@@ -68,9 +68,9 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 			return nil, nil, fmt.Errorf("cannot read the version of Proxmox VE: %w", err)
 		}
 	}
-	_, lacks := privileges.Check(held, capability, u.Scope, version)
+	_, lacks := privileges.Check(granted, capability, u.Scope, version)
 	for i := range lacks {
-		inheritFromPlannedPool(client, held, &lacks[i])
+		inheritFromPlannedPool(client, granted, &lacks[i])
 	}
 	if pools := u.Scope["pool"]; len(pools) > 0 {
 		// A guest inherits the privileges on its pool, and so does its replacement.
@@ -80,12 +80,12 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 			}
 		}
 	}
-	return held, lacks, nil
+	return granted, lacks, nil
 }
 
 // inheritFromPlannedPool corrects a lack on a guest that this run creates, which will have the
 // privileges on its pool. A guest whose VMID is unknown may be any new one without a VMID.
-func inheritFromPlannedPool(client *proxmox.Client, held proxmox.Permissions, lack *privileges.Lack) {
+func inheritFromPlannedPool(client *proxmox.Client, granted proxmox.Permissions, lack *privileges.Lack) {
 	name, isGuest := strings.CutPrefix(lack.Path, "/vms/")
 	if !isGuest {
 		return
@@ -95,9 +95,9 @@ func inheritFromPlannedPool(client *proxmox.Client, held proxmox.Permissions, la
 		pool := "/pool/" + guest.Pool
 		grants := func(privilege string) bool {
 			if guest.PoolUnknown {
-				return held.OnAny("/pool/", privilege)
+				return granted.OnAny("/pool/", privilege)
 			}
-			return guest.Pool != "" && held.Holds(pool, privilege)
+			return guest.Pool != "" && granted.Holds(pool, privilege)
 		}
 		switch {
 		case grants(lack.Privilege), lack.Need.Alternative != "" && grants(lack.Need.Alternative):

@@ -34,8 +34,8 @@ func ReapplyAttribute() schema.Attribute {
 // replacedGuest has the VMIDs of guests that this run replaces or destroys.
 var replacedGuest runfacts.Set[int]
 
-// NoteReplaced records that this run replaces or destroys a guest.
-func (d *ProviderData) NoteReplaced(vmid int) {
+// AnnounceReplaced records that this run replaces or destroys a guest.
+func (d *ProviderData) AnnounceReplaced(vmid int) {
 	replacedGuest.Add(d.Facts, vmid)
 }
 
@@ -53,9 +53,9 @@ type resourceID struct{ resourceType, id string }
 // destroyed has the resources that the plan destroys.
 var destroyed runfacts.Set[resourceID]
 
-// NoteDestroyed records that the plan destroys a resource, identified by type and import ID. The
+// AnnounceDestroyed records that the plan destroys a resource, identified by type and import ID. The
 // CLI plans this before it plans to destroy a guest that the resource refers to.
-func (b *ResourceBase) NoteDestroyed(resourceType, id string) {
+func (b *ResourceBase) AnnounceDestroyed(resourceType, id string) {
 	if b.Ready() {
 		destroyed.Add(b.Data.Facts, resourceID{resourceType, id})
 	}

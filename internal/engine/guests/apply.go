@@ -153,7 +153,8 @@ func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, 
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
 	a.cloudInit = loadCloudInit(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
-	if a.Unprovisioned = !a.State.Provisioned(); a.Unprovisioned {
+	a.Unprovisioned = !a.State.Provisioned()
+	if a.Unprovisioned {
 		a.task = loadTask(ctx, req.Private, diags)
 	}
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))

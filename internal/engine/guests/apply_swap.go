@@ -30,7 +30,7 @@ const (
 func (a *Apply) ProveReady(ctx context.Context) error {
 	if a.turn.member != nil && !a.turn.notReady && a.Status() == PowerRunning {
 		a.turn.notReady = true
-		if err := a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady = true }); err != nil {
+		if err := a.retag(ctx, func(tags *records.GroupTags) { tags.NotReady = true }); err != nil {
 			return fmt.Errorf("tag it as not ready: %w", err)
 		}
 	}

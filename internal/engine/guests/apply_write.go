@@ -18,7 +18,7 @@ import (
 )
 
 // EffectiveValues returns a configuration's values with pending changes merged in, and without the
-// marker and the fleet tags.
+// marker and the group tags.
 func EffectiveValues(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Current)
 	if values == nil {
@@ -29,7 +29,7 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 		delete(values, key)
 	}
 	values["description"] = records.SplitDescription(values["description"])
-	if user, fleet := records.SplitTags(values[tagsName]); fleet != (records.FleetTags{}) {
+	if user, groups := records.SplitTags(values[tagsName]); groups != (records.GroupTags{}) {
 		values[tagsName] = user
 		if user == "" {
 			delete(values, tagsName)
@@ -123,7 +123,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 		w.Desired[tagsName] = w.Actual[tagsName] // PVE may have lowercased them.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
-	a.writeFleetTags(w, config)
+	a.writeGroupTags(w, config)
 	update := w.Update()
 	if err := a.checkDisplaced(w.Actual, update); err != nil {
 		return proxmox.ConfigUpdate{}, err

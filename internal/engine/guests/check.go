@@ -247,7 +247,8 @@ func (c *Checker) checkSince(ctx context.Context) {
 			return
 		}
 		report, latest := d.Diags.AddAttributeError, version
-		if latest.Minor = math.MaxInt; s.SupportedIn(latest) {
+		latest.Minor = math.MaxInt
+		if s.SupportedIn(latest) {
 			report = d.Diags.AddAttributeWarning
 		}
 		report(at, fmt.Sprintf("PVE %s does not support %s", version.Release, at), fmt.Sprintf("It requires PVE %s. Remove it, or upgrade the cluster.", s.Since))

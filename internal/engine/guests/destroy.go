@@ -49,7 +49,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 	}
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
 	d.defaults = r.Data.Defaults
-	r.Data.NoteReplaced(d.State.VMID())
+	r.Data.AnnounceReplaced(d.State.VMID())
 	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, privateSuccessor, diags); replaced {
 		d.Client.IDs.Keep(vmid)
 	}

@@ -59,7 +59,7 @@ func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *d
 // recheckUses repeats [Resource.foreignUses] in the apply of a destroy, unless its plan is recent.
 func (r *Resource) recheckUses(ctx context.Context, d *Deletion) {
 	vmid := d.State.VMID()
-	r.NoteDestroyed("guest", strconv.Itoa(vmid))
+	r.AnnounceDestroyed("guest", strconv.Itoa(vmid))
 	checked, _ := tfbase.GetPrivate[int64](ctx, d.private, privateUsesChecked, d.Diags)
 	if time.Since(time.Unix(checked, 0)).Abs() < usesCheckedFor {
 		return

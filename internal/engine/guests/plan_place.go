@@ -30,7 +30,7 @@ func (d *Draft) planNode(ctx context.Context) {
 		d.planNodeOfNew()
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
 	case d.hasUnknownAllowedNodes(), config.IsUnknown():
-		handover.PlanOf(ctx).Departs = settings.IsKnown(config)
+		handover.PlanOf(ctx).HasOtherKeys = settings.IsKnown(config)
 		d.Plan.SetUnknown("node")
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest may be migrated",
 			fmt.Sprintf("node or allowed_nodes is unknown until apply. If %s may then no longer stay on %s, the apply migrates it. A running container restarts for that.",

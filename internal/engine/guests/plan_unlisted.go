@@ -39,7 +39,7 @@ func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 	case !cli.OmitsNullEntries:
 		return d.Plan.ListedAs(d.Config, d.State)
 	case !d.Changes():
-		cli.Departs = cli.Departs || d.Config.HasNullEntries() || d.State.HasNullEntries()
+		cli.HasOtherKeys = cli.HasOtherKeys || d.Config.HasNullEntries() || d.State.HasNullEntries()
 		return d.Plan
 	default:
 		for _, at := range d.keptNullEntries {
@@ -49,7 +49,7 @@ func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 			}
 		}
 		plan, undecided := d.Plan.Unlisted(d.Config)
-		cli.Departs = cli.Departs || undecided || d.Config.HasNullEntries()
+		cli.HasOtherKeys = cli.HasOtherKeys || undecided || d.Config.HasNullEntries()
 		return plan
 	}
 }

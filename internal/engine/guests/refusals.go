@@ -46,7 +46,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 			return
 		}
 		r.Data.Replacements().Take(guest.VMID)
-		r.NoteDestroyed("guest", strconv.Itoa(guest.VMID))
+		r.AnnounceDestroyed("guest", strconv.Itoa(guest.VMID))
 		if r.checkLoss(ctx, l, diags) {
 			saveUsesChecked(ctx, resp.Private, diags)
 			return

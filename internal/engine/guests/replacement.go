@@ -64,7 +64,7 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 		r.Data.PlanVMID(ctx, vmid, &found)
 	}
 	if old, second := tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags); second {
-		r.Data.NoteReplaced(old)
+		r.Data.AnnounceReplaced(old)
 		if guest, unchecked := run.Take(old); unchecked && r.checkLoss(ctx, losses.Loss{Guest: guest, Replaced: true, KeepsID: vmid == old}, &found) {
 			saveUsesChecked(ctx, resp.Private, d.Diags)
 		}
@@ -75,7 +75,7 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 	d.Diags.Append(found...)
 	if vmid != 0 {
 		if _, taken, _ := d.Client.View.Guest(ctx, vmid); taken { // The VMID check reports any error.
-			r.Data.NoteReplaced(vmid)
+			r.Data.AnnounceReplaced(vmid)
 		}
 	}
 	r.checkTainted(ctx, d, vmid)

@@ -114,9 +114,9 @@ func (a *Apply) recordFailure(expired context.Context, err error) error {
 	a.permission = nil
 	switch {
 	case a.turn.served:
-		_ = a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady, tags.InTurn = false, false })
+		_ = a.retag(ctx, func(tags *records.GroupTags) { tags.NotReady, tags.InTurn = false, false })
 	case errors.As(err, &waited) && !m.Hooks.Exist(): // It has been down, so its checks now tell whether it is back.
-		_ = a.retag(ctx, func(tags *records.FleetTags) { tags.InTurn = false })
+		_ = a.retag(ctx, func(tags *records.GroupTags) { tags.InTurn = false })
 	}
 	return err
 }
@@ -204,16 +204,16 @@ func (a *Apply) TakeTurn(ctx context.Context) error {
 	if hook := new(rolling.HookError); err == nil || errors.As(err, &hook) {
 		return err
 	}
-	restored := a.retag(ctx, func(tags *records.FleetTags) { tags.NotReady, tags.InTurn = before.NotReady, before.InTurn })
+	restored := a.retag(ctx, func(tags *records.GroupTags) { tags.NotReady, tags.InTurn = before.NotReady, before.InTurn })
 	a.turn.notReady = before.NotReady || restored != nil
 	return errors.Join(err, restored)
 }
 
 // tagTurn tags a member that is about to go down, and returns the tags that it had.
-func (a *Apply) tagTurn(ctx context.Context) (before records.FleetTags, _ error) {
+func (a *Apply) tagTurn(ctx context.Context) (before records.GroupTags, _ error) {
 	a.permission, a.turn.notReady, a.turn.tagsTurn = nil, true, true
 	isRead := false
-	tag := func(tags *records.FleetTags) {
+	tag := func(tags *records.GroupTags) {
 		if !isRead { // A later attempt may read what this one wrote.
 			before, isRead = *tags, true
 		}
@@ -302,7 +302,7 @@ func (a *Apply) TagReady(ctx context.Context, rolledBack string) error {
 	if a.turn.member == nil {
 		return nil
 	}
-	err := a.retag(ctx, func(tags *records.FleetTags) {
+	err := a.retag(ctx, func(tags *records.GroupTags) {
 		isHookDue := !a.turn.served && a.turn.member.Hooks.Exist()
 		tags.NotReady, tags.InTurn, tags.RolledBack = tags.NotReady && !a.turn.served, tags.InTurn && isHookDue, rolledBack
 	})
@@ -313,16 +313,16 @@ func (a *Apply) TagReady(ctx context.Context, rolledBack string) error {
 	return nil
 }
 
-// retag writes the guest's planned fleet tags, with a change.
-func (a *Apply) retag(ctx context.Context, change func(*records.FleetTags)) error {
+// retag writes the guest's planned group tags, with a change.
+func (a *Apply) retag(ctx context.Context, change func(*records.GroupTags)) error {
 	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return a.retagging(config, change), nil
 	})
 }
 
-func (a *Apply) retagging(config *guestconfig.Config, change func(*records.FleetTags)) proxmox.ConfigUpdate {
+func (a *Apply) retagging(config *guestconfig.Config, change func(*records.GroupTags)) proxmox.ConfigUpdate {
 	user, current := records.SplitTags(config.Wanted(tagsName))
-	tags := a.fleetTags(current)
+	tags := a.groupTags(current)
 	change(&tags)
 	if tags == current {
 		return proxmox.ConfigUpdate{}
@@ -337,7 +337,7 @@ func (a *Apply) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 		return nil
 	}
 	_, err := lifecycle.Configure(ctx, a.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return a.retagging(config, func(tags *records.FleetTags) {
+		return a.retagging(config, func(tags *records.GroupTags) {
 			tags.NotReady, tags.InTurn = true, tags.InTurn || a.turn.tagsTurn
 			if guest.VMID != a.Guest.VMID {
 				tags.StandsFor, tags.AntiAffinity = a.Guest.VMID, ""
@@ -350,10 +350,10 @@ func (a *Apply) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 // IsNotReady reports whether the guest is a member that is tagged as not ready.
 func (a *Apply) IsNotReady() bool { return a.turn.notReady }
 
-// fleetTags returns the tags for the guest's planned groups. current are those that it has.
-func (a *Apply) fleetTags(current records.FleetTags) records.FleetTags {
+// groupTags returns the tags for the guest's planned groups. current are those that it has.
+func (a *Apply) groupTags(current records.GroupTags) records.GroupTags {
 	policy := policyOf(a.Plan)
-	tags := records.FleetTags{AntiAffinity: a.Plan.Text(guestschema.AntiAffinityName)}
+	tags := records.GroupTags{AntiAffinity: a.Plan.Text(guestschema.AntiAffinityName)}
 	if policy.Group == "" {
 		return tags
 	}
@@ -364,11 +364,11 @@ func (a *Apply) fleetTags(current records.FleetTags) records.FleetTags {
 	return tags
 }
 
-// writeFleetTags adds the guest's fleet tags to the comparison of its tags.
-func (a *Apply) writeFleetTags(w *settings.Writer, config *guestconfig.Config) {
+// writeGroupTags adds the guest's group tags to the comparison of its tags.
+func (a *Apply) writeGroupTags(w *settings.Writer, config *guestconfig.Config) {
 	_, current := records.SplitTags(config.Wanted(tagsName))
-	tags := a.fleetTags(current)
-	wouldKeepThem := current == records.FleetTags{} || w.Desired[tagsName] == w.Actual[tagsName]
+	tags := a.groupTags(current)
+	wouldKeepThem := current == records.GroupTags{} || w.Desired[tagsName] == w.Actual[tagsName]
 	if tags == current && wouldKeepThem {
 		return
 	}

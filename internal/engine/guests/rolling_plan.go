@@ -90,7 +90,7 @@ func (r *Resource) CheckGroups(ctx context.Context, d *Draft) {
 // checkReservedTags rejects a tag that the provider would mistake for one of its own.
 func (d *Draft) checkReservedTags() {
 	for _, tag := range d.Config.List(tagsName) {
-		if records.IsFleetTag(tag) {
+		if records.IsGroupTag(tag) {
 			d.Diags.AddAttributeError(settings.At(tagsName), "The tag "+tag+" is reserved", "The provider writes tags of this form for rolling_update and anti_affinity. Set those attributes, or choose another tag.")
 		}
 	}

@@ -32,8 +32,8 @@ type privateState interface {
 	tfbase.PrivateWriter
 }
 
-// noteProgress records after an update where the gradual number is, and warns if it has not arrived.
-func (k *Kind) noteProgress(ctx context.Context, client *proxmox.Client, private privateState, state, applied settings.Document, diags *diag.Diagnostics) {
+// saveProgress records after an update where the gradual number is, and warns if it has not arrived.
+func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private privateState, state, applied settings.Document, diags *diag.Diagnostics) {
 	if k.Gradual == nil || !k.Gradual.IsSent(state, applied) {
 		return
 	}

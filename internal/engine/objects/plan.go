@@ -37,7 +37,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	if req.Plan.Raw.IsNull() {
 		change.Deletes = true
-		r.NoteDestroyed(r.Kind.Name, r.Kind.id(change.State))
+		r.AnnounceDestroyed(r.Kind.Name, r.Kind.id(change.State))
 		r.check(ctx, &change)
 		return
 	}
@@ -62,10 +62,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		}
 	}
 	tfbase.RecordDecision(ctx, resp.Private, decision{Configured: settings.ShapeOf(config)}, change.Diags)
-	held, _ := tfbase.GetPrivate[string](ctx, req.Private, privateObjectID, &resp.Diagnostics)
+	prior, _ := tfbase.GetPrivate[string](ctx, req.Private, privateObjectID, &resp.Diagnostics)
 	if change.State.Exists() {
-		held = r.Kind.id(change.State)
-		tfbase.SetPrivate(ctx, resp.Private, privateObjectID, held, &resp.Diagnostics)
+		prior = r.Kind.id(change.State)
+		tfbase.SetPrivate(ctx, resp.Private, privateObjectID, prior, &resp.Diagnostics)
 	}
 	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
 		tfbase.SetPrivate(ctx, resp.Private, privateAllowed, true, &resp.Diagnostics)
@@ -76,10 +76,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	r.check(ctx, &change)
 	switch {
 	case change.State.Exists():
-	case held == r.Kind.id(change.Plan):
+	case prior == r.Kind.id(change.Plan):
 		r.checkForcedReplacement(ctx, &change)
 	default:
-		r.checkNew(ctx, req, &change, held)
+		r.checkNew(ctx, req, &change, prior)
 	}
 }
 

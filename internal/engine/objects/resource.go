@@ -76,7 +76,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	told, err := r.Kind.create(ctx, client, decided.Configured.Select(plan, writeOnly), plan)
+	reported, err := r.Kind.create(ctx, client, decided.Configured.Select(plan, writeOnly), plan)
 	if apierrors.IsExists(err) {
 		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
 		return
@@ -86,12 +86,12 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	made := r.Kind.resolveUnknown(ctx, client, plan, told, &resp.Diagnostics)
+	made := r.Kind.resolveUnknown(ctx, client, plan, reported, &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
 	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), r.Kind.after(ctx, client, made))
 	if r.Kind.KeepResponse != nil {
-		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.describe(made), r.Kind.KeepResponse(made, told))
+		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.describe(made), r.Kind.KeepResponse(made, reported))
 	}
 	r.Kind.inspect(ctx, client, made, &resp.Diagnostics)
 }
@@ -138,7 +138,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		}
 		resp.State.RemoveResource(ctx)
 	default:
-		r.Data.NoteManaged(r.Kind.describe(state))
+		r.Data.AnnounceManaged(r.Kind.describe(state))
 		tfbase.DropPrivate(ctx, resp.Private, privateImported, &resp.Diagnostics)
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
@@ -184,7 +184,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	changed := r.Kind.resolveUnknown(ctx, client, plan, nil, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
-	r.Kind.noteProgress(ctx, client, resp.Private, state, changed, &resp.Diagnostics)
+	r.Kind.saveProgress(ctx, client, resp.Private, state, changed, &resp.Diagnostics)
 	r.Kind.inspect(ctx, client, changed, &resp.Diagnostics)
 }
 

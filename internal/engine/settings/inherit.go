@@ -24,12 +24,15 @@ func (r Reporting) Object(g *Group, config, planned, prior attr.Value) attr.Valu
 	// opens reports whether a value is new, or no longer configured.
 	opens := func(name string) bool { return IsNull(fields[name]) && (had == nil || !IsNull(had[name])) }
 	for i := range g.Settings {
-		switch s := &g.Settings[i]; {
+		s := &g.Settings[i]
+		isReported := r.Inherited || s.Filled || s.IsDerived()
+		mayMove := s.Filled && s.Source == Structural && r.Relocated
+		switch {
 		case s.Source == Secret || !IsNull(given[s.Name]):
 		case s.Source == Local && r.Inherited && opens(s.Name):
 			fields[s.Name] = s.None()
 		case s.Source == Local:
-		case opens(s.Name) && (r.Inherited || s.Filled || s.IsDerived()), s.Filled && s.Source == Structural && r.Relocated:
+		case isReported && opens(s.Name), mayMove:
 			fields[s.Name] = s.Form.Unknown()
 		}
 	}

@@ -89,21 +89,21 @@ func allNull(object attr.Value) bool {
 
 // slots plans a configured map. If nothing changes, the slots that an import filled in are kept.
 func (p Planner) slots(g *Group, at path.Path, config, state attr.Value) attr.Value {
-	held, elements := Entries(state), map[string]attr.Value{}
+	prior, elements := Entries(state), map[string]attr.Value{}
 	for slot, element := range Entries(config) {
-		elements[slot] = p.Object(g, at.AtMapKey(slot), element, held[slot])
+		elements[slot] = p.Object(g, at.AtMapKey(slot), element, prior[slot])
 	}
-	changes, removes, dropsUnlisted := held == nil, false, false
+	changes, removes, dropsUnlisted := prior == nil, false, false
 	for slot, element := range elements {
-		changes = changes || held[slot] == nil || !element.Equal(held[slot])
+		changes = changes || prior[slot] == nil || !element.Equal(prior[slot])
 	}
-	for slot := range held {
+	for slot := range prior {
 		switch _, stays := elements[slot]; {
 		case stays:
 		case p.Applied.Has(at.AtMapKey(slot)):
 			changes, removes = true, true
 		case p.Whole:
-			elements[slot] = held[slot]
+			elements[slot] = prior[slot]
 		default:
 			dropsUnlisted = true
 		}
@@ -129,21 +129,21 @@ func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.V
 	if config != nil && config.IsUnknown() {
 		return unknownObject(g)
 	}
-	given, held := Fields(config), Fields(state)
+	given, prior := Fields(config), Fields(state)
 	planned := make(map[string]attr.Value, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		if !p.Whole && s.Source != Reported && IsNull(given[s.Name]) && IsNull(held[s.Name]) {
+		if !p.Whole && s.Source != Reported && IsNull(given[s.Name]) && IsNull(prior[s.Name]) {
 			planned[s.Name] = s.Form.Null() // Most settings, which then need no path.
 			continue
 		}
-		planned[s.Name] = p.setting(s, at.AtName(s.Name), given[s.Name], held[s.Name])
+		planned[s.Name] = p.setting(s, at.AtName(s.Name), given[s.Name], prior[s.Name])
 	}
 	for _, sub := range g.Groups {
-		planned[sub.Name] = p.group(sub, at.AtName(sub.Name), given[sub.Name], held[sub.Name])
+		planned[sub.Name] = p.group(sub, at.AtName(sub.Name), given[sub.Name], prior[sub.Name])
 	}
 	if g.Arrange != nil {
-		g.Arrange(given, planned, held)
+		g.Arrange(given, planned, prior)
 	}
 	return g.planned(planned)
 }

@@ -188,7 +188,7 @@ func TestReleasedTags(t *testing.T) {
 
 	type tags struct {
 		user string
-		own  FleetTags
+		own  GroupTags
 	}
 	parse := func(text string) (all tags) {
 		all.user, all.own = SplitTags(text)
@@ -196,15 +196,15 @@ func TestReleasedTags(t *testing.T) {
 	}
 	checkBothWays(t, parse, func(all tags) string { return all.own.Join(all.user) }, map[string]tags{
 		"prod;tf-other":                       {user: "prod;tf-other"},
-		"prod;tf-anti-affinity.db":            {"prod", FleetTags{AntiAffinity: "db"}},
-		"tf-rolling.web;tf-rolling-for.20001": {own: FleetTags{Group: "web", StandsFor: 20001}},
+		"prod;tf-anti-affinity.db":            {"prod", GroupTags{AntiAffinity: "db"}},
+		"tf-rolling.web;tf-rolling-for.20001": {own: GroupTags{Group: "web", StandsFor: 20001}},
 
 		"tf-rolling.web;tf-rolling-checks.0a1b;tf-rolling-rolled-back.2c3d;tf-rolling-not-ready": {
-			own: FleetTags{Group: "web", Checks: "0a1b", RolledBack: "2c3d", NotReady: true},
+			own: GroupTags{Group: "web", Checks: "0a1b", RolledBack: "2c3d", NotReady: true},
 		},
 
 		// Written by later code.
-		"tf-rolling-not-ready;tf-rolling-in-turn": {own: FleetTags{NotReady: true, InTurn: true}},
+		"tf-rolling-not-ready;tf-rolling-in-turn": {own: GroupTags{NotReady: true, InTurn: true}},
 	})
 }
 

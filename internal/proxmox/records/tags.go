@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// FleetTags are the tags by which PVE knows the groups that a guest belongs to. They are tags and
+// GroupTags are the tags by which PVE knows the groups that a guest belongs to. They are tags and
 // not notes because the cluster's list of guests has them, even for a node that is down.
-type FleetTags struct {
+type GroupTags struct {
 	// Group is the rolling update group of a guest that should run.
 	Group string
 	// Checks is a digest of the guest's ready checks, or "" if it has none.
@@ -43,9 +43,9 @@ const (
 // GroupPattern matches the name of a group. PVE may fold the case of a tag.
 var GroupPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9_.-]{0,62}$`)
 
-// SplitTags separates a guest's fleet tags from the user's. Without fleet tags, it returns the
+// SplitTags separates a guest's group tags from the user's. Without group tags, it returns the
 // value unchanged.
-func SplitTags(value string) (user string, fleet FleetTags) {
+func SplitTags(value string) (user string, fleet GroupTags) {
 	if !strings.Contains(value, "tf-") {
 		return value, fleet
 	}
@@ -58,11 +58,11 @@ func SplitTags(value string) (user string, fleet FleetTags) {
 	return strings.Join(all, ";"), fleet
 }
 
-// IsFleetTag reports whether the provider reserves a tag.
-func IsFleetTag(tag string) bool { return new(FleetTags).take(strings.ToLower(tag)) }
+// IsGroupTag reports whether the provider reserves a tag.
+func IsGroupTag(tag string) bool { return new(GroupTags).take(strings.ToLower(tag)) }
 
-// take reads a tag, and reports whether it is a fleet tag.
-func (t *FleetTags) take(tag string) bool {
+// take reads a tag, and reports whether it is a group tag.
+func (t *GroupTags) take(tag string) bool {
 	switch tag {
 	case tagNotReady:
 		t.NotReady = true
@@ -85,7 +85,7 @@ func (t *FleetTags) take(tag string) bool {
 }
 
 // Join returns the value of a guest's tags: the user's, and these.
-func (t FleetTags) Join(user string) string {
+func (t GroupTags) Join(user string) string {
 	all := codec.SplitList(user)
 	for _, each := range [][2]string{{tagAntiAffinity, t.AntiAffinity}, {tagGroup, t.Group}, {tagChecks, t.Checks}, {tagRolledBack, t.RolledBack}} {
 		if each[1] != "" {

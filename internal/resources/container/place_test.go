@@ -84,7 +84,7 @@ func TestAdoptWritesOnlyMarker(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, diagnostics := lab.Import(t, "proxmox_container", "adopt:20006", nil); !strings.Contains(diagnostics.String(), "network interfaces' MAC addresses") {
+	if _, diagnostics := lab.Import(t, "proxmox_container", "adopt:20006", nil); !strings.Contains(diagnostics.String(), "a network interface with a MAC address") {
 		t.Errorf("adopting a container without MAC addresses: want an error, got: %s", diagnostics)
 	}
 	guest, diagnostics := lab.Import(t, "proxmox_container", "adopt:20005", nil)

@@ -25,7 +25,7 @@ func (r *Resource) OmitDefaults(context.Context, *tfsdk.State, *diag.Diagnostics
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
-		r.noteDestroyed(ctx, req, &resp.Diagnostics)
+		r.announceDestroyed(ctx, req, &resp.Diagnostics)
 		return
 	}
 	d := draft{plan: fields(req.Config.Raw), state: fields(req.State.Raw), diags: &resp.Diagnostics}
@@ -116,12 +116,12 @@ func (d *draft) keepInherited(names []string) {
 	}
 	configured, kept := fields(d.plan["options"]), false
 	options := map[string]tftypes.Value{}
-	for name, held := range fields(d.state["options"]) {
-		options[name] = tftypes.NewValue(held.Type(), nil)
+	for name, prior := range fields(d.state["options"]) {
+		options[name] = tftypes.NewValue(prior.Type(), nil)
 		if value := configured[name]; !value.IsNull() {
 			options[name] = value
 		} else if slices.Contains(names, name) {
-			options[name], kept = held, true
+			options[name], kept = prior, true
 		}
 	}
 	if kept {

@@ -32,18 +32,18 @@ func (d *draft) planReapply(config tftypes.Value) {
 	}
 }
 
-// noteDestroyed records that the firewall is being destroyed, so that the guest's destroy plan does
+// announceDestroyed records that the firewall is being destroyed, so that the guest's destroy plan does
 // not warn about it.
-func (r *Resource) noteDestroyed(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
+func (r *Resource) announceDestroyed(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	var state model
 	diags.Append(req.State.GetAttribute(ctx, path.Root("scope"), &state.Scope)...)
 	scope, ok := state.scope(ctx, diags)
 	if !ok {
 		return
 	}
-	r.NoteDestroyed("firewall", scope.String())
+	r.AnnounceDestroyed("firewall", scope.String())
 	if attributes := fields(req.State.Raw); !attributes["rules"].IsNull() && attributes["tag"].IsNull() {
-		r.NoteDestroyed("firewall rules", scope.String())
+		r.AnnounceDestroyed("firewall rules", scope.String())
 	}
 }
 

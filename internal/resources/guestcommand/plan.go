@@ -42,7 +42,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
-	if plan.check(ctx, r.Data, "", diags); diags.HasError() {
+	plan.check(ctx, r.Data, "", diags)
+	if diags.HasError() {
 		return
 	}
 	r.NoteChanging(plan.vmid(), false)
@@ -91,7 +92,8 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 	if outdated || state.failed() || !plan.asksTheSame(state) {
 		return
 	}
-	if plan.outcome = state.outcome; state.isUnknown() {
+	plan.outcome = state.outcome
+	if state.isUnknown() {
 		diags.AddWarning("A command's result is unknown", fmt.Sprintf("An earlier apply sent a command to VM %d and got no result. %s", state.vmid(), remedyKept))
 	}
 }

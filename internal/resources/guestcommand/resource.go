@@ -36,7 +36,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if client == nil {
 		return
 	}
-	r.NoteApplying()
+	r.AnnounceApplying()
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	now, err := plan.installation(ctx, client)
@@ -67,10 +67,12 @@ func (m *model) run(ctx context.Context, client *proxmox.Client, input, unknown 
 	if err == nil {
 		result, err = agent.RunCommand(ctx, client, guest, agent.GuestCommand{Arguments: m.words(), Input: input})
 	}
-	if m.addError(err, unknown, diags); err != nil && !isUnknown(err) {
+	m.addError(err, unknown, diags)
+	if err != nil && !isUnknown(err) {
 		return false
 	}
-	if m.outcome = outcomeOf(result, diags); m.failed() {
+	m.outcome = outcomeOf(result, diags)
+	if m.failed() {
 		m.addFailure(result.Exit, input, "Its output may contain secrets. It is in stdout and stderr of the state, which `terraform show -json` prints; "+
 			"show_output = true adds it to this error. The next apply runs the command again.", diags)
 	}
@@ -138,7 +140,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if client == nil {
 		return
 	}
-	r.NoteApplying()
+	r.AnnounceApplying()
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	runs := plan.ExitCode.IsUnknown()
@@ -150,7 +152,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		runs = now != state.Installation.ValueString()
 	}
-	if plan.outcome = state.outcome; runs && !plan.run(ctx, client, input, remedyKept, diags) {
+	plan.outcome = state.outcome
+	if runs && !plan.run(ctx, client, input, remedyKept, diags) {
 		return
 	}
 	ctx = context.WithoutCancel(ctx)

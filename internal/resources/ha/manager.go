@@ -71,7 +71,8 @@ func (m manager) destinations(vmid int, targets map[int]string) []string {
 	if len(nodes) == 0 && !rule.Strict {
 		nodes = slices.Clone(m.online)
 	}
-	if nodes = slices.DeleteFunc(nodes, func(node string) bool { return repels[node] }); len(nodes) == 0 {
+	nodes = slices.DeleteFunc(nodes, func(node string) bool { return repels[node] })
+	if len(nodes) == 0 {
 		return nil
 	}
 	if fullest := slices.MaxFunc(nodes, func(a, b string) int { return attracts[a] - attracts[b] }); attracts[fullest] > 0 {

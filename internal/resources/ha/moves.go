@@ -98,7 +98,8 @@ func (c *cluster) moves() map[int][]string {
 	under := func(rules []proxmox.HARule) map[int][]string {
 		m := manager{online: c.online, services: services}
 		for _, rule := range rules {
-			if rule.Guests = slices.Concat(rule.Guests, groups[rule.Name]); !rule.Disabled && !rule.Conflicts {
+			rule.Guests = slices.Concat(rule.Guests, groups[rule.Name])
+			if !rule.Disabled && !rule.Conflicts {
 				m.rules = append(m.rules, rule)
 			}
 		}

@@ -77,7 +77,7 @@ type draft struct {
 }
 
 // differs reports whether a planned value is known to differ from the state's.
-func differs(held, planned types.String) bool { return !planned.IsUnknown() && !planned.Equal(held) }
+func differs(prior, planned types.String) bool { return !planned.IsUnknown() && !planned.Equal(prior) }
 
 // replace marks an attribute as forcing replacement.
 func (d *draft) replace(attribute string) { d.replaces.Append(path.Root(attribute)) }
@@ -126,7 +126,8 @@ func (d *draft) planFile(ctx context.Context) {
 		d.plan.FileName = d.state.FileName
 	}
 	d.warnOfKeptFormat(ctx)
-	switch d.plan.SHA256 = d.state.SHA256; {
+	d.plan.SHA256 = d.state.SHA256
+	switch {
 	case !d.state.SHA256.IsNull():
 	case !d.plan.Checksum.IsNull() && len(d.config.unknownInputs()) > 0:
 		d.plan.SHA256 = types.StringUnknown()
@@ -216,8 +217,8 @@ func (d *draft) compareLocal() {
 		}
 		return
 	}
-	held := cmp.Or(d.state.SHA256.ValueString(), d.local.SHA256)
-	if held != "" && held != found.SHA256 || d.state.wasListed() && found.Size != d.state.SizeBytes.ValueInt64() {
+	prior := cmp.Or(d.state.SHA256.ValueString(), d.local.SHA256)
+	if prior != "" && prior != found.SHA256 || d.state.wasListed() && found.Size != d.state.SizeBytes.ValueInt64() {
 		d.replace("sha256")
 	}
 }

@@ -145,7 +145,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	defer cancel()
 
 	volid := state.VolumeID.ValueString()
-	r.Data.NoteManaged(managedName(state.file()))
+	r.Data.AnnounceManaged(managedName(state.file()))
 	found, there, err := client.View.File(ctx, state.Node.ValueString(), volid)
 	switch {
 	case apierrors.IsUnavailable(err), apierrors.IsNoStorage(err) && !apierrors.IsNotFound(err):
@@ -212,8 +212,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		explain.AddError(&resp.Diagnostics, "compare "+plan.VolumeID.ValueString()+" with its source", err)
 	}
 	// For a compressed file, the stored digest is the only way to detect a change since the upload.
-	held, _ := tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
-	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil && (plan.Compression.IsNull() || held.SHA256 == "" || held.SHA256 == local.SHA256) {
+	prior, _ := tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
+	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil && (plan.Compression.IsNull() || prior.SHA256 == "" || prior.SHA256 == local.SHA256) {
 		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {

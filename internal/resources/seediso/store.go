@@ -55,8 +55,8 @@ func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state m
 		return outdated
 	}
 	k.ctime = int64(stored.CTime)
-	if held, there := state.current(); there {
-		outdated = append(outdated, held)
+	if former, there := state.current(); there {
+		outdated = append(outdated, former)
 	}
 	return slices.DeleteFunc(outdated, func(each image) bool { return each == fresh })
 }
@@ -81,14 +81,14 @@ func (k imageStore) deleteUnused(ctx context.Context, outdated []image) []image 
 
 // remove deletes an image, after ejecting it from the managed VMs that still use it. An unmanaged
 // VM or a snapshot that refers to it prevents the deletion.
-func (k imageStore) remove(ctx context.Context, held image) {
-	action := "delete the seed " + held.VolID
-	users, err := k.users(ctx, held)
+func (k imageStore) remove(ctx context.Context, former image) {
+	action := "delete the seed " + former.VolID
+	users, err := k.users(ctx, former)
 	if err != nil {
 		explain.AddError(k.diags, action, err)
 		return
 	}
-	snapshots, err := seedconfig.InSnapshots(ctx, k.client, held.Node, held.VolID)
+	snapshots, err := seedconfig.InSnapshots(ctx, k.client, former.Node, former.VolID)
 	if err != nil {
 		explain.AddError(k.diags, action, err)
 		return
@@ -102,21 +102,21 @@ func (k imageStore) remove(ctx context.Context, held image) {
 		if user.UID == "" {
 			continue
 		}
-		if err := lifecycle.Eject(ctx, k.client, user, held.VolID); err != nil {
-			explain.AddError(k.diags, fmt.Sprintf("eject the seed %s from %s", held.VolID, user), err)
+		if err := lifecycle.Eject(ctx, k.client, user, former.VolID); err != nil {
+			explain.AddError(k.diags, fmt.Sprintf("eject the seed %s from %s", former.VolID, user), err)
 			return
 		}
 	}
 	if len(users) > 0 {
-		users, err = k.users(ctx, held)
+		users, err = k.users(ctx, former)
 	}
 	switch {
 	case err != nil:
 	case len(users) > 0:
-		seedconfig.AddInUse(k.diags, held.VolID, users)
+		seedconfig.AddInUse(k.diags, former.VolID, users)
 		return
 	default:
-		err = k.client.Storage.Delete(ctx, held.Node, held.VolID)
+		err = k.client.Storage.Delete(ctx, former.Node, former.VolID)
 	}
 	explain.AddError(k.diags, action, err)
 }
@@ -140,6 +140,6 @@ func (k imageStore) orphans(ctx context.Context, state model, known []image) []i
 	return strays
 }
 
-func (k imageStore) users(ctx context.Context, held image) ([]proxmox.VolumeUser, error) {
-	return seedconfig.Users(ctx, k.client, held.Node, held.VolID)
+func (k imageStore) users(ctx context.Context, former image) ([]proxmox.VolumeUser, error) {
+	return seedconfig.Users(ctx, k.client, former.Node, former.VolID)
 }

@@ -46,7 +46,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	if !req.State.Raw.IsNull() {
 		state := tfbase.Get[model](ctx, req.State, diags)
-		r.Data.NoteManaged(state.managedName()) // -refresh=false skips Read.
+		r.Data.AnnounceManaged(state.managedName()) // -refresh=false skips Read.
 		if req.Plan.Raw.IsNull() {
 			r.checkDeletion(ctx, state, diags)
 		}
@@ -202,7 +202,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.Append(resp.State.Set(ctx, &state)...)
 	}
 	if !resp.State.Raw.IsNull() {
-		r.Data.NoteManaged(state.managedName())
+		r.Data.AnnounceManaged(state.managedName())
 	}
 }
 

@@ -35,7 +35,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	a := &vmApply{Apply: begun}
-	r.NoteApplying()
+	r.AnnounceApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.createVM(ctx); err != nil {
 			return err

@@ -33,7 +33,8 @@ const (
 // cpuAdvice names the systems that do not boot on a VM's CPU type, or returns "".
 func cpuAdvice(config *guestconfig.Config) string {
 	model, _ := vmsettings.CPUType.Get(config.Get("cpu"))
-	switch model = cmp.Or(model, vmsettings.DefaultCPU); {
+	model = cmp.Or(model, vmsettings.DefaultCPU)
+	switch {
 	case model == "kvm64", model == "qemu64":
 		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL do not boot on the CPU type %s: set cpu.type to x86-64-v2-AES for version 9, and to x86-64-v3 for version 10. ", model)
 	case strings.HasPrefix(model, "x86-64-v2"):

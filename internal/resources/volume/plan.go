@@ -227,7 +227,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 		return plan
 	}
 	r.claimName(&plan, tfbase.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
-	r.Data.NoteManaged(state.VolumeID.ValueString())
+	r.Data.AnnounceManaged(state.VolumeID.ValueString())
 	replaces := len(resp.RequiresReplace) > 0
 	if !replaces {
 		r.keepImmovableHolder(ctx, &plan, state, diags)
@@ -337,13 +337,13 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual v
 
 // checkGrowth rejects shrinking a volume, and resizing one that another running guest has open.
 func checkGrowth(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, plan, state *model, diags *diag.Diagnostics) {
-	here, real := path.Root("size_gib"), state.size()
+	here, actual := path.Root("size_gib"), state.size()
 	if v.Disk.Size != nil {
-		real = *v.Disk.Size
+		actual = *v.Disk.Size
 	}
-	if plan.size() < real && !real.Satisfies(plan.size()) {
+	if plan.size() < actual && !actual.Satisfies(plan.size()) {
 		diags.AddAttributeError(here, fmt.Sprintf("Cannot shrink %s", state),
-			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", real, settings.InGiB(real)))
+			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", actual, settings.InGiB(actual)))
 		return
 	}
 	_, err := volumes.ResizingUser(ctx, client, v)

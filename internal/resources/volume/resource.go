@@ -75,7 +75,8 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference
 		return volumes.HeldVolume{}, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	}
 	v, found := volumes.FindVolume(config, m.VolumeID.ValueString(), m.Name.ValueString())
-	if v.Former = ref.former; v.ID() != m.VolumeID.ValueString() {
+	v.Former = ref.former
+	if v.ID() != m.VolumeID.ValueString() {
 		v.Former = append(v.Former, m.VolumeID.ValueString())
 	}
 	// The adoption of another volume, or a killed adoption, may have marked it.
@@ -240,7 +241,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	v, err := locate(ctx, client, &state, ref)
 	switch {
 	case errors.Is(err, errGone):
-		if addDeleteError(diags, &state, finishDeletion(ctx, client, ref.holder)); !diags.HasError() {
+		addDeleteError(diags, &state, finishDeletion(ctx, client, ref.holder))
+		if !diags.HasError() {
 			warnOfOrphans(ctx, client, &state, ref.holder, err, diags)
 		}
 		return
@@ -252,7 +254,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if err == nil {
 		err = volumes.DeleteVolume(ctx, client, v)
 	}
-	if addDeleteError(diags, &state, err); err == nil {
+	addDeleteError(diags, &state, err)
+	if err == nil {
 		warnOfRemainder(v, diags)
 	}
 }

@@ -99,7 +99,7 @@ func (s *Server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	if err != nil || resp.PlannedState == nil {
 		return resp, err
 	}
-	resp.UnsafeToUseLegacyTypeSystem = plan.Departs //nolint:staticcheck // Nothing else makes the CLI accept other keys.
+	resp.UnsafeToUseLegacyTypeSystem = plan.HasOtherKeys //nolint:staticcheck // Nothing else makes the CLI accept other keys.
 	switch {
 	case rawvalue.Of(req.PriorState).IsNull() && plan.NewTemplate:
 		markNewTemplate(resp.PlannedState, "vmid")

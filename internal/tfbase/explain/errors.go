@@ -180,7 +180,7 @@ func accessDenied(err error) (explanation, bool) {
 // restrictedTag explains that adding or removing a tag is restricted.
 func restrictedTag(tag, where, privilege string) explanation {
 	advice := "Choose another tag, allow this one there"
-	if records.IsFleetTag(tag) {
+	if records.IsGroupTag(tag) {
 		advice = "The provider needs this tag for rolling_update or anti_affinity. Allow it there, with the other tags that the guide Rolling updates lists"
 	}
 	return explanation{

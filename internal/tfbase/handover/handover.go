@@ -54,9 +54,9 @@ type Plan struct {
 	// OmitsNullEntries is set if the CLI may crash on a plan that has a null entry in a map of objects.
 	OmitsNullEntries bool
 
-	// Departs is set by a plan whose maps have other keys than the configuration's, or that leaves a
+	// HasOtherKeys is set by a plan whose maps have other keys than the configuration's, or that leaves a
 	// configured value unknown. The CLI is then asked to accept it.
-	Departs bool
+	HasOtherKeys bool
 	// NewTemplate is set by a template whose planned vmid is unknown.
 	NewTemplate bool
 }

@@ -15,8 +15,9 @@ import (
 func (p *Plan) AllowPrior(planned *tftypes.Value, prior tftypes.Value, paths path.Paths) {
 	for _, at := range paths {
 		var changed bool
-		if *planned, changed = widenAt(*planned, prior, at.Steps()); changed {
-			p.Departs = true
+		*planned, changed = widenAt(*planned, prior, at.Steps())
+		if changed {
+			p.HasOtherKeys = true
 		}
 	}
 }
@@ -34,7 +35,8 @@ func widenAt(planned, prior tftypes.Value, steps path.PathSteps) (widened tftype
 	if after[name].Type() == nil || before[name].Type() == nil {
 		return planned, false
 	}
-	if after[name], changed = widenAt(after[name], before[name], steps[1:]); !changed {
+	after[name], changed = widenAt(after[name], before[name], steps[1:])
+	if !changed {
 		return planned, false
 	}
 	return tftypes.NewValue(planned.Type(), after), true

@@ -94,11 +94,13 @@ func (u unpacking) fromTar(stream io.Reader) error {
 		}
 		isFile := file.Typeflag == tar.TypeReg || file.Typeflag == tar.TypeGNUSparse
 		if isFile && found.add(file.Name) {
-			if result = u.useMember(Tar, archive, file.Size); result != nil && len(found.disks) == 1 {
+			result = u.useMember(Tar, archive, file.Size)
+			if result != nil && len(found.disks) == 1 {
 				return result
 			}
 		}
-		if passed += min(file.Size, inspectedBytes) + headSize; u.inspects && passed > inspectedBytes {
+		passed += min(file.Size, inspectedBytes) + headSize
+		if u.inspects && passed > inspectedBytes {
 			if len(found.disks) == 0 && !found.isSystem {
 				return ErrNotAtStart
 			}

@@ -125,7 +125,8 @@ func listedIn(text string) []listed {
 	for line := range strings.Lines(text) {
 		line = textfile.Value(line)
 		if match := heading.FindStringSubmatch(line); match != nil && !plainLine.MatchString(line) {
-			if unsupported = match[1]; !unsupportedName.MatchString(unsupported) {
+			unsupported = match[1]
+			if !unsupportedName.MatchString(unsupported) {
 				unsupported = ""
 			}
 			continue

@@ -153,7 +153,8 @@ func (g *gzipMembers) next() error {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	if g.ended = len(magic) == 0 || !strings.HasPrefix(gzipMagic, string(magic)); g.ended {
+	g.ended = len(magic) == 0 || !strings.HasPrefix(gzipMagic, string(magic))
+	if g.ended {
 		return checkTrailer(g.file)
 	}
 	if err = g.member.Reset(g.file); errors.Is(err, io.EOF) {

@@ -117,7 +117,8 @@ func (s *Staged) write(full <-chan []byte, free chan<- []byte, progress func(int
 			}
 		}
 		digest.Write(block)
-		if s.Size += int64(len(block)); progress != nil && s.Size%progressStep < int64(len(block)) {
+		s.Size += int64(len(block))
+		if progress != nil && s.Size%progressStep < int64(len(block)) {
 			progress(s.Size)
 		}
 		free <- block
