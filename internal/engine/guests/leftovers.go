@@ -164,11 +164,13 @@ func (a *Apply) withLeftovers(work func(context.Context) error) func(context.Con
 }
 
 func (a *Apply) freeLeftovers(ctx context.Context) error {
-	left := leftoversIn(a.Known)
-	if len(left) == 0 {
+	if len(leftoversIn(a.Known)) == 0 {
 		return nil
 	}
-	err := lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left)
+	err := a.forgetDetachedSources(ctx)
+	if left := leftoversIn(a.Known); err == nil && len(left) > 0 {
+		err = lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left)
+	}
 	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
 		a.Known = slices.DeleteFunc(a.Known, isLeftover)
 		return nil

@@ -136,6 +136,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	}
 	f.findPool(ctx, state)
 	f.forgetAttachedLeftovers(ctx, state)
+	f.forgetDetachedSources(state)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(path.Empty(), applied, f.State.Object())))
