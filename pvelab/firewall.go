@@ -14,7 +14,7 @@ import (
 // enforced, as on a node whose firewall daemon is not running.
 type firewallState struct {
 	// firewalls are the existing configuration files, by path relative to /etc/pve:
-	// firewall/cluster.fw, firewall/<vmid>.fw, nodes/<node>/host.fw.
+	// firewall/cluster.fw, firewall/<vmid>.fw, nodes/<node>/host.fw, sdn/firewall/<vnet>.fw.
 	firewalls map[string]*firewallConf
 	// firewallLogs are the logs by node. A node without an entry has no log file.
 	firewallLogs map[string][]string
@@ -37,6 +37,7 @@ func (l *Lab) routeFirewall() {
 	l.routeFirewallOptions(node, nodeFirewall)
 	l.routeFirewallRules(node+"/rules", nodeFirewall)
 	l.handle("GET", node+"/log", firewallLog)
+	l.routeVnetFirewall()
 	for kind, env := range map[string]string{"qemu": "vm", "lxc": "ct"} {
 		l.routeGuestFirewall("/nodes/{node}/"+kind+"/{vmid}/firewall", guestFirewall(env))
 	}

@@ -19,7 +19,7 @@ func (l *Lab) routeFirewallOptions(scope string, at firewallAt) {
 func (c *call) optionProperties(scope string) map[string]*apischema.Property {
 	out := map[string]*apischema.Property{}
 	for k, p := range c.lab.schema.Methods["PUT "+scope+"/options"].Parameters.Properties {
-		if !slices.Contains(words("node vmid delete digest"), k) {
+		if !slices.Contains(words("node vmid vnet delete digest"), k) {
 			out[k] = p
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // ruleTypes are the rule types that each scope allows.
 var ruleTypes = map[string][]string{
 	"vm": words("in out group"), "ct": words("in out group"), "group": words("in out forward"),
-	"cluster": words("in out forward group"), "host": words("in out forward group"),
+	"cluster": words("in out forward group"), "host": words("in out forward group"), "vnet": words("forward group"),
 }
 
 var (
@@ -111,7 +111,7 @@ func (v *ruleCheck) iface() {
 	if iface == "" {
 		return
 	}
-	if v.scope.env == "group" {
+	if v.scope.env == "group" || v.scope.env == "vnet" {
 		v.add("type", "parameter -i not allowed for this rule type")
 	}
 	if (v.scope.env == "vm" || v.scope.env == "ct") && !guestIfaceRE.MatchString(iface) {

@@ -44,8 +44,7 @@ func pageOf(name string) (page, bool) {
 	kind := name[strings.Index(name, "/proxmox_")+len("/proxmox_"):]
 	if strings.HasPrefix(name, "data-sources/") {
 		i := slices.IndexFunc(provider.ObjectKinds(), func(k *objects.Kind) bool { return k.Plural == kind })
-		if i < 0 {
-			about, known := pages[name]
+		if about, known := pages[name]; known || i < 0 {
 			return about, known
 		}
 		kind = provider.ObjectKinds()[i].Name // The data source lists this kind.
@@ -69,7 +68,7 @@ var pages = map[string]page{
 		timeouts:     "`timeout` limits fencing and unfencing. The provider's `timeouts.read` limits a refresh.",
 	},
 	"resources/proxmox_firewall": {
-		capabilities: []string{"firewall", "firewall.node", "firewall.cluster"},
+		capabilities: []string{"firewall", "firewall.node", "firewall.vnet", "firewall.cluster"},
 		timeouts:     "Set with the provider's `timeouts`. The defaults are " + defaults() + ".",
 	},
 	"resources/proxmox_guest_command": runsCommand,
@@ -97,14 +96,23 @@ var pages = map[string]page{
 		capabilities: []string{"probe.agent-ping", "probe.service"},
 		timeouts:     "`timeout` limits the probe.",
 	},
-	"data-sources/proxmox_guests":      {capabilities: []string{"vms.list", "vm.nics"}},
-	"data-sources/proxmox_ha":          {reads: []privileges.Need{readsHA}},
-	"data-sources/proxmox_node":        {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
-	"data-sources/proxmox_nodes":       {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
-	"data-sources/proxmox_replication": {capabilities: []string{"replication-jobs.list", "replication.lag"}},
-	"data-sources/proxmox_storage":     {capabilities: []string{"storage.status"}},
-	"data-sources/proxmox_template":    {reads: []privileges.Need{readsTemplate}},
-	"data-sources/proxmox_vm":          {capabilities: []string{"vms.list", "vm.addresses"}, reads: []privileges.Need{readsGuest}},
+	"data-sources/proxmox_guests": {capabilities: []string{"vms.list", "vm.nics"}},
+	"data-sources/proxmox_ha":     {reads: []privileges.Need{readsHA}},
+	"data-sources/proxmox_node":   {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
+	"data-sources/proxmox_nodes":  {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
+	"data-sources/proxmox_node_settings": {reads: []privileges.Need{
+		{Path: "/nodes/{node}", Privilege: "Sys.Audit", Why: "see name servers and time zone"},
+		{Path: "/", Privilege: "Sys.Audit", Why: "see hosts and options"},
+	}},
+	"data-sources/proxmox_pci_devices":  {reads: []privileges.Need{{Path: "/", Privilege: "Sys.Audit", Why: "see the devices"}}},
+	"data-sources/proxmox_pci_mappings": {reads: []privileges.Need{{Path: "/mapping/pci", Privilege: "Mapping.Audit", Why: "see the mappings (Mapping.Use also works)"}}},
+	"data-sources/proxmox_usb_mappings": {reads: []privileges.Need{{Path: "/mapping/usb", Privilege: "Mapping.Audit", Why: "see the mappings (Mapping.Use also works)"}}},
+	"data-sources/proxmox_sdn_zones":    {reads: []privileges.Need{{Path: "/sdn/zones", Privilege: "SDN.Audit", Why: "see the zones"}}},
+	"data-sources/proxmox_sdn_vnets":    {reads: []privileges.Need{{Path: "/sdn/zones", Privilege: "SDN.Audit", Why: "see the VNets"}}},
+	"data-sources/proxmox_replication":  {capabilities: []string{"replication-jobs.list", "replication.lag"}},
+	"data-sources/proxmox_storage":      {capabilities: []string{"storage.status"}},
+	"data-sources/proxmox_template":     {reads: []privileges.Need{readsTemplate}},
+	"data-sources/proxmox_vm":           {capabilities: []string{"vms.list", "vm.addresses"}, reads: []privileges.Need{readsGuest}},
 
 	"list-resources/proxmox_vm":        {capabilities: []string{"vms.list"}},
 	"list-resources/proxmox_volume":    {capabilities: []string{"vms.list"}},

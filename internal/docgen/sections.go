@@ -18,10 +18,10 @@ var subcategories = []struct{ name, pattern string }{
 	{"Backups and snapshots", `backups?|backup_job|snapshot|rollback`},
 	{"High availability and fencing", `ha|ha_.*|replication.*|fence.*`},
 	{"Network and firewall", `network_.*|sdn_.*|firewall.*`},
-	{"Access control", `acl|groups?|pools?|realm|roles?|users?|user_token|ticket`},
+	{"Access control", `acl|groups?|pools?|pool_storage|realm|roles?|users?|user_token|ticket`},
 	{"Certificates", `certificate|acme_.*`},
 	{"Notifications and metrics", `notification_.*|metric_server`},
-	{"Cluster and nodes", `connection|cluster_options|nodes?|node_settings|apt_repository|.*_mapping`},
+	{"Cluster and nodes", `connection|cluster_options|nodes?|node_settings|apt_repository|.*_mappings?|pci_devices`},
 }
 
 func subcategoryOf(name string) (string, error) {

@@ -191,16 +191,20 @@ func (s *subject) permitFirewall(ctx context.Context, scope proxmox.FirewallScop
 
 // exerciseFirewall sets and reads rules and options and, except on a node, IP sets and aliases.
 func exerciseFirewall(ctx context.Context, s *subject, scope proxmox.FirewallScope) error {
-	fw := s.Firewall
+	fw, direction := s.Firewall, "in"
+	if scope.Kind == proxmox.FirewallVNet {
+		direction = "forward"
+	}
 	changes := []func(proxmox.FirewallPermission) error{
 		func(p proxmox.FirewallPermission) error {
-			return fw.Insert(ctx, p, scope, proxmox.FirewallRule{Type: "in", Action: "ACCEPT", Enabled: true})
+			return fw.Insert(ctx, p, scope, proxmox.FirewallRule{Type: direction, Action: "ACCEPT", Enabled: true})
 		},
 		func(p proxmox.FirewallPermission) error {
 			return fw.SetOptions(ctx, p, scope, map[string]string{"enable": "0"}, nil, "")
 		},
 	}
-	if scope.Kind != proxmox.FirewallNode {
+	hasNames := scope.IsGuest() || scope.Kind == proxmox.FirewallCluster
+	if hasNames {
 		changes = append(changes,
 			func(p proxmox.FirewallPermission) error { return fw.CreateSet(ctx, p, scope, "trusted") },
 			func(p proxmox.FirewallPermission) error {
@@ -223,7 +227,7 @@ func exerciseFirewall(ctx context.Context, s *subject, scope proxmox.FirewallSco
 	if _, err := fw.Rules(ctx, scope); err != nil {
 		return err
 	}
-	if _, err := fw.Options(ctx, scope); err != nil || scope.Kind == proxmox.FirewallNode {
+	if _, err := fw.Options(ctx, scope); err != nil || !hasNames {
 		return err
 	}
 	if _, _, err := fw.Members(ctx, scope, "trusted"); err != nil {

@@ -73,6 +73,9 @@ var exercises = map[string]func(context.Context, *subject) error{
 	"firewall.node": func(ctx context.Context, s *subject) error {
 		return exerciseFirewall(ctx, s, proxmox.FirewallScope{Kind: proxmox.FirewallNode, Node: "pve1"})
 	},
+	"firewall.vnet": func(ctx context.Context, s *subject) error {
+		return exerciseFirewall(ctx, s, proxmox.FirewallScope{Kind: proxmox.FirewallVNet, VNet: "web"})
+	},
 	"firewall.cluster": exerciseClusterFirewall,
 
 	"guest.ha":          exerciseHA,

@@ -80,6 +80,9 @@ func newBench(t *testing.T, version string) *bench {
 	b.admin, err = byhand.New(lab.URL(), id, secret, lab.CAPEM())
 	pvetest.NoError(t, err)
 	pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPut, "/storage/shared-nfs", byhand.Params{"content": "images,rootdir,iso,vztmpl"}, nil))
+	pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}, nil))
+	pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPost, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "lab"}, nil))
+	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPut, "/cluster/sdn", nil))
 	b.last.Store(20000)
 	return b
 }
@@ -153,7 +156,7 @@ func (b *bench) subject(t *testing.T, capability privileges.Capability, without 
 	s := &subject{bench: b, vmid: vmid, scope: privileges.Scope{
 		"vmid": {strconv.Itoa(vmid), strconv.Itoa(vmid + 1)}, "template": {strconv.Itoa(benchTemplate)}, "pool": {"terraform"}, "bridge": {"vmbr0"},
 		"node": {"pve1"}, "images": {"shared-nfs"}, "rootdir": {"local-lvm"}, "vztmpl": {"local"}, "iso": {"seeds"}, "import": {"local"}, "source": {strconv.Itoa(benchTemplate)}, "storage": {"shared-nfs"},
-		"backup": {"local"}, "usb": {"dongle"}, "pci": {"gpu"}, "dir": {"share"},
+		"backup": {"local"}, "usb": {"dongle"}, "pci": {"gpu"}, "dir": {"share"}, "zone/vnet": {"lab/web"},
 	}}
 	if talks(capability.Name) {
 		s.scope["vmid"] = []string{strconv.Itoa(b.agentVMID)}

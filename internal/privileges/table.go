@@ -305,6 +305,10 @@ var capabilities = []Capability{
 		},
 	},
 	{
+		Name: "firewall.vnet", Doc: "Set a VNet's firewall options and rules",
+		Needs: []Need{{Path: "/sdn/zones/{zone/vnet}", Privilege: "SDN.Allocate", Why: "read and write the VNet's firewall"}},
+	},
+	{
 		Name: "firewall.cluster", Doc: "Set the cluster's firewall: options, rules, IP sets, aliases and groups",
 		Needs: []Need{
 			{Path: rootPath, Privilege: "Sys.Modify", Why: "write the cluster's firewall"},

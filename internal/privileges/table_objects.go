@@ -110,6 +110,14 @@ var objects = []Capability{
 		Needs: []Need{{Path: poolPath, Privilege: "Pool.Allocate", Why: "create, change and delete pools"}},
 	},
 	{
+		Name: "pool_storage", Doc: "Add storages to pools, and remove them: `proxmox_pool_storage`",
+		Needs: []Need{
+			{Path: poolPath, Privilege: "Pool.Allocate", Why: "change the pool's members"},
+			{Path: storagePath, Privilege: "Datastore.Allocate", Alternative: "Permissions.Modify", Why: "give the pool's users access to the storage"},
+			{Path: storagePath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "check that the storage exists"},
+		},
+	},
+	{
 		Name: "realm", Doc: "Create, change and delete realms: `proxmox_realm`",
 		Needs: []Need{{Path: "/access/realm", Privilege: "Realm.Allocate", Why: "create, change and delete realms"}},
 	},

@@ -19,6 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/datasources/guests"
 	"terraform-provider-proxmox/internal/datasources/ha"
 	"terraform-provider-proxmox/internal/datasources/node"
+	"terraform-provider-proxmox/internal/datasources/pcidevices"
 	"terraform-provider-proxmox/internal/datasources/replication"
 	"terraform-provider-proxmox/internal/datasources/storage"
 	"terraform-provider-proxmox/internal/datasources/template"
@@ -72,6 +73,7 @@ func (p *proxmoxProvider) DataSources(context.Context) []func() datasource.DataS
 		ha.NewDataSource,
 		node.NewDataSource,
 		node.NewListDataSource,
+		pcidevices.NewDataSource,
 		replication.NewDataSource,
 		storage.NewDataSource,
 		template.NewDataSource,

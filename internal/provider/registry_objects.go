@@ -41,12 +41,15 @@ func objectResources() []func() resource.Resource {
 	return all
 }
 
-// objectDataSources returns the data source constructors for the kinds that have a plural name.
+// objectDataSources returns the data source constructors for the kinds that have one.
 func objectDataSources() []func() datasource.DataSource {
 	var all []func() datasource.DataSource
 	for _, kind := range ObjectKinds() {
 		if kind.Plural != "" {
 			all = append(all, func() datasource.DataSource { return objects.NewDataSource(kind) })
+		}
+		if kind.DataSourceDoc != "" {
+			all = append(all, func() datasource.DataSource { return objects.NewSectionsDataSource(kind) })
 		}
 	}
 	return all

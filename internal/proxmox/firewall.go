@@ -20,7 +20,7 @@ import (
 )
 
 // FirewallService reads and changes the firewall of guests, nodes, the cluster,
-// and security groups.
+// VNets and security groups.
 type FirewallService struct {
 	c *Client
 
@@ -38,6 +38,7 @@ const (
 	FirewallNode      FirewallKind = "node"
 	FirewallCluster   FirewallKind = "cluster"
 	FirewallGroup     FirewallKind = "security_group"
+	FirewallVNet      FirewallKind = "vnet"
 )
 
 // FirewallScope identifies one firewall.
@@ -50,6 +51,8 @@ type FirewallScope struct {
 	Node string
 	// Group is a security group's name, in lower case as PVE stores it.
 	Group string
+	// VNet is the name of an SDN VNet.
+	VNet string
 }
 
 // IsGuest reports whether the scope belongs to a guest.
@@ -73,6 +76,8 @@ func (s FirewallScope) String() string {
 		return string(s.Kind) + "/" + s.Node
 	case FirewallGroup:
 		return string(s.Kind) + "/" + s.Group
+	case FirewallVNet:
+		return string(s.Kind) + "/" + s.VNet
 	case FirewallCluster:
 	}
 	return string(s.Kind)
@@ -90,6 +95,8 @@ func (s FirewallScope) path(rest ...string) wire.Route {
 			rest = rest[1:]
 		}
 		return at(append([]string{"cluster", "firewall", "groups", s.Group}, rest...)...)
+	case FirewallVNet:
+		return at(append([]string{"cluster", "sdn", "vnets", s.VNet, "firewall"}, rest...)...)
 	case FirewallCluster:
 	}
 	return at(append([]string{"cluster", "firewall"}, rest...)...)
@@ -275,6 +282,21 @@ func (s *FirewallService) Groups(ctx context.Context) (map[string]string, error)
 		groups[each.Group] = each.Comment
 	}
 	return groups, nil
+}
+
+// VNets returns the firewalls of the applied VNets that the token can see.
+func (s *FirewallService) VNets(ctx context.Context) ([]FirewallScope, error) {
+	var list []struct {
+		VNet string `json:"vnet"`
+	}
+	if err := s.c.get(ctx, at("cluster", "sdn", "vnets"), url.Values{"running": {"1"}}, &list); err != nil {
+		return nil, err
+	}
+	scopes := make([]FirewallScope, len(list))
+	for i, each := range list {
+		scopes[i] = FirewallScope{Kind: FirewallVNet, VNet: each.VNet}
+	}
+	return scopes, nil
 }
 
 // FirewallMacros returns the sorted names of the macros that rules can use.

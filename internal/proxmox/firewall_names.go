@@ -162,7 +162,11 @@ func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := []FirewallScope{{Kind: FirewallCluster}}
+	vnets, err := s.VNets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := append([]FirewallScope{{Kind: FirewallCluster}}, vnets...)
 	for name := range groups {
 		all = append(all, FirewallScope{Kind: FirewallGroup, Group: name})
 	}

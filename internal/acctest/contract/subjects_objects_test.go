@@ -15,6 +15,7 @@ import (
 var objectReads = map[string][]string{
 	"acl": {"/access/acl"}, "group": {"/access/groups"}, "pool": {"/pools"}, "realm": {"/access/domains/{realm}"}, "role": {"/access/roles"},
 	"user": {"/access/users?full=1"}, "user_token": {"/access/users?full=1"},
+	"pool_storage":      {"/pools?poolid=prod/web", "/pools?poolid=prod"},
 	"network_interface": {"/nodes/{node}/network"},
 	"sdn_zone":          {"/cluster/sdn/zones"}, "sdn_controller": {"/cluster/sdn/controllers"}, "sdn_vnet": {"/cluster/sdn/vnets"},
 	"sdn_subnet": {"/cluster/sdn/vnets/{vnet}/subnets"},

@@ -229,6 +229,11 @@ func otherSubjects(f files) []*subject {
 	node.prepare, node.reads, node.edits = nil, []string{"/nodes/{node}/firewall/options", "/nodes/{node}/firewall/rules"}, []edit{{"rules[0].comment", text}}
 	group := node.as("group", o{"scope": o{"security_group": "web"}}, "scope.security_group", "comment")
 	group.reads = []string{"/cluster/firewall/groups/{group}"}
+	vnet := firewall.as("vnet", o{"scope": o{"vnet": "web"}, "foreign": true, "rules": []any{o{"direction": "forward", "action": "DROP"}}}, "scope.vnet")
+	vnet.reads, vnet.edits = []string{"/cluster/sdn/vnets/{vnet}/firewall/options", "/cluster/sdn/vnets/{vnet}/firewall/rules"}, node.edits
+	vnet.samples, vnet.prepare = map[string]sample{"scope.vnet": of("web", "db")}, all(
+		post("/cluster/sdn/zones", "zone=lab", "type=simple"), post("/cluster/sdn/vnets", "vnet=web", "zone=lab"), post("/cluster/sdn/vnets", "vnet=db", "zone=lab"),
+		call("PUT", "/cluster/sdn"))
 	container := firewall.as("container", o{"scope": o{"container": 20000}}, "scope.container")
 	container.reads, container.prepare = firewallReads("/nodes/pve1/lxc/20000"), nil
 
@@ -245,7 +250,7 @@ func otherSubjects(f files) []*subject {
 		config: o{"action": "vm.link-down", "node": "pve1", "vmid": 110, "foreign": true, "nics": []any{"net0"}, "unfence_on_destroy": true},
 	}
 	return []*subject{
-		&firewall, cluster, node, group, container,
+		&firewall, cluster, node, group, vnet, container,
 		&image, image.as("file", o{"url": nil}, "source_file"), image.as("appliance", o{"url": nil, "content": "vztmpl"}, "appliance"),
 		image.as("oci", o{"url": nil, "content": "vztmpl"}, "oci_reference"), archive("zip"), archive("tar"),
 		&fence,

@@ -83,6 +83,15 @@ var directoryCourse = Course{
 	NotImported: []string{"ldap"},
 }
 
+var poolStorageCourse = Course{
+	Kind: "proxmox_pool_storage", ID: "prod/web:local-lvm",
+	scope: privileges.Scope{"pool": {"prod/web"}, "storage": {"local-lvm"}},
+	Before: []Call{
+		{http.MethodPost, "/pools", byhand.Params{"poolid": "prod"}}, {http.MethodPost, "/pools", byhand.Params{"poolid": "prod/web"}},
+	},
+	Config: protocol.Object{"pool": "prod/web", "storage": "local-lvm"},
+}
+
 var poolCourse = Course{
 	Kind: "proxmox_pool", ID: "prod/web",
 	scope:   privileges.Scope{"pool": {"prod/web"}},

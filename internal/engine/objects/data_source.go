@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -31,28 +33,39 @@ func NewDataSource(k *Kind) *DataSource {
 
 // Schema describes the data source.
 func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	attributes := map[string]schema.Attribute{}
-	for name, attribute := range d.table.ComputedAttributes() {
-		attributes[name] = attribute
-	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Lists all " + d.kind.Plural + " that the token can see, including those not managed by Terraform.",
+		MarkdownDescription: "Lists all " + d.kind.plural() + " that the token can see, including those not managed by Terraform.",
 		Attributes: map[string]schema.Attribute{d.kind.Plural: schema.MapNestedAttribute{
-			Computed: true, MarkdownDescription: "The " + d.kind.Plural + ", keyed by import id.",
-			NestedObject: schema.NestedAttributeObject{Attributes: attributes},
+			Computed: true, MarkdownDescription: "The " + d.kind.plural() + ", keyed by import id.",
+			NestedObject: schema.NestedAttributeObject{Attributes: d.attributes()},
 		}},
 	}
 }
 
-// withoutEmptyTexts sets empty strings to null, as they are in the resource.
-func (d *DataSource) withoutEmptyTexts(object attr.Value) attr.Value {
-	fields := settings.Fields(object)
+func (d *DataSource) attributes() map[string]schema.Attribute {
+	attributes := map[string]schema.Attribute{}
+	for name, attribute := range d.table.ComputedAttributes() {
+		attributes[name] = attribute
+	}
+	return attributes
+}
+
+// object converts an object of PVE. Empty strings and the groups of other types are null, as they are
+// in the resource.
+func (d *DataSource) object(found proxmox.Object) (attr.Value, error) {
+	reader := settings.Reader{Values: found, Purpose: settings.Importing}
+	fields := settings.Fields(reader.Object(d.table, "", nil))
 	for name, value := range fields {
 		if value.Equal(types.StringValue("")) {
 			fields[name] = types.StringNull()
 		}
 	}
-	return d.table.Object(fields)
+	for _, group := range d.table.Groups {
+		if slices.Contains(d.kind.Types, group.Name) && group.Name != found["type"] {
+			fields[group.Name] = types.ObjectNull(group.ObjectType().AttrTypes)
+		}
+	}
+	return d.table.Object(fields), reader.Err()
 }
 
 // Read lists the objects.
@@ -65,12 +78,11 @@ func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 	defer cancel()
 
 	all, err := d.kind.all(ctx, client)
-	explain.AddError(&resp.Diagnostics, "list the "+d.kind.Plural, err)
+	explain.AddError(&resp.Diagnostics, "list the "+d.kind.plural(), err)
 	listed := make(map[string]attr.Value, len(all))
 	for _, each := range all {
-		reader := settings.Reader{Values: each, Purpose: settings.Importing}
-		object := d.withoutEmptyTexts(reader.Object(d.table, "", nil))
-		explain.AddError(&resp.Diagnostics, "parse the list of "+d.kind.Plural, reader.Err())
+		object, err := d.object(each)
+		explain.AddError(&resp.Diagnostics, "parse the list of "+d.kind.plural(), err)
 		listed[d.kind.id(settings.Document{Values: settings.Fields(object)})] = object
 	}
 	if !resp.Diagnostics.HasError() {

@@ -30,7 +30,9 @@ type Kind struct {
 	Noun string
 	// Plural optionally names a data source that lists all objects, without the prefix: "pools".
 	Plural string
-	Doc    string
+	// DataSourceDoc, if set, describes a data source of the same Name that reads all Sections.
+	DataSourceDoc string
+	Doc           string
 	// ID is the import id, with attributes in braces: "{user_id}!{name}".
 	ID string
 	// Settings are the attributes. Those in the ID are required and force replacement.

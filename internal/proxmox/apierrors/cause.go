@@ -81,7 +81,8 @@ var (
 	textContentRefused = regexp.MustCompile(`does not support (vm images|container directories|'[^']*' content|content[- ]type)` +
 		`|does not allow content type|content type '[^']*' is not available` +
 		`|content type needs to be|has wrong type '[^']*' - needs to be`)
-	textNoBridge = regexp.MustCompile(`bridge '[^']*' does not exist|no sdn vnet ID specified`)
+	textVNetNotApplied = regexp.MustCompile(`^invalid vnet specified`)
+	textNoBridge       = regexp.MustCompile(`bridge '[^']*' does not exist|no sdn vnet ID specified`)
 	// An overcommitted thin pool warns of "running out of space" at every allocation, even when empty.
 	textNoSpace = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
 		`|: out of space|size is greater than available space|free space in thin pool \S+ reached threshold`)
@@ -133,6 +134,10 @@ func matchesAny(texts []string, pattern *regexp.Regexp) bool {
 func IsNotFound(err error) bool {
 	return HasStatus(err, http.StatusNotFound) || matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err)
 }
+
+// IsVNetNotApplied reports whether a call to a VNet's firewall failed because the applied SDN
+// configuration lacks the VNet.
+func IsVNetNotApplied(err error) bool { return matchesAny(reasons(err), textVNetNotApplied) }
 
 // NotFound returns PVE's own words for what does not exist, or "" if it is a guest's configuration
 // or nothing was named.

@@ -98,6 +98,7 @@ var unrecorded = []string{
 	`(?i)VM \d+ (qmp|qga) command 'guest-[^']*' failed - `,
 	`(?i)unable to connect to VM \d+ qga socket`,
 	`Agent error: failed to open file '.*': The system cannot find the (file|path) specified`,
+	`^invalid vnet specified`,
 	`no sdn vnet ID specified`,
 	`(?i)not enough (free )?space`,
 	`(?i)free space in thin pool \S+ reached threshold`,
@@ -122,7 +123,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
-		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking,
+		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking,
 		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {

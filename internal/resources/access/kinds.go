@@ -10,6 +10,7 @@ func Kinds() []*objects.Kind {
 		&acl,
 		&group,
 		&pool,
+		&poolStorage,
 		&realm,
 		&role,
 		&user,

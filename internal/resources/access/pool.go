@@ -20,8 +20,8 @@ import (
 var pool = objects.Kind{
 	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
 	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
-		"A guest joins with its `pool` attribute. Only an empty pool can be destroyed.",
-	List: "/pools", Item: "/pools?{poolid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
+		"A guest joins with its `pool` attribute, and a storage with `proxmox_pool_storage`. Only an empty pool can be destroyed.",
+	List: "/pools", Item: poolPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Scopes:      map[string]string{"pool": "name"},
 	HideInQuery: func(pool proxmox.Object) bool { return records.IsReservation(pool["poolid"]) },
 	Settings: settings.Group{Settings: []settings.Setting{
@@ -51,7 +51,7 @@ func checkPool(ctx context.Context, c *objects.Change) {
 // membersOfPool returns the guests, storages and nested pools of a pool that the token can see.
 func membersOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
 	name := c.State.Text("name")
-	found, err := c.Client.Objects.Read(ctx, "/pools?{poolid}", map[string]string{"poolid": name}, nil)
+	found, err := c.Client.Objects.Read(ctx, poolPath, map[string]string{"poolid": name}, nil)
 	if err != nil || len(found) != 1 {
 		return nil, err
 	}

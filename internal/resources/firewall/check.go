@@ -41,6 +41,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.scope = scope
 	c.inRange(data)
 	c.guest(ctx)
+	c.vnet(ctx)
 	c.privileges(ctx)
 	c.names(ctx)
 	c.inUse(ctx)
@@ -110,7 +111,7 @@ func (c *check) guest(ctx context.Context) {
 // capabilities maps each kind of firewall to the capability that it requires.
 var capabilities = map[proxmox.FirewallKind]string{
 	proxmox.FirewallVM: "firewall", proxmox.FirewallContainer: "firewall", proxmox.FirewallNode: "firewall.node",
-	proxmox.FirewallCluster: "firewall.cluster", proxmox.FirewallGroup: "firewall.cluster",
+	proxmox.FirewallCluster: "firewall.cluster", proxmox.FirewallGroup: "firewall.cluster", proxmox.FirewallVNet: "firewall.vnet",
 }
 
 // privileges rejects a plan for which the token definitely lacks privileges. A guest that is not

@@ -76,6 +76,8 @@ func (j *job) exists(ctx context.Context) error {
 		if _, exists := groups[j.scope.Group]; !exists {
 			return fmt.Errorf("there is no security group %q", j.scope.Group)
 		}
+	case proxmox.FirewallVNet:
+		return j.findVNet(ctx)
 	case proxmox.FirewallNode, proxmox.FirewallCluster:
 		_, err := j.client.Firewall.Options(ctx, j.scope)
 		return err
@@ -98,6 +100,8 @@ func parseID(id string) (scope proxmox.FirewallScope, tag string, err error) {
 		scope.Node = name
 	case proxmox.FirewallGroup:
 		scope.Group = name
+	case proxmox.FirewallVNet:
+		scope.VNet = name
 	case proxmox.FirewallCluster:
 		if !named {
 			return scope, tag, nil
@@ -107,7 +111,7 @@ func parseID(id string) (scope proxmox.FirewallScope, tag string, err error) {
 		name = ""
 	}
 	if name == "" || err != nil || scope.String() != place {
-		return scope, "", fmt.Errorf("the import id must be vm/<id>, container/<id>, node/<name>, cluster or security_group/<name>, followed by :<tag> to manage only tagged rules")
+		return scope, "", fmt.Errorf("the import id must be vm/<id>, container/<id>, node/<name>, vnet/<name>, cluster or security_group/<name>, followed by :<tag> to manage only tagged rules")
 	}
 	return scope, tag, nil
 }

@@ -31,7 +31,7 @@ type listFilter struct {
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	attributes := listing.FilterAttributes()
 	attributes["foreign"] = schema.BoolAttribute{
-		Optional: true, MarkdownDescription: "Whether to also list the firewalls of the cluster and the nodes, and security groups. The filters `name`, `node`, `pool` and `tags` apply to guests only.",
+		Optional: true, MarkdownDescription: "Whether to also list the firewalls of the cluster, the nodes and the VNets, and security groups. The filters `name`, `node`, `pool` and `tags` apply to guests only.",
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists the firewalls of the provider's own VMs and containers in `vmid_range`.\n\n" +
@@ -81,7 +81,7 @@ func (c inventory) ofGuest(ctx context.Context, guest listing.Guest) (*listing.I
 	return c.item(ctx, scope, guest.String(), guest.Marker.UID)
 }
 
-// others returns the firewalls of the cluster, the nodes and the security groups.
+// others returns the firewalls of the cluster, the nodes, the VNets and the security groups.
 func (c inventory) others(ctx context.Context) ([]listing.Candidate, error) {
 	nodes, err := c.client.View.Nodes(ctx)
 	if err != nil {
@@ -91,7 +91,11 @@ func (c inventory) others(ctx context.Context) ([]listing.Candidate, error) {
 	if err != nil {
 		return nil, err
 	}
-	scopes := []proxmox.FirewallScope{{Kind: proxmox.FirewallCluster}}
+	vnets, err := c.client.Firewall.VNets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	scopes := append([]proxmox.FirewallScope{{Kind: proxmox.FirewallCluster}}, vnets...)
 	for _, node := range nodes {
 		scopes = append(scopes, proxmox.FirewallScope{Kind: proxmox.FirewallNode, Node: node.Node})
 	}

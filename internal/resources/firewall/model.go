@@ -51,12 +51,13 @@ type scopeModel struct {
 	Node          types.String `tfsdk:"node"`
 	Cluster       types.Bool   `tfsdk:"cluster"`
 	SecurityGroup types.String `tfsdk:"security_group"`
+	VNet          types.String `tfsdk:"vnet"`
 }
 
 var (
 	scopeTypes = map[string]attr.Type{
 		"vm": types.Int64Type, "container": types.Int64Type, "node": types.StringType,
-		"cluster": types.BoolType, "security_group": types.StringType,
+		"cluster": types.BoolType, "security_group": types.StringType, "vnet": types.StringType,
 	}
 	ruleType    = types.ObjectType{AttrTypes: ruleTypes}
 	membersType = types.SetType{ElemType: types.StringType}
@@ -81,6 +82,8 @@ func (m model) scope(ctx context.Context, diags *diag.Diagnostics) (scope proxmo
 		scope.Node = s.Node.ValueString()
 	case proxmox.FirewallGroup:
 		scope.Group = s.SecurityGroup.ValueString()
+	case proxmox.FirewallVNet:
+		scope.VNet = s.VNet.ValueString()
 	case proxmox.FirewallCluster:
 	}
 	return scope, !diags.HasError()
@@ -97,7 +100,7 @@ func (m model) kind(ctx context.Context, diags *diag.Diagnostics) (kind proxmox.
 	named := 0
 	for each, value := range map[proxmox.FirewallKind]attr.Value{
 		proxmox.FirewallVM: s.VM, proxmox.FirewallContainer: s.Container, proxmox.FirewallNode: s.Node,
-		proxmox.FirewallCluster: s.Cluster, proxmox.FirewallGroup: s.SecurityGroup,
+		proxmox.FirewallCluster: s.Cluster, proxmox.FirewallGroup: s.SecurityGroup, proxmox.FirewallVNet: s.VNet,
 	} {
 		if value.IsNull() || value.Equal(types.BoolValue(false)) {
 			continue
@@ -115,7 +118,7 @@ func (m model) kind(ctx context.Context, diags *diag.Diagnostics) (kind proxmox.
 func scopeObject(scope proxmox.FirewallScope) types.Object {
 	values := map[string]attr.Value{
 		"vm": types.Int64Null(), "container": types.Int64Null(), "node": types.StringNull(),
-		"cluster": types.BoolNull(), "security_group": types.StringNull(),
+		"cluster": types.BoolNull(), "security_group": types.StringNull(), "vnet": types.StringNull(),
 	}
 	switch scope.Kind {
 	case proxmox.FirewallVM, proxmox.FirewallContainer:
@@ -124,6 +127,8 @@ func scopeObject(scope proxmox.FirewallScope) types.Object {
 		values["node"] = types.StringValue(scope.Node)
 	case proxmox.FirewallGroup:
 		values["security_group"] = types.StringValue(scope.Group)
+	case proxmox.FirewallVNet:
+		values["vnet"] = types.StringValue(scope.VNet)
 	case proxmox.FirewallCluster:
 		values["cluster"] = types.BoolValue(true)
 	}

@@ -40,7 +40,8 @@ var (
 	guests     = []proxmox.FirewallKind{proxmox.FirewallVM, proxmox.FirewallContainer}
 	nodes      = []proxmox.FirewallKind{proxmox.FirewallNode}
 	cluster    = []proxmox.FirewallKind{proxmox.FirewallCluster}
-	everywhere = slices.Concat(guests, nodes, cluster)
+	vnets      = []proxmox.FirewallKind{proxmox.FirewallVNet}
+	everywhere = slices.Concat(guests, nodes, vnets, cluster)
 	logLevels  = []string{"emerg", "alert", "crit", "err", "warning", "notice", "info", "debug", "nolog"}
 	policies   = []string{"ACCEPT", "REJECT", "DROP"}
 )
@@ -51,10 +52,10 @@ const keyEnable = "enable"
 // options lists PVE's firewall options, taken from its API schema.
 var options = []option{
 	{name: "enabled", key: keyEnable, scopes: everywhere, description: "Whether the firewall is enabled. A guest's firewall takes effect only if the cluster's firewall is enabled too, and only on network devices with `firewall = " +
-		"true`. Defaults to `false` for guests and the cluster, and to `true` for nodes."},
+		"true`. Defaults to `false` for guests, VNets and the cluster, and to `true` for nodes."},
 	{name: "policy_in", key: "policy_in", kind: text, scopes: slices.Concat(guests, cluster), defaultValue: "DROP", values: policies, description: "The action for incoming traffic that no rule matches. Defaults to `DROP`."},
 	{name: "policy_out", key: "policy_out", kind: text, scopes: slices.Concat(guests, cluster), defaultValue: "ACCEPT", values: policies, description: "The action for outgoing traffic that no rule matches. Defaults to `ACCEPT`."},
-	{name: "policy_forward", key: "policy_forward", kind: text, scopes: cluster, defaultValue: "ACCEPT", values: []string{"ACCEPT", "DROP"}, description: "The action for forwarded traffic that no rule matches. Defaults to `ACCEPT`."},
+	{name: "policy_forward", key: "policy_forward", kind: text, scopes: slices.Concat(vnets, cluster), defaultValue: "ACCEPT", values: []string{"ACCEPT", "DROP"}, description: "The action for forwarded traffic that no rule matches. Defaults to `ACCEPT`."},
 	{name: "dhcp", key: "dhcp", scopes: guests, defaultValue: "0", restrictive: "0", description: "Whether to allow DHCP regardless of the rules. Defaults to `false`."},
 	{name: "ndp", key: "ndp", scopes: slices.Concat(guests, nodes), defaultValue: "1", restrictive: "0", description: "Whether to allow IPv6 neighbor discovery (NDP) regardless of the rules."},
 	{name: "radv", key: "radv", scopes: guests, defaultValue: "0", restrictive: "0", description: "Whether the guest may send IPv6 router advertisements. Defaults to `false`."},
@@ -62,7 +63,7 @@ var options = []option{
 	{name: "ip_filter", key: "ipfilter", scopes: guests, defaultValue: "0", restrictive: "1", description: "Whether to restrict each network device to its link-local address and the source addresses in its IP set `ipfilter-netN`. To restrict only some devices, use `spoof_protection`."},
 	{name: "log_level_in", key: "log_level_in", kind: text, scopes: slices.Concat(guests, nodes), values: logLevels, description: "The log level for incoming traffic that matches no rule and is blocked by the default policy."},
 	{name: "log_level_out", key: "log_level_out", kind: text, scopes: slices.Concat(guests, nodes), values: logLevels, description: "The log level for outgoing traffic that matches no rule and is blocked by the default policy."},
-	{name: "log_level_forward", key: "log_level_forward", kind: text, scopes: nodes, values: logLevels, description: "The log level for forwarded traffic that matches no rule and is blocked by the default policy."},
+	{name: "log_level_forward", key: "log_level_forward", kind: text, scopes: slices.Concat(nodes, vnets), values: logLevels, description: "The log level for forwarded traffic that matches no rule and is blocked by the default policy."},
 	{name: "no_smurfs", key: "nosmurfs", scopes: nodes, defaultValue: "1", restrictive: "1", description: "Whether to drop packets with a broadcast source address (SMURFS filter). Defaults to `true`."},
 	{name: "smurf_log_level", key: "smurf_log_level", kind: text, scopes: nodes, values: logLevels, description: "The log level for packets dropped because of a broadcast source address (SMURFS filter)."},
 	{name: "tcp_flags", key: "tcpflags", scopes: nodes, defaultValue: "0", restrictive: "1", description: "Whether to drop packets with illegal combinations of TCP flags. Defaults to `false`."},

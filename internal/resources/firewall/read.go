@@ -72,14 +72,14 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // errNoGroup means that a security group was deleted.
 var errNoGroup = errors.New("the security group no longer exists")
 
-// classifyGone reports whether an error means that the firewall's guest or group is gone, and whether an
+// classifyGone reports whether an error means that the firewall's guest, group or VNet is gone, and whether an
 // unmanaged guest now has the VMID.
 func classifyGone(err error) (gone, unmanaged bool) {
 	var refusal *proxmox.OwnershipError
 	switch {
 	case err == nil:
 		return false, false
-	case errors.Is(err, errNoGroup):
+	case errors.Is(err, errNoGroup), errors.As(err, new(noVNetError)):
 		return true, false
 	case errors.As(err, &refusal):
 		return refusal.Ownership.Lost(), refusal.Ownership == proxmox.Unmanaged
@@ -109,6 +109,9 @@ func (j *job) readActual(ctx context.Context, all bool) (ruleset, error) {
 		err = j.read(ctx)
 		return j.cur.groupExists, err
 	})
+	if apierrors.IsVNetNotApplied(err) {
+		err = sequence(ctx, j.findVNet, j.read)
+	}
 	if apierrors.IsUnavailable(err) && j.scope.IsGuest() {
 		// The node is down, but the firewall file is cluster-wide.
 		err = sequence(ctx, j.pickOtherNode, j.read)
@@ -167,7 +170,7 @@ func (j *job) pickOtherNode(ctx context.Context) error {
 // wantAll extends the job to everything in the firewall. It returns the comments of the sets.
 func (j *job) wantAll(ctx context.Context) (sets map[string]string, err error) {
 	j.want = ruleset{managed: true, sets: map[string]members{}, aliases: map[string]string{}}
-	if j.scope.Kind == proxmox.FirewallGroup || j.scope.Kind == proxmox.FirewallNode {
+	if !j.scope.IsGuest() && j.scope.Kind != proxmox.FirewallCluster {
 		return sets, nil
 	}
 	if sets, _, err = j.client.Firewall.Sets(ctx, j.scope); err != nil {

@@ -159,10 +159,10 @@ func (r *Resource) job(ctx context.Context, m model, diags *diag.Diagnostics) *j
 	}
 }
 
-// identify finds the guest by its marker.
+// identify finds the guest by its marker, or the VNet.
 func (j *job) identify(ctx context.Context) (err error) {
 	if !j.scope.IsGuest() {
-		return nil
+		return j.findVNet(ctx)
 	}
 	j.guest, err = j.client.Gate.Marked(ctx, j.scope.GuestKind(), j.scope.VMID)
 	j.scope.Node = j.guest.Node

@@ -182,7 +182,10 @@ func checkScope(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	var found []problem
 	ofGuest := proxmox.FirewallScope{Kind: kind}.IsGuest()
 	if r.Type == directionForward && ofGuest {
-		found = append(found, problem{"direction", "must be in, out or group for a guest: forward is only for nodes, the cluster and security groups"})
+		found = append(found, problem{"direction", "must be in, out or group for a guest: forward is only for nodes, VNets, the cluster and security groups"})
+	}
+	if r.Type != directionForward && r.Type != directionGroup && kind == proxmox.FirewallVNet {
+		found = append(found, problem{"direction", "must be forward or group for a VNet"})
 	}
 	if r.Type == directionGroup && kind == proxmox.FirewallGroup {
 		found = append(found, problem{"direction", "cannot be group: a security group cannot contain another one"})
@@ -191,6 +194,8 @@ func checkScope(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	case r.Interface == "":
 	case kind == proxmox.FirewallGroup:
 		found = append(found, problem{"interface", "cannot be set in the rules of a security group"})
+	case kind == proxmox.FirewallVNet:
+		found = append(found, problem{"interface", "cannot be set in the rules of a VNet"})
 	case ofGuest && !guestconfig.NetworkSlots.Has(r.Interface):
 		found = append(found, problem{"interface", "must be the slot of the guest's network device, such as net0"})
 	case !interfaceForm.MatchString(r.Interface):

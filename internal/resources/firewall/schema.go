@@ -19,7 +19,7 @@ import (
 // Schema defines the resource's schema.
 func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages the firewall of a guest, a node or the cluster, or a security group: options, ordered rules, IP " +
+		MarkdownDescription: "Manages the firewall of a guest, a node, a VNet or the cluster, or a security group: options, ordered rules, IP " +
 			"sets and aliases.\n\nThe resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change " +
 			"with the fewest calls, in an order that never allows traffic which neither the old nor the new list allows. " +
 			"Restrictions come first and relaxations last. In between, the resource adds rules from first to last and removes them from last to " +
@@ -30,12 +30,12 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"VE stores each firewall in a file of at most 1 MiB. The cluster's file also contains all security groups. The plan " +
 			"fails if the resource's configuration cannot fit in that size.",
 		Attributes: map[string]schema.Attribute{
-			"id":      computed.String("The firewall's scope and import id, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, followed by `:tag` if only tagged rules are managed."),
+			"id":      computed.String("The firewall's scope and import id, such as `vm/20001`, `node/pve1`, `vnet/web`, `cluster` or `security_group/web`, followed by `:tag` if only tagged rules are managed."),
 			"scope":   scopeAttribute(),
 			"reapply": tfbase.ReapplyAttribute(),
 			"foreign": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Must be `true` for the firewall of a node or the cluster, and for a security group. It confirms that you intend to change a firewall that does not " +
+				MarkdownDescription: "Must be `true` for the firewall of a node, a VNet or the cluster, and for a security group. It confirms that you intend to change a firewall that does not " +
 					"belong to a managed guest.",
 			},
 			"ownership": schema.StringAttribute{
@@ -101,6 +101,10 @@ func scopeAttribute() schema.Attribute {
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "The name of a node.",
 			},
+			"vnet": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{stringvalidator.RegexMatches(vnetName, "must be two to eight letters and digits, beginning with a letter")},
+				MarkdownDescription: "The name of an SDN VNet, which must be applied first. Its `forward` rules take effect only on nodes with `options.nftables`.",
+			},
 			"cluster": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "`true` for the cluster.",
 			},
@@ -151,7 +155,11 @@ func (o option) bounds() []validator.Int64 {
 func (o option) scopeNames() string {
 	switch {
 	case len(o.scopes) == len(everywhere):
-		return "guests, nodes and the cluster"
+		return "guests, nodes, VNets and the cluster"
+	case o.appliesTo("vnet") && o.appliesTo("cluster"):
+		return "VNets and the cluster"
+	case o.appliesTo("vnet"):
+		return "nodes and VNets"
 	case o.appliesTo("vm") && o.appliesTo("cluster"):
 		return "guests and the cluster"
 	case o.appliesTo("vm") && o.appliesTo("node"):

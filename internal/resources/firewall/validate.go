@@ -34,7 +34,7 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	v.kind, _ = config.kind(ctx, v.diags)
 	if v.kind == "" {
 		if !hasUnknown(config.Scope) {
-			v.reject(path.Root("scope"), "must set exactly one of vm, container, node, cluster (true) and security_group")
+			v.reject(path.Root("scope"), "must set exactly one of vm, container, node, vnet, cluster (true) and security_group")
 		}
 		return
 	}

@@ -23,11 +23,11 @@ const pciMappingsPath = "/cluster/mapping/pci"
 // nodes. PVE requires the whole device list in each update.
 var (
 	pciMapping = objects.Kind{
-		Name: "pci_mapping", Noun: "PCI mapping", ID: "{name}",
+		Name: "pci_mapping", Noun: "PCI mapping", Plural: "pci_mappings", ID: "{name}",
 		Doc: "Manages a PCI resource mapping, which gives PCI devices on several nodes one name for passthrough.\n\nA VM refers to it " +
 			"with `pci = { hostpci0 = { mapping = … } }`, and gets a free device on its node. Proxmox VE starts a VM only " +
-			"if `id`, `subsystem_id`, `iommu_group` and `mediated` match the device exactly; `pvesh get " +
-			"/nodes/<node>/hardware/pci` shows the values. If the token has `Sys.Audit` on `/`, the plan checks these " +
+			"if `id`, `subsystem_id`, `iommu_group` and `mediated` match the device exactly; the data source " +
+			"`proxmox_pci_devices` shows the values. If the token has `Sys.Audit` on `/`, the plan checks these " +
 			"attributes and reports the correct values. Each apply and refresh reports the mismatches that the nodes find.",
 		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", Updates: objects.WithDigest,
 		Decode: decodeDevices, Reconcile: hideDeviceComments, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
@@ -47,7 +47,7 @@ var (
 		})},
 	}
 	usbMapping = objects.Kind{
-		Name: "usb_mapping", Noun: "USB mapping", ID: "{name}",
+		Name: "usb_mapping", Noun: "USB mapping", Plural: "usb_mappings", ID: "{name}",
 		Doc:  "Manages a USB resource mapping, which gives USB devices on several nodes one name for passthrough.\n\nA VM refers to it with `usb = { usb0 = { mapping = … } }`.",
 		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", Updates: objects.WithDigest,
 		Decode: decodeDevices, Reconcile: hideDeviceComments, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},

@@ -24,7 +24,7 @@ const (
 // The SDN objects. PVE keeps their changes pending until all are applied at once.
 var (
 	sdnZone = objects.Kind{
-		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
+		Name: "sdn_zone", Noun: "SDN zone", Plural: "sdn_zones", ID: "{name}",
 		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingDoc,
 		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest,
 		Decode: decodeZone, Encode: encodeZone, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
@@ -89,7 +89,7 @@ var (
 		},
 	}
 	sdnVNet = objects.Kind{
-		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
+		Name: "sdn_vnet", Noun: "VNet", Plural: "sdn_vnets", ID: "{name}",
 		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingDoc,
 		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest,
 		Check: checkVNet, Deletion: vnetDeletion,

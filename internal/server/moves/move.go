@@ -69,6 +69,9 @@ func planMove(from, to string, old oldState) (move, *tfprotov6.Diagnostic) {
 	if src.to == "proxmox_vm" && old.isTrue("template") {
 		src.to = "proxmox_template"
 	}
+	if strings.HasSuffix(from, "_pool_membership") && old.text("storage_id") != "" {
+		src = poolStorage
+	}
 	m := move{From: from, To: src.to}
 	if !known {
 		m.To, m.ID = to, unknownID

@@ -20,6 +20,7 @@ func TestMoveObjectsPlanEmpty(t *testing.T) {
 	}{
 		{"pool", "pool", `{"id": "prod", "pool_id": "prod"}`, object{"name": "prod", "comment": "Production"}},
 		{"pool", "pool", `{"id": "pools/dev", "poolid": "dev"}`, object{"name": "dev"}},
+		{"pool_membership", "pool_storage", `{"pool_id": "prod", "storage_id": "local", "vm_id": null}`, object{"pool": "prod", "storage": "local"}},
 		{"group", "group", `{"id": "ops", "group_id": "ops"}`, object{"name": "ops"}},
 		{"role", "role", `{"id": "Look", "role_id": "Look"}`, object{"name": "Look", "privileges": []any{"VM.Audit"}}},
 		{"user", "user", `{"id": "ann@pve", "user_id": "ann@pve"}`, object{"user_id": "ann@pve", "groups": []any{"ops"}}},

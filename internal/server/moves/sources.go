@@ -50,6 +50,9 @@ var (
 	repository   = source{instead: "Write a proxmox_apt_repository resource. It takes over the repository with the same handle without an import."}
 )
 
+// poolStorage is a pool_membership of a storage.
+var poolStorage = source{to: "proxmox_pool_storage", id: func(old oldState) string { return join(":", old.text("pool_id"), old.text("storage_id")) }}
+
 const oneFirewall = "A single proxmox_firewall manages the options, rules, IP sets and aliases of a scope, so import it only once. " +
 	"Import a guest's firewall after the apply that adopts the guest."
 

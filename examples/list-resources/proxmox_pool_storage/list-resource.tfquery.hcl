@@ -1,0 +1,3 @@
+list "proxmox_pool_storage" "all" {
+  provider = proxmox
+}

@@ -1,0 +1,4 @@
+import {
+  to = proxmox_pool_storage.disks
+  id = "terraform:local-lvm"
+}
