@@ -47,3 +47,11 @@ func TestRollbackToARemovedCloudInitDrive(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"running"`}}, RollBack: "proxmox_vm.a"},
 	}})
 }
+
+func TestVolumeInTwoSlotsDoesNotBlockTheDestroy(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c"}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock", After: 2}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}, Between: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}}},
+	}})
+}

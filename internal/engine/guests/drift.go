@@ -244,7 +244,7 @@ func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) e
 	actual := EffectiveValues(config)
 	for _, slot := range slices.Sorted(maps.Keys(actual)) {
 		volid, size := codec.VolumeIn(actual[slot]), guestconfig.SizeIn(actual[slot])
-		if !k.isOwnVolume(config.VMID, slot, actual[slot]) {
+		if actual[slot] == prior[slot] || !k.isOwnVolume(config.VMID, slot, actual[slot]) {
 			continue
 		}
 		was, shown := sizes[volid]
