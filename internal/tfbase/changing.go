@@ -10,9 +10,9 @@ var (
 	applying runfacts.Flag
 )
 
-// NoteChanging records that a plan creates or changes a VM or runs a command in it, and whether it
+// RecordChanging records that a plan creates or changes a VM or runs a command in it, and whether it
 // may reinstall the VM.
-func (b *ResourceBase) NoteChanging(vmid int, reinstalls bool) {
+func (b *ResourceBase) RecordChanging(vmid int, reinstalls bool) {
 	if !b.Ready() {
 		return
 	}

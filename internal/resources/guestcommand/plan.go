@@ -46,7 +46,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if diags.HasError() {
 		return
 	}
-	r.NoteChanging(plan.vmid(), false)
+	r.RecordChanging(plan.vmid(), false)
 	if req.State.Raw.IsNull() {
 		r.planRefusal(ctx, &plan, resp)
 	}

@@ -68,7 +68,7 @@ func (p vmPlanner) Fill(ctx context.Context) {
 }
 
 func (p vmPlanner) Resolve(ctx context.Context) {
-	p.resource.NoteChanging(p.Plan.VMID(), p.RunsReinstall)
+	p.resource.RecordChanging(p.Plan.VMID(), p.RunsReinstall)
 	p.planImportedPassword(ctx, p.req.Private)
 	if p.Client != nil && len(p.Replaces) == 0 {
 		p.resolveTemplate(ctx)
