@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
 // exampleModules returns the directories of the whole modules, relative to the root.
@@ -34,7 +36,27 @@ func TestExampleModulesAreListed(t *testing.T) {
 	}
 }
 
-// TestAccExampleModules runs each module as examples/README.md says.
+// needsAdministrator has the modules that create their own token, or get one for each site.
+var needsAdministrator = map[string]bool{"least-privilege": true, "two-sites": true}
+
+// extraPrivileges matches the setting of the bootstrap script that a module's comment asks for.
+var extraPrivileges = regexp.MustCompile(`EXTRA_GUEST_PRIVS=("[^"]+"|\S*\w)`)
+
+// useLeastToken gives the CLI the bootstrap script's token, as a module asks for it.
+func (l printedLab) useLeastToken(t *testing.T, workspace *cli.Workspace, module string) {
+	t.Helper()
+
+	v := l.variables
+	workspace.Setenv("PROXMOX_TOKEN_ID", v["PVELAB_LEAST_TOKEN_ID"])
+	workspace.Setenv("PROXMOX_TOKEN_SECRET", v["PVELAB_LEAST_TOKEN_SECRET"])
+	if extra := extraPrivileges.FindStringSubmatch(module); extra != nil {
+		hand, err := byhand.New(v["PROXMOX_ENDPOINT"], v["PROXMOX_TOKEN_ID"], v["PROXMOX_TOKEN_SECRET"], content(t, v["PROXMOX_CA_FILE"]))
+		acctest.Must(t, err)
+		acctest.Must(t, hand.Call(t.Context(), "PUT", "/access/roles/TerraformGuests", byhand.Params{"privs": strings.Trim(extra[1], `"`), "append": "1"}, nil))
+	}
+}
+
+// TestAccExampleModules runs each module as examples/README.md says, with the bootstrap script's token.
 func TestAccExampleModules(t *testing.T) {
 	t.Parallel()
 
@@ -45,6 +67,9 @@ func TestAccExampleModules(t *testing.T) {
 			lab := startPrintedLab(t)
 			workspace := lab.workspace(t)
 			acctest.Must(t, os.CopyFS(workspace.Dir(), os.DirFS(filepath.Join(root, module))))
+			if !needsAdministrator[path.Base(module)] {
+				lab.useLeastToken(t, workspace, string(read(t, module+"/main.tf")))
+			}
 			switch path.Base(module) {
 			case "demo":
 				acctest.MustRun(t, workspace, "apply", "-auto-approve", "-state=fresh.tfstate")
