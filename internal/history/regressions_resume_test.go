@@ -56,3 +56,13 @@ func TestUnfinishedReinstallKeepsNoSlotThatNeverExisted(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp1"]`}}},
 	}})
 }
+
+func TestKeptOldDisksAreKnownWithoutARefresh(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v2"`}}, SilentAgent: true},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v5"`}}, NoRefresh: true},
+	}})
+}

@@ -44,7 +44,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
 	state.SetStatus(shownStatus(state.Status(), state))
-	saveReinstallPrivate(ctx, f)
+	saveReinstallPrivate(ctx, f.Private, f.Inspection.Config, f.State, f.Diags)
 	saveImportedPassword(ctx, f)
 	readInherited(f, state)
 	readCloudInitDrive(state, f.Inspection.Config)

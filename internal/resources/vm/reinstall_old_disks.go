@@ -14,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // The disks that an unfinished reinstall has detached are the way back. They stay until an apply sees
@@ -132,7 +131,12 @@ func (a *vmApply) settleOldDisks(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("record that the old disks are kept: %w", err)
 	}
-	tfbase.DropPrivate(ctx, a.Private, privateReinstall, a.Diags)
+	config, err := a.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	a.Latest = config
+	saveReinstallPrivate(ctx, a.Private, config, a.State, a.Diags)
 	return nil
 }
 

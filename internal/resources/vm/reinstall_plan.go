@@ -65,19 +65,19 @@ type reinstallPrivate struct {
 }
 
 // saveReinstallPrivate saves a [reinstallPrivate] for the plan, which does not read the VM again.
-func saveReinstallPrivate(ctx context.Context, f *guests.Refresh) {
-	swap, inProgress := vmreinstall.SwapOf(f.Inspection.Config)
-	if inProgress || vmreinstall.HasStaged(f.Inspection.Config) {
-		saved := reinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(f.Inspection.Config), Again: swap.Again, Copies: swap.Copies}
-		saved.Detached, saved.Stopped, saved.Kept = swap.Detached(f.Inspection.Config), swap.Stopped, swap.Phase == records.SwapKept
-		isBeingDeleted := slices.ContainsFunc(guests.LeftoversOf(f.State), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
-		if swap.CanReturn(f.Inspection.Config) && !isBeingDeleted {
-			saved.From = swap.From
-		}
-		tfbase.SetPrivate(ctx, f.Private, privateReinstall, saved, f.Diags)
-	} else {
-		tfbase.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
+func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, state settings.Document, diags *diag.Diagnostics) {
+	swap, inProgress := vmreinstall.SwapOf(config)
+	if !inProgress && !vmreinstall.HasStaged(config) {
+		tfbase.DropPrivate(ctx, to, privateReinstall, diags)
+		return
 	}
+	saved := reinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(config), Again: swap.Again, Copies: swap.Copies}
+	saved.Detached, saved.Stopped, saved.Kept = swap.Detached(config), swap.Stopped, swap.Phase == records.SwapKept
+	isBeingDeleted := slices.ContainsFunc(guests.LeftoversOf(state), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
+	if swap.CanReturn(config) && !isBeingDeleted {
+		saved.From = swap.From
+	}
+	tfbase.SetPrivate(ctx, to, privateReinstall, saved, diags)
 }
 
 // reinstallDecision describes whether an update reinstalls the VM.
