@@ -155,7 +155,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	status := f.power(ctx)
 	state.SetStatus(status)
 	f.readMarker(ctx, state)
-	f.readFleet(state)
+	f.readGroups(state)
 	if f.Importing {
 		state.Values["power"] = types.StringValue(status)
 		f.kind.ReadImported(state, config)

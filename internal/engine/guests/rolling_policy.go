@@ -76,8 +76,8 @@ func setRolling(d settings.Document, name string, value attr.Value) {
 	}
 }
 
-// readFleet refreshes the guest's groups from its tags. One that someone has removed shows as drift.
-func (f *Refresh) readFleet(state settings.Document) {
+// readGroups refreshes the guest's groups from its tags. One that someone has removed shows as drift.
+func (f *Refresh) readGroups(state settings.Document) {
 	_, tags := records.SplitTags(f.Inspection.Config.Wanted(tagsName))
 	setRolling(state, "ready", types.BoolValue(!tags.NotReady))
 	if f.Inspection.Ownership.Owned() && !f.isFinished() {

@@ -357,8 +357,8 @@ func (r *reinstallation) restoreTags(ctx context.Context) error {
 	}
 	r.created.Own = nil
 	_, err := lifecycle.Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		if user, fleet := records.SplitTags(config.Get("tags")); user == "" {
-			return proxmox.ConfigUpdate{Set: map[string]string{"tags": fleet.Join(tags)}}, nil
+		if user, groups := records.SplitTags(config.Get("tags")); user == "" {
+			return proxmox.ConfigUpdate{Set: map[string]string{"tags": groups.Join(tags)}}, nil
 		}
 		return proxmox.ConfigUpdate{}, nil
 	})

@@ -45,17 +45,17 @@ var GroupPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9_.-]{0,62}$`)
 
 // SplitTags separates a guest's group tags from the user's. Without group tags, it returns the
 // value unchanged.
-func SplitTags(value string) (user string, fleet GroupTags) {
+func SplitTags(value string) (user string, groups GroupTags) {
 	if !strings.Contains(value, "tf-") {
-		return value, fleet
+		return value, groups
 	}
 	all := codec.SplitList(value)
 	count := len(all)
-	all = slices.DeleteFunc(all, fleet.take)
+	all = slices.DeleteFunc(all, groups.take)
 	if len(all) == count {
-		return value, fleet
+		return value, groups
 	}
-	return strings.Join(all, ";"), fleet
+	return strings.Join(all, ";"), groups
 }
 
 // IsGroupTag reports whether the provider reserves a tag.
