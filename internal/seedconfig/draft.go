@@ -31,7 +31,7 @@ type Draft struct {
 // attributes are unknown until it is uploaded.
 func (d Draft) Plan(ctx context.Context) (Model, error) {
 	planned := d.Config
-	planned.hideSecrets()
+	planned.HideSecrets()
 	planned.VolumeID, planned.SHA256, planned.Size = d.State.VolumeID, d.State.SHA256, d.State.Size
 	if d.Exists && d.same() {
 		planned.InstanceID = d.State.InstanceID

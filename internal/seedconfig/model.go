@@ -74,8 +74,8 @@ func (m Model) UsesSecrets() bool {
 	return slices.ContainsFunc(versions, func(version types.Int64) bool { return !version.IsNull() })
 }
 
-// hideSecrets clears the write-only values, which must not be in a plan or state.
-func (m *Model) hideSecrets() {
+// HideSecrets clears the write-only values, which must not be in a plan or state.
+func (m *Model) HideSecrets() {
 	m.PasswordWO, m.UserDataWO, m.VendorDataWO, m.MetaDataWO = types.StringNull(), types.StringNull(), types.StringNull(), types.StringNull()
 	m.NetworkConfigWO = types.DynamicNull()
 }

@@ -62,7 +62,7 @@ func addressing(values map[string]string, d settings.Document) map[string]guestn
 		case down == "1":
 		case isSeeded:
 			given[slot] = seededAddressing(device)
-		case isGiven && settings.IsNull(d.Values["seed"]):
+		case isGiven && !hasSeedImage(d):
 			given[slot] = guestnet.AddressingOf(value)
 		}
 	}

@@ -64,7 +64,7 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 		return false
 	}
 	otherHostName := d.Differs("name") && planned.HostName.IsNull()
-	return !had || otherID || !planned.SameInputs(prior.Model) || otherHostName
+	return !had || !hasSeedImage(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName
 }
 
 // instanceInputs are the attributes of a seed from which its instance id is derived.

@@ -51,7 +51,8 @@ func loadSeedPrivate(ctx context.Context, from tfbase.PrivateReader, diags *diag
 // seedModel is the value of the seed attribute.
 type seedModel struct {
 	seedconfig.Model
-	Slot types.String `tfsdk:"slot"`
+	Slot            types.String `tfsdk:"slot"`
+	ReplaceOnChange types.Bool   `tfsdk:"replace_on_change"`
 }
 
 // seedAttribute returns the schema of a seed that shares the guest's lifecycle. It is not in the
@@ -62,6 +63,12 @@ func seedAttribute() schema.Attribute {
 		Optional: true, Computed: true, Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)},
 		MarkdownDescription: "The CD-ROM slot for the seed image. Defaults to the slot of the template's cloud-init drive, which it replaces, " +
 			"else the first free one of `ide2`, `ide0`, `ide1` and `ide3`.",
+	}
+	attributes["replace_on_change"] = schema.BoolAttribute{
+		Optional: true,
+		MarkdownDescription: "Whether the user, vendor, meta and network data are only for a new VM. A change of them then destroys and recreates the VM, " +
+			"as does a value that is unknown in the plan. An existing VM with Proxmox VE's cloud-init drive keeps that drive and its snippets, " +
+			"until another input of the seed changes, such as `interfaces`. Defaults to `false`.",
 	}
 	return schema.SingleNestedAttribute{
 		Optional: true, Attributes: attributes,

@@ -48,7 +48,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	if a.seed.obsolete, err = a.findObsoleteSeeds(ctx, config, ok); err != nil {
 		return err
 	}
-	if !ok {
+	if !ok || !hasSeedImage(a.Plan) {
 		a.seed.saved.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 
 // warnFirstSeed warns that cloud-init treats an existing VM that gets a seed as a new machine.
 func (d *vmDraft) warnFirstSeed(given seedModel) {
-	if !d.State.Provisioned() || d.RunsReinstall || !settings.IsNull(d.State.Values["seed"]) || !given.InstanceID.IsNull() {
+	if !d.State.Provisioned() || d.RunsReinstall || hasSeedImage(d.State) || len(d.Replaces) > 0 || !given.InstanceID.IsNull() {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("seed"), "A VM that gets a seed runs the user data at its next boot, and creates new SSH host keys",
@@ -26,7 +26,7 @@ func (d *vmDraft) warnFirstSeed(given seedModel) {
 func (d *vmDraft) seedNeedsDrive() bool {
 	slot := d.Plan.Seed()["slot"]
 	switch {
-	case settings.IsNull(d.Plan.Values["seed"]):
+	case !hasSeedImage(d.Plan):
 		return false
 	case settings.IsKnown(slot):
 		return d.Device(settings.TextOf(slot)) == ""

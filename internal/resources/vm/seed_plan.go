@@ -54,6 +54,11 @@ func (d *vmDraft) planSeedDevices() {
 func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	given, _ := seedOf(ctx, d.Config.Values["seed"], d.Diags)
 	prior, _ := seedOf(ctx, d.State.Values["seed"], d.Diags)
+	d.planSeedReplacement(given, prior)
+	if d.keepsOwnDrive(given, prior) {
+		d.Plan.Values["seed"] = seedValue(ctx, d.Plan, given.recorded(), d.Diags)
+		return
+	}
 	c := d.seedContext(given)
 	// ignore_changes sends the prior seed, without its write-only values. It is recognized by a
 	// computed value: the volume or, with ignore_changes = all, the instance ID.
@@ -81,7 +86,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	default:
 		slot = types.StringUnknown()
 	}
-	d.Plan.Values["seed"] = seedValue(ctx, d.Plan, seedModel{Model: planned, Slot: slot}, d.Diags)
+	d.Plan.Values["seed"] = seedValue(ctx, d.Plan, seedModel{Model: planned, Slot: slot, ReplaceOnChange: given.ReplaceOnChange}, d.Diags)
 }
 
 // seedContext returns what the seed depends on besides its own attributes, or nil while that is
@@ -126,7 +131,7 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 // drive of a running VM, PVE leaves that drive's volume, which is then deleted as an unused disk.
 func (d *vmDraft) touchSeedDrive() {
 	drive, slot := driveInState(d.State).slot, settings.TextOf(d.Plan.Seed()["slot"])
-	addsSeed := settings.IsNull(d.State.Values["seed"]) && settings.IsKnown(d.Plan.Values["seed"])
+	addsSeed := !hasSeedImage(d.State) && settings.IsKnown(d.Plan.Values["seed"]) && hasSeedImage(d.Plan)
 	mayTakeDrive := slot == "" || slot == drive
 	if addsSeed && drive != "" && mayTakeDrive && d.keepsRunning() {
 		d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, drive)

@@ -1,0 +1,50 @@
+package vm
+
+import (
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+// dataInputs are the attributes of a seed whose change replace_on_change turns into a replacement.
+var dataInputs = []string{
+	"user_data", "user_data_base64", "user_data_wo_version", "vendor_data", "vendor_data_wo_version",
+	"meta_data", "meta_data_wo_version", "network_config", "network_config_wo_version",
+}
+
+// planSeedReplacement replaces a VM whose data changes. The state must have had replace_on_change
+// too, since that of an imported seed lacks the data.
+func (d *vmDraft) planSeedReplacement(given, prior seedModel) {
+	if d.Creates() || !given.ReplaceOnChange.ValueBool() || !prior.ReplaceOnChange.ValueBool() {
+		return
+	}
+	for _, name := range dataInputs {
+		if !d.Config.Seed()[name].Equal(d.State.Seed()[name]) {
+			d.Replaces.Append(settings.At("seed").AtName(name))
+		}
+	}
+}
+
+// keepsOwnDrive reports whether an existing VM stays with Proxmox VE's cloud-init drive, from which
+// it has already got its data.
+func (d *vmDraft) keepsOwnDrive(given, prior seedModel) bool {
+	isFirstOrSame := settings.IsNull(d.State.Values["seed"]) || !hasSeedImage(d.State) && given.SameInputs(prior.Model)
+	asksForDrive := !given.Slot.IsNull() || !given.InstanceID.IsNull()
+	return given.ReplaceOnChange.ValueBool() && isFirstOrSame && !asksForDrive && d.State.Provisioned() && driveInState(d.State).slot != ""
+}
+
+// recorded returns the plan of a seed for which no image is built.
+func (m seedModel) recorded() seedModel {
+	m.HideSecrets()
+	m.ClearImage()
+	m.InstanceID, m.Slot = types.StringNull(), types.StringNull()
+	return m
+}
+
+// hasSeedImage reports whether a plan or state has a seed with a drive. A seed without one is only
+// recorded, because the VM keeps Proxmox VE's own.
+func hasSeedImage(d settings.Document) bool {
+	seed := d.Seed()
+	isOnlyRecorded := settings.IsTrue(seed["replace_on_change"]) && settings.IsNull(seed["slot"]) && settings.IsNull(seed["volume_id"])
+	return !settings.IsNull(d.Values["seed"]) && !isOnlyRecorded
+}
