@@ -53,8 +53,8 @@ func TestAccSwitchingGuide(t *testing.T) {
 	guide, err := os.ReadFile("../../templates/guides/switching.md")
 	acctest.Must(t, err)
 	scripts := shellBlock.FindAllStringSubmatch(string(guide), -1)
-	if len(scripts) != 3 {
-		t.Fatalf("the guide has %d scripts, want the switch, the check and the way back", len(scripts))
+	if len(scripts) != 2 {
+		t.Fatalf("the guide has %d scripts, want the switch and the way back", len(scripts))
 	}
 	// Each guest's firewall is added.
 	for name, added := range map[string]int{"bpg": 2, "telmate": 0} {
@@ -81,12 +81,12 @@ func TestAccSwitchingGuide(t *testing.T) {
 				return err
 			}))
 			acctest.EmptyPlan(t, workspace)
-			follow(t, workspace, scripts[1][1])
+			follow(t, workspace, "pveconvert -check .")
 			if name == "bpg" {
 				return
 			}
 
-			follow(t, workspace, scripts[2][1])
+			follow(t, workspace, scripts[1][1])
 			acctest.OutputContains(t, follow(t, workspace, scripts[0][1]), " 0 added", " 0 destroyed")
 		})
 	}

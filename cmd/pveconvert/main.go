@@ -27,7 +27,7 @@ const (
 	failed   = 2
 )
 
-const usage = `Usage: pveconvert [-state FILE] [-opentofu] [-write] DIR
+const usage = `Usage: pveconvert [-state FILE] [-opentofu] [-keep-snippets] [-write] DIR
        pveconvert -check DIR...
 
 Converts the root module in DIR and its local modules from bpg/proxmox or Telmate/proxmox.
@@ -41,9 +41,9 @@ func main() {
 
 // command is a parsed command line.
 type command struct {
-	dirs                            []string
-	state                           string
-	write, check, openTofu, version bool
+	dirs                                          []string
+	state                                         string
+	write, check, openTofu, keepSnippets, version bool
 }
 
 func parse(args []string, messages io.Writer) (command, error) {
@@ -58,6 +58,7 @@ func parse(args []string, messages io.Writer) (command, error) {
 	flags.BoolVar(&c.write, "write", false, "change the files instead of printing a diff")
 	flags.BoolVar(&c.check, "check", false, "convert nothing; report keys inside { } that the provider does not have")
 	flags.BoolVar(&c.openTofu, "opentofu", false, "write the blocks that OpenTofu needs; its state or lock file implies this")
+	flags.BoolVar(&c.keepSnippets, "keep-snippets", false, "leave cloud-init snippets with bpg, instead of turning them into seeds")
 	flags.BoolVar(&c.version, "version", false, "print the version")
 	for len(args) > 0 { // Flags may follow the directory.
 		if err := flags.Parse(args); err != nil {
@@ -106,7 +107,7 @@ func (c command) execute(ctx context.Context, in io.Reader, out, messages io.Wri
 		return nil, fmt.Errorf("reading the provider's schema: %w", err)
 	}
 	_, source, _ := strings.Cut(provider.Address, "/")
-	options := convert.Options{Source: source, Schema: schema, OpenTofu: c.openTofu}
+	options := convert.Options{Source: source, Schema: schema, OpenTofu: c.openTofu, KeepSnippets: c.keepSnippets}
 	if c.check {
 		return check(c.dirs, convert.CheckOptions(source, schema), out)
 	}

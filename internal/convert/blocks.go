@@ -228,6 +228,9 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 		t.slot = result.key
 	}
 	t.apply(row.Rows, result.tree)
+	if row.To == "seed" {
+		t.finishSeed(result.tree)
+	}
 	return result
 }
 

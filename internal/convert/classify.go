@@ -43,14 +43,20 @@ type resource struct {
 	// after are the firewalls whose aliases or sets a firewall names.
 	after []*resource
 
+	// snippets are the files that a VM has as cloud-init data. Its typ is seeded if they become its
+	// seed, and otherwise plain.
+	snippets      []*resource
+	plain, seeded *mapping.Type
+
 	// diskImage is set for a disk image that is stored with the content type iso.
 	diskImage bool
 	// template is set for a guest that is converted as a template.
 	template      bool
 	addressesRead bool
-	// templateName and aclNames are the names of the blocks that were added beside it.
-	templateName string
-	aclNames     []string
+	// templateName, aclNames and nodeSettingsName are the names of the blocks that were added beside it.
+	templateName     string
+	aclNames         []string
+	nodeSettingsName string
 	// localNames has the names of the locals that were added for it, by their arguments.
 	localNames map[string]string
 }
@@ -171,6 +177,7 @@ func (m *module) classify() error {
 			res.stays = res.asTemplate()
 		}
 	}
+	m.findSnippets()
 	m.findDiskImages()
 	return nil
 }

@@ -29,6 +29,8 @@ type Options struct {
 	State []byte
 	// OpenTofu selects the blocks that OpenTofu needs. A state or lock file of OpenTofu implies it.
 	OpenTofu bool
+	// KeepSnippets leaves cloud-init snippets with bpg, instead of turning them into seeds.
+	KeepSnippets bool
 }
 
 // Finding is one line of the report.
@@ -88,6 +90,7 @@ func Convert(dir string, options Options) (*Result, error) {
 		r.again, r.findings = false, slices.Clone(c.skipped)
 		for _, m := range c.modules {
 			m.reset()
+			m.settleSeeds()
 		}
 		for _, m := range c.modules {
 			r.convertModule(m)

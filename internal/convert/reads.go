@@ -28,6 +28,12 @@ func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Exp
 func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
 	path = s.interfaceOf(node, res, path)
 	argument, to, used := configured(res.typ.Rows, res.block.Body, path)
+	if res.hasSeed() && path[0].name == "initialization" { // The seed may lack the argument, and has text in place of an id.
+		to = ""
+		if argument != nil && mapping.SeedData[argument.Name] != "" {
+			argument = nil
+		}
+	}
 	// A list of devices has only some of their attributes, so the argument itself is better.
 	if read, length := longestRead(res.typ.Reads, path); length > 0 && (length >= used || argument == nil || !s.canInline(res, base, argument)) {
 		return s.read(node, res, base, read, path[length:])

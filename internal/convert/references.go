@@ -204,7 +204,7 @@ func (s scope) head(base hclsyntax.Expression, steps []step) (found *referent, u
 		return b.referent, 1, b.value
 	case bound && b.value == "":
 		return nil, 0, ""
-	case bound && first == "key":
+	case bound && (first == "key" || root == "count"):
 		return nil, 1, b.key
 	case bound:
 		return nil, 0, "{ key = " + b.key + ", value = " + b.value.Branch() + " }"
@@ -315,6 +315,9 @@ func (s scope) chain(node, base hclsyntax.Expression, steps []step, followed boo
 	}
 	const item = "instance"
 	each := s.attribute(node, res, item, rest)
+	if each == item {
+		return text, true
+	}
 	if suffix, plain := strings.CutPrefix(string(each), item+"."); plain && (marker == "[*]" || !strings.Contains(suffix, "[")) {
 		return text + expr.Expr(marker+"."+suffix), true
 	}

@@ -60,6 +60,8 @@ func (r *run) convertModule(m *module) {
 			s.reportNestedData(block)
 		case !res.converts():
 			s.keepBlock(res)
+		case res.role() == mapping.Snippet:
+			f.edits = append(f.edits, replace(block.Range(), s.convertSnippet(res)))
 		case res.leader != res:
 			f.edits = append(f.edits, edit{block.Range().Start.Byte, f.afterBlankLines(block.Range().End.Byte), ""})
 			s.handOver(res)
@@ -150,6 +152,11 @@ func (s scope) convertResource(res *resource) string {
 	tree, common := s.translate(res)
 	comments := s.file.commentsBetween(res.block.Range().Start.Byte, res.block.Range().End.Byte)
 	dependencies := s.dependencies(res, res)
+	for _, file := range res.snippets {
+		if res.hasSeed() { // A local cannot wait for anything.
+			dependencies = append(dependencies, s.run.scopeOf(s.module, file.file, file.block, s.report).dependencies(file, res)...)
+		}
+	}
 	for _, part := range res.parts {
 		if !part.converts() {
 			continue
@@ -260,7 +267,7 @@ func (s scope) dependencies(res, leader *resource) []expr.Expr {
 	for _, each := range list.Exprs {
 		found := s.referentOf(each)
 		switch {
-		case found != nil && found.resource.leader == leader:
+		case found != nil && (found.resource.leader == leader || found.resource.role() == mapping.Snippet && slices.Contains(leader.snippets, found.resource)):
 		case found != nil && found.resource.role() == mapping.FirewallPart && leader.role() == mapping.FirewallPart:
 			leader.follows(found.resource.leader)
 		default:
@@ -280,6 +287,9 @@ func (s scope) behaviors(res *resource, preconditions []precondition) []string {
 		edits := s.bodyEdits(nil, block.Body)
 		if ignored := block.Body.Attributes["ignore_changes"]; ignored != nil && block.Type == "lifecycle" {
 			edits = append(edits, s.ignoreChanges(res, ignored)...)
+		}
+		if trigger := block.Body.Attributes["replace_triggered_by"]; trigger != nil && res.hasSeed() {
+			edits = s.withoutSnippets(edits, trigger)
 		}
 		if block.Type == "lifecycle" {
 			inner := s.file.apply(block.OpenBraceRange.End.Byte, block.CloseBraceRange.Start.Byte, edits)

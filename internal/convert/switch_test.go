@@ -75,6 +75,7 @@ func TestTriggersThatTheSwitchFiresAreLeftToDo(t *testing.T) {
 		`lifecycle { replace_triggered_by = [@vm.v] }`:       "to do: replace_triggered_by: " + fires + ", because it updates proxmox_vm.v",
 		`lifecycle { replace_triggered_by = [@vm.v.vm_id] }`: "!replace_triggered_by",
 		`triggers_replace = @vm.v.ipv4_addresses`:            "to do: triggers_replace: " + fires,
+		`triggers_replace = @vm.v.ipv4_addresses[1][0]`:      "note: triggers_replace: check in the plan",
 		`triggers = { ips = local.ips }`:                     "to do: triggers: " + fires,
 		`keepers = { ips = module.m.ips }`:                   "to do: keepers: " + fires,
 		`triggers_replace = [@vm.v.name]`:                    "!triggers_replace",

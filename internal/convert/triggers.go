@@ -17,6 +17,9 @@ var triggerArguments = []string{"triggers_replace", "triggers", "keepers"}
 // unsteadyRead matches the new text of attributes whose values, or types, the switch may change.
 var unsteadyRead = regexp.MustCompile(`\.(addresses|ipv[46]_address|tags|description|status|network)\b`)
 
+// oneAddress matches the new text of a single address, which the plan of the switch knows.
+var oneAddress = regexp.MustCompile(`\.(ipv4_address|addresses\.net[0-9]+\.mac)$`)
+
 // reportTriggers reports the resources that the switch may replace because they watch another.
 func (s scope) reportTriggers(block *hclsyntax.Block) {
 	if block.Type != "resource" {
@@ -54,7 +57,7 @@ func (w watch) fires(why string) {
 // whole checks a reference to a whole resource, which fires at each of its updates.
 func (w watch) whole(node hclsyntax.Expression) {
 	switch found := w.referentOf(node); {
-	case found == nil:
+	case found == nil || found.resource.role() == mapping.Snippet:
 	case found.resource.role() == mapping.Guest:
 		w.fires("it updates " + found.resource.newAddress() + " to write its marker")
 	case found.resource.isForgotten():
@@ -64,6 +67,8 @@ func (w watch) whole(node hclsyntax.Expression) {
 
 func (w watch) read(res *resource, old string, text expr.Expr) {
 	switch isGuest := res.role() == mapping.Guest; {
+	case isGuest && oneAddress.MatchString(string(text)):
+		w.report.note(w.attribute.SrcRange, w.attribute.Name+": check in the plan that the address of "+res.newAddress()+" is the one that the old provider had")
 	case res.diskImage || isGuest && unsteadyRead.MatchString(string(text)):
 		w.fires(old + " of " + res.newAddress() + " may get another value or type")
 	case isGuest && old == "id":

@@ -17,6 +17,9 @@ import (
 
 // originsOfName traces a path that starts with the name of a local or of a variable.
 func (m *module) originsOfName(root string, path []string) []expr.Origin {
+	if file := m.snippetNamed(path[0]); root == "local" && file != nil && (len(path) > 1 || !file.repeats()) {
+		return computed(cty.String, nil, expr.MeansUnset)
+	}
 	key := root + "." + strings.Join(path, ".")
 	if all, known := m.origins[key]; known {
 		return all

@@ -31,6 +31,9 @@ func If(condition, then, otherwise Expr) Expr {
 	if n, ok := condition.Parse().(*hclsyntax.UnaryOpExpr); ok && n.Op == hclsyntax.OpLogicalNot {
 		return If(Cut(string(condition), Unwrap(n.Val)), otherwise, then)
 	}
+	if inner, first, second, ok := then.Branches(); ok && inner == condition && second == otherwise {
+		return If(condition, first, otherwise)
+	}
 	// A chain of conditionals needs no parentheses.
 	return condition.Branch() + " ? " + then.Branch() + " : " + otherwise.withoutHeredoc()
 }
@@ -50,6 +53,9 @@ func Not(e Expr) Expr {
 			return Cut(string(e), Unwrap(n.Val))
 		}
 	case *hclsyntax.BinaryOpExpr:
+		if call, ok := n.LHS.(*hclsyntax.FunctionCallExpr); ok && call.Name == "length" && n.Op == hclsyntax.OpGreaterThan && Cut(string(e), n.RHS) == "0" {
+			return Cut(string(e), call) + " == 0"
+		}
 		if opposite := opposites[n.Op]; opposite != "" {
 			return Cut(string(e), n.LHS) + opposite + Cut(string(e), n.RHS)
 		}

@@ -58,7 +58,7 @@ var imageContent = to("content_type", "content").by(func(s Source) expr.Expr {
 		return `"import"`
 	}
 	return content
-}).doc("a disk image stored as `iso` is downloaded again as `import`; snippets and backups stay with bpg")
+}).doc("a disk image stored as `iso` is downloaded again as `import`; cloud-init snippets [become seeds](switching.md#snippets-become-seeds); other snippets and backups stay with bpg")
 
 // imageName maps the file name. A disk image needs the extension of its format.
 func imageName(source string) Row {

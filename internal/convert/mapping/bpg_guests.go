@@ -152,16 +152,19 @@ var bpgDNS = block("dns", "dns", each(
 	to("domain", "domain").unset(empty), to("servers", "servers").as(filled), to("server", "servers").unset(empty).as(words),
 ))
 
+var bpgAccount = block("user_account", "", each(to("username", "user").unset(empty), to("keys", "ssh_keys")), password("password", "password_wo"))
+
+var bpgAddresses = slots("ip_config", "interfaces", `"net${$position}"`, each(
+	block("ipv4", "", each(addressRow("address", "gateway", "ipv4", "dhcp"))),
+	block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto"))),
+))
+
 var bpgInitialization = block("initialization", "cloud_init", same("type upgrade"),
 	optional(empty, "interface:drive_slot user_data_file_id:custom.user vendor_data_file_id:custom.vendor "+
 		"network_data_file_id:custom.network meta_data_file_id:custom.meta"),
 	each(
 		to("datastore_id", "drive_storage").or(`"local-lvm"`), dropped("file_format", "the storage decides the format of the cloud-init drive"), bpgDNS,
-		block("user_account", "", each(to("username", "user").unset(empty), to("keys", "ssh_keys")), password("password", "password_wo")),
-		slots("ip_config", "interfaces", `"net${$position}"`, each(
-			block("ipv4", "", each(addressRow("address", "gateway", "ipv4", "dhcp"))),
-			block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto"))),
-		)),
+		bpgAccount, bpgAddresses,
 	))
 
 var bpgDevices = each(
@@ -231,7 +234,7 @@ var bpgContainer = Type{
 		slots("network_interface", "network", `"net${$position}"`, same("name firewall host_managed"), optional(zero, "mtu rate_limit:rate_mbps vlan_id:vlan"),
 			each(to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty))).when(`$enabled != false`),
 		block("initialization", "", same("hostname entrypoint"), each(
-			bpgDNS, block("user_account", "", each(to("keys", "ssh_keys"), containerPassword("password"))),
+			bpgDNS, block("user_account", "", each(to("keys", "ssh_keys"), containerPassword)),
 			Row{From: "ip_config", To: "network", Shape: Slots, Form: `"net${$position}"`, Joins: true, Rows: each(
 				block("ipv4", "", each(addressRow("address", "gateway", "ipv4", "dhcp", "manual"))),
 				block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto", "manual"))),

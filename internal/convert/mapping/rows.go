@@ -50,8 +50,6 @@ func (r Row) implied() Row { r.Implied = true; return r }
 
 func (r Row) doc(text string) Row { r.Doc = text; return r }
 
-func (r Row) note(text string) Row { r.Note = text; return r }
-
 func dropped(from, why string) Row { return Row{From: from, Dropped: why} }
 
 func manual(from, advice string) Row { return Row{From: from, Manual: advice} }
@@ -101,20 +99,14 @@ func list(from, path string, inner ...[]Row) Row {
 // password returns the rows for a secret that becomes a write-only attribute with a version.
 func password(from, path string) []Row {
 	version := to(from, path+"_version").unset(empty).by(func(s Source) expr.Expr { return s.Fill(`$ == null || $ == "" ? null : 1`) })
-	return each(to(from, path).unset(empty), versioned(version))
-}
-
-// versioned marks the row of the version of a secret.
-func versioned(row Row) Row {
-	row.Comment = "A new secret is only written when this number changes."
-	return row.note("a new value takes effect only if you also change " + row.To)
+	version.Note, version.Comment = "a new value takes effect only if you also change "+version.To, "A new secret is only written when this number changes."
+	return each(to(from, path).unset(empty), version)
 }
 
 // containerPassword maps the password of a container's root.
-func containerPassword(from string) Row {
-	row := to(from, "password_wo").unset(empty).note("it is only set when a container is created: a new value no longer replaces the container")
-	row.Comment = "Only a new container gets this password."
-	return row
+var containerPassword = Row{
+	From: "password", To: "password_wo", Unset: []expr.Expr{empty},
+	Note: "it is only set when a container is created: a new value no longer replaces the container", Comment: "Only a new container gets this password.",
 }
 
 // gib converts a size such as "20G", "512M" or 20 to GiB.

@@ -45,6 +45,8 @@ const (
 	FirewallPart
 	// Data is a data source.
 	Data
+	// Snippet is a file whose text goes into the seeds of VMs. The old provider forgets it.
+	Snippet
 )
 
 // Type maps a resource or data source.

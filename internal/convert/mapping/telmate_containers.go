@@ -10,7 +10,7 @@ var telmateLXC = Type{
 		optional(empty, "ostemplate:template ostype:os_type arch:architecture hookscript:hook_script searchdomain:dns.domain "+
 			"clone:clone_from clone_storage:root_volume.storage"),
 		optional(zero, "vmid cores:cpu.cores cpulimit:cpu.limit"), telmateGuest, each(
-			containerPassword("password"), to("tags", "tags").as(words), to("unprivileged", "unprivileged").or("false").only(Fresh),
+			containerPassword, to("tags", "tags").as(words), to("unprivileged", "unprivileged").or("false").only(Fresh),
 			to("cpuunits", "cpu.units").or("1024"), to("swap", "memory.swap_mib").or("0"),
 			to("start", "power").as(power).doc("Telmate's default, `false`, is not written out, so that no running container is stopped: a new container is started"),
 			to("full", "linked_clone").as(`$clone == null || $ != false ? null : true`), asTemplate,
@@ -60,7 +60,7 @@ var telmateLXCGuest = Type{
 	Rows: rows(same("name:hostname guest_id:vmid tags unprivileged start_at_node_boot:on_boot power_state:power memory:memory.mib swap:memory.swap_mib"),
 		telmateGuest, each(
 			to("description", "description").or(`"Managed by Terraform."`), to("privileged", "unprivileged").as(negated),
-			containerPassword("password"), to("ssh_public_key|ssh_public_keys", "ssh_keys").unset(empty).as(listed),
+			containerPassword, to("ssh_public_key|ssh_public_keys", "ssh_keys").unset(empty).as(listed),
 			block("template", "", each(to("file", "template").as(`"${$storage}:vztmpl/${$}"`))),
 			block("clone", "", same("id:clone_from linked:linked_clone storage:root_volume.storage"), each(manual("name", "set `clone_from` to the VMID"))),
 			block("cpu", "cpu", optional(zero, "cores limit units")), block("dns", "dns", same("searchdomain:domain nameserver:servers")),

@@ -20,6 +20,19 @@ moved {
   to   = proxmox_template.base
 }
 
+removed {
+  from = proxmox_virtual_environment_file.app
+
+  lifecycle {
+    destroy = false
+  }
+}
+
+moved {
+  from = proxmox_virtual_environment_vm.app
+  to   = proxmox_vm.app
+}
+
 moved {
   from = proxmox_virtual_environment_vm.db
   to   = proxmox_vm.db

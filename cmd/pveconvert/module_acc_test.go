@@ -1,0 +1,69 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/convert"
+)
+
+const moduleOfVariables = `variable "address" {}
+variable "make_template" { default = false }
+variable "with_nic" { default = true }
+variable "pool" { default = null }
+
+resource "proxmox_virtual_environment_file" "user_data" {
+  content_type = "snippets"
+  datastore_id = "local"
+  source_raw { data = "#cloud-config\n" }
+}
+
+resource "proxmox_virtual_environment_vm" "v" {
+  node_name = "pve1"
+  name      = "v"
+  started   = false
+  pool_id   = var.pool
+  template  = var.make_template
+  network_device {}
+  network_device { enabled = var.with_nic }
+  initialization {
+    user_data_file_id = proxmox_virtual_environment_file.user_data.id
+    ip_config {
+      ipv4 { address = var.address }
+    }
+  }
+}
+
+output "vm" { value = proxmox_virtual_environment_vm.v }
+`
+
+// TestAccConvertedModuleServesLaterCallers converts a module for one caller, and applies it for another.
+func TestAccConvertedModuleServesLaterCallers(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "the module names the lab's node and storages")
+	workspace, old := target.Workspace(t), t.TempDir()
+	call := func(arguments string) string { return "module \"m\" {\n source = \"./m\"\n" + arguments + "\n}\n" }
+	acctest.Must(t, os.Mkdir(filepath.Join(old, "m"), 0o700))
+	acctest.Must(t, os.WriteFile(filepath.Join(old, "m", "main.tf"), []byte(moduleOfVariables), 0o600))
+	acctest.Must(t, os.WriteFile(filepath.Join(old, "main.tf"), []byte(call(`address = "10.0.0.5/24"`)), 0o600))
+	var out bytes.Buffer
+	if run(t.Context(), []string{"-write", old}, nil, &out, &out); strings.Count(out.String(), ": to do: ") != 1 || !strings.Contains(out.String(), "vmid_range") {
+		t.Fatalf("more than vmid_range is left to do:\n%s", &out)
+	}
+	acctest.Must(t, os.Remove(filepath.Join(old, "m", convert.HandoverFile)))
+	acctest.Must(t, os.CopyFS(filepath.Join(workspace.Dir(), "m"), os.DirFS(filepath.Join(old, "m"))))
+
+	const result = `output "is" { value = "${length(module.m.vm.network)} ${module.m.vm.seed.interfaces.net0.ipv4.method} ${module.m.vm.seed.slot}" }`
+	acctest.Must(t, workspace.Write(target.Provider()+call("address = \"dhcp\"\nwith_nic = false\npool = \"\"")+result))
+	acctest.MustRun(t, workspace, "get")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), `"1 dhcp ide2"`)
+
+	acctest.Must(t, workspace.Write(target.Provider()+call("address = \"dhcp\"\nmake_template = true")))
+	if output, err := workspace.Run(t.Context(), "plan"); err == nil || !strings.Contains(output, "template is not supported") {
+		t.Errorf("the plan of a template ends with %v:\n%s", err, output)
+	}
+}

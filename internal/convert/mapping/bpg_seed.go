@@ -1,0 +1,40 @@
+package mapping
+
+import (
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
+
+// SeedData has the attributes of a seed by the arguments that name their snippets.
+var SeedData = map[string]string{
+	"user_data_file_id": "user_data", "vendor_data_file_id": "vendor_data", "meta_data_file_id": "meta_data", "network_data_file_id": "network_config",
+}
+
+// SnippetText maps bpg's file if it is cloud-init data for VMs of its module. It becomes a local
+// with its text, and its id stands for that text.
+var SnippetText = Type{From: "file", To: "local", Role: Snippet, Reads: []Read{read("id", `$`)}}
+
+var bpgSeed = block("initialization", "seed",
+	same("user_data_file_id:user_data vendor_data_file_id:vendor_data meta_data_file_id:meta_data network_data_file_id:network_config"),
+	each(
+		dropped("datastore_id|interface|file_format|type", "a seed is a NoCloud image, which takes the place of the cloud-init drive"),
+		dropped("upgrade", "write `package_upgrade` into the user data or vendor data"),
+		bpgDNS, bpgAccount, bpgAddresses, fixed("replace_on_change", expr.True),
+	))
+
+// Seeded returns the mapping of bpg's VM whose snippets become its seed. Unless hasAddresses is set,
+// its addresses cannot be read from that.
+func Seeded(hasAddresses bool) *Type {
+	seeded := bpgVM
+	seeded.Rows, seeded.Reads = slices.Clone(bpgVM.Rows), nil
+	seeded.Rows[slices.IndexFunc(seeded.Rows, func(row Row) bool { return row.From == bpgSeed.From })] = bpgSeed
+	for _, read := range bpgVM.Reads {
+		if hasAddresses || !strings.HasPrefix(read.From, bpgSeed.From) {
+			read.To = expr.Form(strings.ReplaceAll(string(read.To), ".cloud_init.", ".seed."))
+			seeded.Reads = append(seeded.Reads, read)
+		}
+	}
+	return &seeded
+}
