@@ -281,7 +281,7 @@ func rollingGroup(e *editor) (edits []edit) {
 		if e.isVM() {
 			block["ready_command"] = []any{"true"}
 		}
-		return e.toggle("rolling_update", block)
+		return e.toggle("rolling_update", withTurnOptions(e, block))
 	}
 	for _, address := range e.guests {
 		member := &editor{e.generator, address, e.draft[address]}

@@ -39,6 +39,7 @@ func (r *run) judge() {
 		}
 	}
 	r.checkTurns()
+	r.checkHooks()
 	r.checkGuests()
 	r.checkSeeds()
 	r.findAbandonedSeeds()

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -133,7 +134,7 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 		return n.transport.RoundTrip(req)
 	}
 	fault := pvelab.Fault{Method: req.Method, Path: regexp.QuoteMeta(strings.TrimPrefix(strings.TrimPrefix(req.URL.Path, "/api2/json"), "/api2/extjs"))}
-	switch n.troubleOfNextChange() {
+	switch cmp.Or(n.troubleOfHook(req), n.troubleOfNextChange()) {
 	case killedBefore:
 		n.die()
 		return nil, context.Canceled
@@ -182,7 +183,7 @@ func (n *network) troubleOfNextChange() troubleKind {
 }
 
 func (k troubleKind) hitsCalls() bool {
-	return k != taskFails && k != taskHangs && k != storageLocked && k != freeLocked
+	return k != taskFails && k != taskHangs && k != storageLocked && k != freeLocked && k != killedBeforeHook && k != killedInHook
 }
 
 var (
@@ -221,6 +222,8 @@ func (n *network) record(req *http.Request, arrives bool) {
 		n.migrated[vmid] = true
 	case strings.HasSuffix(path, "/agent/exec") && typeOf(address) == commandType:
 		n.commands[address]++
+	case hookIn(form) != "":
+		n.hooks = append(n.hooks, hookRun{address, hookIn(form), n.lab.Clock().Now()})
 	}
 }
 

@@ -75,6 +75,8 @@ type memory struct {
 	snapshots map[snapshotKey][]pvelab.Volume
 	// ranIn has the system disks in which each command was sent.
 	ranIn map[string][]int
+	// hooks has the before_command and after_command of members, as they were sent.
+	hooks []hookRun
 }
 
 // counts has the number of events by name.
