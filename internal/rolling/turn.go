@@ -49,19 +49,19 @@ func (m *Member) confirm(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		var rivals []Obstacle
+		var others []Obstacle
 		for vmid, other := range tagged {
 			known := m.group.recordOf(vmid)
 			if other.tags.NotReady && other.tags != m.listed[vmid].tags && !known.hasJoined && !known.isCopy {
-				rivals = append(rivals, Obstacle{VMID: vmid, Name: other.name, Reason: "another apply is taking it down", Failed: true, inTurn: true})
+				others = append(others, Obstacle{VMID: vmid, Name: other.name, Reason: "another apply is taking it down", Failed: true, inTurn: true})
 			}
 		}
-		if len(rivals) == 0 {
+		if len(others) == 0 {
 			break
 		}
-		slices.SortFunc(rivals, byVMID)
-		if rivals[0].VMID < m.guest.VMID || !m.client.Clock.Now().Before(end) {
-			return m.halted(rivals)
+		slices.SortFunc(others, byVMID)
+		if others[0].VMID < m.guest.VMID || !m.client.Clock.Now().Before(end) {
+			return m.halted(others)
 		}
 		if err := m.client.Clock.Sleep(ctx, pollInterval); err != nil {
 			return err
