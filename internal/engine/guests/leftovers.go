@@ -116,7 +116,7 @@ func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.R
 // forgetAttachedLeftovers drops from a refreshed state the leftovers that someone has attached, or
 // whose move has failed.
 func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Document) {
-	if !isLeftover(state.Text(settings.AppliedName)) {
+	if len(LeftoversOf(state)) == 0 {
 		return
 	}
 	applied, known := settings.AppliedIn(state)

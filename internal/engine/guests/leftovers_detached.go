@@ -60,7 +60,7 @@ func (k *Kind) withoutDetachedSources(state settings.Document, known []string, c
 
 // forgetDetachedSources drops such sources from the leftovers of a refreshed state.
 func (f *Refresh) forgetDetachedSources(state settings.Document) {
-	if isLeftover(state.Text(settings.AppliedName)) {
+	if len(LeftoversOf(state)) > 0 {
 		applied, known := settings.AppliedIn(state)
 		state.Values[settings.AppliedName] = applied.Value(f.kind.withoutDetachedSources(f.State, known, f.Inspection.Config, f.Diags))
 	}
