@@ -85,7 +85,8 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 	for _, g := range w.strays() {
 		// Only a killed run may leave a guest that is in the way of its own resource.
 		isLost := isInUse(errors, g.vmid) && !w.forgotten[g.uid()]
-		if strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") && !isLost {
+		hasVolume := w.forgotten[g.uid()] && strings.Contains(errors, "is in use by VM "+strconv.Itoa(g.vmid))
+		if hasVolume || strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") && !isLost {
 			do(g, "destroy", func(o operator) error {
 				_ = o.configure(params{"protection": "0"})
 				return o.delete()

@@ -33,3 +33,10 @@ func TestStopCreatesAnOperatorsPendingVolume(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}, Between: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}}},
 	}})
 }
+
+func TestRollbackKeepsAPendingVolume(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_snapshot.a", Value: `{"name":"before","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}, RollBack: "proxmox_vm.a"},
+	}})
+}

@@ -3,11 +3,14 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // A task outlasts a run that times out or is interrupted. The volumes that it was to delete are then
@@ -59,4 +62,24 @@ func Reattached(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, vol
 // isCutOff reports whether the context ended while PVE was working on a request.
 func isCutOff(ctx context.Context, err error) bool {
 	return ctx.Err() != nil && apierrors.IsLostResponse(err)
+}
+
+// KeepPendingVolumes adds the disks that were pending before a rollback as unused ones. PVE does that
+// for attached disks, but drops pending changes without regard to their volumes.
+func KeepPendingVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config) error {
+	var volids []string
+	for _, slot := range before.PendingKeys() {
+		disk := codec.Disk{Volume: codec.VolumeIn(before.Pending[slot])}
+		isNew := disk.Volume != codec.VolumeIn(before.Get(slot)) && codec.VolumeOwner(disk.Volume) == guest.VMID
+		if isNew && !disk.IsCloudInit() {
+			volids = append(volids, disk.Volume)
+		}
+	}
+	if len(volids) == 0 {
+		return nil
+	}
+	if err := addUnused(ctx, c, guest, nil, volids); err != nil {
+		return fmt.Errorf("it was rolled back, but cannot keep %s as unused disks: %w", strings.Join(volids, ", "), err)
+	}
+	return nil
 }

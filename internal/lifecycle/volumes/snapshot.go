@@ -195,7 +195,7 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 	if err != nil {
 		return err
 	}
-	_, err = lifecycle.PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, progress, func(own *proxmox.Owned) error {
+	before, err := lifecycle.PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, progress, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), name); err != nil || !exists {
 			return orMissing(err, guest, name)
 		}
@@ -204,13 +204,17 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 		}
 		return lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"rollback", progress, func(own *proxmox.Owned) (codec.UPID, error) { return service.Rollback(ctx, own, name) })
 	})
-	if err != nil || !status.Running() {
+	if err != nil {
 		return err
 	}
-	if _, err = lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, lifecycle.PowerOptions{Progress: progress}); err != nil {
-		return fmt.Errorf("cannot restart the guest: %w", err)
+	unkept := lifecycle.KeepPendingVolumes(ctx, c, guest, before)
+	if !status.Running() {
+		return unkept
 	}
-	return nil
+	if _, err = lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, lifecycle.PowerOptions{Progress: progress}); err != nil {
+		return errors.Join(unkept, fmt.Errorf("cannot restart the guest: %w", err))
+	}
+	return unkept
 }
 
 func orMissing(err error, guest proxmox.Guest, name string) error {
