@@ -40,8 +40,8 @@ var results = map[string]string{
 
 	`container_ip("dhcp", "g")`: `{ gateway = "g", method = "dhcp" }`, `container_ip("manual", "g")`: `{ method = "manual" }`, `container_ip("auto", null)`: `{ method = "auto" }`,
 
-	`nullif("", "")`: "null", `nullif("a", "")`: `"a"`, `nullif(-1, 0, -1)`: "null", `nullif("0", 0)`: "null", `nullif(0.5, 0)`: "0.5", `nullif(null, 0)`: "null",
-	`nullif(false, false)`: "null", `nullif(1000000, 1000000)`: "null", `nullif([], "")`: "!must be a string",
+	`nullif("", "")`: "null", `nullif("a", "")`: `"a"`, `nullif(-1, 0, -1)`: "null", `nullif("0", 0)`: "null", `nullif(0.5, 0)`: `"0.5"`, `nullif(null, 0)`: "null",
+	`nullif(false, false)`: "null", `nullif(1000000, 1000000)`: "null",
 }
 
 // TestFunctions calls the provider's server, and the converter's versions of the functions.
@@ -55,16 +55,15 @@ func TestFunctions(t *testing.T) {
 		call := expr.Expr(text).Parse().(*hclsyntax.FunctionCallExpr)
 		called[call.Name] = true
 		request := &tfprotov6.CallFunctionRequest{Name: call.Name}
-		for i, argument := range call.Args {
-			typ := cty.String
-			if call.Name == "nullif" && i == 0 {
-				typ = cty.DynamicPseudoType
-			}
+		for _, argument := range call.Args {
 			value, _ := argument.Value(nil)
-			value, err := convert.Convert(value, typ)
+			value, err := convert.Convert(value, cty.String)
 			acctest.Must(t, err)
-			packed, err := msgpack.Marshal(value, typ)
+			packed, err := msgpack.Marshal(value, cty.String)
 			acctest.Must(t, err)
+			if value.IsNull() && len(call.Args) > 1 { // As OpenTofu sends it.
+				packed = nil
+			}
 			request.Arguments = append(request.Arguments, &tfprotov6.DynamicValue{MsgPack: packed})
 		}
 		resp, err := server.CallFunction(t.Context(), request)
@@ -105,6 +104,7 @@ resource "proxmox_vm" "a" {
   power   = "stopped"
   vmid    = provider::proxmox::nullif(-1, 0, -1)
   cpu     = { cores = provider::proxmox::nullif(2, 0), affinity = provider::proxmox::nullif(terraform_data.later.output.pool, "") }
+  pool    = provider::proxmox::nullif(null, "")
   tags    = provider::proxmox::split_list("a;b")
   startup = provider::proxmox::startup("order=2")
   disks   = { scsi0 = { storage = "local-lvm", size_gib = provider::proxmox::gib(terraform_data.later.output.size) } }

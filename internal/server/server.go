@@ -11,13 +11,14 @@ import (
 	"terraform-provider-proxmox/internal/server/decoys"
 	"terraform-provider-proxmox/internal/server/messages"
 	"terraform-provider-proxmox/internal/server/moves"
+	"terraform-provider-proxmox/internal/server/nullargs"
 	"terraform-provider-proxmox/internal/server/packed"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/server/replan"
 )
 
-// Serve returns the protocol server of a provider. A request passes messages, decoys, replan, moves
-// and packed before it reaches the framework.
+// Serve returns the protocol server of a provider. A request passes messages, decoys, replan, moves,
+// nullargs and packed before it reaches the framework.
 func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
 	run := serveResources(ctx, p)
 	return messages.Wrap(ctx, decoys.Wrap(ctx, run), run.HasRefreshed)
@@ -30,5 +31,5 @@ func ServeWithoutDecoys(ctx context.Context, p provider.Provider) rawvalue.Serve
 }
 
 func serveResources(ctx context.Context, p provider.Provider) *replan.Server {
-	return replan.Wrap(moves.Serve(ctx, packed.Serve(ctx, p)))
+	return replan.Wrap(moves.Serve(ctx, nullargs.Wrap(packed.Serve(ctx, p))))
 }

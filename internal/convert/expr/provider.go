@@ -55,14 +55,11 @@ func ofTexts[T any](n int, compute func([]string) (T, error)) function.Function 
 }
 
 var nullIf = function.New(&function.Spec{
-	Params:   []function.Parameter{anything},
+	Params:   []function.Parameter{{Type: cty.String, AllowNull: true}},
 	VarParam: &function.Parameter{Type: cty.String},
-	Type:     func(arguments []cty.Value) (cty.Type, error) { return arguments[0].Type(), nil },
+	Type:     function.StaticReturnType(cty.String),
 	Impl: func(arguments []cty.Value, typ cty.Type) (cty.Value, error) {
-		if _, err := convert.Convert(arguments[0], cty.String); err != nil {
-			return cty.NilVal, err
-		}
-		if slices.ContainsFunc(arguments[1:], func(unset cty.Value) bool { return Same(arguments[0], unset) }) {
+		if slices.ContainsFunc(arguments[1:], arguments[0].RawEquals) {
 			return cty.NullVal(typ), nil
 		}
 		return arguments[0], nil
