@@ -255,7 +255,7 @@ func (s scope) convertSnippet(res *resource) string {
 	s.handOver(res)
 	at := res.block.Range()
 	comments := slices.Concat(s.file.commentsBetween(at.Start.Byte, source.Range().Start.Byte), s.file.commentsBetween(source.Range().End.Byte, at.End.Byte))
-	return format(s.finishText("locals", []string{strings.Join(append(comments, res.name+" = "+string(text)), "\n")}, nil))
+	return expr.Format(s.finishText("locals", []string{strings.Join(append(comments, res.name+" = "+string(text)), "\n")}, nil), nil)
 }
 
 // finishSeed completes the seed of a VM from the VM's initialization block.

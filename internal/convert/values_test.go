@@ -71,7 +71,7 @@ func TestValues(t *testing.T) {
 		typ, body, attribute string
 		want                 map[string]string
 	}{
-		{"@vm", `vm_id = var.x`, "vmid", map[string]string{"0": "null", "null": "null", "104": "104"}},
+		{"@vm", `vm_id = var.x`, "vmid", map[string]string{"0": "null", "null": "null", "104": `"104"`}},
 		{"@vm", `on_boot = var.x`, "on_boot", map[string]string{"null": "true", "false": "false"}},
 		{"@vm", `started = var.x`, "power", map[string]string{"null": "null", "false": `"stopped"`}},
 		{"@vm", `network_device { enabled = false }; ` + dynamicNIC + `; network_device {}`, "network", map[string]string{
