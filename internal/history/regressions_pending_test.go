@@ -40,3 +40,11 @@ func TestRollbackKeepsAPendingVolume(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}, RollBack: "proxmox_vm.a"},
 	}})
 }
+
+func TestPendingVolumeIsNotResized(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}},
+		{Before: []act{{Do: "swap", On: "proxmox_container.c", Slot: "mp1", To: "mp0"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}},
+	}})
+}

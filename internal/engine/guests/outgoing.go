@@ -61,6 +61,22 @@ func (d *Draft) warnRefilledSlots() {
 	}
 }
 
+// rejectChangeOfIncoming rejects the growth or move of a volume that enters its slot only at the next
+// start. PVE would grow or move the outgoing one.
+func (d *Draft) rejectChangeOfIncoming() {
+	if !d.KeepsRunning() || !d.updatesInPlace() {
+		return
+	}
+	for _, slot := range slices.Sorted(maps.Keys(d.outgoing())) {
+		planned, prior := settings.Fields(d.Kind.deviceIn(d.Plan, slot)), settings.Fields(d.Kind.deviceIn(d.State, slot))
+		changes := func(name string) bool { return settings.IsKnown(planned[name]) && !settings.IsSame(planned[name], prior[name]) }
+		if d.Device(slot) != "" && prior != nil && (changes("size_gib") || changes("storage")) {
+			d.Diags.AddError(fmt.Sprintf("Cannot resize or move %s of %s: it has a pending volume change", slot, d.Kind.Describe(d.State)),
+				"Reboot the guest first, or revert the pending change in Proxmox VE.")
+		}
+	}
+}
+
 // rejectSnapshottedOutgoing rejects a reboot for a pending deletion that a snapshot blocks. PVE would
 // start the VM with the deletion still pending, so every apply would reboot it again.
 func (c *Checker) rejectSnapshottedOutgoing(ctx context.Context) {
