@@ -109,7 +109,7 @@ func TestMappingNamesAttributes(t *testing.T) {
 	acctest.Must(t, err)
 	for _, old := range mapping.Providers {
 		checkRows(t, old.Source, old.Config, keycheck.Attribute{Nested: schema["provider.proxmox"]})
-		for _, typ := range append([]mapping.Type{mapping.Template}, old.Types...) {
+		for _, typ := range append([]mapping.Type{mapping.Template, mapping.PoolStorage}, old.Types...) {
 			kind, to := "resource.", typ.To
 			switch typ.Role {
 			case mapping.Data:

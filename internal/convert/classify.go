@@ -65,6 +65,12 @@ func (r *resource) converts() bool { return r.stays == "" && !r.settled }
 
 func (r *resource) role() mapping.Role { return r.typ.Role }
 
+// isPoolStorage reports whether a resource adds a storage to a pool, and not a guest.
+func (r *resource) isPoolStorage() bool {
+	arguments := r.block.Body.Attributes
+	return r.typ != nil && r.typ.From == mapping.PoolStorage.From && arguments["storage_id"] != nil && arguments["vm_id"] == nil
+}
+
 func (r *resource) repeats() bool {
 	_, repeat := repetitionOf(r.block.Body)
 	return repeat != nil
@@ -162,6 +168,9 @@ func (m *module) classify() error {
 		}
 		if res.provider != nil {
 			res.leader, res.typ = res, res.provider.Find(block.Labels[0], res.data)
+			if res.isPoolStorage() {
+				res.typ = &mapping.PoolStorage
+			}
 			m.resources, m.byAddress[res.address()] = append(m.resources, res), res
 		}
 	}

@@ -70,7 +70,7 @@ const guestOfHA expr.Form = `[for id in $ : tonumber(regex("[0-9]+", id))]`
 var bpgCluster = []Type{
 	{From: "haresource", Role: GuestPart, Owner: "resource_id", Rows: rows(below("ha", same("comment failback group max_relocate max_restart"),
 		each(to("state", "state").or(`"started"`))), each(dropped("type", "the guest's resource has the type")))},
-	{From: "pool_membership", Role: GuestPart, Owner: "vm_id", Rows: same("pool_id:pool")},
+	{From: "pool_membership", Role: GuestPart, Owner: "vm_id", Rows: each(to("pool_id", "pool").doc("with `storage_id`, the resource becomes a `proxmox_pool_storage`"))},
 	{From: "hagroup", To: "proxmox_ha_group", Reads: reads("id:name"), Rows: rows(same("group:name comment restricted"),
 		each(to("no_failback", "failback").as(negated), priorities))},
 	{From: "harule", To: "proxmox_ha_rule", Reads: reads("id:name"), Rows: rows(same("rule:name comment affinity strict"),
@@ -115,7 +115,7 @@ func guestList(from, kind string) Type {
 
 var anyNode = each(to("vm_id", "vmid"), dropped("node_name", "the guest is found on any node"))
 
-var bpgData = []Type{
+var bpgData = append([]Type{
 	{From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Data, Rows: anyNode, Reads: reads("node_name:node name status tags", read("id", `tostring($.vmid)`))},
 	{From: "container", To: "proxmox_container", Role: Data, Rows: anyNode, Reads: reads("node_name:node name:hostname status tags", read("id", `tostring($.vmid)`))},
 	guestList("vms", "vm"), guestList("containers", "container"),
@@ -130,4 +130,4 @@ var bpgData = []Type{
 	{From: "users", To: "proxmox_users", Role: Data, Reads: []Read{read("user_ids", `keys($.users)`)}},
 	{From: "groups", To: "proxmox_groups", Role: Data, Reads: []Read{read("group_ids", `keys($.groups)`)}},
 	{From: "roles", To: "proxmox_roles", Role: Data, Reads: []Read{read("role_ids", `keys($.roles)`)}},
-}
+}, bpgObjectData...)
