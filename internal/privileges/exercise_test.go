@@ -37,6 +37,7 @@ var exercises = map[string]func(context.Context, *subject) error{
 	}),
 	"vm.cloud-init-regenerate": exerciseRegenerate,
 	"vm.cdrom":                 exerciseCDROM,
+	"vm.host-cdrom":            exerciseSettings(map[string]string{"sata1": "cdrom,media=cdrom"}),
 	"vm.seed":                  exerciseSeedDrive,
 	"vm.hardware":              exerciseSettings(map[string]string{"vga": "serial0", "serial0": "socket", "rng0": "source=/dev/urandom"}),
 	"vm.usb":                   exerciseSettings(map[string]string{"usb0": "mapping=dongle"}),

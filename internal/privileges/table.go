@@ -144,6 +144,10 @@ var capabilities = []Capability{
 		Needs: []Need{needCDROM, needImage, needAudit},
 	},
 	{
+		Name: "vm.host-cdrom", Doc: "Give a VM the node's optical drive",
+		Needs: []Need{needCDROM, {Path: rootPath, Privilege: "Sys.Console", Why: "pass the node's optical drive through"}, needAudit},
+	},
+	{
 		Name: "vm.seed", Doc: "Attach a VM's `seed`, a cloud-init ISO image, to its CD-ROM drive",
 		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "seed", Why: "replace the template's cloud-init drive with the seed"}, needImage, needAudit},
 	},

@@ -42,7 +42,7 @@ func addressGroup(live settings.Live, name, title, example, suffix string, addre
 				Doc: "The gateway. For a VM it requires a static address.",
 			},
 			{
-				Name: "method", Live: live, Place: settings.IPMethod{Prop: ip, Gateway: gw},
+				Name: "method", Live: live, Place: settings.IPMethod{Prop: ip, Gateway: gw, Others: methods.Names},
 				Form: settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
 				Doc:  "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
 			},

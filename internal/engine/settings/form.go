@@ -120,8 +120,8 @@ func (Gib) Print(value attr.Value) string { return BytesOf(value).String() }
 // Same reports whether two values are equivalent.
 func (Gib) Same(a, b attr.Value) bool { return BytesOf(a) == BytesOf(b) }
 
-// InGiB converts a size to GiB, including the fraction.
-func InGiB(size codec.Size) float64 { return float64(size) / (1 << 30) }
+// InGiB converts a size to GiB as it is configured, with a fraction of whole MiB.
+func InGiB(size codec.Size) float64 { return float64(size.WholeMiB()) / (1 << 30) }
 
 // BytesOf converts a value in GiB to a size in bytes.
 func BytesOf(value attr.Value) codec.Size {

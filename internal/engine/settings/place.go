@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -136,6 +137,8 @@ type (
 		Prop
 		// Gateway is the property that is allowed only with a static address.
 		Gateway string
+		// Others are the methods besides static. PVE stores "manual" for a VM too, but has no use for it.
+		Others []string
 	}
 )
 
@@ -154,7 +157,7 @@ func (p IPMethod) Get(value string) (string, bool) {
 	if strings.Contains(text, "/") {
 		return MethodStatic, true
 	}
-	return text, ok
+	return text, ok && slices.Contains(p.Others, text)
 }
 
 // Put returns value with the method changed.

@@ -80,9 +80,20 @@ func (s *Size) UnmarshalText(text []byte) error {
 // extent is the multiple to which LVM rounds up a volume's size, the coarsest of all storage types.
 const extent = 4 << 20
 
-// Satisfies reports whether a volume of this size is what a storage creates for a requested size.
+// WholeMiB returns the size that a configuration has for a volume, which an imported image may have
+// given any size. It rounds down, but not to zero.
+func (s Size) WholeMiB() Size {
+	const mib = 1 << 20
+	if s%mib == 0 {
+		return s
+	}
+	return max(s-s%mib, mib)
+}
+
+// Satisfies reports whether a volume of this size is what a storage creates for a requested size, or
+// differs from it only by a fraction of a MiB.
 func (s Size) Satisfies(requested Size) bool {
-	return s == requested || s == (requested+extent-1)/extent*extent
+	return s == requested || s.WholeMiB() == requested || s == (requested+extent-1)/extent*extent
 }
 
 // MayCover reports whether a volume that was created with this size may already have the requested

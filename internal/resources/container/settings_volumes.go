@@ -47,8 +47,8 @@ var mountGroup = &settings.Group{
 	Settings: append([]settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "mp"},
-			Form: settings.Text{Stored: rawLine, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/\S`), "must be an absolute path")}},
-			Doc:  "The absolute path at which the mount point appears inside the container.",
+			Form: settings.Text{Stored: rawLine, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(/\S|[^\s/.])`), "must be a path inside the container, such as /data")}},
+			Doc:  "The path at which the mount point appears inside the container, such as `/data`.",
 		},
 		{
 			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.Immediate, Filled: true,

@@ -25,7 +25,7 @@ var backupJob = objects.Kind{
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
-	Decode: proxmox.Object.FlattenProperties, Encode: encodeBackupJob,
+	Decode: decodeBackupJob, Encode: encodeBackupJob,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -185,5 +185,12 @@ func checkJobRetention(c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("retention"), "Invalid retention of the backup job: no keep_* attribute is above 0",
 			"Proxmox VE would keep all backups. Set keep_all = true if you want that, set a keep_* attribute above 0, or remove "+
 				"retention to use the storage's retention.")
+	}
+}
+
+func decodeBackupJob(job proxmox.Object) {
+	job.FlattenProperties()
+	if job["compress"] == "1" { // The spelling of old jobs.
+		job["compress"] = "lzo"
 	}
 }

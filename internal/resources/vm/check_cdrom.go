@@ -95,7 +95,7 @@ func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
 	for slot, drive := range d.Elements("cdrom") {
 		volume := drive["volume_id"]
 		prior := settings.Fields(d.State.CDROMs()[slot])["volume_id"]
-		if !settings.IsKnown(volume) || settings.TextOf(volume) == vmsettings.NoMedium || volume.Equal(prior) {
+		if !settings.IsKnown(volume) || !vmsettings.IsImage(settings.TextOf(volume)) || volume.Equal(prior) {
 			continue
 		}
 		d.checkImage(ctx, c, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), settings.TextOf(volume))

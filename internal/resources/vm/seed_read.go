@@ -80,7 +80,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 	drives := state.CDROMs()
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
 		volid := settings.TextOf(settings.Fields(drives[slot])["volume_id"])
-		if volid == "" || volid == vmsettings.NoMedium {
+		if volid == "" || !vmsettings.IsImage(volid) {
 			continue
 		}
 		size, err := seedconfig.Size(ctx, f.Client, f.Inspection.Node, volid)

@@ -24,7 +24,7 @@ type object struct {
 
 // resources lists the names that Proxmox VE, bpg/proxmox and Telmate/proxmox use where their loss
 // opens a firewall, cuts off or misplaces a network device, or loses data. Each adds a null to every
-// such object in the state, so harmless names are left out. A name with a hyphen cannot be declared.
+// such object in the state, so the table is frozen: package keycheck reports all other names.
 var resources = map[string]*object{
 	"proxmox_firewall": {nested: map[string]*object{"rules": rules, "options": firewallOptions}},
 	"proxmox_vm": {nested: map[string]*object{

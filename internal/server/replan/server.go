@@ -51,11 +51,11 @@ func (s *Server) ConfigureProvider(ctx context.Context, req *tfprotov6.Configure
 	s.notes = notes.StoreOf(ctx)
 	s.refreshes.Store(0)
 	s.stored.clear()
-	s.openTofu.Store(mayBeOpenTofu(req.TerraformVersion))
+	s.openTofu.Store(MayBeOpenTofu(req.TerraformVersion))
 	return s.Server.ConfigureProvider(ctx, req)
 }
 
-// mayBeOpenTofu reports whether a version is one that OpenTofu sends. The protocol does not name
+// MayBeOpenTofu reports whether a version is one that OpenTofu sends. The protocol does not name
 // the CLI. OpenTofu sent its own version until it began to claim Terraform 1.13.0.
 //
 //   - Symptom: OpenTofu crashes on a plan that has a null entry in a map of objects.
@@ -63,7 +63,7 @@ func (s *Server) ConfigureProvider(ctx context.Context, req *tfprotov6.Configure
 //     https://github.com/hashicorp/terraform/issues/35083
 //   - Canary: TestAccVM_nullEntries fails if OpenTofu sends another version and still crashes.
 //   - Remove: when no supported version of OpenTofu crashes.
-func mayBeOpenTofu(version string) bool {
+func MayBeOpenTofu(version string) bool {
 	return strings.HasPrefix(version, "1.11.") || strings.HasPrefix(version, "1.12.") || version == "1.13.0"
 }
 

@@ -2,6 +2,7 @@ package vmsettings
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -17,17 +18,28 @@ const EmptyDrive = "none,media=cdrom"
 // NoMedium is the volume of an empty drive.
 const NoMedium = "none"
 
-var imageForm = regexp.MustCompile(`^(none|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img))$`)
+// hostDrive is the volume of a drive that passes the node's optical drive through.
+const hostDrive = "cdrom"
+
+// IsImage reports whether a drive's volume is a file on a storage.
+func IsImage(volume string) bool {
+	return volume != NoMedium && volume != hostDrive && !isHostPath(volume)
+}
+
+func isHostPath(volume string) bool { return strings.HasPrefix(volume, "/") }
+
+var imageForm = regexp.MustCompile(`^(none|cdrom|/[^,]+|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img))$`)
 
 // CDROMGroup contains only the configured drives, not the seed's or the template's own.
 var CDROMGroup = &settings.Group{
-	Name: "cdrom", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: IsDrive}, InDevices: true, Uses: []settings.Use{images},
+	Name: "cdrom", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: IsDrive}, InDevices: true, Uses: []settings.Use{images, hostCDROM},
 	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
 		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
-		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.Immediate,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none")}},
-		Doc:  "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty.",
+		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.Immediate, Root: isHostPath,
+		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none, cdrom or a path on the node")}},
+		Doc: "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty. " +
+			"`cdrom` passes the node's optical drive through, and a path such as `/dev/sr1` another device.",
 	}},
 }
 

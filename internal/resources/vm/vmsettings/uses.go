@@ -17,6 +17,7 @@ var (
 		storage, _, _ := codec.SplitVolID(settings.TextOf(drive["volume_id"]))
 		return storage
 	}}
+	hostCDROM = settings.Use{Capability: "vm.host-cdrom", Action: "give the VM the node's optical drive", If: attributeIsOneOf("volume_id", hostDrive)}
 	// The node's hardware RNG requires a separate privilege.
 	hardwareRNG = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: attributeIsOneOf("source", "/dev/hwrng")}
 	waitUses    = []settings.Use{
