@@ -96,6 +96,8 @@ func TestPasswordThatNeedsANewVersionIsReported(t *testing.T) {
 		block("@container", "c", "initialization {; user_account { password = var.password }; }")}, options(""))
 	expect(t, got.report, "password: a new value takes effect only if you also change password_wo_version", "password: it is only set when a container is created")
 	expect(t, got.files["main.tf"], "# A new secret is only written when this number changes. password_wo_version", "# Only a new container gets this password. password_wo")
+	got = run(t, tree{"main.tf": block("@acme_dns_plugin", "a", "data = var.keys")}, options(""))
+	expect(t, got.report, "data: a new value takes effect only if you also change data_wo_version")
 }
 
 func TestTemplateThatEveryPlanNeedsIsReported(t *testing.T) {

@@ -65,6 +65,8 @@ func hardware(kind, typ string, own ...[]Row) Type {
 	return Type{From: "hardware_mapping_" + kind, To: typ, Rows: rows(same("name comment"), rows(own...)), Reads: reads("id:name")}
 }
 
+const pluginData expr.Form = `join("\n", [for name, value in $ : "${name}=${value}"])`
+
 const guestOfHA expr.Form = `[for id in $ : tonumber(regex("[0-9]+", id))]`
 
 var bpgCluster = []Type{
@@ -85,7 +87,8 @@ var bpgCluster = []Type{
 		same("directory tos:terms_of_service eab_kid:eab_kid_wo eab_hmac_key:eab_hmac_key_wo"),
 		each(to("name", "name").or(`"default"`), to("contact", "contacts").as(words)))},
 	{From: "acme_dns_plugin", To: "proxmox_acme_plugin", Reads: reads("id:name"), Rows: rows(same("plugin:name api:dns.api validation_delay:dns.validation_delay_seconds"), each(
-		disable, to("data|data_wo", "dns.data_wo").as(`join("\n", [for name, value in $ : "${name}=${value}"])`),
+		disable, to("data_wo", "dns.data_wo").as(pluginData),
+		Row{From: "data", To: "dns.data_wo", Form: pluginData, Note: "a new value takes effect only if you also change data_wo_version", Comment: "A new value also needs a new data_wo_version."},
 		to("data_wo_version", "dns.data_wo_version").or("1"),
 	))},
 	{From: "dns|hosts|time|node_config", Stays: "one proxmox_node_settings for each node replaces it, and needs no import"},
