@@ -66,8 +66,9 @@ func (w *world) converge(kind string) (ended outcome) {
 }
 
 var (
-	digits     = regexp.MustCompile(`\d+`)
-	volumeName = regexp.MustCompile(`\w+-\d+-(disk-\d+|cloudinit|state-\w+)`)
+	stagedInTheWay = regexp.MustCompile(`remove the new disk in slot (\w+)`)
+	digits         = regexp.MustCompile(`\d+`)
+	volumeName     = regexp.MustCompile(`\w+-\d+-(disk-\d+|cloudinit|state-\w+)`)
 )
 
 // followAdvice does what the errors of a run ask of the user, and reports whether there was anything.
@@ -166,6 +167,9 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 					do(g, "delete "+slot+" of", func(o operator) error { return o.deleteDisk(slot) })
 				}
 			}
+		}
+		if m := stagedInTheWay.FindStringSubmatch(errors); m != nil {
+			do(g, "delete "+m[1]+" of", func(o operator) error { return o.deleteDisk(m[1]) })
 		}
 		if id := strconv.Itoa(g.vmid) + byOperator; strings.Contains(errors, id) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+id, nil) })

@@ -55,3 +55,19 @@ func TestVolumeInTwoSlotsDoesNotBlockTheDestroy(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}, Between: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}}},
 	}})
 }
+
+func TestReinstallDropsNoMountThatThePlanLacks(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v3"`}}, Between: []act{{Do: "lend a disk", On: "proxmox_container.c", Slot: "mp1"}}},
+	}})
+}
+
+// A backup lacks the EFI disk of a VM without UEFI, and a restored disk may get its name.
+func TestVolumeOfARemovedSlotStaysInItsOtherSlot(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","efi_disk":{"on_removal":"destroy"}}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"size_gib":1}`}}},
+		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}, {Do: "restore", On: "proxmox_vm.a"}}, Edits: []edit{{Of: "proxmox_vm.a", Path: "efi_disk"}}},
+	}})
+}

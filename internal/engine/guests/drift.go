@@ -116,7 +116,7 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 			return err
 		}
 	}
-	changes := slices.Concat(a.changedDevices(config), a.addedTags(config))
+	changes := slices.Concat(a.changedDevices(config), a.addedMounts(config), a.addedTags(config))
 	if config.Get(protectionName) == "1" && len(a.Decided.NeedsUnprotected) > 0 && !a.turnsProtectionOff() {
 		changes = append(changes, "it is protected now, which does not allow the change of "+strings.Join(a.Decided.NeedsUnprotected, ", "))
 	}
@@ -170,6 +170,22 @@ func (a *Apply) changedDevices(config *guestconfig.Config) (changes []string) {
 		resized := a.Decided.Deletes.Has(codec.VolumeIn(was)) && guestconfig.SizeIn(was) != guestconfig.SizeIn(is)
 		if resized || guestconfig.Identity(slot, was) != guestconfig.Identity(slot, is) {
 			changes = append(changes, changeIn(slot, was, is))
+		}
+	}
+	return changes
+}
+
+// addedMounts describes the mount points that a container's reinstall would drop although the plan did
+// not show them, such as a bind mount or another guest's volume.
+func (a *Apply) addedMounts(config *guestconfig.Config) (changes []string) {
+	prior, actual := devicesIn(a.State), EffectiveValues(config)
+	if prior == nil || !a.Decided.ReplacesVolumes || a.Kind.Kind != guestconfig.KindContainer {
+		return nil
+	}
+	for _, slot := range slices.Sorted(maps.Keys(actual)) {
+		isOther := guestconfig.Identity(slot, prior[slot]) != guestconfig.Identity(slot, actual[slot])
+		if guestconfig.IsMount(slot) && isOther && !slices.Contains(a.Decided.Touches, slot) {
+			changes = append(changes, changeIn(slot, prior[slot], actual[slot]))
 		}
 	}
 	return changes

@@ -100,7 +100,7 @@ func (d *Draft) planRemovals() {
 	for _, r := range d.removals() {
 		volid := d.ownVolume(r.slot)
 		switch {
-		case volid == "":
+		case volid == "", d.isAlsoElsewhere(r.slot):
 		case r.undecided && r.destroys:
 			d.PlanDeletion(r.slot, "if the configuration, which is unknown until apply, no longer has it")
 		case r.undecided:
@@ -119,6 +119,17 @@ func (d *Draft) planRemovals() {
 			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. It cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
 				`on_destroy = { unknown_disks = "destroy" }. %s`, d.Kind.Describe(d.State), strings.Join(detached, ", "), remedy))
 	}
+}
+
+// isAlsoElsewhere reports whether another slot has the same volume, as a restore may leave it. Such a
+// volume is only detached.
+func (d *Draft) isAlsoElsewhere(slot string) bool {
+	for other, device := range devicesIn(d.State) {
+		if other != slot && guestconfig.IsDrive(other) && !isDetached(other) && codec.VolumeIn(device) == d.ownVolume(slot) {
+			return true
+		}
+	}
+	return false
 }
 
 // warnDeletions shows the list of the volumes that the update deletes.
