@@ -132,10 +132,17 @@ func (a *Apply) diffService(g *settings.Group, at path.Path, has map[string]stri
 
 // Release removes a guest from HA and replication before it is recreated. Both are restored with
 // its first start. If an earlier run already destroyed the guest, that run had released it.
+//
+// A job whose configured target is the guest's own node stays, for the holder to record: PVE has reversed
+// it, or will in the migration that follows, and the configuration could not create it again.
 func (a *Apply) Release(ctx context.Context) error {
 	a.released = true
 	targets := replicas(a.State)
-	err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, targets, targets)
+	recreated := slices.DeleteFunc(replicas(a.State), func(target string) bool {
+		isOwnNode := target == a.Guest.Node || target == a.Plan.Node()
+		return isOwnNode && slices.Contains(replicas(a.Plan), target)
+	})
+	err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, recreated, targets)
 	if err == nil && !settings.IsNull(a.State.Values[guestschema.HA.Name]) {
 		err = lifecycle.SuspendHA(ctx, a.Client, a.Guest)
 	}

@@ -168,6 +168,8 @@ func (c *Checker) checkReplication(ctx context.Context) {
 	}
 	targets := replicas(d.Config)
 	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: d.State.VMID(), Node: c.Node}, targets)
+	// The holder of an interrupted reinstall may have a reversed job: see [Apply.Release].
+	mayBeReversed := d.Unfinished() && !settings.IsNull(d.State.Values["reinstall"])
 	for _, target := range targets {
 		at := here.AtMapKey(target)
 		if prior[target] != nil || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {
@@ -177,7 +179,7 @@ func (c *Checker) checkReplication(ctx context.Context) {
 			d.Diags.AddAttributeWarning(at, "The guest is already replicated to that node",
 				fmt.Sprintf("%s %d is already replicated to %s. ", d.Kind.title(), d.State.VMID(), target)+
 					fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
-		} else if target == c.Node {
+		} else if target == c.Node && !mayBeReversed {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", d.Kind, target), "Choose another node as the replication target.")
 		}
 	}
