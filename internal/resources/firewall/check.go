@@ -50,6 +50,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	if creates || !c.state.ruleset().managed {
 		c.takeover(ctx)
 	}
+	c.takeoverOfNames(ctx)
 }
 
 // macros rejects macros that the node does not know, or knows in a different case.

@@ -95,3 +95,31 @@ func TestTakingOverTheRulesNamesThoseAddedAfterThePlan(t *testing.T) {
 		})
 	}
 }
+
+func TestTakingOverASetOrAliasNamesWhatItLoses(t *testing.T) {
+	t.Parallel()
+	after := protocol.Step{Config: of(20000, object{
+		"ip_sets": object{"blocked": []any{"10.0.0.1"}, "fresh": []any{"10.0.0.2"}}, "aliases": object{"lan": "10.0.0.0/8", "same": "10.0.0.3"},
+	})}
+	for name, before := range map[string]object{"create": nil, "update": of(20000, object{"rules": []any{}})} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t)
+			createManagedVM(t, lab, 20000, filtered)
+			wall := lab.Manage(t, "proxmox_firewall")
+			if before != nil {
+				apply(t, wall, before)
+			}
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/ipset", byhand.Params{"name": "blocked"})
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/ipset/blocked", byhand.Params{"cidr": "10.0.0.1"})
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/ipset/blocked", byhand.Params{"cidr": "10.0.0.9"})
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/aliases", byhand.Params{"name": "same", "cidr": "10.0.0.3/32"})
+			saved := wall.Save(t, after)
+			saved.Planning.Warnings().Single(t, "the configuration lacks: 10.0.0.9 in IP set blocked. ")
+
+			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/aliases", byhand.Params{"name": "LAN", "cidr": "10.1.0.0/16"})
+			lab.NextRun(t)
+			saved.Apply(t).Warnings().WantContains(t, "10.1.0.0/16 of alias lan")
+		})
+	}
+}

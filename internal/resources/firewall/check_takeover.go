@@ -1,0 +1,69 @@
+package firewall
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// takeoverOfNames names what existing IP sets and aliases lose when the resource begins to manage them.
+// The state has nothing of them, so the plan shows no removal. What cannot be read is left to the apply.
+func (c *check) takeoverOfNames(ctx context.Context) {
+	isUndecided := hasUnknown(c.planned.IPSets) || hasUnknown(c.planned.Spoofing) || hasUnknown(c.planned.Aliases)
+	if isUndecided || c.scope.IsGuest() && c.scope.Node == "" {
+		return
+	}
+	was := c.state.ruleset()
+	lost := slices.Concat(c.lostMembers(ctx, addedNames(c.want.sets, was.sets)), c.lostAddresses(ctx, addedNames(c.want.aliases, was.aliases)))
+	if len(lost) > 0 {
+		c.diags.AddWarning("Existing IP sets or aliases will be overwritten",
+			fmt.Sprintf("The apply takes over IP sets or aliases of %s, and removes what the configuration lacks: %s. ", c.scope, strings.Join(lost, ", "))+
+				"Add to the configuration what should stay, or choose another name.")
+	}
+}
+
+// addedNames returns the sorted keys that only want has.
+func addedNames[T any](want, was map[string]T) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(name string) bool {
+		_, had := was[name]
+		return had
+	})
+}
+
+func (c *check) lostMembers(ctx context.Context, added []string) (lost []string) {
+	if len(added) == 0 {
+		return nil
+	}
+	existing, _, _ := c.client.Firewall.Sets(ctx, c.scope)
+	for _, name := range added {
+		if _, exists := existing[name]; !exists {
+			continue
+		}
+		has, _, _ := c.client.Firewall.Members(ctx, c.scope, name)
+		for _, member := range has {
+			if except, stays := c.want.sets[name][normalizeNetwork(member.CIDR)]; !stays || except != bool(member.NoMatch) {
+				lost = append(lost, member.CIDR+" in IP set "+name)
+			}
+		}
+	}
+	return lost
+}
+
+func (c *check) lostAddresses(ctx context.Context, added []string) (lost []string) {
+	if len(added) == 0 {
+		return nil
+	}
+	existing, _, _ := c.client.Firewall.Aliases(ctx, c.scope)
+	addresses := map[string]string{}
+	for _, alias := range existing {
+		addresses[strings.ToLower(alias.Name)] = alias.CIDR // PVE ignores the case of the name.
+	}
+	for _, name := range added {
+		if address, exists := addresses[strings.ToLower(name)]; exists && normalizeNetwork(address) != c.want.aliases[name] {
+			lost = append(lost, address+" of alias "+name)
+		}
+	}
+	return lost
+}
