@@ -116,6 +116,9 @@ func (r *Resource) Save(t testing.TB, step Step) *Saved {
 	}
 	if !step.NoRefresh && !r.state.IsNull() {
 		saved.Planning = r.Refresh(t)
+		if r.state.IsNull() && !stored.Tainted {
+			stored.showState(t)
+		}
 	}
 	if len(saved.Planning.Errors()) == 0 {
 		saved.Before, r.Tainted = r.State, r.Tainted && !r.state.IsNull()
@@ -132,7 +135,7 @@ func (r *Resource) Save(t testing.TB, step Step) *Saved {
 }
 
 // showState has the provider decode the stored state, as the CLI does before each plan. Only for a
-// tainted resource is that more than the plan shows.
+// tainted resource, or one that is gone, is that more than the plan shows.
 func (r *Resource) showState(t testing.TB) {
 	t.Helper()
 

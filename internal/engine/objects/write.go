@@ -64,7 +64,7 @@ func (k *Kind) update(ctx context.Context, client *proxmox.Client, e edit) error
 	for {
 		found, there, err := k.find(ctx, client, plan, false)
 		if err == nil && !there {
-			err = fmt.Errorf("the %s was deleted after the plan: apply again to recreate it", k.Noun)
+			err = fmt.Errorf("the %s was deleted after the plan: plan again", k.Noun)
 		}
 		if err != nil {
 			return err

@@ -3,6 +3,7 @@ package snapshot_test
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -35,4 +36,15 @@ func TestReplacementKeepsItsName(t *testing.T) {
 			t.Errorf("%s: want a replacement, got %s: %s", name, saved.Verb, saved.Diagnostics())
 		}
 	}
+}
+
+func TestNamesakeOfADeletedSnapshotIsRejectedInPlan(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	snapshot := lab.Manage(t, kind)
+	apply(t, lab, snapshot, named(nil))
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/before", nil))
+	lab.Clock().Skew(time.Minute)
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
+	snapshot.Run(t, protocol.Step{Config: named(nil)}).Planning.Errors().Single(t, `already has a snapshot named "before"`)
 }

@@ -195,7 +195,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.State.RemoveResource(ctx)
 	case !state.matches(found):
 		diags.AddWarning("A snapshot was replaced outside Terraform", label+" was deleted, and a new snapshot of the same name was created. The "+
-			"new one is left unchanged.")
+			"new one is left unchanged. To manage it, remove the old one from the state with `terraform apply -refresh-only`, and then import it.")
 		resp.State.RemoveResource(ctx)
 	default:
 		state.refresh(guest, found)

@@ -49,8 +49,9 @@ type Plan struct {
 	IsNewTemplate func(attribute string) bool
 	// Refreshed is set if the run has refreshed a resource, which an apply never does.
 	Refreshed bool
-	// Stored returns the states of the resources of this type that the CLI has loaded so far. It may be nil.
-	Stored func() []*tfprotov6.DynamicValue
+	// Stored returns the states of the resources of this type that the CLI has loaded so far, and those
+	// that a refresh has found gone. It may be nil.
+	Stored func() (loaded, gone []*tfprotov6.DynamicValue)
 	// OmitsNullEntries is set if the CLI may crash on a plan that has a null entry in a map of objects.
 	OmitsNullEntries bool
 
@@ -61,13 +62,18 @@ type Plan struct {
 	NewTemplate bool
 }
 
-// IsStored reports whether the state has a resource of the planned type that matches. Without a
+// IsStored reports whether the state still has a resource of the planned type that matches. Without a
 // refresh, nothing else shows a tainted resource, which the CLI plans as a plain create.
 func (p *Plan) IsStored(like tfsdk.State, matches func(tfsdk.State) bool) bool {
-	return p.Stored != nil && slices.ContainsFunc(p.Stored(), func(encoded *tfprotov6.DynamicValue) bool {
+	if p.Stored == nil {
+		return false
+	}
+	isMatch := func(encoded *tfprotov6.DynamicValue) bool {
 		raw, err := encoded.Unmarshal(like.Raw.Type())
 		return err == nil && !raw.IsNull() && matches(tfsdk.State{Schema: like.Schema, Raw: raw})
-	})
+	}
+	loaded, gone := p.Stored()
+	return slices.ContainsFunc(loaded, isMatch) && !slices.ContainsFunc(gone, isMatch)
 }
 
 // WithPlan returns the context for a plan.
