@@ -137,6 +137,7 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains for an ACME certificate", fmt.Sprintf("Proxmox VE accepts at most %d.", maxDomains))
 	}
 	warnOfOrder(ctx, c)
+	warnOfUnshownDomains(ctx, c)
 	uploaded := settings.Fields(c.Plan.Values["uploaded"])
 	if uploaded == nil || uploaded["certificate"] != nil && uploaded["certificate"].IsUnknown() {
 		return

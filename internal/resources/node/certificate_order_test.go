@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -53,4 +54,23 @@ func TestFailedOrderIsRepeated(t *testing.T) {
 			certificate.WantSettled(t, each.next)
 		})
 	}
+}
+
+// The state has only the domains that the certificate has.
+func TestRemovalOfADomainThatWasNotOrderedIsNamed(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	objecttest.Register(t, lab)
+	lab.LoginAsRoot(t)
+	one, two := o{"domain": "pve2.example.com"}, o{"domain": "pve.example.com"}
+	config := o{"node": "pve2", "acme": o{"domains": []any{one, two}}}
+	certificate := objecttest.Created(t, lab, "proxmox_certificate", config)
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve2/config", byhand.Params{"acmedomain4": "early.example.com"}, nil))
+	lab.Restart(t)
+	saved := certificate.Save(t, protocol.Step{Config: config.With(t, "acme.domains", []any{one})})
+	saved.Planning.Warnings().Single(t, "does not show: early.example.com. ")
+
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve2/config", byhand.Params{"acmedomain5": "late.example.com"}, nil))
+	lab.Restart(t)
+	saved.Apply(t).Warnings().WantContains(t, "early.example.com, late.example.com")
 }
