@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -67,7 +68,7 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 			fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply. ", d.Kind.title(), d.State.VMID(), target)+
 				"A task is running on it, perhaps a migration to that node: "+err.Error())
 		return true
-	case apierrors.IsNotFound(err) && c.hasLeft(ctx, from):
+	case apierrors.IsNotFound(err) && d.hasLeft(ctx):
 		changed := &ChangedError{[]string{"it is no longer on " + from}}
 		changed.report("migrate "+d.Kind.Describe(d.State), d.Diags)
 	case err != nil:
@@ -90,10 +91,24 @@ func (d *Draft) announceMigration(target, how string) {
 		fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. %s", d.Kind.title(), d.State.VMID(), d.State.Node(), target, how))
 }
 
-// hasLeft reports whether a node says that it does not have the guest.
-func (c *Checker) hasLeft(ctx context.Context, node string) bool {
-	_, err := c.Client.Pending(ctx, c.draft.Kind.Kind, node, c.draft.State.VMID())
+// hasLeft reports whether the node in the state says that it does not have the guest.
+func (d *Draft) hasLeft(ctx context.Context) bool {
+	_, err := d.Client.Pending(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
 	return apierrors.IsNotFound(err)
+}
+
+// explainDeparture replaces the errors of the steps that could not read a guest because it was
+// migrated or destroyed after the refresh. The plan that an apply repeats has no refresh of its own.
+func (d *Draft) explainDeparture(ctx context.Context) {
+	missesGuest := func(each diag.Diagnostic) bool {
+		return each.Severity() == diag.SeverityError && strings.Contains(each.Detail(), fmt.Sprintf("/%d.conf", d.State.VMID()))
+	}
+	if d.Creates() || d.Client == nil || !slices.ContainsFunc(*d.Diags, missesGuest) || !d.hasLeft(ctx) {
+		return
+	}
+	*d.Diags = slices.DeleteFunc(*d.Diags, missesGuest)
+	changed := &ChangedError{[]string{"it is no longer on " + d.State.Node()}}
+	changed.report("update "+d.Kind.Describe(d.State), d.Diags)
 }
 
 // ExplainNode reports a failed query of the node, with the node's own problem as the cause if it

@@ -80,6 +80,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 	d.planInherited()
 	d.Record(ctx, resp)
 	d.allowPrior(ctx, req, resp)
+	d.explainDeparture(ctx)
 }
 
 // withoutChange runs checks, and fails the plan if they change it. They may remember what they

@@ -1,0 +1,19 @@
+package replan_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// The CLI does not repeat a plan without changes, so its apply cannot fail.
+func TestUnknownTemplateAlonePlansNothing(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	r := create(t, lab, "proxmox_vm", vm)
+	lab.Restart(t)
+	saved := r.Save(t, step{Config: vm.With(t, "template", 9001), Unknown: []string{"template"}})
+	if saved.Planning.WantContains(t, "only if this plan also updates the guest"); saved.Verb != protocol.NoOp {
+		t.Errorf("got %s, want no change: %s", saved.Verb, saved.Planning)
+	}
+}
