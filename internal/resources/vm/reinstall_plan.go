@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // reinstallationName is the attribute that reports what a reinstall does to each disk.
@@ -276,6 +277,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	d.reinstallFrom, err = reinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	if errors.Is(err, errNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
 		d.sourcesKnown, err = false, nil // This run may create it.
+		d.warnMissingTemplate(ctx)
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
 	d.sources = diskSources(d.Config, d.Plan, d.Known, d.vm, d.reinstallFrom)
@@ -283,6 +285,18 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		delete(d.sources, slot)
 	}
 	return err == nil
+}
+
+// warnMissingTemplate gives the cause of the CLI's error if the template was destroyed after the plan. It
+// cannot be an error: this may be a plan with -refresh=false, whose template another alias creates.
+func (d *vmDraft) warnMissingTemplate(ctx context.Context) {
+	template := d.Plan.Integer("template")
+	if handover.PlanOf(ctx).Refreshed || len(d.Client.View.PlannedGuests(template)) > 0 {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("template"), "The template of a reinstall does not exist",
+		fmt.Sprintf("There is no template %d to reinstall VM %d from. If it was destroyed after the plan that you are applying, "+
+			"this is why the CLI reports an inconsistent final plan. The VM is not changed. Create the template, or choose another one.", template, d.State.VMID()))
 }
 
 // replacesDisk reports whether the plan gives a slot a new disk.

@@ -17,3 +17,16 @@ func TestUnknownTemplateAlonePlansNothing(t *testing.T) {
 		t.Errorf("got %s, want no change: %s", saved.Verb, saved.Planning)
 	}
 }
+
+// The repeated plan looks like one with -refresh=false, whose template another alias may create.
+func TestReinstallWithoutRefreshNamesItsMissingTemplate(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	config := vm.With(t, "reinstall", object{})
+	r := create(t, lab, "proxmox_vm", config)
+	lab.Restart(t)
+	saved := r.Save(t, step{Config: config.With(t, "template", 9100), NoRefresh: true})
+	if saved.Planning.WantContains(t, "no template 9100", "inconsistent final plan"); saved.Verb != protocol.Update {
+		t.Errorf("got %s, want an update: %s", saved.Verb, saved.Planning)
+	}
+}
