@@ -134,7 +134,7 @@ func TestAccGuidesAreValid(t *testing.T) {
 	target := acctest.New(t)
 	hasActions := target.Workspace(t).HasActions(t.Context())
 	for _, file := range filesMatching(t, regexp.MustCompile(`\.md$`)) {
-		if filepath.Dir(file) != "templates/guides" || filepath.Base(file) == filepath.Base(firstVMGuide) {
+		if !strings.HasPrefix(file, "templates/") || filepath.Base(file) == filepath.Base(firstVMGuide) {
 			continue // TestAccFirstVM applies the configurations of the first guide.
 		}
 		t.Run(file, func(t *testing.T) {

@@ -30,7 +30,7 @@ func TestAccFirstVM(t *testing.T) {
 	cloudInit := regexp.MustCompile(`(?s)  cloud_init = \{.*?\n  \}\n`)
 
 	n := newNode(t, "9.2")
-	n.run(t, nil, "all")
+	n.run(t, []string{"STORAGES=local-lvm", "BRIDGE=vmbr0", "READ_STORAGES=local"}, "all")
 	workspace := target.Workspace(t)
 	for name, file := range map[string][]byte{
 		"proxmox.auto.tfvars": []byte(n.file(t, "proxmox.auto.tfvars")),
@@ -44,8 +44,10 @@ func TestAccFirstVM(t *testing.T) {
 		[]byte("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@here\n"))
 	workspace.Setenv("HOME", home)
 
-	acctest.Must(t, workspace.Write(shown))
-	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	// The script's token also passes the check that the guide on tokens shows.
+	check := exampleWith(t, string(read(t, "templates/guides/tokens-and-privileges.md")), "proxmox_connection")
+	acctest.Must(t, workspace.Write(shown+strings.Replace(check, `"terraform"`, `"bootstrapped"`, 1)))
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), `address = "192.168.1.50"`)
 	vm := acctest.Resource(t, workspace, "proxmox_vm.first")
 	vmid, _ := vm.Values["vmid"].(float64)
 	pool, err := n.hand(t).Pool(t.Context(), int(vmid))
@@ -56,8 +58,8 @@ func TestAccFirstVM(t *testing.T) {
 
 	acctest.Must(t, workspace.Write(cloudInit.ReplaceAllString(shown, strings.ReplaceAll(seed, "$", "$$"))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	if address := acctest.Resource(t, workspace, "proxmox_vm.first").Values["ipv4_address"]; address == nil {
-		t.Error("the VM has no address after the guide's remedy")
+	if address := acctest.Resource(t, workspace, "proxmox_vm.first").Values["ipv4_address"]; address == nil || address == "192.168.1.50" {
+		t.Errorf("the VM has the address %v, want one from DHCP", address)
 	}
 	unchanged(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")

@@ -1,7 +1,9 @@
 # Kubernetes nodes that run Talos Linux. Each is created from a disk image instead of a template,
 # and gets its Talos machine configuration instead of a cloud-config.
 #
-# The provider needs vmid_range, and a default node and bridge.
+# The provider needs vmid_range, and a default node and bridge. The image needs the setup script's
+# step images, which all omits. The machine configurations have secrets, and user_data keeps them in
+# the state; user_data_wo does not.
 
 terraform {
   required_providers {

@@ -23,7 +23,7 @@ func configurations(t *testing.T) []shown {
 	t.Helper()
 
 	var all []shown
-	for _, pattern := range []string{"examples/*/*.tf", "examples/*/*/*.tf", "examples/*/*/*.tfquery.hcl", "templates/guides/*.md", "README.md"} {
+	for _, pattern := range []string{"examples/*/*.tf", "examples/*/*/*.tf", "examples/*/*/*.tfquery.hcl", "templates/*/*.md", "README.md"} {
 		files, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: no files match (%v)", pattern, err)

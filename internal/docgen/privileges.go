@@ -139,7 +139,7 @@ func (p page) privileges() (string, error) {
 		return "## Privileges\n\nNone are required.\n", nil
 	}
 	var b strings.Builder
-	b.WriteString("## Privileges\n\nEach privilege is listed once, under the first [capability](../guides/tokens-and-privileges.md#capabilities) that needs it.\n\n" +
+	b.WriteString("## Privileges\n\nEach privilege is listed once, under the first [capability](../resources/connection.md#capabilities) that needs it.\n\n" +
 		"| Privilege | Path | Needed to |\n|---|---|---|\n")
 	type right struct{ path, privilege string }
 	shown := map[right]bool{}

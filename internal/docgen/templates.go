@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	tfjson "github.com/hashicorp/terraform-json"
@@ -42,6 +43,9 @@ func writeTemplates(from, examples, to string, schemas *tfjson.ProviderSchema) e
 		for _, name := range names {
 			sections, err := sectionsOf(dir, name, descriptionOf(schemas, dir, name), examples)
 			if err == nil {
+				err = addDetails(sections, filepath.Join(to, dir, strings.TrimPrefix(name, "proxmox_")+detailsSuffix))
+			}
+			if err == nil {
 				err = writePage(to, dir, name, sections)
 			}
 			if err != nil {
@@ -77,12 +81,32 @@ func sectionsOf(dir, name, description, examples string) (map[string]string, err
 	return map[string]string{
 		subcategoryHere: subcategory,
 		summaryHere:     fmt.Sprintf(`{{ %q | plainmarkdown | trimspace | prefixlines "  " }}`, opening),
-		openingHere:     verbatim(opening),
+		openingHere:     verbatim(opening + simulatedNote(dir+"/"+name)),
 		examplesHere:    verbatim(shown),
 		detailsHere:     details,
 		privilegesHere:  privileges,
 		timeoutsHere:    about.timeoutsSection(dir),
 	}, errors.Join(errPrivileges, errSubcategory, errExamples)
+}
+
+// detailsSuffix ends the name of a file with the longer sections of a page, which would not fit in a
+// description of the schema.
+const detailsSuffix = ".details.md"
+
+// comment matches a line that marks a generated part of such a file.
+var comment = regexp.MustCompile(`(?m)^<!-- .* -->\n\n?`)
+
+// addDetails moves a page's file of details, if it has one, into its sections.
+func addDetails(sections map[string]string, file string) error {
+	details, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	sections[detailsHere] += verbatim(comment.ReplaceAllString(string(details), "")) + "\n"
+	return os.Remove(file)
 }
 
 func writePage(to, dir, name string, sections map[string]string) error {

@@ -75,7 +75,7 @@ func (r *run) waitsForAgent(disk int) bool {
 	return false
 }
 
-// The limits that templates/guides/storages.md lists, as far as histories can reach them.
+// The limits that templates/resources/vm.details.md lists, as far as histories reach them.
 const (
 	killedInMove    = "excuses: a deletion failed in a move or creation that was killed"
 	migrationSource = "excuses: a migration could not delete its source"

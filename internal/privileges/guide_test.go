@@ -9,15 +9,15 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the table of privileges into its guide")
+var update = flag.Bool("update", false, "write the table of privileges into its page")
 
 const (
-	guide      = "../../templates/guides/tokens-and-privileges.md"
+	guide      = "../../templates/resources/connection.details.md"
 	tableBegin = "<!-- Generated: go test ./internal/privileges -run TestPrivilegesGuide -update -->\n"
 	tableEnd   = "<!-- End of what is generated. -->\n"
 )
 
-// TestPrivilegesGuide checks that the guide matches the table in the code.
+// TestPrivilegesGuide checks that the page matches the table in the code.
 func TestPrivilegesGuide(t *testing.T) {
 	t.Parallel()
 

@@ -18,7 +18,7 @@ import (
 )
 
 // markedRelease wrote sensitive marks on write-only attributes. Its states get the one-time
-// step of the upgrading guide.
+// step of UPGRADING.md.
 const markedRelease = "7bb6825"
 
 // volatile matches the attributes whose values differ in each lab: ACME orders a new certificate.

@@ -18,7 +18,7 @@ import (
 func TestAccUpgradingGuide(t *testing.T) {
 	t.Parallel()
 
-	guide := readFile(t, filepath.Join("..", "..", "templates", "guides", "upgrading.md"))
+	guide := readFile(t, filepath.Join("..", "..", "UPGRADING.md"))
 	commands := regexp.MustCompile("(?s)```sh\n([^`]*-remove-stale-marks[^`]*)```").FindSubmatch(guide)
 	if commands == nil {
 		t.Fatal("the guide does not show -remove-stale-marks")

@@ -12,11 +12,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "regenerate the keys in the settings guide from the table")
+var update = flag.Bool("update", false, "regenerate the keys on the resource's page from the table")
 
 const (
-	// guidesDir is the directory of the guides, relative to a resource package.
-	guidesDir = "../../../templates/guides/"
+	// guidesDir is the directory of the pages with the keys, relative to a resource package.
+	guidesDir = "../../../templates/resources/"
 	// generatedFromHere ends the part of a guide that is edited in the page itself.
 	generatedFromHere = "<!-- The rest is generated: go generate ./internal/resources/... -->\n"
 )

@@ -26,7 +26,7 @@ type Table struct {
 	NotOurs map[string]string
 	// Root lists the parameters or properties that only root@pam may set, whatever the value.
 	Root []string
-	// Guide is the file name of the guide that lists the keys.
+	// Guide is the file name of the page that lists the keys.
 	Guide string
 }
 

@@ -8,7 +8,7 @@ import (
 
 // checked is the table to check against PVE's API and the guide.
 var checked = tables.Table{
-	Group: table, API: "lxc", Guide: "container-settings.md",
+	Group: table, API: "lxc", Guide: "container.details.md",
 	Otherwise: map[string]string{
 		"vmid": "vmid", "node": "node", "pool": "pool", "ostemplate": "template", "unprivileged": "unprivileged", "password": "password_wo", "ssh-public-keys": "ssh_keys",
 		"ha-managed": "ha",

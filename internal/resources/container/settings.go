@@ -31,7 +31,8 @@ var table = &settings.Group{
 			Doc:  "The container's host name, a DNS name. It does not have to be unique. Defaults to the name of the container that is cloned or restored, or to `CT<vmid>`.",
 		},
 		guestschema.Description("container"),
-		guestschema.Tags("container"), guestschema.OnBoot("container"), guestschema.Protection("the container and its volumes (also in a reinstall)"),
+		guestschema.Tags("container"), guestschema.OnBoot("container"),
+		guestschema.Protection("the mount points from changes, and the container and its volumes (also in a reinstall)"),
 		{
 			Name: "timezone", Key: "timezone", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{timeZone}},
 			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's time zone. Defaults to the time zone of the OS template.",

@@ -32,7 +32,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Manages a disk image, ISO image or container template on a storage.\n\n" +
 			"The file is downloaded from a URL (`url`) or from Proxmox VE's appliance list (`appliance`), pulled from an OCI registry (`oci_reference`), or uploaded (`source_file`). An existing file of the " +
 			"same name is never overwritten or adopted: import it. A destroy deletes the file only if its size and modification time are unchanged, and no VM that the token can read " +
-			"has it in a drive. A value that is unknown in the plan never forces replacement; if it turns out to differ, the next plan does. The [guide on images](../guides/images-and-templates.md) has more, including how to replace an image.",
+			"has it in a drive. A value that is unknown in the plan never forces replacement; if it turns out to differ, the next plan does. The [guide on images](../guides/images.md) has more, including how to replace an image.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},

@@ -9,7 +9,7 @@ import (
 
 // checked is the settings table, set up for comparison with PVE's API and the guide.
 var checked = tables.Table{
-	Group: vmsettings.Table, API: "qemu", Guide: "vm-settings.md",
+	Group: vmsettings.Table, API: "qemu", Guide: "vm.details.md",
 	Otherwise: map[string]string{"vmid": "vmid", "node": "node", "pool": "pool", "storage": "storage", "cipassword": "cloud_init.password_wo", "ha-managed": "ha"},
 	NotOurs: map[string]string{
 		"archive": "use `restore_from`", "live-restore": "an option of a restore", "unique": "an option of a restore", "force": "overwrites a VM in a restore, or deletes volumes; for the latter use `on_removal`",
