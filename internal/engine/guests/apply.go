@@ -167,6 +167,7 @@ func (r *Resource) begin(ctx context.Context, plan tfsdk.Plan, writeOnly tfbase.
 		return nil
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
+	changingTemplate.Delete(r.Data.Facts, a.Plan.VMID()) // Clones that depend on it are planned after this apply.
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
 	return a
 }

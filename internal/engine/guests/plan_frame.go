@@ -54,6 +54,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 
 	planner.Fill(ctx)
 	d.announceTemplate(ctx)
+	d.announceTemplateChange()
 	resp.RequiresReplace = append(resp.RequiresReplace, d.planReplacement()...)
 	needsCheck := d.needsCheck()
 	if needsCheck {

@@ -23,7 +23,7 @@ func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 	if len(d.Replaces) > 0 {
 		return // The successor has a plan of its own.
 	}
-	if d.Creates() && d.HasUnknown("drop_inherited") {
+	if facts.AwaitsTemplate || d.Creates() && d.HasUnknown("drop_inherited") {
 		actual = nil
 	}
 	table := d.Kind.Table

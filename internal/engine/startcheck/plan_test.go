@@ -130,3 +130,40 @@ func TestMdevNeedsMediatedMapping(t *testing.T) {
 		t.Errorf("got %s for a mediated mapping", said)
 	}
 }
+
+func TestCloneOfATemplateThatTheRunChanges(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	template, base := lab.Manage(t, "proxmox_template"), o{"name": "base", "vmid": 9100}
+	mustApply(t, template, base)
+	lab.NextRun(t)
+	template.Refresh(t)
+
+	changed := with(base, numa, o{"network": o{"net0": o{}}})
+	clone := with(memory(2048), o{"name": "app", "template": 9100, "hotplug": []any{"memory"}})
+	wantAccepted(t, template, changed)
+	wantAccepted(t, lab.Manage(t, "proxmox_vm"), with(clone, o{"cloud_init": o{"interfaces": o{"net0": o{}}}}))
+	wantRejected(t, lab.Manage(t, "proxmox_vm"), with(clone, o{"cpu": o{"numa": false}}), "requires NUMA")
+
+	// The apply plans the clone again once the template has changed.
+	mustApply(t, template, changed)
+	wantAccepted(t, lab.Manage(t, "proxmox_vm"), clone)
+	wantRejected(t, lab.Manage(t, "proxmox_vm"), with(clone, o{"cpu": o{"vcpus": 2}}), "vcpus is 2")
+}
+
+func TestCloneOfAContainerTemplateThatTheRunChanges(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	base := func(managed bool) o {
+		return with(container, o{"vmid": 9100, "as_template": true, "root_volume": o{"size_gib": 1}, "network": o{"net0": o{"host_managed": managed}}})
+	}
+	template := lab.Manage(t, "proxmox_container")
+	mustApply(t, template, base(true))
+	lab.NextRun(t)
+	template.Refresh(t)
+
+	clone := o{"hostname": "clone", "clone_from": 9100, "network": o{"net0": o{"ipv6": o{"method": "auto"}}}}
+	wantRejected(t, lab.Manage(t, "proxmox_container"), clone, "SLAAC")
+	wantAccepted(t, template, base(false))
+	wantAccepted(t, lab.Manage(t, "proxmox_container"), clone)
+}

@@ -47,6 +47,8 @@ type Facts struct {
 	Unprivileged bool
 	// Running is set if the change is applied to a running guest.
 	Running bool
+	// AwaitsTemplate is set for a new clone whose template the run has yet to change.
+	AwaitsTemplate bool
 	// Major returns PVE's major version, or 0 if it is not known. It may be nil.
 	Major func() int
 }

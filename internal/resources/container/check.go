@@ -81,7 +81,7 @@ func (d *containerDraft) checkStart() {
 	case d.Creates():
 		actual = kind.AllSettings(map[string]string{})
 	}
-	startcheck.Check(d.Draft, actual, startcheck.Facts{Unprivileged: unprivileged}, isTemplate(d.Config))
+	startcheck.Check(d.Draft, actual, startcheck.Facts{Unprivileged: unprivileged, AwaitsTemplate: d.AwaitsTemplate("clone_from")}, isTemplate(d.Config))
 }
 
 // checkBackups warns about new mount points that do not set backup.

@@ -17,7 +17,8 @@ import (
 // checkStart rejects the settings with which PVE would not start the VM. major is [startcheck.Facts.Major].
 func (d *vmDraft) checkStart(actual attr.Value, major func() int) {
 	bootsOnce := d.Creates() && settings.IsKnown(d.Config.Values[customizeName])
-	startcheck.Check(d.Draft, actual, startcheck.Facts{Running: d.changesRunning(), Major: major}, d.Kind.OnlyTemplates && !bootsOnce)
+	facts := startcheck.Facts{Running: d.changesRunning(), AwaitsTemplate: d.AwaitsTemplate("template"), Major: major}
+	startcheck.Check(d.Draft, actual, facts, d.Kind.OnlyTemplates && !bootsOnce)
 }
 
 // changesRunning reports whether the update is certain to write to a running VM.

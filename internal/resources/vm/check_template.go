@@ -108,7 +108,9 @@ func (d *vmDraft) checkInherited(source *guestconfig.Config) {
 	template := d.Inherited(source)
 	d.source, d.template = source, template
 	d.Actual = kind.AllSettings(guests.EffectiveValues(template))
-	d.checkPrerequisites(d.Actual)
+	if !d.AwaitsTemplate("template") {
+		d.checkPrerequisites(d.Actual)
+	}
 	d.checkBootDisk(template)
 	d.checkTemplateDrives(template)
 	d.checkDriveSlot(template.Get(driveLocationIn(d.Config).slot))
