@@ -40,3 +40,12 @@ func TestFollowsSplatsAndEncodings(t *testing.T) {
 ` + vm("a", value)}, "has no "+want)
 	}
 }
+
+func TestAPositionSelectsOneElement(t *testing.T) {
+	t.Parallel()
+	const locals = "locals {\n  pair = [{ cores = 1 }, { mib = 512 }]\n}\n"
+	expect(t, options(), tree{"main.tf": locals + vm("a", "cpu = local.pair[0]; memory = local.pair.1")})
+	for _, value := range []string{"local.pair[1]", "reverse(local.pair)[0]", "slice(local.pair, 1, 2)[0]", "concat(var.list, local.pair)[0]"} {
+		expect(t, options(), tree{"main.tf": locals + vm("a", "cpu = "+value)}, "cpu has no mib")
+	}
+}

@@ -31,18 +31,19 @@ const (
 	primary
 	override
 	values
-	inJSON
 )
 
 type file struct {
 	// name is relative to the root module.
 	name    string
 	role    role
+	isJSON  bool
 	content []byte
 	body    *hclsyntax.Body
 	err     error
 }
 
+// roleOf takes a file's name without ".json".
 func (c *Config) roleOf(dir, base string) role {
 	extension := filepath.Ext(base)
 	stem := strings.TrimSuffix(base, extension)
@@ -51,8 +52,6 @@ func (c *Config) roleOf(dir, base string) role {
 		return ignored
 	case dir == c.dir && (base == "terraform.tfvars" || strings.HasSuffix(base, ".auto.tfvars")):
 		return values
-	case strings.HasSuffix(base, ".tf.json") || strings.HasSuffix(base, ".tofu.json"):
-		return inJSON
 	case extension != ".tf" && (extension != ".tofu" || c.options.WithoutTofuFiles):
 		return ignored
 	case stem == "override" || strings.HasSuffix(stem, "_override"):
@@ -74,55 +73,73 @@ func (c *Config) readFiles(dir string) ([]*file, error) {
 	var files []*file
 	for _, entry := range entries {
 		base := entry.Name()
-		f := &file{name: filepath.ToSlash(filepath.Join(relative, base)), role: c.roleOf(dir, base)}
-		switch {
-		case entry.IsDir() || f.role == ignored || !c.options.WithoutTofuFiles && hasTofuTwin(entries, base):
-		case f.role == inJSON:
-			c.unread = append(c.unread, Finding{File: f.name, Line: 1, Kind: Unread, Message: "JSON files are not read: go through this one by hand"})
-		default:
-			if f.content, err = c.read(filepath.Join(dir, base)); err != nil {
-				return nil, err
-			}
-			files = append(files, f)
+		native, isJSON := strings.CutSuffix(base, ".json")
+		f := &file{name: filepath.ToSlash(filepath.Join(relative, base)), role: c.roleOf(dir, native), isJSON: isJSON}
+		if entry.IsDir() || f.role == ignored || !c.options.WithoutTofuFiles && hasTofuTwin(entries, base) {
+			continue
 		}
+		if f.content, f.err = c.read(filepath.Join(dir, base)); f.err != nil && !isJSON || c.isTooLarge() {
+			return nil, f.err
+		}
+		files = append(files, f)
 	}
 	slices.SortStableFunc(files, func(a, b *file) int { return cmp.Compare(a.role, b.role) })
-	return files, parseAll(files)
+	parseAll(files)
+	return c.parsed(files)
+}
+
+// parsed returns the files that could be parsed. A JSON file is generated and may exceed a limit, so it
+// does not keep the others from being checked.
+func (c *Config) parsed(files []*file) ([]*file, error) {
+	var valid []*file
+	for _, f := range files {
+		switch {
+		case f.err == nil:
+			valid = append(valid, f)
+		case f.isJSON:
+			c.unread = append(c.unread, Finding{File: f.name, Line: 1, Kind: Unread, Message: "this file is not read, so go through it by hand: " + f.err.Error()})
+		default:
+			return nil, f.err
+		}
+	}
+	return valid, nil
 }
 
 // hasTofuTwin reports whether OpenTofu reads another file instead of this one.
 func hasTofuTwin(entries []os.DirEntry, base string) bool {
-	stem, isTF := strings.CutSuffix(base, ".tf")
-	_, found := slices.BinarySearchFunc(entries, stem+".tofu", func(entry os.DirEntry, name string) int { return strings.Compare(entry.Name(), name) })
+	native := strings.TrimSuffix(base, ".json")
+	stem, isTF := strings.CutSuffix(native, ".tf")
+	_, found := slices.BinarySearchFunc(entries, stem+".tofu"+base[len(native):], func(entry os.DirEntry, name string) int { return strings.Compare(entry.Name(), name) })
 	return isTF && found
 }
+
+func (c *Config) isTooLarge() bool { return c.files > maxFiles || c.bytes > maxBytes }
 
 func (c *Config) read(path string) ([]byte, error) {
 	content, err := hclinput.Read(path)
 	c.files, c.bytes = c.files+1, c.bytes+len(content)
-	if c.files > maxFiles || c.bytes > maxBytes {
+	if c.isTooLarge() {
 		return nil, fmt.Errorf("the configuration has more than %d files or %d MiB: split it", maxFiles, maxBytes>>20)
 	}
 	return bytes.TrimPrefix(content, []byte("\xef\xbb\xbf")), err
 }
 
 // parseAll parses files in parallel, because parsing takes most of the check's time.
-func parseAll(files []*file) error {
+func parseAll(files []*file) {
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range min(len(files), runtime.GOMAXPROCS(0)) {
 		workers.Go(func() {
 			for i := next.Add(1); i <= int64(len(files)); i = next.Add(1) {
-				f := files[i-1]
-				f.body, f.err = hclinput.Parse(f.name, f.content)
+				switch f := files[i-1]; {
+				case f.err != nil:
+				case f.isJSON:
+					f.body, f.err = parseJSON(f)
+				default:
+					f.body, f.err = hclinput.Parse(f.name, f.content)
+				}
 			}
 		})
 	}
 	workers.Wait()
-	for _, f := range files {
-		if f.err != nil {
-			return f.err
-		}
-	}
-	return nil
 }

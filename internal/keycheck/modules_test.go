@@ -80,12 +80,13 @@ func TestReadsTheFilesThatTheCLIReads(t *testing.T) {
 		"twin.tf":          vm("b", "cpu = { terraform = 1 }"),
 		"twin.tofu":        vm("b", "cpu = { tofu = 1 }"),
 		".#main.tf":        "{",
-		"z.tf.json":        "{}",
+		"twin.tf.json":     `{"resource": {"proxmox_vm": {"c": {"cpu": {"terraform_json": 1}}}}}`,
+		"twin.tofu.json":   "{}",
 	}
 	o := options()
-	expect(t, o, files, "no open", "no overriding", "no typed", "no tofu", "z.tf.json:1: JSON files are not read")
+	expect(t, o, files, "no open", "no overriding", "no typed", "no tofu")
 	o.WithoutTofuFiles = true
-	expect(t, o, files, "no open", "no overriding", "no typed", "no terraform", "JSON")
+	expect(t, o, files, "no open", "no overriding", "no typed", "no terraform", "no terraform_json")
 }
 
 func TestChecksOnlyThisProvidersBlocks(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
 )
 
 // The limits of a check. Beyond them a value counts as unknown.
@@ -86,7 +87,7 @@ func (t *tracer) trace(value located) []located {
 	case *hclsyntax.ConditionalExpr:
 		return t.union(value.env, n.TrueResult, n.FalseResult)
 	case *hclsyntax.FunctionCallExpr:
-		return t.call(n, value.env)
+		return unordered(t.call(n, value.env))
 	case *hclsyntax.SplatExpr:
 		return t.splat(n, value.env)
 	case *hclsyntax.ScopeTraversalExpr:
@@ -103,7 +104,36 @@ func (t *tracer) trace(value located) []located {
 // follow returns what the steps of a reference select.
 func (t *tracer) follow(values []located, steps hcl.Traversal) []located {
 	for _, step := range steps {
-		values = t.elements(values, stepName(step))
+		if item := itemAt(values, step); item != nil {
+			values = t.union(values[0].env, item)
+		} else {
+			values = t.elements(values, stepName(step))
+		}
+	}
+	return values
+}
+
+// itemAt returns what a position selects in a single tuple that is written in a file, or nil.
+func itemAt(values []located, step hcl.Traverser) hclsyntax.Expression {
+	index, isIndex := step.(hcl.TraverseIndex)
+	if !isIndex || index.Key.Type() != cty.Number || len(values) != 1 {
+		return nil
+	}
+	tuple, isTuple := values[0].node.(*hclsyntax.TupleConsExpr)
+	position, _ := index.Key.AsBigFloat().Int64()
+	if !isTuple || tuple.SrcRange.Empty() || position < 0 || position >= int64(len(tuple.Exprs)) {
+		return nil
+	}
+	return tuple.Exprs[position]
+}
+
+// unordered returns the tuples among some values as ones in which no position is known.
+func unordered(values []located) []located {
+	values = slices.Clone(distinct(values))
+	for i, each := range values {
+		if tuple, isTuple := each.node.(*hclsyntax.TupleConsExpr); isTuple && !tuple.SrcRange.Empty() {
+			values[i].node = &hclsyntax.TupleConsExpr{Exprs: tuple.Exprs}
+		}
 	}
 	return values
 }
