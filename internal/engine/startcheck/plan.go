@@ -35,7 +35,12 @@ func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 	default:
 		before = values{table: table, all: d.State.Values}
 	}
-	for _, p := range newProblems(rulesOf(d), facts, before, planned(d, actual)) {
+	after := planned(d, actual)
+	introduced := newProblems(rulesOf(d), facts, before, after)
+	if d.Decided.Restarts && len(introduced) == 0 {
+		warnOfRestart(d, newProblems(rulesOf(d), facts, nil, after))
+	}
+	for _, p := range introduced {
 		at := pathOf(p)
 		switch {
 		case p.rule.then == failsInGuest:
@@ -46,6 +51,17 @@ func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 			d.Diags.AddAttributeWarning(at, p.rule.summary, "Proxmox VE would not start a clone that keeps these settings. "+p.detail)
 		default:
 			d.Diags.AddAttributeError(at, p.rule.summary, fmt.Sprintf("Proxmox VE would not start the %s with these settings, whether they are configured or inherited. %s", d.Kind, p.detail))
+		}
+	}
+}
+
+// warnOfRestart reports the rules that a running guest already breaks, such as by a pending change. They
+// are no errors, because the apply may not need the restart.
+func warnOfRestart(d *guests.Draft, problems []problem) {
+	for _, p := range problems {
+		if p.rule.then == failsStart {
+			d.Diags.AddAttributeWarning(pathOf(p), p.rule.summary,
+				fmt.Sprintf("The %s already has these settings, with which Proxmox VE would not start it. If the apply restarts it, it would stay down. %s", d.Kind, p.detail))
 		}
 	}
 }

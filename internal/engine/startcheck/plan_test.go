@@ -1,6 +1,7 @@
 package startcheck_test
 
 import (
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -166,4 +167,21 @@ func TestCloneOfAContainerTemplateThatTheRunChanges(t *testing.T) {
 	wantRejected(t, lab.Manage(t, "proxmox_container"), clone, "SLAAC")
 	wantAccepted(t, template, base(false))
 	wantAccepted(t, lab.Manage(t, "proxmox_container"), clone)
+}
+
+func TestRestartOfAVMThatCannotStartIsWarnedOf(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	vm, config := lab.Manage(t, "proxmox_vm"), with(blank, memory(1024), o{"reboot": "auto"})
+	mustApply(t, vm, config)
+	protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"hotplug": "memory"})) // It stays pending.
+	lab.NextRun(t)
+	vm.Refresh(t)
+	const warning = "would stay down"
+	wantAccepted(t, vm, with(config, o{"cpu": o{"cores": 2}})).WantContains(t, "requires NUMA", warning)
+	for _, harmless := range []o{numa, {"cpu": o{"cores": 2}, "reboot": "never"}} {
+		if said := wantAccepted(t, vm, with(config, harmless)); strings.Contains(said.String(), warning) {
+			t.Errorf("%v: %s", harmless, said)
+		}
+	}
 }
