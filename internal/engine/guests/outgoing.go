@@ -69,7 +69,9 @@ func (d *Draft) rejectChangeOfIncoming() {
 	}
 	for _, slot := range slices.Sorted(maps.Keys(d.outgoing())) {
 		planned, prior := settings.Fields(d.Kind.deviceIn(d.Plan, slot)), settings.Fields(d.Kind.deviceIn(d.State, slot))
-		changes := func(name string) bool { return settings.IsKnown(planned[name]) && !settings.IsSame(planned[name], prior[name]) }
+		changes := func(name string) bool {
+			return settings.IsKnown(planned[name]) && !settings.IsSame(planned[name], prior[name])
+		}
 		if d.Device(slot) != "" && prior != nil && (changes("size_gib") || changes("storage")) {
 			d.Diags.AddError(fmt.Sprintf("Cannot resize or move %s of %s: it has a pending volume change", slot, d.Kind.Describe(d.State)),
 				"Reboot the guest first, or revert the pending change in Proxmox VE.")
