@@ -66,8 +66,8 @@ func seedAttribute() schema.Attribute {
 	}
 	attributes["replace_on_change"] = schema.BoolAttribute{
 		Optional: true,
-		MarkdownDescription: "Whether the user, vendor, meta and network data are only for a new VM. A change of them then destroys and recreates the VM, " +
-			"as does a value that is unknown in the plan. An existing VM with Proxmox VE's cloud-init drive keeps that drive and its snippets, " +
+		MarkdownDescription: "Whether the user, vendor, meta and network data are only for a new VM. A change of them then destroys and recreates the VM. " +
+			"While a value is unknown, the plan keeps the VM and warns. An existing VM with Proxmox VE's cloud-init drive keeps that drive and its snippets, " +
 			"until another input of the seed changes, such as `interfaces`. Defaults to `false`.",
 	}
 	return schema.SingleNestedAttribute{

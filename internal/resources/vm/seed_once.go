@@ -1,6 +1,9 @@
 package vm
 
 import (
+	"context"
+	"maps"
+
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -12,17 +15,39 @@ var dataInputs = []string{
 	"meta_data", "meta_data_wo_version", "network_config", "network_config_wo_version",
 }
 
-// planSeedReplacement replaces a VM whose data changes. The state must have had replace_on_change
-// too, since that of an imported seed lacks the data.
-func (d *vmDraft) planSeedReplacement(given, prior seedModel) {
-	if d.Creates() || !given.ReplaceOnChange.ValueBool() || !prior.ReplaceOnChange.ValueBool() {
-		return
-	}
-	for _, name := range dataInputs {
-		if !d.Config.Seed()[name].Equal(d.State.Seed()[name]) {
-			d.Replaces.Append(settings.At("seed").AtName(name))
+// planSeedReplacement replaces a VM whose data changes, and keeps it while that is unknown. The state
+// must have had replace_on_change too, since that of an imported seed lacks the data.
+func (d *vmDraft) planSeedReplacement(ctx context.Context) {
+	config, state := d.Config.Seed(), d.State.Seed()
+	switch {
+	case d.Creates() || !settings.IsTrue(state["replace_on_change"]):
+	case d.Config.Values["seed"].IsUnknown() || settings.IsUnknown(config["replace_on_change"]):
+		d.WarnUndecided(settings.At("seed"))
+	case settings.IsTrue(config["replace_on_change"]):
+		for _, name := range dataInputs {
+			switch at := settings.At("seed").AtName(name); {
+			case !isFullyKnown(ctx, config[name]):
+				d.WarnUndecided(at)
+			case !config[name].Equal(state[name]):
+				d.Replaces.Append(at)
+			}
 		}
 	}
+}
+
+// withPriorData returns the configured seed with the state's data in place of what is unknown. If
+// that turns out to differ, the VM is replaced, so no plan has to change its drive for it.
+func (d *vmDraft) withPriorData(ctx context.Context) seedModel {
+	fields := maps.Clone(d.Config.Seed())
+	for _, name := range dataInputs {
+		if prior := d.State.Seed()[name]; prior != nil && !isFullyKnown(ctx, fields[name]) {
+			fields[name] = prior
+		}
+	}
+	object, problems := types.ObjectValue(seedType(d.Plan), fields)
+	d.Diags.Append(problems...)
+	given, _ := seedOf(ctx, object, d.Diags)
+	return given
 }
 
 // keepsOwnDrive reports whether an existing VM stays with Proxmox VE's cloud-init drive, from which

@@ -16,6 +16,7 @@ import (
 
 // planSeed plans the guest's seed.
 func (d *vmDraft) planSeed(ctx context.Context) {
+	d.planSeedReplacement(ctx)
 	config := d.Config.Values["seed"]
 	if settings.IsNull(config) || config.IsUnknown() {
 		d.Plan.Values["seed"] = config
@@ -54,8 +55,7 @@ func (d *vmDraft) planSeedDevices() {
 func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	given, _ := seedOf(ctx, d.Config.Values["seed"], d.Diags)
 	prior, _ := seedOf(ctx, d.State.Values["seed"], d.Diags)
-	d.planSeedReplacement(given, prior)
-	if d.keepsOwnDrive(given, prior) {
+	if d.keepsOwnDrive(d.withPriorData(ctx), prior) {
 		d.Plan.Values["seed"] = seedValue(ctx, d.Plan, given.recorded(), d.Diags)
 		return
 	}

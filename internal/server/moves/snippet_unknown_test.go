@@ -1,0 +1,55 @@
+package moves_test
+
+import (
+	"maps"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// TestUnknownSeedDataKeepsTheVM covers replace_on_change for a VM with a seed, and for one that
+// keeps its snippet.
+func TestUnknownSeedDataKeepsTheVM(t *testing.T) {
+	t.Parallel()
+	seeded := func(command string, unknown ...string) protocol.Step {
+		seed := object{"storage": "seeds", "user_data": "#cloud-config\nruncmd: [" + command + "]\n", "replace_on_change": true}
+		return protocol.Step{Config: object{"name": "web", "template": 9000, "vmid": 100, "seed": seed}, Unknown: unknown}
+	}
+	for _, c := range []struct {
+		name, unknown string
+		isMoved       bool
+	}{{"snippet", "seed.user_data", true}, {"seed", "seed.user_data", false}, {"whole seed", "seed", false}} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t)
+			r := lab.Manage(t, "proxmox_vm")
+			if c.isMoved {
+				protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{
+					"name": "web", "net0": "virtio=" + macOf(100) + ",bridge=vmbr0", "ide2": "local-lvm:cloudinit", "cicustom": "user=local:snippets/user.yaml",
+				}))
+				lab.Restart(t)
+				r, _ = lab.Move(t, bpg+"vm", "proxmox_vm", bpgVM)
+			}
+			wantNoErrors(t, r.Run(t, seeded("a")).Diagnostics())
+			before, _ := settingsOf(t, lab.Hand, 100)
+
+			for _, command := range []string{"a", "b"} {
+				saved := r.Run(t, seeded(command, c.unknown))
+				if saved.Verb == protocol.Replace || !saved.Planning.Contains("may force replacement") || saved.Planning.Contains("A VM that gets a seed") {
+					t.Fatalf("unknown data is planned as %s, with %s", saved.Verb, saved.Planning)
+				}
+				if failed := len(saved.Diagnostics().Errors()) > 0; failed != (command == "b") {
+					t.Fatalf("the data turns out as %q, with %s", command, saved.Diagnostics())
+				}
+				if after, _ := settingsOf(t, lab.Hand, 100); !maps.Equal(before, after) {
+					t.Fatalf("data that turns out as %q changed %v to %v", command, before, after)
+				}
+				r.WantSettled(t, seeded("a"))
+			}
+			if saved := r.Run(t, seeded("b")); saved.Verb != protocol.Replace {
+				t.Errorf("the next plan is a %s, with %s", saved.Verb, saved.Diagnostics())
+			}
+		})
+	}
+}
