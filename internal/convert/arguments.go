@@ -107,7 +107,11 @@ func (t translation) IsInISO() bool {
 // Stored implements [mapping.Source].
 func (t translation) Stored(name string) expr.Expr {
 	var agreed expr.Expr
-	for i, stored := range t.atPosition {
+	instances := t.atPosition
+	if isTopLevel := t.path == "" && t.own != nil; isTopLevel {
+		instances = t.stored
+	}
+	for i, stored := range instances {
 		value := scalar(stored[name])
 		if i > 0 && value != agreed {
 			return ""

@@ -120,6 +120,7 @@ func (r *run) result() (*Result, error) {
 			if len(f.edits) == 0 {
 				continue
 			}
+			f.breakLongLines()
 			if _, err := parse(f.name, f.edited()); err != nil {
 				return nil, fmt.Errorf("the converted text would not parse, so nothing was changed; please report this: %w", err)
 			}

@@ -69,7 +69,9 @@ func (t translation) dropInherited(res *resource, tree *node) {
 	switch {
 	case res.provider == mapping.BPG:
 		condition = expr.If(t.cloned, t.has("network_device"), expr.False)
-	case t.isRecent("ciupgrade"):
+	case !t.isRecent("ciupgrade"): // Older versions of Telmate/proxmox remove no device.
+		return
+	default:
 		devices += `, "cdrom", "serial", "usb", "pci"`
 		if tree.find("cloud_init") == nil {
 			devices += `, "cloud_init"`

@@ -73,8 +73,13 @@ func (s scope) read(node hclsyntax.Expression, res *resource, base expr.Expr, re
 	if s.static {
 		return base + expr.Expr(strings.TrimPrefix(firstAttribute.FindString(string(form)), "$"))
 	}
-	if read.Fields != nil {
+	switch devices, isDevices := strings.CutPrefix(string(form), "for slot, nic in "); {
+	case isDevices && s.counted == node && len(rest) == 0:
+		form = expr.Form(devices)
+	case read.Fields != nil:
 		form, rest = s.listOf(node, res, read, rest)
+	case read.Fails && s.hasFallback:
+		form = "coalesce(" + form + ")" // It fails for null.
 	}
 	if !res.addressesRead && res.role() == mapping.Guest && readsIP.MatchString(string(form)) {
 		res.addressesRead, s.run.again = true, true

@@ -30,6 +30,10 @@ type scope struct {
 	inlining bool
 	// wanted, if set, has the attributes that are read from the elements of the list at hand.
 	wanted []string
+	// counted, if set, is the expression of which only the length is read.
+	counted hclsyntax.Expression
+	// hasFallback is set where try or can gives an error a meaning.
+	hasFallback bool
 	// onRead, if set, is called with the new text of each attribute that is read.
 	onRead func(res *resource, old string, text expr.Expr)
 }
@@ -161,7 +165,9 @@ func (s scope) edits(all []edit, node hclsyntax.Expression, followed bool) []edi
 		if passesOn(n) && !followed && s.referentOf(n) != nil {
 			s.reportWhole(n, s.referentOf(n).resource)
 		}
-		followed = passesOn(n) || n.Name == "length" || n.Name == "keys"
+		return s.argumentEdits(all, n)
+	case *hclsyntax.BinaryOpExpr:
+		all, followed = s.emptyAddressEdits(all, n), false
 	case *hclsyntax.TemplateExpr:
 		for _, part := range n.Parts {
 			all = s.partEdits(all, part, len(n.Parts) > 1)

@@ -190,11 +190,7 @@ func (s scope) convertResource(res *resource) string {
 	if res.typ.Principal != "" {
 		blocks = append([]string{text}, common.siblings...)
 	}
-	original := map[string]bool{}
-	for line := range strings.Lines(s.file.source(res.block.Range())) {
-		original[strings.TrimSpace(line)] = true
-	}
-	return expr.Format(s.nameRepeated(res, strings.Join(blocks, "\n\n"), common.arguments), original)
+	return expr.Format(s.nameRepeated(res, strings.Join(blocks, "\n\n"), common.arguments), s.file.linesOf(res.block.Range()))
 }
 
 // absorb adds a part's attributes to the tree of its leader.

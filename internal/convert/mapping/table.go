@@ -85,6 +85,8 @@ type Read struct {
 	Fields []Field
 	// Lacks names the attributes of the old elements that have no counterpart.
 	Lacks []string
+	// Fails is set if the old reference is an error where the new one is null.
+	Fails bool
 	// Note is reported with each use.
 	Note string
 }

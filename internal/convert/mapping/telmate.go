@@ -50,10 +50,11 @@ var telmateVM = Type{
 	Rows: rows(same("name bios tablet protection kvm"), optional(empty, "args machine:machine.type"), telmateGuest, each(
 		to("description|desc", "description").or(`"Managed by Terraform."`).recent(),
 		to("vmid", "vmid").unset(zero), to("tags", "tags").as(words),
-		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID; `drop_inherited` is added for the devices that Telmate removes"),
+		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID; `drop_inherited` is added for the devices that Telmate 3 removes"),
 		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(linked),
 		to("start_at_node_boot|onboot", "on_boot").or("false").only(Cloned),
-		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`), to("oncreate", "power").as(`$ ? null : "stopped"`),
+		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`),
+		to("oncreate", "power").by(startsOnce("oncreate", `$ ? null : "stopped"`)).doc("`false` becomes `\"stopped\"`, which also stops a VM that was started since"),
 		to("qemu_os", "os_type").or(`"l26"`), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
 		to("boot", "boot_order").by(bootOrder, "bootdisk"),
 		to("agent", "agent.enabled").as(isOne).or("false").only(Cloned),
@@ -89,15 +90,33 @@ func numbered(prefix, argument string) func(Source) expr.Expr {
 	}
 }
 
+// startsOnce converts an argument that Telmate never compares with the guest's power state.
+func startsOnce(name string, form expr.Form) func(Source) expr.Expr {
+	return func(s Source) expr.Expr {
+		const stops = "if it is false, the switch stops a guest that was started since: add `power` to ignore_changes, or remove it"
+		switch value, stored := s.Get(""), s.Stored(name); {
+		case value == expr.False || stored == expr.False:
+			s.Manual(stops)
+		case value != expr.True && stored != expr.True:
+			s.Note(stops)
+		}
+		return s.Fill(`$ == null ? null : ` + form)
+	}
+}
+
 // bootOrder converts "order=scsi0;net0", and the older letters with bootdisk.
 func bootOrder(s Source) expr.Expr {
 	letters, constant := s.Get("").Text()
 	if disk := s.Get("bootdisk"); constant && letters == "c" && !disk.IsNull() {
 		return "[" + disk + "]"
 	}
+	const legacy = "the legacy boot order is dropped: existing VMs keep theirs, and `boot_order` takes a list of slots"
 	if s.Get("").IsNull() || constant && !strings.Contains(letters, "order=") {
-		s.Note("the legacy boot order is dropped: existing VMs keep theirs, and `boot_order` takes a list of slots")
+		s.Note(legacy)
 		return ""
+	}
+	if !constant && !s.Get("bootdisk").IsNull() {
+		s.Note("unless the value has `order=`, " + legacy)
 	}
 	return s.Fill(expr.Provider+`split_list($1)`, s.Get("").Property("order"))
 }

@@ -1,0 +1,72 @@
+package convert_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestMissingAddressStillReachesItsFallback(t *testing.T) {
+	t.Parallel()
+	for old, want := range map[string]string{
+		`try(@vm.v.ipv4_addresses[1][0], "none")`:            `try(coalesce(proxmox_vm.v.ipv4_address), "none")`,
+		`try([@vm.v.ipv4_addresses[0][0]], null)`:            `try([coalesce(proxmox_vm.v.ipv4_address)], null)`,
+		`can(@container.c.ipv4["eth0"])`:                     `can(coalesce(proxmox_container.c.ipv4_address))`,
+		`try(@container.c.ipv6.eth0, "")`:                    `try(coalesce(proxmox_container.c.ipv6_address), "")`,
+		`try(@vm.v.ipv4_addresses[1][0], null)`:              `try(proxmox_vm.v.ipv4_address, null)`,
+		`try(var.a, @vm.v.ipv4_addresses[1][0])`:             `try(var.a, proxmox_vm.v.ipv4_address)`,
+		`proxmox_vm_qemu.q.default_ipv4_address != ""`:       `proxmox_vm.q.ipv4_address != null`,
+		`"" == proxmox_vm_qemu.q.ssh_host`:                   `null == proxmox_vm.q.ipv4_address`,
+		`[proxmox_vm_qemu.q.name, var.a.ipv4_address == ""]`: `[proxmox_vm.q.name, var.a.ipv4_address == ""]`,
+	} {
+		guests := block("@vm", "v", "agent { enabled = true }") + block("@container", "c", "")
+		if strings.Contains(old, "qemu") {
+			guests = block("proxmox_vm_qemu", "q", "agent = 1")
+		}
+		expect(t, run(t, tree{"main.tf": guests + output("o", old)}, options("")).files["main.tf"], "value = "+want)
+	}
+}
+
+func TestCloneKeepsTheNetworkThatTelmateKept(t *testing.T) {
+	t.Parallel()
+	vm := block("proxmox_vm_qemu", "v", `clone = "debian"; ipconfig0 = "ip=dhcp"`)
+	for version, want := range map[string]string{"2.9.14": "!drop_inherited", "3.0.1-rc6": `drop_inherited = ["network", "cdrom"`} {
+		pinned := strings.Replace(requiring("telmate/proxmox"), `" }`, `", version = "`+version+`" }`, 1)
+		expect(t, run(t, tree{"main.tf": pinned + vm}, options("")).files["main.tf"], want)
+	}
+}
+
+func TestGuestThatTheSwitchMayStopIsReported(t *testing.T) {
+	t.Parallel()
+	const stops = ": if it is false, the switch stops a guest that was started since"
+	for typ, name := range map[string]string{"proxmox_vm_qemu": "oncreate", "proxmox_lxc": "start"} {
+		report := func(value, state string) string {
+			return run(t, tree{"main.tf": block(typ, "g", "vmid = 100; "+name+" = "+value)}, options(state)).report
+		}
+		expect(t, report("false", ""), "to do: "+name+stops)
+		expect(t, report("var.x", stateOf("telmate/proxmox", typ+`.g {"`+name+`": false}`)), "to do: "+name+stops)
+		expect(t, report("var.x", ""), "note: "+name+stops)
+		expect(t, report("true", ""), "!"+stops)
+	}
+}
+
+func TestComputedBootOrderBesideABootDiskIsReported(t *testing.T) {
+	t.Parallel()
+	got := run(t, tree{"main.tf": block("proxmox_vm_qemu", "v", `boot = var.boot; bootdisk = "scsi0"`)}, options(""))
+	expect(t, got.report, "the legacy boot order is dropped")
+}
+
+func TestRewrittenReferencesStayShort(t *testing.T) {
+	t.Parallel()
+	const own = `locals {   a =   1 }` + "\n"
+	got := run(t, tree{"main.tf": block("proxmox_vm_qemu", "v", "network { bridge = var.bridge }") + own + output("n", "length(proxmox_vm_qemu.v.network)") +
+		"output \"nics\" {\n  value = var.on ? { for i, each in proxmox_vm_qemu.v.network : i => each } : null\n}\n"}, options("")).files["main.tf"]
+	expect(t, got, "length(proxmox_vm.v.network)")
+	for line := range strings.Lines(got) {
+		if len(line) > 160 {
+			t.Errorf("a line has %d characters: %s", len(line), line)
+		}
+	}
+	if !strings.Contains(got, own) {
+		t.Errorf("a block without a change was formatted:\n%s", got)
+	}
+}
