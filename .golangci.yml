@@ -135,7 +135,7 @@ linters:
         text: G304|G703
       # The framework's value conversions take a context and do not use it.
       - linters: [contextcheck]
-        text: ->(valueOf|withMembers|emptyObject|isFullyKnown)`
+        text: ->(valueOf|withMembers|emptyObject|IsFullyKnown)`
 
 formatters:
   enable: [gofumpt, goimports]

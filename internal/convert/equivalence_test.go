@@ -131,7 +131,8 @@ func (s *sample) part(text string) string {
 		}
 		return "{ " + strings.Join(items, ", ") + " }"
 	}
-	object, over := "object({ "+strings.Join(types, ", ")+" })", ""
+	object := "object({ " + strings.Join(types, ", ") + " })"
+	var over string
 	switch s.IntN(3) {
 	case 0:
 		over = s.declare(input{typ: object, value: func() string { return s.pick("null", element(), element()) }})

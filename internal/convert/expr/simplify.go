@@ -130,10 +130,10 @@ const IsOne Form = `can(regex("^(1|true)", $))`
 
 // isOne returns IsOne as a comparison if an expression's type is known, and otherwise "".
 func (facts Facts) isOne(e Expr) Expr {
-	switch typ := facts.Type(e.Parse()); {
-	case typ == cty.Number:
+	switch facts.Type(e.Parse()) {
+	case cty.Number:
 		return facts.equals(e, cty.NumberIntVal(1))
-	case typ == cty.Bool:
+	case cty.Bool:
 		return facts.equals(e, cty.True)
 	}
 	return ""

@@ -10,8 +10,8 @@ var PoolStorage = Type{
 const namedInReferences = "the data source lists all, and the references name one"
 
 // oneOf maps a data source of one object to the list of all. The argument names the object.
-func oneOf(from, list, argument, attributes string, more ...Read) Type {
-	all := append([]Read{read("id", expr.Form("$"+argument))}, more...)
+func oneOf(from, list, argument, attributes string) Type {
+	all := []Read{read("id", expr.Form("$"+argument))}
 	for _, row := range same(attributes) {
 		all = append(all, read(row.From, expr.Form("$."+list+"[$"+argument+"]."+row.To)))
 	}

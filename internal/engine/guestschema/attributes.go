@@ -96,6 +96,7 @@ func Attributes(w Texts) map[string]schema.Attribute {
 	return attributes
 }
 
+// PlacementName is the attribute that lets the apply choose a node.
 const PlacementName = "placement"
 
 func placementAttribute(kind string) schema.Attribute {

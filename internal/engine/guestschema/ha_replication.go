@@ -14,6 +14,7 @@ import (
 // They have their own API calls, and are read only for guests that have them in the state.
 var Services = &settings.Group{Groups: []*settings.Group{HA, Replication}}
 
+// HA has the settings of a guest's HA resource.
 var HA = &settings.Group{
 	Name: "ha", Device: "ha",
 	Doc: "Puts the guest under high availability (HA): when its node fails, the HA manager restarts it on another. `{}` is enough. " +
@@ -51,6 +52,7 @@ var HA = &settings.Group{
 	},
 }
 
+// Replication has a guest's replication jobs, by target node.
 var Replication = &settings.Group{
 	Name: "replication", Slots: &settings.Slots{Keys: validators.NodeName()},
 	Doc: "Storage replication jobs, by target node, such as `{ pve2 = {} }`. Only ZFS volumes are replicated. Removing a target deletes its replicas. " +

@@ -82,7 +82,8 @@ func TestUnknownValuesAreNotRejected(t *testing.T) {
 	for _, config := range []o{
 		with(hotplug, memory(unknown)), with(hotplug, o{"memory": unknown}), with(hotplug, memory(1024), o{"cpu": unknown}),
 		with(hotplug, memory(2300), o{"hotplug": unknown}), with(hotplug, memory(1024), o{"virtiofs": unknown}),
-		node(o{"memory_mib": unknown}), with(numa, o{"numa_nodes": o{"numa0": unknown}}), {"cpu": o{"vcpus": 2}, "template": unknown},
+		node(o{"memory_mib": unknown}), with(numa, o{"numa_nodes": o{"numa0": unknown}}),
+		{"cpu": o{"vcpus": 2}, "template": unknown},
 		{"network": o{"net0": o{"mtu": 500, "model": unknown}}},
 	} {
 		wantAccepted(t, vm, with(blank, config))

@@ -92,12 +92,17 @@ func TestOtherSpellingBesideAnUnknownElementAppliesElsewhere(t *testing.T) {
 		"SSH keys":       {"proxmox_vm", vm, "cloud_init.ssh_keys", list(one, two), list(one+"\n", unknown), list(one+"\n", two), list(one+"\n", two+"c")},
 		"a key file":     {"proxmox_vm", vm, "cloud_init.ssh_keys", list(one, two), list(unknown), list(one + "\n" + two), list(two)},
 		"privileges": {
-			"proxmox_role", object{"name": "ops"}, "privileges", list("VM.Audit", "VM.Clone"), list("VM.Audit", "VM.Clone", unknown),
+			"proxmox_role",
+			object{"name": "ops"},
+			"privileges", list("VM.Audit", "VM.Clone"), list("VM.Audit", "VM.Clone", unknown),
 			list("VM.Audit", "VM.Clone"), list("VM.Audit", "VM.Clone", "VM.Backup"),
 		},
 		"an IP set": {
-			"proxmox_firewall", cluster, "ip_sets", object{"lan": list("10.0.0.1", "10.0.0.2")}, object{"lan": list("10.0.0.1/32", unknown)},
-			object{"lan": list("10.0.0.1/32", "10.0.0.2")}, object{"lan": list("10.0.0.1/32", "10.0.0.3")},
+			"proxmox_firewall", cluster, "ip_sets",
+			object{"lan": list("10.0.0.1", "10.0.0.2")},
+			object{"lan": list("10.0.0.1/32", unknown)},
+			object{"lan": list("10.0.0.1/32", "10.0.0.2")},
+			object{"lan": list("10.0.0.1/32", "10.0.0.3")},
 		},
 		"rules": {
 			"proxmox_firewall", firewall, "rules", list(rule("10.0.0.1", true), rule("10.0.0.2", true)), list(rule("10.0.0.1", nil), rule(unknown, nil)),

@@ -59,7 +59,7 @@ func checkTrailer(file *bufio.Reader) error {
 func hasDeflatedData(member []byte) bool {
 	for start := range min(len(member), maxGzipHeader+1) {
 		rest, sum := bytes.NewReader(member[start:]), crc32.NewIEEE()
-		size, err := io.Copy(sum, flate.NewReader(rest)) //nolint:gosec // At most maxTrailer bytes are unpacked, and not kept.
+		size, err := io.Copy(sum, flate.NewReader(rest)) // At most maxTrailer bytes are unpacked, and not kept.
 		var stated uint32
 		if err == nil && size > 0 && binary.Read(rest, binary.LittleEndian, &stated) == nil && stated == sum.Sum32() {
 			return true
