@@ -270,11 +270,18 @@ func (m *Member) weigh(obstacles []Obstacle) verdict {
 	return verdict{awaits: turns, obstacles: obstacles}
 }
 
-// checkSelf runs the member's own checks.
+// checkSelf runs the member's own checks. One that fails them may go down beside others that do, and
+// without its before_command, so it gets several attempts before it counts as unhealthy.
 func (m *Member) checkSelf(ctx context.Context) error {
 	g := m.group
-	m.unhealthy = m.Checks.run(ctx, m.client, m.guest) != nil
-	if ctx.Err() != nil {
+	fails := m.Checks.run(ctx, m.client, m.guest) != nil
+	for attempt := 1; fails && !m.unhealthy && attempt < illChecks; attempt++ {
+		if err := m.client.Clock.Sleep(ctx, 2*pollInterval); err != nil {
+			return err
+		}
+		fails = m.Checks.run(ctx, m.client, m.guest) != nil
+	}
+	if m.unhealthy = fails; ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if !m.checked {
