@@ -119,6 +119,8 @@ func Explain(err error) (cause, detail string) {
 		return "a member of its rolling update group is no longer ready",
 			err.Error() + "\n\nThis guest has had the same update, and is ready so far. Fix the members or revert the configuration, and apply again. " +
 				"A longer rolling_update.pause finds such a failure in the first member's own turn."
+	case errors.As(err, &hook) && hook.isInterrupted():
+		return "its " + hook.Attribute + " was interrupted", err.Error() + ".\n\n" + hook.remedy()
 	case errors.As(err, &hook):
 		return "its " + hook.Attribute + " failed", err.Error() + ".\n\n" + hook.remedy()
 	}

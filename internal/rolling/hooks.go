@@ -40,6 +40,8 @@ type HookError struct {
 
 func (e *HookError) Error() string { return fmt.Sprintf("%s in VM %d: %s", e.Attribute, e.VMID, e.Err) }
 
+func (e *HookError) isInterrupted() bool { return errors.Is(e.Err, context.Canceled) }
+
 func (e *HookError) remedy() string {
 	state := "The guest is ready, but its turn has not ended."
 	if e.Attribute == BeforeCommand {
@@ -48,8 +50,11 @@ func (e *HookError) remedy() string {
 	if e.mayRun {
 		state += " The command may still be running."
 	}
-	return state + " No other member goes down until this one's update succeeds. The command's output is not shown, because it may contain secrets: " +
-		"run it in the VM to see why it fails, and apply again."
+	state += " No other member goes down until this one's update succeeds."
+	if e.isInterrupted() {
+		return state + " The next apply runs its after_command, if it has one."
+	}
+	return state + " The command's output is not shown, because it may contain secrets: run it in the VM to see why it fails, and apply again."
 }
 
 // runHook runs a command, if there is one, and waits until it exits. The caller has suspended the
