@@ -44,13 +44,15 @@ func (l *Lab) dependents(sid string) []string {
 }
 
 // apart returns the resources that negative affinity keeps apart from a resource, or from one that
-// is tied to it.
+// is tied to it. Two resources that are both only tied to those of a rule may meet.
 func (l *Lab) apart(sid string) harules.Set {
 	tied, apart := l.together(sid), harules.Set{}
 	for _, rule := range l.activeRules("affinity", "negative") {
 		if members := harules.SetOf(splitList(rule["resources"])); members.Common(tied) > 0 {
 			for other := range members {
-				maps.Copy(apart, l.together(other))
+				if apart[other] = true; members[sid] {
+					maps.Copy(apart, l.together(other))
+				}
 			}
 		}
 	}
@@ -100,9 +102,18 @@ func (l *Lab) priorityNodes(sid string) []string {
 	return best
 }
 
-// bestNodes returns the priority nodes of a resource without those that negative affinity blocks.
+// bestNodes returns the priority nodes of a resource that negative affinity leaves, or the one of
+// them with the most resources that are tied to it.
 func (l *Lab) bestNodes(sid string) []string {
-	return slices.DeleteFunc(l.priorityNodes(sid), func(node string) bool { return len(l.blockers(sid, node)) > 0 })
+	with, avoid := l.affinityNodes(sid)
+	best := slices.DeleteFunc(l.priorityNodes(sid), func(node string) bool { return avoid[node] })
+	if len(best) == 0 {
+		return nil
+	}
+	if fullest := slices.MaxFunc(best, func(a, b string) int { return with[a] - with[b] }); with[fullest] > 0 {
+		return []string{fullest}
+	}
+	return best
 }
 
 // affinityNodes counts, by node, the active services that a resource has to stay with, and returns
@@ -135,13 +146,7 @@ func (l *Lab) failbackNode(sid string, s *haService) string {
 	if stays && (listed || !strict) && (with[s.node] > 0 || !avoid[s.node]) {
 		return ""
 	}
-	best := slices.DeleteFunc(l.priorityNodes(sid), func(node string) bool { return avoid[node] })
-	if len(best) == 0 {
-		return ""
-	}
-	if fullest := slices.MaxFunc(best, func(a, b string) int { return with[a] - with[b] }); with[fullest] > 0 {
-		best = []string{fullest}
-	}
+	best := l.bestNodes(sid)
 	if slices.Contains(best, s.node) {
 		return ""
 	}
@@ -151,22 +156,30 @@ func (l *Lab) failbackNode(sid string, s *haService) string {
 // startNode returns the node that a stopped service is moved to before it starts, or "" if it
 // stays. Only the cluster option ha-rebalance-on-start moves it.
 func (l *Lab) startNode(sid string, s *haService) string {
-	best, g := l.bestNodes(sid), l.guests[l.ha.resources[sid].vmid]
-	if parsePairs(l.clusterState.options["crs"])["ha-rebalance-on-start"] != "1" || len(best) == 0 || len(l.dependents(sid)) > 0 || g == nil || g.run != nil {
+	g := l.guests[l.ha.resources[sid].vmid]
+	if parsePairs(l.clusterState.options["crs"])["ha-rebalance-on-start"] != "1" || g == nil || g.run != nil {
 		return ""
 	}
-	if node := l.leastUsed(best); node != s.node {
+	if node := l.leastUsed(l.bestNodes(sid)); node != s.node {
 		return node
 	}
 	return ""
 }
 
-// leastUsed returns the first of the nodes with the fewest active services.
+// leastUsed returns the first of the nodes with the fewest active guests, or "" if there are no nodes.
+// A migrating service counts on both of its nodes.
 func (l *Lab) leastUsed(nodes []string) string {
+	if len(nodes) == 0 {
+		return ""
+	}
 	active := map[string]int{}
-	for _, s := range l.ha.services {
-		if s.state != haStopped {
-			active[cmp.Or(s.target, s.node)]++
+	for _, g := range l.guests {
+		switch s := l.ha.services[g.sid()]; {
+		case s != nil && s.state != haStopped:
+			active[s.node]++
+			active[s.target]++
+		case s == nil && g.run != nil && l.has(haCountsAllGuests):
+			active[g.node]++
 		}
 	}
 	return slices.MinFunc(nodes, func(a, b string) int { return active[a] - active[b] })

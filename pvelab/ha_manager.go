@@ -244,7 +244,7 @@ func (r *haResource) attempts() int {
 func (l *Lab) recover(sid string, s *haService) {
 	s.setState("recovery")
 	g := l.guests[l.ha.resources[sid].vmid]
-	target := l.recoveryNode(sid)
+	target := l.leastUsed(l.bestNodes(sid))
 	if g == nil || target == "" {
 		return
 	}
@@ -254,25 +254,6 @@ func (l *Lab) recover(sid string, s *haService) {
 	if s.state = haStopped; l.ha.resources[sid].requested() == haStarted {
 		s.state = haStarted
 	}
-}
-
-// recoveryNode returns the node to recover a resource to, or "" if there is none.
-func (l *Lab) recoveryNode(sid string) string {
-	nodes, strict := l.preferred(sid)
-	best, bestPriority := "", -1
-	for _, name := range sortedKeys(l.nodes) {
-		priority, listed := nodes[name]
-		if !l.nodes[name].online || strict && !listed {
-			continue
-		}
-		if listed {
-			priority++ // Listed nodes rank above all unlisted ones.
-		}
-		if priority > bestPriority {
-			best, bestPriority = name, priority
-		}
-	}
-	return best
 }
 
 // runHAAgent runs the agent of a service's node for that service.

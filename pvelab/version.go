@@ -27,6 +27,8 @@ const (
 	haRules = feature(pve90)
 	// haFailback is a setting of each HA resource. In older versions, it is a group setting.
 	haFailback = feature(pve90)
+	// haCountsAllGuests: the load of a node includes its running guests without HA.
+	haCountsAllGuests = feature(pve92)
 	// haDisarming temporarily disables HA.
 	haDisarming = feature(pve91)
 	// agentPrivileges are the VM.GuestAgent privileges, which replace VM.Monitor.

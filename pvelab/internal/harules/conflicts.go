@@ -114,9 +114,13 @@ type bundle struct {
 	resources Set
 }
 
+// bundles merges each rule into the first bundle that it overlaps, in the order of their lowest resources.
 func (f *ruleConflicts) bundles() []*bundle {
 	var out []*bundle
-	for _, id := range slices.Sorted(maps.Keys(f.positive)) {
+	lowest := func(id string) string { return slices.Min(append(slices.Collect(maps.Keys(f.positive[id])), "~")) }
+	ids := slices.Sorted(maps.Keys(f.positive))
+	slices.SortStableFunc(ids, func(a, b string) int { return strings.Compare(lowest(a), lowest(b)) })
+	for _, id := range ids {
 		resources := f.positive[id]
 		i := slices.IndexFunc(out, func(b *bundle) bool { return b.resources.Common(resources) > 0 })
 		if i < 0 {

@@ -28,10 +28,13 @@ func TestConflictingHARulesAreRejected(t *testing.T) {
 		"guest in two node rules":                       {map[string]section{"a": on("vm:1,vm:2", "pve1"), "b": on("vm:2", "pve2")}, "a b", "'vm:2' is already used"},
 		"disabled":                                      {map[string]section{"a": on("vm:1", "pve1"), "b": {"type": "node-affinity", "resources": "vm:1", "disable": "1"}}, "", ""},
 		"transitive positive affinity":                  {map[string]section{"a": affinity("positive", "vm:1,vm:2"), "b": affinity("positive", "vm:2,vm:3"), "c": affinity("negative", "vm:1,vm:3")}, "a b c", "with a positive resource affinity rule"},
-		"negative affinity on one node":                 {map[string]section{"a": affinity("negative", "vm:1,vm:2"), "b": on("vm:1,vm:2", "pve1")}, "a b", "restricted to less nodes"},
-		"negative affinity on two nodes":                {map[string]section{"a": affinity("negative", "vm:1,vm:2"), "b": on("vm:1,vm:2", "pve1,pve2")}, "", ""},
-		"positive affinity with priorities":             {map[string]section{"a": affinity("positive", "vm:1,vm:2"), "b": on("vm:1", "pve1:2,pve2")}, "a b", "multiple priorities"},
-		"positive affinity with two node rules":         {map[string]section{"a": affinity("positive", "vm:1,vm:2"), "b": on("vm:1", "pve1"), "c": on("vm:2", "pve2")}, "a b c", "multiple node affinity rules"},
+		"positive rules merge in the order of guests": {map[string]section{
+			"a": affinity("positive", "vm:1,vm:2"), "b": affinity("positive", "vm:3,vm:4"), "c": affinity("positive", "vm:2,vm:3"), "d": affinity("negative", "vm:1,vm:4"),
+		}, "a b c d", "with a positive resource affinity rule"},
+		"negative affinity on one node":         {map[string]section{"a": affinity("negative", "vm:1,vm:2"), "b": on("vm:1,vm:2", "pve1")}, "a b", "restricted to less nodes"},
+		"negative affinity on two nodes":        {map[string]section{"a": affinity("negative", "vm:1,vm:2"), "b": on("vm:1,vm:2", "pve1,pve2")}, "", ""},
+		"positive affinity with priorities":     {map[string]section{"a": affinity("positive", "vm:1,vm:2"), "b": on("vm:1", "pve1:2,pve2")}, "a b", "multiple priorities"},
+		"positive affinity with two node rules": {map[string]section{"a": affinity("positive", "vm:1,vm:2"), "b": on("vm:1", "pve1"), "c": on("vm:2", "pve2")}, "a b c", "multiple node affinity rules"},
 	} {
 		found := Conflicts(s.rules, 3)
 		texts := strings.Join(slices.Concat(slices.Collect(maps.Values(found))...), "\n")
