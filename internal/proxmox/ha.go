@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -37,6 +38,8 @@ type HAStatus struct {
 	Services map[string]HAResource
 	// Nodes is the number of nodes that the manager knows. It is 0 until its first round.
 	Nodes int
+	// InMaintenance lists the nodes that the manager empties, and gives no guests.
+	InMaintenance []string
 }
 
 // The states of an HA resource.
@@ -105,6 +108,7 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 	var entries []struct {
 		HAResource
 		Type    string     `json:"type"`
+		Status  string     `json:"status"`
 		Quorate codec.Bool `json:"quorate"`
 	}
 	if err := json.Unmarshal(data, &entries); err != nil {
@@ -117,6 +121,9 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 			s.Quorate = bool(e.Quorate)
 		case "lrm":
 			s.Nodes++
+			if strings.HasPrefix(e.Status, e.Node+" (maintenance") {
+				s.InMaintenance = append(s.InMaintenance, e.Node)
+			}
 		case "service":
 			s.Services[e.SID] = e.HAResource
 		}

@@ -12,6 +12,8 @@ import (
 type service struct {
 	sid, node string
 	failback  bool
+	// isStuck is set in the error state. The manager never moves it, but it counts for the others' rules.
+	isStuck bool
 }
 
 // manager predicts which services the HA manager migrates to satisfy a set of rules.
@@ -22,9 +24,26 @@ type manager struct {
 	services map[int]service
 }
 
-// moves returns, by VMID, the nodes among which the manager chooses a new one for a service. In each
-// round it decides for one service after the other, in the order of their IDs.
+// moves returns, by VMID, the nodes that a service may be migrated to. The scheduler chooses among
+// them by a load that the plan cannot know, and its choice decides which services follow. So each
+// node is taken as the least loaded once.
 func (m manager) moves() map[int][]string {
+	all := map[int][]string{}
+	for i := range m.online {
+		for vmid, nodes := range m.movesPreferring(slices.Concat(m.online[i:], m.online[:i])) {
+			all[vmid] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all[vmid], nodes))))
+		}
+		if len(all) == 0 {
+			break // The scheduler is never asked.
+		}
+	}
+	return all
+}
+
+// movesPreferring is [manager.moves] for one order of the nodes. In each round the manager decides
+// for one service after the other, in the order of their IDs.
+func (m manager) movesPreferring(byLoad []string) map[int][]string {
+	byRank := func(a, b string) int { return slices.Index(byLoad, a) - slices.Index(byLoad, b) }
 	m.services = maps.Clone(m.services)
 	order := slices.SortedFunc(maps.Keys(m.services), func(a, b int) int { return cmp.Compare(m.services[a].sid, m.services[b].sid) })
 	moves := map[int][]string{}
@@ -32,7 +51,7 @@ func (m manager) moves() map[int][]string {
 		targets := map[int]string{}
 		for _, vmid := range order {
 			if nodes := m.destinations(vmid, targets); len(nodes) > 0 {
-				moves[vmid], targets[vmid] = nodes, m.leastUsed(nodes, targets)
+				moves[vmid], targets[vmid] = nodes, slices.MinFunc(nodes, byRank)
 			}
 		}
 		if len(targets) == 0 {
@@ -51,8 +70,8 @@ func (m manager) moves() map[int][]string {
 // the migrations that are under way.
 func (m manager) destinations(vmid int, targets map[int]string) []string {
 	own, tied := m.services[vmid], m.tiedTo(vmid)
-	if !slices.Contains(m.online, own.node) {
-		return nil // It is recovered, whatever the rules are.
+	if own.isStuck || !slices.Contains(m.online, own.node) {
+		return nil // It stays, or leaves its node, whatever the rules are.
 	}
 	attracts, repels := map[string]int{}, map[string]bool{}
 	for _, other := range tied[1:] {
@@ -97,13 +116,18 @@ func (m manager) tiedTo(vmid int) []int {
 	return tied
 }
 
-// apartFrom returns the guests that negative rules keep apart from tied guests.
+// apartFrom returns the guests that negative rules keep apart from the first of tied guests. Such a
+// rule extends to the guests that are tied to one of a pair, but not to both at once.
 func (m manager) apartFrom(tied []int) []int {
 	var apart []int
 	for _, rule := range m.rules {
-		if rule.Affinity == proxmox.HANegative && appliesTo(rule, tied) {
-			for _, other := range without(rule.Guests, tied) {
-				apart = append(apart, m.tiedTo(other)...)
+		if rule.Affinity != proxmox.HANegative || !appliesTo(rule, tied) {
+			continue
+		}
+		for _, other := range without(rule.Guests, tied) {
+			apart = append(apart, other)
+			if slices.Contains(rule.Guests, tied[0]) {
+				apart = append(apart, m.tiedTo(other)[1:]...)
 			}
 		}
 	}
@@ -120,20 +144,10 @@ func (m manager) nodeRule(tied []int) proxmox.HARule {
 	return proxmox.HARule{}
 }
 
-// leastUsed returns the node that the basic scheduler chooses: the first with the fewest services.
-func (m manager) leastUsed(nodes []string, targets map[int]string) string {
-	used := map[string]int{}
-	for vmid, each := range m.services {
-		used[each.node]++
-		used[targets[vmid]]++
-	}
-	return slices.MinFunc(nodes, func(a, b string) int { return used[a] - used[b] })
-}
-
 func appliesTo(rule proxmox.HARule, guests []int) bool {
 	return slices.ContainsFunc(guests, func(vmid int) bool { return slices.Contains(rule.Guests, vmid) })
 }
 
-func without(guests, others []int) []int {
-	return slices.DeleteFunc(slices.Clone(guests), func(vmid int) bool { return slices.Contains(others, vmid) })
+func without[T comparable](all, others []T) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(each T) bool { return slices.Contains(others, each) })
 }

@@ -78,6 +78,7 @@ func (c *cluster) services() (services map[int]service, groups map[string][]int)
 		_, vmid := proxmox.ParseHASID(sid)
 		// The manager learns of a migration only in its next round.
 		each := service{sid: sid, node: cmp.Or(c.listed[vmid].Node, resource.Node), failback: resource.Failback == nil || bool(*resource.Failback)}
+		each.isStuck = resource.State == proxmox.HAError
 		runs, group := resource.WantsUp(), resource.Group
 		if update, isUpdated := runfacts.GuestUpdates.Get(c.client.Facts, vmid); isUpdated && c.afterUpdates {
 			each.node, runs, group = update.Node, update.Runs, cmp.Or(update.Group, group)
@@ -95,8 +96,9 @@ func (c *cluster) services() (services map[int]service, groups map[string][]int)
 // moves returns the guests that HA migrates because of the change, with their possible nodes.
 func (c *cluster) moves() map[int][]string {
 	services, groups := c.services()
+	online := without(c.online, c.status.InMaintenance)
 	under := func(rules []proxmox.HARule) map[int][]string {
-		m := manager{online: c.online, services: services}
+		m := manager{online: online, services: services}
 		for _, rule := range rules {
 			rule.Guests = slices.Concat(rule.Guests, groups[rule.Name])
 			if !rule.Disabled && !rule.Conflicts {
