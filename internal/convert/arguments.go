@@ -2,7 +2,6 @@ package convert
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -287,7 +286,7 @@ func (t translation) onBus(row mapping.Row) expr.Expr {
 	if row.Buses == "" {
 		return expr.True
 	}
-	return t.Fill(`can(regex($1, $2))`, expr.String("^("+row.Buses+")"), cmp.Or(t.slot, expr.String(t.name)))
+	return t.Fill(`can(regex($1, $2))`, expr.String("^("+row.Buses+")"), cmp.Or(t.slot, expr.String(t.name)).WithoutLast(t.position))
 }
 
 func isUnsetConstant(row mapping.Row, value expr.Expr) bool {
@@ -312,10 +311,7 @@ func (t translation) value(row mapping.Row) expr.Expr {
 	}
 	otherwise := expr.Null
 	if t.hasDefault(row) {
-		otherwise = expr.If(t.applies(row.Scope), row.Default, expr.Null)
-		if row.Scope == mapping.Cloned { // Such a default is what any other guest has anyway.
-			otherwise = row.Default
-		}
+		otherwise = t.limited(row.Scope, row.Default)
 	}
 	form, unset := cmp.Or(row.Form, "$"), append([]expr.Expr{expr.Null}, row.Unset...)
 	if !slices.Contains(unset, `""`) && t.facts().Chance(value.Parse(), cty.StringVal("")) == expr.Seen {
@@ -340,7 +336,16 @@ func (t translation) fallback(row mapping.Row, out *node) {
 		return
 	}
 	value := expr.Expr(strings.ReplaceAll(string(row.Default), "@", t.name))
-	out.at(last, path...).set(expr.If(t.applies(row.Scope), value, expr.Null), true)
+	out.at(last, path...).set(t.limited(row.Scope, value), true)
+}
+
+// limited returns a default for the guests of a scope. That of clones needs no condition: any other
+// guest has it anyway.
+func (t translation) limited(scope mapping.Scope, value expr.Expr) expr.Expr {
+	if scope == mapping.Cloned {
+		return value
+	}
+	return expr.If(t.applies(scope), value, expr.Null)
 }
 
 // applies returns the condition under which a guest is in a scope.
@@ -353,18 +358,6 @@ func (t translation) applies(scope mapping.Scope) expr.Expr {
 	default:
 		return expr.True
 	}
-}
-
-// beforeRecentDefaults matches the versions of Telmate/proxmox that do not write the recent defaults.
-var beforeRecentDefaults = regexp.MustCompile(`"[^"0-9]*(2\.|3\.0\.1-rc[1-3]")`)
-
-// isRecent reports whether the state has an argument that only recent versions of Telmate/proxmox
-// write or, without a state, whether the version is recent.
-func (t translation) isRecent(argument string) bool {
-	if len(t.stored) > 0 {
-		return t.stored[0].get(argument) != ""
-	}
-	return !beforeRecentDefaults.MatchString(t.module.providers.textOf(t.owner.provider))
 }
 
 // hasDefault reports whether a row's default applies. One that the state contradicts does not,

@@ -161,11 +161,19 @@ func (t translation) loop(row mapping.Row, block *item, before counter) converte
 		over = "[for key, value in " + over.Branch() + " : { key = key, value = value }]"
 	default:
 		result, _ = with(frame{value: string(name)}, key, name, index)
-		over = "[for value in " + over.Branch() + " : value]"
+		over = t.listOf(over)
 	}
 	result.variables, result.over = string(variables), over
 	t.limitPreconditions(first, func(holds expr.Expr) expr.Expr { return "alltrue([" + result.head() + holds + result.filter() + "])" })
 	return result
+}
+
+// listOf returns the elements of a collection as a list.
+func (t translation) listOf(collection expr.Expr) expr.Expr {
+	if t.facts().Type(collection.Parse()).IsMapType() {
+		return expr.Call("values", collection)
+	}
+	return "[for value in " + collection.Branch() + " : value]"
 }
 
 var wordI = regexp.MustCompile(`\bi\b`)
@@ -272,18 +280,34 @@ func (t translation) place(row mapping.Row, block *item, result converted, out *
 	}
 	for _, key := range whole.keys {
 		child := whole.children[key]
-		value := expr.If(result.condition, child.render(), expr.Null)
-		if result.over != "" {
-			value = "one([" + result.head() + child.render().Branch() + result.filter() + "])"
-		}
-		target := out.at(position, key)
+		target, value := out.at(position, key), result.valueOf(key, child)
 		target.comments = append(target.comments, child.comments...)
-		if child.isObject() {
-			target.merged, target.present = append(target.merged, value), append(target.present, result.occurs())
-		} else {
+		switch {
+		case !child.isObject():
 			target.set(value, false)
+		case slices.Contains(deviceMaps, key):
+			target.merged = append(target.merged, value)
+		default:
+			target.merged, target.present = append(target.merged, value), append(target.present, result.occurs())
 		}
 	}
+}
+
+// deviceMaps are the maps by slot to which single blocks write. An empty one is the same as none.
+var deviceMaps = []string{"disks", "cdrom", "usb", "pci"}
+
+// valueOf returns the value that a block which occurs at most once gives to an attribute.
+func (r repetition) valueOf(name string, attribute *node) expr.Expr {
+	if r.over == "" {
+		return expr.If(r.condition, attribute.render(), expr.Null)
+	}
+	if slices.Contains(deviceMaps, name) && attribute.isLiteral() && len(attribute.keys) == 1 {
+		slot := attribute.keys[0]
+		if device := attribute.children[slot]; hclsyntax.ValidIdentifier(slot) && len(device.comments) == 0 {
+			return "{ " + r.head() + expr.String(slot) + " => " + device.render().Branch() + r.filter() + " }"
+		}
+	}
+	return "one([" + r.head() + attribute.render().Branch() + r.filter() + "])"
 }
 
 // elements are those of a list: computed lists, and the literal elements after the last of them.

@@ -55,7 +55,8 @@ var subjects = map[string][]string{
 	"proxmox_vm_qemu": {
 		"vmid = <zero>", "tags = <words>", "clone_id = 9000; full_clone = <bool>", "agent = <one>", "agent = <bool>", "balloon = <zero>", "startup = <startup>", "boot = <boot>",
 		`ipconfig0 = <ipconfig>; ciuser = "ann"; sshkeys = <text>; cipassword = <text>; nameserver = <words>`,
-		"hastate = <ha>; hagroup = <text>",
+		"hastate = <ha>; hagroup = <text>", "hotplug = <hotplug>", "oncreate = <bool>",
+		`ipconfig1 = <ipconfig>; ipconfig2 = <ipconfig>; ipconfig3 = <ipconfig>; ipconfig4 = <ipconfig>; ipconfig5 = <ipconfig>; searchdomain = "a"`,
 		"*network {; bridge = <name>; tag = <id>; macaddr = <text>; }", `*disk {; type = "scsi"; size = <size>; ssd = <one>; }`,
 	},
 	"proxmox_lxc": {

@@ -73,6 +73,9 @@ func (t translation) dropInherited(res *resource, tree *node) {
 		return
 	default:
 		devices += `, "cdrom", "serial", "usb", "pci"`
+		if t.keepsClonedNetwork() {
+			devices = `"cdrom", "serial"`
+		}
 		if tree.find("cloud_init") == nil {
 			devices += `, "cloud_init"`
 		}

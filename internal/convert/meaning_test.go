@@ -29,9 +29,19 @@ func TestMissingAddressStillReachesItsFallback(t *testing.T) {
 func TestCloneKeepsTheNetworkThatTelmateKept(t *testing.T) {
 	t.Parallel()
 	vm := block("proxmox_vm_qemu", "v", `clone = "debian"; ipconfig0 = "ip=dhcp"`)
-	for version, want := range map[string]string{"2.9.14": "!drop_inherited", "3.0.1-rc6": `drop_inherited = ["network", "cdrom"`} {
+	const keeps, removes = `drop_inherited = ["cdrom", "serial"]`, `drop_inherited = ["network", "cdrom", "serial", "usb", "pci"]`
+	for version, want := range map[string][]string{
+		"2.9.14": {"!drop_inherited", "!upgrade", "!Managed by"}, "3.0.1-rc4": {keeps, "upgrade = false", "!Managed by"},
+		"3.0.1-rc5": {removes, "!Managed by"}, "3.0.1-rc6": {removes, "Managed by"}, "3.0.1-rc10": {removes}, "3.0.2-rc04": {removes, "Managed by"},
+	} {
 		pinned := strings.Replace(requiring("telmate/proxmox"), `" }`, `", version = "`+version+`" }`, 1)
-		expect(t, run(t, tree{"main.tf": pinned + vm}, options("")).files["main.tf"], want)
+		expect(t, run(t, tree{"main.tf": pinned + vm}, options("")).files["main.tf"], want...)
+		called := tree{"main.tf": pinned + calling("m", "./m", ""), "m/main.tf": requiring("telmate/proxmox") + vm}
+		expect(t, run(t, called, options("")).files["m/main.tf"], want...)
+	}
+	for blocks, want := range map[string]string{`"hostpci": []`: keeps, `"hostpci": [], "pcis": []`: removes} {
+		state := stateOf("telmate/proxmox", `proxmox_vm_qemu.v {"id": "pve1/qemu/100", "ciupgrade": false, `+blocks+`}`)
+		expect(t, run(t, tree{"main.tf": vm}, options(state)).files["main.tf"], want)
 	}
 }
 

@@ -109,7 +109,9 @@ func (n *node) render() expr.Expr {
 	if n.value != "" && (!n.fallback || !n.isObject()) {
 		parts = append(parts, n.value)
 	}
-	if len(n.keys) > 0 {
+	if loop := n.asLoop(); loop != "" {
+		parts = append(parts, loop)
+	} else if len(n.keys) > 0 {
 		lines := n.lines()
 		if inline := strings.Join(lines, ", "); len(inline) <= maxInline && !strings.Contains(inline, "\n") {
 			parts = append(parts, expr.Expr("{ "+inline+" }"))
@@ -132,6 +134,29 @@ func (n *node) render() expr.Expr {
 		occurs = expr.Or(occurs, condition)
 	}
 	return expr.If(occurs, merged, expr.Null) // An empty object may add a device.
+}
+
+// minLoop is the number of equal calls from which a for expression is shorter.
+const minLoop = 5
+
+// asLoop returns the literal entries as a for expression if each is the same call of this provider's
+// function on another value, and otherwise "".
+func (n *node) asLoop() expr.Expr {
+	if len(n.keys) < minLoop {
+		return ""
+	}
+	arguments := &node{}
+	var common expr.Expr
+	for _, key := range n.keys {
+		child := n.children[key]
+		argument, call := child.value.SplitCall("value")
+		if call == "" || child.isObject() || common != "" && call != common {
+			return ""
+		}
+		common = call
+		*arguments.at(child.position, key) = node{value: argument, position: child.position, comments: child.comments}
+	}
+	return "{ for key, value in " + arguments.render() + " : key => " + common + " }"
 }
 
 // lines returns the literal entries, each with its comments.

@@ -29,6 +29,7 @@ func withElements(f func([]cty.Value) cty.Value) function.Function {
 // terraform has the functions that converted text calls, with Terraform's behavior.
 var terraform = func() map[string]function.Function {
 	all := maps.Clone(expr.Functions)
+	all["tobool"], all["values"] = stdlib.MakeToFunc(cty.Bool), stdlib.ValuesFunc
 	all["one"] = withElements(func(all []cty.Value) cty.Value { return append(all, expr.Nothing)[0] })
 	all["length"] = withElements(func(all []cty.Value) cty.Value { return cty.NumberIntVal(int64(len(all))) })
 	all["anytrue"] = withElements(func(all []cty.Value) cty.Value { return cty.BoolVal(slices.ContainsFunc(all, cty.Value.True)) })

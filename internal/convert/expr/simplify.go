@@ -28,6 +28,9 @@ func If(condition, then, otherwise Expr) Expr {
 	case then == Null && condition == otherwise.Operand()+" == null":
 		return otherwise
 	}
+	if flag := nullableFlag(condition, otherwise); then == Null && flag != "" {
+		return flag
+	}
 	if n, ok := condition.Parse().(*hclsyntax.UnaryOpExpr); ok && n.Op == hclsyntax.OpLogicalNot {
 		return If(Cut(string(condition), Unwrap(n.Val)), otherwise, then)
 	}
@@ -153,6 +156,9 @@ func (facts Facts) nullIf(e Expr, values []cty.Value) Expr {
 	if len(values) == 0 {
 		return e
 	}
+	if slices.ContainsFunc(values, cty.StringVal("").RawEquals) && e.withoutEmptyFallback() != e {
+		return facts.nullIf(e.withoutEmptyFallback(), values)
+	}
 	var literals, tests []Expr
 	for _, value := range values {
 		literals, tests = append(literals, Literal(value)), append(tests, facts.equals(e, value))
@@ -254,13 +260,8 @@ func (f filling) call(n *hclsyntax.FunctionCallExpr) Expr {
 			return text
 		}
 		return Call(n.Name, text, f.fill(n.Args[1]))
-	case n.Name == Provider+"split_list":
-		text := f.fill(n.Args[0])
-		if join, ok := Unwrap(text.Parse()).(*hclsyntax.FunctionCallExpr); ok && join.Name == "join" && len(join.Args) == 2 && !join.ExpandFinal {
-			if separator, _ := Cut(string(text), join.Args[0]).Text(); separator != "" && strings.Trim(separator, ";, ") == "" {
-				return Cut(string(text), join.Args[1])
-			}
-		}
+	case strings.HasPrefix(n.Name, Provider) && len(n.Args) == 1:
+		return parsing(n.Name, f.fill(n.Args[0]))
 	}
 	return ""
 }

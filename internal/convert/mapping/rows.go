@@ -17,7 +17,7 @@ const (
 	power   expr.Form = `$ ? "running" : "stopped"`
 	seconds expr.Form = `"${$}s"`
 	words   expr.Form = expr.Provider + `split_list($)`
-	hotplug expr.Form = `$ == "0" ? [] : split(",", $ == "1" ? "network,disk,usb" : $)`
+	hotplug expr.Form = `$ == "0" ? [] : ` + expr.Provider + `split_list($ == "1" ? "network,disk,usb" : $)`
 	listed  expr.Form = `[$]`
 )
 

@@ -54,7 +54,7 @@ var telmateVM = Type{
 		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(linked),
 		to("start_at_node_boot|onboot", "on_boot").or("false").only(Cloned),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`),
-		to("oncreate", "power").by(startsOnce("oncreate", `$ ? null : "stopped"`)).doc("`false` becomes `\"stopped\"`, which also stops a VM that was started since"),
+		to("oncreate", "power").by(startsOnce("oncreate", `$ == false ? "stopped" : null`)).doc("`false` becomes `\"stopped\"`, which also stops a VM that was started since"),
 		to("qemu_os", "os_type").or(`"l26"`), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
 		to("boot", "boot_order").by(bootOrder, "bootdisk"),
 		to("agent", "agent.enabled").as(isOne).or("false").only(Cloned),
@@ -100,7 +100,7 @@ func startsOnce(name string, form expr.Form) func(Source) expr.Expr {
 		case value != expr.True && stored != expr.True:
 			s.Note(stops)
 		}
-		return s.Fill(`$ == null ? null : ` + form)
+		return s.Fill(form)
 	}
 }
 
@@ -170,6 +170,8 @@ var (
 	telmateISO    = each(to("iso", "volume_id").as(`$passthrough == true ? "cdrom" : $ == null || $ == "" ? "none" : $`).or(`"none"`))
 )
 
+const ownVolume = "use `host_device`, `volume` or `cdrom`"
+
 var telmateDisks = each(
 	block("disks", "", each(block("ide|sata|scsi|virtio", "", each(block("ide#|sata#|scsi#|virtio#", "", each(
 		block("disk", "disks.@", telmateVolume, telmateDiskOptions),
@@ -187,6 +189,7 @@ var telmateDisks = each(
 	diskOfKind("", slots("disk", "disks", "", telmateVolume, optional(empty, "cache aio"), each(
 		to("iothread", "iothread").as(isOne).on("scsi|virtio"), to("ssd", "ssd").as(isOne).on("ide|sata|scsi"),
 		to("replicate", "replicate").as(isOne), to("discard", "discard").unset(empty).as(`$ == "on"`), to("backup", "backup").as(isOne),
+		manual("file|volume", ownVolume), manual("media", ownVolume).unset(`"disk"`), dropped("storage_type", "it follows from the storage"),
 	), below("limits", optional(zero, "mbps mbps_rd:mbps_read mbps_rd_max:mbps_read_max mbps_wr:mbps_write mbps_wr_max:mbps_write_max "+
 		"iops iops_max iops_max_length:iops_max_seconds iops_rd:iops_read iops_rd_max:iops_read_max iops_rd_max_length:iops_read_max_seconds "+
 		"iops_wr:iops_write iops_wr_max:iops_write_max iops_wr_max_length:iops_write_max_seconds"))).by(func(s Source) expr.Expr {

@@ -12,7 +12,7 @@ var telmateLXC = Type{
 		optional(zero, "vmid cores:cpu.cores cpulimit:cpu.limit"), telmateGuest, each(
 			containerPassword, to("tags", "tags").as(words), to("unprivileged", "unprivileged").or("false").only(Fresh),
 			to("cpuunits", "cpu.units").or("1024"), to("swap", "memory.swap_mib").or("0"),
-			to("start", "power").by(startsOnce("start", power)).doc("Telmate's default, `false`, is not written out, so that no running container is stopped: a new container is started"),
+			to("start", "power").by(startsOnce("start", `$ == null ? null : `+power)).doc("Telmate's default, `false`, is not written out, so that no running container is stopped: a new container is started"),
 			to("full", "linked_clone").as(`$clone == null || $ != false ? null : true`), asTemplate,
 			to("nameserver", "dns.servers").unset(empty).as(words), to("ssh_public_keys", "ssh_keys").unset(empty).as(listed),
 			block("features", "features", same("nesting fuse keyctl mknod"), each(to("mount", "mount").unset(empty).as(words))),

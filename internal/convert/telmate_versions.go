@@ -1,0 +1,47 @@
+package convert
+
+import (
+	"math"
+	"regexp"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/convert/mapping"
+)
+
+// firstDefault has, by argument, the first release candidate of Telmate/proxmox 3.0.1 that writes its default.
+var firstDefault = map[string]int{"ciupgrade": 4, "description": 6}
+
+var earlyVersion = regexp.MustCompile(`"[^"0-9]*(?:2\.|3\.0\.1-rc(\d+)")`)
+
+// telmateCandidate returns the release candidate of Telmate/proxmox 3.0.1 that a module requires or,
+// if it names no version, its callers do. It is 0 for version 2, and above all candidates otherwise.
+func (m *module) telmateCandidate() int {
+	version := m.providers.textOf(mapping.Telmate)
+	if match := earlyVersion.FindStringSubmatch(version); match != nil {
+		candidate, _ := strconv.Atoi(match[1])
+		return candidate
+	}
+	if version == "" && len(m.callers) > 0 {
+		return m.callers[0].parent.telmateCandidate()
+	}
+	return math.MaxInt
+}
+
+// isRecent reports whether the state has an argument that only recent versions of Telmate/proxmox
+// write or, without a state, whether the version writes it.
+func (t translation) isRecent(argument string) bool {
+	if len(t.stored) > 0 {
+		return t.stored[0].get(argument) != ""
+	}
+	return t.module.telmateCandidate() >= firstDefault[argument]
+}
+
+// keepsClonedNetwork reports whether Telmate/proxmox leaves a clone the network, USB and PCI devices
+// that are not configured. It does before 3.0.1-rc5, which also added pcis to the state.
+func (t translation) keepsClonedNetwork() bool {
+	if len(t.stored) > 0 {
+		return t.stored[0]["hostpci"] != nil && t.stored[0]["pcis"] == nil
+	}
+	const firstToRemove = 5
+	return t.module.telmateCandidate() < firstToRemove
+}
