@@ -16,7 +16,10 @@ func (c *check) takeoverOfNames(ctx context.Context) {
 		return
 	}
 	was := c.state.ruleset()
-	lost := slices.Concat(c.lostMembers(ctx, addedNames(c.want.sets, was.sets)), c.lostAddresses(ctx, addedNames(c.want.aliases, was.aliases)))
+	aliases := slices.DeleteFunc(addedNames(c.want.aliases, was.aliases), func(name string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(was.aliases)), func(own string) bool { return strings.EqualFold(own, name) })
+	})
+	lost := slices.Concat(c.lostMembers(ctx, addedNames(c.want.sets, was.sets)), c.lostAddresses(ctx, aliases))
 	if len(lost) > 0 {
 		c.diags.AddWarning("Existing IP sets or aliases will be overwritten",
 			fmt.Sprintf("The apply takes over IP sets or aliases of %s, and removes what the configuration lacks: %s. ", c.scope, strings.Join(lost, ", "))+

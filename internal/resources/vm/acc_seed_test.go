@@ -292,7 +292,7 @@ func TestAccVM_invalidSeedFailsPlan(t *testing.T) {
 		"seed and CD-ROM in one slot": {seedLine("seeds", seedUser, `slot = "ide0"`) + "\ncdrom = { ide0 = { volume_id = \"none\" } }", "both"},
 		"missing image":               {`cdrom = { ide0 = { volume_id = "seeds:iso/nothing.iso" } }`, target.Translate("There is no image seeds:iso/nothing.iso on node pve1")},
 		"CD-ROM in a disk's slot":     {`cdrom = { scsi0 = { volume_id = "none" } }`, "scsi0 is a disk"},
-		"malformed volume ID":         {`cdrom = { ide0 = { volume_id = "/dev/cdrom" } }`, "volume id of an ISO image"},
+		"malformed volume ID":         {`cdrom = { ide0 = { volume_id = "debian.iso" } }`, "volume id of an ISO image"},
 		"interface without a device":  {seedLine("seeds", seedUser, `interfaces = { eth0 = { ipv4 = { method = "dhcp" } } }`), "eth0"},
 	} {
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-refused", test.lines)))

@@ -145,7 +145,7 @@ func (r *Random) object(g *settings.Group, at string, before o) o {
 // isRootOnly reports whether only root can configure a device at all.
 func isRootOnly(g *settings.Group) bool {
 	return slices.ContainsFunc(g.Settings, func(s settings.Setting) bool {
-		return s.Source == settings.Required && s.Root != nil
+		return s.Source == settings.Required && s.Root != nil && samples[g.Name+"."+s.Name] == nil
 	})
 }
 
