@@ -25,7 +25,9 @@ func TestHARecoversByRulesAndLoad(t *testing.T) {
 				c.must("POST", "/cluster/ha/resources", "sid=vm:101", "failback=0")
 				c.must("POST", "/cluster/ha/rules", "rule=pair", "type=resource-affinity", "resources=vm:100,vm:101", "affinity="+test.affinity)
 			}
-			l.Faults().NodeOffline("pve1")
+			if err := l.Faults().NodeOffline("pve1"); err != nil {
+				t.Fatal(err)
+			}
 			node := "pve1"
 			eventually(t, "the recovery", func() bool {
 				l.locked(func() { node = l.guests[100].node })

@@ -48,7 +48,7 @@ func createCT(c *call) (any, error) {
 	g := newGuest(kindLXC, cr.vmid, c.node)
 	g.conf["lock"] = "create"
 	c.lab.guests[cr.vmid] = g
-	return c.lab.startTask(c, c.node, "vz"+cr.verb(), strconv.Itoa(cr.vmid), cr.work), nil
+	return c.lab.startPreparedTask(c, c.node, "vz"+cr.verb(), strconv.Itoa(cr.vmid), cr.work, func(t *task) { t.do(cr.undo) }), nil
 }
 
 // ctCreateControl are the parameters that control a creation and are not config options.

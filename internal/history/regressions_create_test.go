@@ -73,3 +73,22 @@ func TestReinstallAddsAnInterfaceWithItsDefaults(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}, {Of: "proxmox_container.c", Path: "network.net1", Value: `{"bridge":"vmbr0"}`}}},
 	}})
 }
+
+func TestRestoreOfALargerVolumeIsRefusedInThePlan(t *testing.T) {
+	const ct = "proxmox_container.c"
+	r := play(t, history{Version: "9.2", Storage: "shared-nfs"}, counts{}, func(w *world) (step, bool) {
+		switch len(w.history.Steps) {
+		case 0:
+			return step{Edits: []edit{{Of: ct, Value: container("c")}, {Of: ct, Path: "root_volume.size_gib", Value: "5"}}}, true
+		case 1:
+			return step{Before: []act{{Do: "back up", On: ct}}}, true
+		case 2:
+			backup := w.now.lastBackup(w.now.guestOf(w.state.values(ct)))
+			return step{Edits: []edit{{Of: ct, Path: "template"}, {Of: ct, Path: "root_volume.size_gib", Value: "2"}, set(ct, "restore_from", backup)}}, true
+		}
+		return step{}, false
+	})
+	if r.failure != nil {
+		t.Error(r)
+	}
+}

@@ -71,3 +71,10 @@ func TestVolumeOfARemovedSlotStaysInItsOtherSlot(t *testing.T) {
 		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}, {Do: "restore", On: "proxmox_vm.a"}}, Edits: []edit{{Of: "proxmox_vm.a", Path: "efi_disk"}}},
 	}})
 }
+
+func TestReplicatedVMIsNotReinstalledOntoAStorageWithoutReplication(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}}, Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-dir"}}},
+	}})
+}

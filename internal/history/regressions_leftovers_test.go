@@ -43,3 +43,10 @@ func TestCloudInitDriveThatAKilledApplyReplacedIsDeleted(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v3\n"}`}}, Troubles: []trouble{{Is: "killed after a call", After: 1}}},
 	}})
 }
+
+func TestFailedCreationOfAContainersHolderLeavesNothing(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "ha", Value: "{}"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v7"`}}, Troubles: []trouble{{Is: "a task fails"}}},
+	}})
+}

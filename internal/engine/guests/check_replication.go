@@ -19,7 +19,8 @@ func (c *Checker) checkReplicatedVolumes(ctx context.Context) {
 	d, here := c.draft, settings.At(guestschema.Replication.Name)
 	prior := settings.Entries(d.State.Values[guestschema.Replication.Name])
 	addsJob := slices.ContainsFunc(replicas(d.Config), func(target string) bool { return prior[target] == nil })
-	if !addsJob || !d.updatesInPlace() || d.recreates() || devicesIn(d.State) == nil {
+	replacesReplicated := d.Decided.ReplacesVolumes && len(replicas(d.Config)) > 0 // PVE refuses the swap of such a disk.
+	if !addsJob && !replacesReplicated || !d.updatesInPlace() || d.recreates() || devicesIn(d.State) == nil {
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
@@ -44,7 +45,7 @@ func (c *Checker) checkReplicatedVolumes(ctx context.Context) {
 			return
 		}
 	}
-	if !replicates && d.Config.IsFullyKnown() {
+	if addsJob && !replicates && d.Config.IsFullyKnown() {
 		d.Diags.AddAttributeError(here, "Cannot replicate the guest: there is nothing to replicate",
 			"Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. Remove the replication attribute.")
 	}

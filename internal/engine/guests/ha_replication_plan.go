@@ -94,8 +94,8 @@ func (c *Checker) checkServices(ctx context.Context) {
 	}
 	if c.draft.serviceChanged(guestschema.Replication) {
 		c.checkReplication(ctx)
-		c.checkReplicatedVolumes(ctx)
 	}
+	c.checkReplicatedVolumes(ctx)
 	if len(c.storages) > 0 && (len(replicas(c.draft.Config)) > 0 || c.staysReplicated(ctx)) {
 		c.checkReplicable(ctx)
 	}

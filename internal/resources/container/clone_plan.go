@@ -111,6 +111,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	}
 	d.source, d.Actual = backup, kind.AllSettings(guests.EffectiveValues(d.Inherited(backup)))
 	d.checkStart()
+	d.checkSizes()
 	c.CheckSourceAccess(ctx, backup, storageOfClone(d.Config, d.Defaults))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (backup.Get("unprivileged") == "1") {
 		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove the unprivileged attribute, or restore another backup.")
