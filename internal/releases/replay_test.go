@@ -75,17 +75,27 @@ func replay(t *testing.T, target *acctest.Target, requests []request) (renamed [
 		}
 		rename := strings.NewReplacer(renamed...).Replace
 		body := append([]byte(rename(each.Form)), each.Upload...)
-		sent, err := http.NewRequestWithContext(t.Context(), each.Method, target.Direct+apiPrefix+rename(each.Path), bytes.NewReader(body))
-		acctest.Must(t, err)
-		target.Lab.Clock().Pin(each.At)
-		signAsRoot(t, target, sent)
-		sent.Header.Set("Content-Type", cmp.Or(each.Type, formType))
-		response, err := client.Do(sent)
-		acctest.Must(t, err)
-		content, err := io.ReadAll(response.Body)
-		acctest.Must(t, cmp.Or(err, response.Body.Close()))
-		if response.StatusCode != http.StatusOK {
-			t.Fatalf("the lab rejects %s %s %s: %s %s", each.Method, each.Path, each.Form, response.Status, content)
+		send := func() (int, []byte) {
+			sent, err := http.NewRequestWithContext(t.Context(), each.Method, target.Direct+apiPrefix+rename(each.Path), bytes.NewReader(body))
+			acctest.Must(t, err)
+			target.Lab.Clock().Pin(each.At)
+			signAsRoot(t, target, sent)
+			sent.Header.Set("Content-Type", cmp.Or(each.Type, formType))
+			response, err := client.Do(sent)
+			acctest.Must(t, err)
+			content, err := io.ReadAll(response.Body)
+			acctest.Must(t, cmp.Or(err, response.Body.Close()))
+			return response.StatusCode, content
+		}
+		status, content := send()
+		// Before its first round, the HA manager knows no node for a negative rule.
+		for tries := 0; tries < 600 && bytes.Contains(content, []byte("more resources than available nodes")); tries++ {
+			target.Lab.Clock().Pin(time.Time{})
+			time.Sleep(50 * time.Millisecond)
+			status, content = send()
+		}
+		if status != http.StatusOK {
+			t.Fatalf("the lab rejects %s %s %s: %d %s", each.Method, each.Path, each.Form, status, content)
 		}
 		task, secret := generated(content)
 		if task != "" {
