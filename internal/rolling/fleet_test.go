@@ -29,6 +29,9 @@ const (
 
 // fleet is a group of guests that are planned and applied together, as the CLI does.
 type fleet struct {
+	// isReadyAtOnce is set if a member passes its checks as soon as it runs.
+	isReadyAtOnce bool
+
 	lab     *protocol.Lab
 	members []*protocol.Resource
 	// base returns a member's configuration.
@@ -142,7 +145,10 @@ type downtime struct {
 
 // watch returns a function that evaluates the power changes since the call, of the VMIDs from first
 // to last.
-func watch(lab *pvelab.Lab) func(first, last int) downtime {
+func watch(lab *pvelab.Lab) func(first, last int) downtime { return watchWith(lab, boot) }
+
+// watchWith is [watch] for guests that are unavailable for the given time after their start.
+func watchWith(lab *pvelab.Lab, boot time.Duration) func(first, last int) downtime {
 	seen := len(lab.PowerChanges())
 	return func(first, last int) downtime {
 		var found downtime
@@ -165,6 +171,9 @@ func watch(lab *pvelab.Lab) func(first, last int) downtime {
 
 func (f *fleet) watch() func() downtime {
 	since := watch(f.lab.Lab)
+	if f.isReadyAtOnce {
+		since = watchWith(f.lab.Lab, 0)
+	}
 	return func() downtime { return since(firstVMID, firstVMID+len(f.members)-1) }
 }
 

@@ -30,13 +30,15 @@ func newServed(t *testing.T, lab *protocol.Lab, size int, isReady func(r *http.R
 		}
 	}))
 	t.Cleanup(server.Close)
-	return newFleet(t, lab, "proxmox_container", size, func(i int) object {
+	f := newFleet(t, lab, "proxmox_container", size, func(i int) object {
 		return object{
 			"hostname": fmt.Sprint("dns-", i), "vmid": firstVMID + i, "template": debian, "root_volume": object{"size_gib": 1},
 			"dns": object{"domain": "one.test"}, "reboot": "auto",
 			"rolling_update": object{"group": "dns", "ready_url": server.URL + "/{name}", "ready_timeout": "4s"},
 		}
 	})
+	f.isReadyAtOnce = true
+	return f
 }
 
 // The points of a rollout are its stops and starts.
