@@ -11,9 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/types"
-
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -161,7 +158,7 @@ func plannedParams(rows []settings.Setting, plan settings.Document) (_ url.Value
 	for _, row := range rows {
 		switch value := plan.Values[row.Name]; {
 		case row.Name == "comment", row.Name == "type":
-		case hasUnknown(value):
+		case !settings.IsFullyKnown(value):
 			return nil, false
 		case settings.IsNull(value):
 			params.Set("delete", params.Get("delete")+","+row.Key)
@@ -243,7 +240,3 @@ func awaitManager(ctx context.Context, client *proxmox.Client) error {
 }
 
 // hasUnknown reports whether a value, or an element of a set or map, is unknown.
-func hasUnknown(value attr.Value) bool {
-	set, _ := value.(types.Set)
-	return value.IsUnknown() || slices.ContainsFunc(slices.AppendSeq(set.Elements(), maps.Values(settings.Entries(value))), attr.Value.IsUnknown)
-}
