@@ -43,7 +43,7 @@ var arrows = map[string][]string{
 	"chaos":        {"acctest", "pvelab"},
 	"history":      {},
 	"functions":    {},
-	"provider":     {"keycheck", "mapping", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
+	"provider":     {"keycheck", "mapping", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "rolling", "lifecycle", "fencing", "privileges", "proxmox"},
 	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
 	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"actions":      {"fenceconfig", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},

@@ -40,6 +40,7 @@ func (r *run) judge() {
 	}
 	r.checkTurns()
 	r.checkHooks()
+	r.checkReadyURL()
 	r.checkGuests()
 	r.checkSeeds()
 	r.findAbandonedSeeds()

@@ -11,11 +11,14 @@ import (
 // The hooks of a member, by their first argument.
 const drain, uncordon = "drain", "uncordon"
 
-// withTurnOptions adds a ready_timeout and hooks to some members' rolling_update. They follow from the
-// history's length, which is random, so that a seed's other steps do not depend on them.
+// withTurnOptions adds a ready_timeout, a ready_url and hooks to some members' rolling_update. They follow
+// from the history's length, which is random, so that a seed's other steps do not depend on them.
 func withTurnOptions(e *editor, block object) object {
 	if e.length%2 == 0 {
 		block["ready_timeout"] = "3m"
+	}
+	if e.length%3 == 1 {
+		block["ready_url"] = readyURL
 	}
 	if e.isVM() && e.length > 5 {
 		block["before_command"], block["after_command"] = []any{"echo", drain, "{name}"}, []any{"echo", uncordon, "{name}"}

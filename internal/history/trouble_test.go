@@ -63,6 +63,8 @@ type network struct {
 	migrated map[int]bool
 	// commands counts the guest commands that were sent, by resource.
 	commands map[string]int
+	// passed has the requests of ready_url that succeeded.
+	passed []passedCheck
 	// lockTimedOut is known once the apply has ended.
 	lockTimedOut bool
 }
@@ -129,6 +131,9 @@ func (n *network) cutShort(address string) {
 func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	if n.isKilled() {
 		return nil, context.Canceled
+	}
+	if req.URL.Host == serviceHost {
+		return n.serve(req), nil
 	}
 	if req.Method == http.MethodGet {
 		return n.transport.RoundTrip(req)

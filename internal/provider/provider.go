@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
@@ -132,6 +133,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 		return
 	}
 	data.Client, data.Facts = client, client.Facts
+	runfacts.Of[rolling.Run](data.Facts).Transport = p.transport
 	data.VMIDRange = options.VMIDRange
 	data.Defaults = settings.defaults()
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)

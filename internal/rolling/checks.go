@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -28,6 +29,9 @@ type Checks struct {
 	URL, CA string
 	// ClientCertificate and ClientKey, in PEM, are presented to the URL.
 	ClientCertificate, ClientKey string
+
+	// transport is [Run.Transport].
+	transport http.RoundTripper
 }
 
 // Digest identifies the checks of a kind of guest. It is "" if there are none. Members with the

@@ -12,6 +12,7 @@ package rolling
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -35,6 +36,9 @@ type Policy struct {
 
 // Run contains the groups of one apply. The zero value is ready to use.
 type Run struct {
+	// Transport carries the requests of ready_url. It is nil for the network.
+	Transport http.RoundTripper
+
 	mu     sync.Mutex
 	groups map[string]*group
 }
@@ -87,6 +91,7 @@ type group struct {
 // context, and log receives who waits for whom, and for which check.
 func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, deadline *Deadline, log func(string)) *Member {
 	g := r.groupNamed(policy.Group)
+	policy.Checks.transport = r.Transport
 	m := &Member{
 		Policy: policy, client: client, group: g, guest: guest, deadline: deadline, log: log,
 		name: proxmox.NameGuest(guest.GuestKind(), guest.VMID, policy.Name, ""), watch: nodeWatch{down: make(chan struct{})},

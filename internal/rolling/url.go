@@ -53,6 +53,9 @@ func (c Checks) get(ctx context.Context, pve *proxmox.Client, config *guestconfi
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+	if c.transport != nil {
+		client.Transport = c.transport
+	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, values.InURL(c.URL), nil)
 	if err != nil {
 		return notReady("ready_url is not a valid URL")
