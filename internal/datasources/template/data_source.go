@@ -28,6 +28,8 @@ func NewDataSource() datasource.DataSource {
 // Read finds the template.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	w := request(ctx, req, &resp.Diagnostics)
+	var allowMissing types.Bool
+	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("allow_missing"), &allowMissing)...)
 	client := d.Client(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -37,7 +39,13 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 
 	config, err := find(ctx, client, w)
 	var notFound *notFoundError
-	if errors.As(err, &notFound) {
+	if errors.As(err, &notFound) && allowMissing.ValueBool() && !notFound.ambiguous {
+		resp.Diagnostics.AddWarning(fmt.Sprintf("Cannot find %s", w), notFound.Error()+" VMs that exist do not need it, but none can be created from it.")
+		resp.State.Raw = req.Config.Raw
+		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("vmid"), int64(0))...)
+		return
+	}
+	if notFound != nil {
 		resp.Diagnostics.AddError(fmt.Sprintf("Cannot find %s", w), notFound.Error())
 		return
 	}
@@ -46,6 +54,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		return
 	}
 	state := fromConfig(config, storages(ctx, client, config.Node, &resp.Diagnostics))
+	state.AllowMissing = allowMissing.ValueBoolPointer()
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("with_tags"), &state.WithTags)...)
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("most_recent"), &state.MostRecent)...)
 	if resp.Diagnostics.HasError() {

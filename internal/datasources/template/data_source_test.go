@@ -138,3 +138,17 @@ func read(t *testing.T, lab *protocol.Lab, config protocol.Object) protocol.Obje
 	}
 	return state
 }
+
+func TestMissingTemplateMayBeAllowed(t *testing.T) {
+	t.Parallel()
+
+	lab := newLab(t, "full")
+	for vmid := 9100; vmid < 9102; vmid++ {
+		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", vmid, byhand.Params{"name": "twin", "template": 1}))
+	}
+	state, diagnostics := lab.ReadDataSource(t, "proxmox_template", protocol.Object{"name": "gone", "allow_missing": true})
+	diagnostics.Warnings().WantContains(t, `Cannot find template "gone"`)
+	state.Want(t, protocol.Object{"vmid": float64(0), "name": "gone", "node": nil})
+	read(t, lab, protocol.Object{"name": "debian-13", "allow_missing": true}).Want(t, protocol.Object{"vmid": float64(9000), "allow_missing": true})
+	lab.WantDataSourceError(t, "proxmox_template", protocol.Object{"name": "twin", "allow_missing": true}, "2 templates")
+}

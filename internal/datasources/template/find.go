@@ -58,7 +58,11 @@ func (w criteria) tagged(list string) bool {
 }
 
 // notFoundError explains why no single template was found.
-type notFoundError struct{ why string }
+type notFoundError struct {
+	why string
+	// ambiguous is set if several were found.
+	ambiguous bool
+}
 
 func (e *notFoundError) Error() string { return e.why }
 
@@ -95,10 +99,10 @@ func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig
 	case len(templates) == 1, len(templates) > 1 && w.mostRecent:
 		return slices.MaxFunc(templates, byAge), nil
 	case len(templates) > 1:
-		return nil, &notFoundError{fmt.Sprintf("%d templates match: %s. Select one by vmid, or by node if they are on different nodes. To use the newest, set most_recent = true.",
+		return nil, &notFoundError{ambiguous: true, why: fmt.Sprintf("%d templates match: %s. Select one by vmid, or by node if they are on different nodes. To use the newest, set most_recent = true.",
 			len(templates), listed(templates))}
 	case len(candidates) > 0:
-		return nil, &notFoundError{listed(candidates) + " is not a template. `qm template` converts a VM to a template; that cannot be undone."}
+		return nil, &notFoundError{why: listed(candidates) + " is not a template. `qm template` converts a VM to a template; that cannot be undone."}
 	default:
 		return nil, w.explainNotFound(ctx, client)
 	}
@@ -113,10 +117,10 @@ func byAge(a, b *guestconfig.Config) int {
 // check rejects a guest that has the requested VMID but is a container or on another node.
 func (w criteria) check(guest proxmox.Resource) error {
 	if guest.Type != string(guestconfig.KindVM) {
-		return &notFoundError{fmt.Sprintf("%d is a container, not a VM.", guest.VMID)}
+		return &notFoundError{why: fmt.Sprintf("%d is a container, not a VM.", guest.VMID)}
 	}
 	if w.node != "" && guest.Node != w.node {
-		return &notFoundError{fmt.Sprintf("VM %d is on node %q.", guest.VMID, guest.Node)}
+		return &notFoundError{why: fmt.Sprintf("VM %d is on node %q.", guest.VMID, guest.Node)}
 	}
 	return nil
 }
@@ -125,16 +129,16 @@ func (w criteria) check(guest proxmox.Resource) error {
 // may not see, which lists silently omit.
 func (w criteria) explainNotFound(ctx context.Context, client *proxmox.Client) error {
 	if w.vmid == 0 {
-		return &notFoundError{fmt.Sprintf("The API token sees no %s. Lists show only guests on which the token has VM.Audit.", w)}
+		return &notFoundError{why: fmt.Sprintf("The API token sees no %s. Lists show only guests on which the token has VM.Audit.", w)}
 	}
 	free, err := client.Cluster.VMIDFree(ctx, w.vmid)
 	if err != nil {
 		return fmt.Errorf("cannot check whether the VMID is in use: %w", err)
 	}
 	if free {
-		return &notFoundError{fmt.Sprintf("No guest in the cluster has the id %d.", w.vmid)}
+		return &notFoundError{why: fmt.Sprintf("No guest in the cluster has the id %d.", w.vmid)}
 	}
-	return &notFoundError{fmt.Sprintf("A guest with the id %d exists, but the API token cannot see it. "+
+	return &notFoundError{why: fmt.Sprintf("A guest with the id %d exists, but the API token cannot see it. "+
 		"The token needs VM.Audit (and for clones VM.Clone) on /vms/%d or on the guest's pool.", w.vmid, w.vmid)}
 }
 

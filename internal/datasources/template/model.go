@@ -11,17 +11,18 @@ import (
 
 // model describes a template. Unknown values are nil.
 type model struct {
-	VMID       int64                   `tfsdk:"vmid"`
-	Name       string                  `tfsdk:"name"`
-	Node       string                  `tfsdk:"node"`
-	Tags       []string                `tfsdk:"tags"`
-	WithTags   []string                `tfsdk:"with_tags"`
-	MostRecent *bool                   `tfsdk:"most_recent"`
-	BootDisk   *string                 `tfsdk:"boot_disk"`
-	Disks      map[string]diskModel    `tfsdk:"disks"`
-	Network    map[string]networkModel `tfsdk:"network"`
-	CloudInit  bool                    `tfsdk:"cloud_init"`
-	Shared     *bool                   `tfsdk:"shared"`
+	VMID         int64                   `tfsdk:"vmid"`
+	Name         string                  `tfsdk:"name"`
+	Node         string                  `tfsdk:"node"`
+	Tags         []string                `tfsdk:"tags"`
+	WithTags     []string                `tfsdk:"with_tags"`
+	MostRecent   *bool                   `tfsdk:"most_recent"`
+	AllowMissing *bool                   `tfsdk:"allow_missing"`
+	BootDisk     *string                 `tfsdk:"boot_disk"`
+	Disks        map[string]diskModel    `tfsdk:"disks"`
+	Network      map[string]networkModel `tfsdk:"network"`
+	CloudInit    bool                    `tfsdk:"cloud_init"`
+	Shared       *bool                   `tfsdk:"shared"`
 }
 
 type diskModel struct {

@@ -18,14 +18,14 @@ import (
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Finds a VM template by VMID, name or tags.\n\nIt fails if none matches, if several match and `most_recent` is not set, or if the match is not a template.",
+		MarkdownDescription: "Finds a VM template by VMID, name or tags.\n\nIt fails if no template matches and `allow_missing` is not set, or if several match and `most_recent` is not set.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
 				Optional: true, Computed: true,
 				Validators: []validator.Int64{
 					validators.VMID(),
 					int64validator.AtLeastOneOf(path.MatchRoot("vmid"), path.MatchRoot("name"), path.MatchRoot("with_tags")),
-					int64validator.ConflictsWith(path.MatchRoot("name"), path.MatchRoot("with_tags"), path.MatchRoot("most_recent")),
+					int64validator.ConflictsWith(path.MatchRoot("name"), path.MatchRoot("with_tags"), path.MatchRoot("most_recent"), path.MatchRoot("allow_missing")),
 				},
 				MarkdownDescription: "The template's VMID. Required unless `name` or `with_tags` is set, and conflicts with both.",
 			},
@@ -43,6 +43,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			},
 			"most_recent": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "Whether to use the newest template if several match, instead of failing.",
+			},
+			"allow_missing": schema.BoolAttribute{
+				Optional: true, MarkdownDescription: "Whether to warn instead of failing if no template matches `name` and `with_tags`. `vmid` is then 0, and the other results are null. " +
+					"With that `template`, a `proxmox_vm` that exists stays as it is, and the plan of a new one fails.",
 			},
 			"tags": computed.StringSet("The template's tags."),
 			"boot_disk": computed.String("The slot of the template's boot disk, such as `scsi0`. Use it to grow that disk in a " +

@@ -150,6 +150,10 @@ var errNoGuest = errors.New("there is no guest")
 
 // readTemplate finds and reads a template by its VMID.
 func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guestconfig.Config, error) {
+	if vmid == 0 {
+		return nil, errors.New("0 stands for a template that was not found, and serves only VMs that exist: " +
+			"create the template that the data source proxmox_template looks for, or choose another one")
+	}
 	guest, listed, err := client.View.Guest(ctx, vmid)
 	switch {
 	case err != nil:

@@ -177,14 +177,14 @@ func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) b
 }
 
 // planTemplate plans the template, which matters only at creation. Null means no template, and 0
-// the unknown template of an imported guest.
+// an unknown one, which is never a change from another.
 func (d *vmDraft) planTemplate(ctx context.Context) {
 	config, state := d.Config.Values["template"], d.State.Values["template"]
 	forces := knowsTemplate(d.State) && !d.inPlace()
 	switch {
 	case d.Creates():
 		d.Plan.Values["template"] = config
-	case settings.IsNull(config):
+	case settings.IsNull(config), hasUnknownSource(d.Config) && isClone(d.State):
 	case forces && d.FollowsTemplate(ctx, "template"):
 		d.Plan.Values["template"] = config
 		d.Replaces.Append(settings.At("template"))
@@ -200,8 +200,12 @@ func (d *vmDraft) planTemplate(ctx context.Context) {
 // knowsTemplate reports whether a state records what the VM was created from, and that it was not a
 // backup. A template that is configured together with a backup was never used.
 func knowsTemplate(state settings.Document) bool {
-	isImported := isClone(state) && state.Integer("template") == 0
-	return !guests.IsRestored(state) && !isImported
+	return !guests.IsRestored(state) && !hasUnknownSource(state)
+}
+
+// hasUnknownSource reports whether template is 0: the VM was imported, or its template was not found.
+func hasUnknownSource(d settings.Document) bool {
+	return settings.IsKnown(d.Values["template"]) && d.Integer("template") == 0
 }
 
 // planBootOrder marks a boot order that came from an import as unknown when drives change: PVE

@@ -107,7 +107,7 @@ func (r *reinstallDecision) decide(config, plan, state settings.Document) {
 		r.wanted = r.saved.From != "" && r.saved.From == sourceDigest(plan) && !r.hasSwapped(plan)
 		return
 	}
-	if knowsTemplate(state) {
+	if knowsTemplate(state) && !hasUnknownSource(config) {
 		r.compare(config.Values["template"], state.Values["template"])
 	}
 	if had := triggerOf(state); had != nil {

@@ -1,0 +1,35 @@
+package moves_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// TestTemplateThatIsGoneServesVMsThatExist covers the VMID 0 of a template that was not found.
+func TestTemplateThatIsGoneServesVMsThatExist(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{"name": "web", "scsi0": "local-lvm:1", "net0": "virtio=" + macOf(100) + ",bridge=vmbr0"}))
+	lab.Restart(t)
+	r, _ := lab.Move(t, bpg+"vm", "proxmox_vm", bpgVM)
+	for _, config := range []object{
+		{"name": "web", "template": 0},
+		{"name": "web", "template": 9000},
+		{"name": "renamed", "template": 0},
+		{"name": "renamed", "template": 9000, "reinstall": object{}},
+	} {
+		step := protocol.Step{Config: config}
+		wantNoErrors(t, r.Run(t, step).Diagnostics())
+		r.WantSettled(t, step)
+		config["template"] = 0
+		r.WantEmpty(t, config)
+	}
+	config, err := lab.Hand.Config(t.Context(), 100)
+	if err != nil || config["net0"] != "virtio="+macOf(100)+",bridge=vmbr0" || config["name"] != "renamed" {
+		t.Errorf("the VM is now %v, %v", config, err)
+	}
+	_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, object{"name": "new", "template": 0})
+	diagnostics.Errors().Single(t, "a template that was not found")
+}
