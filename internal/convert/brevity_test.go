@@ -22,6 +22,13 @@ func TestShortForms(t *testing.T) {
 		"empty fallback of an optional text": {
 			"string", `pool = var.x == null ? "" : var.x`, "pool", `provider::proxmox::nullif(var.x, "")`, map[string]string{"null": "null", `""`: "null", `"a"`: `"a"`},
 		},
+		"test for an empty text": {
+			"string", `tags = var.x != "" ? var.x : null`, "tags", `provider::proxmox::split_list(var.x)`, map[string]string{"null": "null", `""`: "null", `"a"`: `["a"]`},
+		},
+		"false by default": {"bool", `clone_id = 9000; onboot = var.x`, "on_boot", `var.x == true`, map[string]string{"null": "false", "false": "false", "true": "true"}},
+		"no VLAN": {"number", `clone_id = 9000; network { tag = var.x }`, "network", `{ net0 = { vlan = max(coalesce(var.x, 0), 0) } }`, map[string]string{
+			"null": "{ net0 = { vlan = 0 } }", "-1": "{ net0 = { vlan = 0 } }", "7": "{ net0 = { vlan = 7 } }",
+		}},
 		"other fallback": {
 			"string", `pool = var.x == null ? "b" : var.x`, "pool", `provider::proxmox::nullif(var.x == null ? "b" : var.x, "")`, map[string]string{"null": `"b"`},
 		},
@@ -80,4 +87,16 @@ func TestPassedThroughDiskArgumentsShareAPrecondition(t *testing.T) {
 	}
 	got = run(t, tree{"main.tf": vm + "variable \"x\" { default = [{ volume = \"/dev/sdb\" }] }\n"}, options(""))
 	expect(t, got.report, "to do: disk.volume: use", "!to do: disk.file")
+}
+
+func TestOnlyConfiguredKindsOfDisksAreIgnored(t *testing.T) {
+	t.Parallel()
+	for blocks, want := range map[string]string{
+		`disk { type = "scsi" }`: "[disks]",
+		`disk { slot = "scsi0" }; disk {; slot = "ide2"; type = "cdrom"; }`: "[disks, cdrom]",
+		`disk {; slot = "ide2"; type = var.x; }`:                            "[disks, cdrom, cloud_init.drive_slot, cloud_init.drive_storage]",
+	} {
+		got := run(t, tree{"main.tf": block("proxmox_vm_qemu", "a", blocks+"; lifecycle { ignore_changes = [disk] }")}, options(""))
+		expect(t, got.files["main.tf"], "ignore_changes = "+want)
+	}
 }

@@ -97,6 +97,7 @@ func (g *ignoring) walk(rows []mapping.Row, content *body, path []step, prefix s
 		case row.Shape == mapping.Argument:
 			g.widened = g.widened || len(path) > 1
 			g.add(row, to)
+		case len(path) == 1 && g.hasOnlyOtherKinds(row, content):
 		case row.Shape == mapping.Single && len(rest) > 0:
 			g.walk(row.Rows, block.content, rest, to)
 		case row.Shape == mapping.Single && row.When != nil && len(path) > 1: // One of several blocks, which is not this kind.
@@ -109,6 +110,21 @@ func (g *ignoring) walk(rows []mapping.Row, content *body, path []step, prefix s
 			g.device(row, block, index, rest, to)
 		}
 	}
+}
+
+// hasOnlyOtherKinds reports whether there are blocks of a row's name, and none is of the row's kind.
+func (g *ignoring) hasOnlyOtherKinds(row mapping.Row, content *body) bool {
+	t, found := g.translation, false
+	for _, each := range content.items {
+		if each.name != row.From || row.When == nil {
+			continue
+		}
+		t.body, found = each.content, true
+		if t.body == nil || row.When(t) != expr.False {
+			return false
+		}
+	}
+	return found
 }
 
 // device collects the targets of a path within one of several blocks.

@@ -34,6 +34,7 @@ var terraform = func() map[string]function.Function {
 	all["length"] = withElements(func(all []cty.Value) cty.Value { return cty.NumberIntVal(int64(len(all))) })
 	all["anytrue"] = withElements(func(all []cty.Value) cty.Value { return cty.BoolVal(slices.ContainsFunc(all, cty.Value.True)) })
 	all["alltrue"] = withElements(func(all []cty.Value) cty.Value { return cty.BoolVal(!slices.ContainsFunc(all, cty.Value.False)) })
+	all["max"] = stdlib.MaxFunc
 	all["coalesce"] = function.New(&function.Spec{
 		VarParam: stdlib.CoalesceFunc.VarParam(),
 		Type:     function.StaticReturnType(cty.DynamicPseudoType),

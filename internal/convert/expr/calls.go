@@ -31,9 +31,9 @@ func (e Expr) withoutEmptyFallback() Expr {
 	condition, then, otherwise, ok := e.Branches()
 	isUnset := func(branch Expr) bool { return branch == `""` || branch == Null }
 	switch {
-	case ok && isUnset(otherwise) && condition == then.Operand()+" != null":
+	case ok && isUnset(otherwise) && (condition == then.Operand()+" != null" || condition == then.Operand()+` != ""`):
 		return then
-	case ok && isUnset(then) && condition == otherwise.Operand()+" == null":
+	case ok && isUnset(then) && (condition == otherwise.Operand()+" == null" || condition == otherwise.Operand()+` == ""`):
 		return otherwise
 	}
 	return e

@@ -180,6 +180,9 @@ func (facts Facts) isOneOf(e Expr, values []cty.Value) Expr {
 	if coversNull && !constant && !facts.WithoutFunctions && (!exact || len(values) > 1 && !isReference) {
 		return facts.nullIf(e, values) + " == null"
 	}
+	if facts.Type(e.Parse()) == cty.Bool && len(values) == 2 && values[0].IsNull() && values[1].RawEquals(cty.False) {
+		return e.Operand() + " != true"
+	}
 	test := False
 	for _, value := range values {
 		test = Or(test, facts.equals(e, value))
@@ -226,9 +229,16 @@ func (facts Facts) orElse(e Expr, values []cty.Value, fallback Expr) Expr {
 			return short
 		}
 	}
+	if fallback == False && facts.Type(e.Parse()) == cty.Bool && len(values) == 1 && coversNull {
+		return facts.equals(e, cty.True)
+	}
 	if text, constant := fallback.Text(); constant && text != "" && coversNull {
 		// coalesce skips "" too, and the fallback need not replace itself.
 		rest := slices.DeleteFunc(slices.Clone(values), func(v cty.Value) bool { return Same(v, cty.StringVal("")) || Same(v, cty.StringVal(text)) })
+		if fallback == "0" && facts.nullIf(e, rest) == Call(Provider+"nullif", e, "-1") { // No other negative number is valid.
+			others := slices.DeleteFunc(slices.Clone(values), func(v cty.Value) bool { return Same(v, cty.NumberIntVal(-1)) })
+			return Call("max", facts.orElse(e, others, fallback), fallback)
+		}
 		return Call("coalesce", facts.nullIf(e, rest), fallback)
 	}
 	return If(isUnset, fallback, e)

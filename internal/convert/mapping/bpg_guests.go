@@ -85,7 +85,7 @@ var bpgVM = Type{
 
 // notTemplate is only reached for a guest that is not known to be a template.
 var notTemplate = Row{From: "template", Doc: "`true` makes bpg's VM a `proxmox_template`; any other template stays with the old provider", Func: func(s Source) expr.Expr {
-	s.Require(`$ != true`, "a template is a different resource here: write a proxmox_template, or as_template")
+	s.Require(`$ != true`, "write a proxmox_template, or as_template")
 	return ""
 }}
 
