@@ -86,6 +86,9 @@ func TestAccSwitchingGuide(t *testing.T) {
 				return
 			}
 
+			// Without the template that Telmate cloned by name, the plan stays empty and a second switch works.
+			acctest.Must(t, target.Hand.Configure(t.Context(), 9000, byhand.Params{"name": "retired"}))
+			acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan"), "No changes", `Cannot find template "debian-13"`)
 			follow(t, workspace, scripts[1][1])
 			acctest.OutputContains(t, follow(t, workspace, scripts[0][1]), " 0 added", " 0 destroyed")
 		})

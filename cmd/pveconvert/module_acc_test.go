@@ -45,17 +45,9 @@ output "vm" { value = proxmox_virtual_environment_vm.v }
 func TestAccConvertedModuleServesLaterCallers(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "the module names the lab's node and storages")
-	workspace, old := target.Workspace(t), t.TempDir()
+	workspace := target.Workspace(t)
 	call := func(arguments string) string { return "module \"m\" {\n source = \"./m\"\n" + arguments + "\n}\n" }
-	acctest.Must(t, os.Mkdir(filepath.Join(old, "m"), 0o700))
-	acctest.Must(t, os.WriteFile(filepath.Join(old, "m", "main.tf"), []byte(moduleOfVariables), 0o600))
-	acctest.Must(t, os.WriteFile(filepath.Join(old, "main.tf"), []byte(call(`address = "10.0.0.5/24"`)), 0o600))
-	var out bytes.Buffer
-	if run(t.Context(), []string{"-write", old}, nil, &out, &out); strings.Count(out.String(), ": to do: ") != 1 || !strings.Contains(out.String(), "vmid_range") {
-		t.Fatalf("more than vmid_range is left to do:\n%s", &out)
-	}
-	acctest.Must(t, os.Remove(filepath.Join(old, "m", convert.HandoverFile)))
-	acctest.Must(t, os.CopyFS(filepath.Join(workspace.Dir(), "m"), os.DirFS(filepath.Join(old, "m"))))
+	convertInto(t, workspace.Dir(), call(`address = "10.0.0.5/24"`), moduleOfVariables)
 
 	const result = `output "is" { value = "${length(module.m.vm.network)} ${module.m.vm.seed.interfaces.net0.ipv4.method} ${module.m.vm.seed.slot}" }`
 	acctest.Must(t, workspace.Write(target.Provider()+call("address = \"dhcp\"\nwith_nic = false\npool = \"\"")+result))
@@ -66,4 +58,75 @@ func TestAccConvertedModuleServesLaterCallers(t *testing.T) {
 	if output, err := workspace.Run(t.Context(), "plan"); err == nil || !strings.Contains(output, "template is not supported") {
 		t.Errorf("the plan of a template ends with %v:\n%s", err, output)
 	}
+}
+
+const (
+	callerWithSnippet = `resource "proxmox_virtual_environment_file" "user_data" {
+  content_type = "snippets"
+  datastore_id = "local"
+  source_raw { data = sensitive("#cloud-config\n") }
+}
+
+locals {
+  vms = { a = { id = proxmox_virtual_environment_file.user_data.id }, b = { id = null } }
+}
+
+module "m" {
+  source     = "./m"
+  for_each   = local.vms
+  name       = each.key
+  id         = each.value.id
+  depends_on = [proxmox_virtual_environment_file.user_data]
+}
+`
+	moduleWithID = `variable "name" {}
+variable "id" { type = string }
+
+resource "proxmox_virtual_environment_vm" "v" {
+  node_name = "pve1"
+  name      = var.name
+  started   = false
+  initialization {
+    user_data_file_id = var.id
+    user_account { username = "ann" }
+  }
+}
+
+output "vm" { value = proxmox_virtual_environment_vm.v }
+`
+)
+
+// TestAccSnippetReachesTheSeedOfAModule applies a module that took a snippet's id, and now takes its text.
+func TestAccSnippetReachesTheSeedOfAModule(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "the module names the lab's node and storages")
+	workspace := target.Workspace(t)
+	root := target.Provider() + convertInto(t, workspace.Dir(), callerWithSnippet, moduleWithID)
+	const result = `output "is" { value = nonsensitive("${module.m["b"].vm.seed.user} ${trimspace(module.m["a"].vm.seed.user_data)}") }`
+	acctest.Must(t, workspace.Write(root+result))
+	acctest.MustRun(t, workspace, "get")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), `"ann #cloud-config"`)
+
+	acctest.Must(t, workspace.Write(strings.Replace(root, "id = null", `id = "local:snippets/b.yaml"`, 1)))
+	if output, err := workspace.Run(t.Context(), "plan"); err == nil || !strings.Contains(output, "pass the text") {
+		t.Errorf("the plan with an id ends with %v:\n%s", err, output)
+	}
+}
+
+// convertInto converts a root module and its module m, copies m into dir, and returns the root's text.
+func convertInto(t *testing.T, dir, root, module string) string {
+	t.Helper()
+	old := t.TempDir()
+	acctest.Must(t, os.Mkdir(filepath.Join(old, "m"), 0o700))
+	acctest.Must(t, os.WriteFile(filepath.Join(old, "m", "main.tf"), []byte(module), 0o600))
+	acctest.Must(t, os.WriteFile(filepath.Join(old, "main.tf"), []byte(root), 0o600))
+	var out bytes.Buffer
+	if run(t.Context(), []string{"-write", old}, nil, &out, &out); strings.Count(out.String(), ": to do: ") != 1 || !strings.Contains(out.String(), "vmid_range") {
+		t.Fatalf("more than vmid_range is left to do:\n%s", &out)
+	}
+	acctest.Must(t, os.Remove(filepath.Join(old, "m", convert.HandoverFile)))
+	acctest.Must(t, os.CopyFS(filepath.Join(dir, "m"), os.DirFS(filepath.Join(old, "m"))))
+	text, err := os.ReadFile(filepath.Join(old, "main.tf"))
+	acctest.Must(t, err)
+	return string(text)
 }

@@ -156,8 +156,8 @@ func (t translation) subject() (hcl.Range, string) {
 	return t.own.at, t.path + t.own.name
 }
 
-// Template implements [mapping.Source]. The data source is repeated like the guest, and not read if
-// the name is not set.
+// Template implements [mapping.Source]. The data source is repeated like the guest if the name may
+// depend on that, and not read if the name is not set.
 func (t translation) Template(name expr.Expr) expr.Expr {
 	res := t.owner
 	needed := t.Fill(`!($1 == null || $1 == "")`, name)
@@ -165,6 +165,7 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 		return ""
 	}
 	seenUnset := t.facts().Chance(name.Parse(), expr.Nothing) == expr.Seen || t.facts().Chance(name.Parse(), cty.StringVal("")) == expr.Seen
+	isShared := needed == expr.True && !usesInstance(t.own.value) && cannotFail(t.own.value)
 	if res.repeats() && !seenUnset {
 		needed = expr.True
 	}
@@ -175,6 +176,7 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 	kind, repeat := repetitionOf(res.block.Body)
 	head, vmid := "", address+".vmid"
 	switch perInstance := usesInstance(t.own.value); {
+	case isShared:
 	case kind == "for_each" && perInstance || kind == "for_each" && needed == expr.True:
 		head, vmid = "for_each = "+string(t.rewrite(repeat.Expr, true))+"\n", address+"[each.key].vmid"
 	case kind == "count" && perInstance || kind == "count" && needed == expr.True:
@@ -183,12 +185,10 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 		head, vmid, needed = "count = "+string(expr.If(needed, "1", "0"))+"\n", "one("+address+"[*].vmid)", expr.True
 	}
 	t.Note("a template that is rebuilt under another VMID now replaces the VM, unless template is in ignore_changes")
-	t.Note("every plan now needs the template: before you rename or delete it, remove template and its data source, which leaves existing VMs unchanged")
 	if needed != expr.True {
 		t.Manual("the data source proxmox_template fails for an instance without a template: limit it to the clones")
 	}
-	const comment = "# Every plan needs this template. VMs that exist do not: to retire it, remove this block and their template.\n"
-	t.siblings = append(t.siblings, comment+`data "proxmox_template" "`+res.templateName+"\" {\n"+res.providerLine()+head+"name = "+string(name)+"\n}")
+	t.siblings = append(t.siblings, `data "proxmox_template" "`+res.templateName+"\" {\n"+res.providerLine()+head+"name = "+string(name)+"\nallow_missing = true\n}")
 	return vmid
 }
 

@@ -236,6 +236,7 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 		t.slot = result.key
 	}
 	t.apply(row.Rows, result.tree)
+	t.guardLeftovers()
 	if row.To == "seed" {
 		t.finishSeed(result.tree)
 	}

@@ -186,7 +186,6 @@ func (m *module) classify() error {
 			res.stays = res.asTemplate()
 		}
 	}
-	m.findSnippets()
 	m.findDiskImages()
 	return nil
 }

@@ -84,14 +84,15 @@ func Convert(dir string, options Options) (*Result, error) {
 			return nil, err
 		}
 	}
+	c.findSnippets()
 	c.groupParts()
 	r := &run{config: c, again: true, used: map[useKey]use{}}
 	for r.again {
 		r.again, r.findings = false, slices.Clone(c.skipped)
 		for _, m := range c.modules {
 			m.reset()
-			m.settleSeeds()
 		}
+		c.settleSeeds()
 		for _, m := range c.modules {
 			r.convertModule(m)
 		}

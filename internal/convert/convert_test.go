@@ -185,6 +185,6 @@ provider "proxmox" { pm_api_url = "a" }
 provider "ve" { endpoint = "b" }
 ` + block("proxmox_vm_qemu", "a", `ciuser = "ann"; clone = "debian"`) + block("@pool", "a", "provider = ve")}, options(""))
 	expect(t, got.files["main.tf"], `telmate = { source = "example/proxmox", version = "~> 2.9" }`, `ve = { source`, `endpoint = "a"`, `!endpoint = "b"`,
-		"!provider = ", "!upgrade", `data "proxmox_template" "a" { name = "debian" }`)
+		"!provider = ", "!upgrade", `data "proxmox_template" "a" { name = "debian" allow_missing = true }`)
 	expect(t, got.report, "use the other one's connection")
 }

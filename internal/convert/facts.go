@@ -15,6 +15,7 @@ type knowledge struct {
 	constants *hcl.EvalContext
 	origins   map[string][]expr.Origin
 	handovers map[string]*hclsyntax.Block
+	cargoes   map[string]*namedCargo
 	aliases   map[string]*referent
 }
 

@@ -205,6 +205,17 @@ func (m *module) blocks(yield func(*file, *hclsyntax.Block) bool) {
 	}
 }
 
+// allResources yields the resources of the old providers in all modules.
+func (c *config) allResources(yield func(*resource) bool) {
+	for _, m := range c.modules {
+		for _, res := range m.resources {
+			if !yield(res) {
+				return
+			}
+		}
+	}
+}
+
 func (m *module) isRoot() bool { return m == m.modules[0] }
 
 // reset forgets the output of a pass.

@@ -130,6 +130,8 @@ func (s scope) translate(res *resource) (*node, *shared) {
 	case res.typ.Principal != "":
 		t.extractACLs(res)
 	}
+	t.guardLeftovers()
+	t.settleLeftovers()
 	t.reportLeftovers()
 	return tree, t.shared
 }
@@ -154,7 +156,7 @@ func (s scope) convertResource(res *resource) string {
 	dependencies := s.dependencies(res, res)
 	for _, file := range res.snippets {
 		if res.hasSeed() { // A local cannot wait for anything.
-			dependencies = append(dependencies, s.run.scopeOf(s.module, file.file, file.block, s.report).dependencies(file, res)...)
+			dependencies = append(dependencies, s.run.scopeOf(file.module, file.file, file.block, s.report).dependencies(file, res)...)
 		}
 	}
 	for _, part := range res.parts {

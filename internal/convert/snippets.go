@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,35 +13,80 @@ import (
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
-// findSnippets decides which of bpg's snippets become seeds: those that only VMs of the module use,
-// as cloud-init data. A VM has either a seed or snippets, so all of its snippets must qualify.
-func (m *module) findSnippets() {
-	for _, res := range m.resources {
-		if !m.KeepSnippets && res.converts() && res.isSnippet() {
-			res.typ, res.stays = &mapping.SnippetText, res.whyNoText()
+// findSnippets decides which of bpg's snippets become seeds: those that only VMs use, as cloud-init
+// data. A VM has either a seed or snippets, so all of its snippets must qualify.
+func (c *config) findSnippets() {
+	unused := map[*resource]bool{}
+	for res := range c.allResources {
+		if !c.KeepSnippets && res.converts() && res.isSnippet() {
+			res.typ, res.stays, unused[res] = &mapping.SnippetText, res.whyNoText(), true
 		}
 	}
+	if len(unused) == 0 {
+		return
+	}
+	for _, m := range c.modules {
+		for _, block := range m.blocks {
+			m.followSnippets(block)
+		}
+	}
+	for vm := range c.allResources {
+		for _, file := range vm.snippets {
+			delete(unused, file)
+		}
+	}
+	for file := range unused {
+		file.staySnippet("no VM has it as cloud-init data")
+	}
+}
+
+// followSnippets leaves those snippets with bpg that a top-level block needs as files.
+func (m *module) followSnippets(block *hclsyntax.Block) {
+	top, name := flow{module: m}.repeating("each", block.Body), strings.Join(block.Labels, ".")
 	allowed := map[*hclsyntax.Attribute]bool{}
-	for _, vm := range m.resources {
-		if vm.typ != nil && vm.typ.From == mapping.Template.From && !vm.data {
-			vm.findSeedData(allowed)
+	if vm := m.byAddress[name]; vm != nil && vm.block == block && vm.typ != nil && vm.typ.From == mapping.Template.From {
+		vm.findSeedData(top, allowed)
+	}
+	top.visit(block.Body, "", func(in flow, _ string, attribute *hclsyntax.Attribute) {
+		isOutput := block.Type == "output" && attribute.Name == "value" && !m.isRoot()
+		isArgument := block.Type == "module" && m.calls[name] != nil && m.calls[name].child != nil
+		switch {
+		case allowed[attribute] || attribute.Name == "depends_on" || attribute.Name == "for_each":
+		case isOutput && m.isOutside():
+			in.of(attribute.Expr).stay(m.sharedWithOthers())
+		case isOutput || isArgument || block.Type == "locals":
+			in.of(attribute.Expr) // Its readers decide.
+		default:
+			in.consume(attribute.Expr)
+		}
+	})
+}
+
+// visit is [visitAttributes] with the iterators that are in scope.
+func (f flow) visit(body *hclsyntax.Body, name string, visit func(in flow, block string, attribute *hclsyntax.Attribute)) {
+	for _, attribute := range attributesOf(body) {
+		if attribute.Name != "iterator" || name == "" {
+			visit(f, name, attribute)
 		}
 	}
-	for _, block := range m.blocks {
-		visitAttributes(block.Body, "", func(_ string, attribute *hclsyntax.Attribute) {
-			if allowed[attribute] || attribute.Name == "depends_on" {
-				return
-			}
-			for _, file := range m.snippetsIn(attribute.Expr) {
-				file.staySnippet("it is not only the cloud-init data of VMs in this module")
-			}
-		})
-	}
-	for _, file := range m.resources {
-		if file.typ == &mapping.SnippetText && !slices.ContainsFunc(m.resources, func(vm *resource) bool { return slices.Contains(vm.snippets, file) }) {
-			file.staySnippet("no VM of this module has it as cloud-init data")
+	for _, block := range body.Blocks {
+		switch {
+		case block.Type == "dynamic" && len(block.Labels) == 1:
+			f.repeating(iteratorOf(block), block.Body).visit(block.Body, block.Labels[0], visit)
+		case block.Type == "content":
+			f.visit(block.Body, name, visit)
+		default:
+			f.visit(block.Body, block.Type, visit)
 		}
 	}
+}
+
+func usedAt(node hclsyntax.Expression) string {
+	return fmt.Sprintf("%s:%d uses it for more than the cloud-init data of a VM", node.Range().Filename, node.Range().Start.Line)
+}
+
+func (m *module) sharedWithOthers() string {
+	return "its id goes through " + m.dir + ", which other configurations may call with ids; a copy below the root module would be converted"
 }
 
 func (r *resource) isSnippet() bool {
@@ -102,16 +148,20 @@ func (r *resource) whyNoText() string {
 }
 
 // findSeedData records a VM's snippets, and adds the arguments that may refer to them to allowed.
-func (r *resource) findSeedData(allowed map[*hclsyntax.Attribute]bool) {
-	why, hasNetwork := "", false
-	visitAttributes(r.block.Body, "", func(block string, attribute *hclsyntax.Attribute) {
+func (r *resource) findSeedData(top flow, allowed map[*hclsyntax.Attribute]bool) {
+	why, hasNetwork, seen := "", false, map[*resource]bool{}
+	top.visit(r.block.Body, "", func(in flow, block string, attribute *hclsyntax.Attribute) {
 		if block != "initialization" || mapping.SeedData[attribute.Name] == "" {
 			return
 		}
-		allowed[attribute], r.snippets = true, append(r.snippets, r.module.snippetsIn(attribute.Expr)...)
-		hasNetwork = hasNetwork || attribute.Name == "network_data_file_id"
-		if !r.module.selectsSnippet(attribute.Expr) {
-			why = r.address() + " has other snippets too"
+		allowed[attribute], hasNetwork = true, hasNetwork || attribute.Name == "network_data_file_id"
+		for _, each := range in.of(attribute.Expr) {
+			if each.snippet == nil || len(each.path) > 0 {
+				why = r.address() + " has other snippets too"
+			}
+			if each.snippet != nil && !seen[each.snippet] {
+				r.snippets, seen[each.snippet] = append(r.snippets, each.snippet), true
+			}
 		}
 	})
 	r.allowTrigger(allowed)
@@ -119,8 +169,12 @@ func (r *resource) findSeedData(allowed map[*hclsyntax.Attribute]bool) {
 		why = r.address() + " is a template"
 	}
 	for _, file := range r.snippets {
-		if why == "" && r.storageOf(file) == nil {
-			why = "its storage depends on its instance"
+		switch {
+		case why != "":
+		case file.module != r.module && file.block.Body.Attributes["depends_on"] != nil:
+			why = "its depends_on cannot move to the module of " + r.address()
+		case r.storageOf(file) == nil && (file.constantStorage() == "" || file.constantStorage() != r.snippets[0].constantStorage()):
+			why = "the snippets of " + r.address() + " are not known to be on one storage"
 		}
 	}
 	for _, file := range r.snippets {
@@ -168,37 +222,39 @@ var ignoresInitialization = regexp.MustCompile(`ignore_changes\s*=\s*(all|\[(?s:
 // storageOf returns a snippet's storage, if it means the same in a VM's block, and otherwise nil.
 func (r *resource) storageOf(file *resource) hclsyntax.Expression {
 	storage := file.block.Body.Attributes["datastore_id"]
-	if storage == nil || usesInstance(storage.Expr) && file.repetitionText() != r.repetitionText() {
+	if storage == nil || file.module != r.module || usesInstance(storage.Expr) && file.repetitionText() != r.repetitionText() {
 		return nil
 	}
 	return storage.Expr
 }
 
-// selectsSnippet reports whether an expression's value is null or the id of a snippet, whose text
-// can take its place.
-func (m *module) selectsSnippet(node hclsyntax.Expression) bool {
-	node = expr.Unwrap(node)
-	switch n := node.(type) {
-	case *hclsyntax.LiteralValueExpr:
-		return n.Val.IsNull()
-	case *hclsyntax.ConditionalExpr:
-		return m.selectsSnippet(n.TrueResult) && m.selectsSnippet(n.FalseResult)
-	case *hclsyntax.FunctionCallExpr:
-		arguments := n.Args
-		if n.Name == "element" {
-			arguments = arguments[:min(len(arguments), 1)]
-		}
-		return slices.Contains([]string{"try", "one", "element"}, n.Name) && !slices.ContainsFunc(arguments, func(each hclsyntax.Expression) bool { return !m.selectsSnippet(each) })
+// constantStorage returns the one storage that the state, or else the configuration, has for a
+// snippet, or "".
+func (r *resource) constantStorage() expr.Expr {
+	var all []expr.Expr
+	for _, stored := range r.stored() {
+		all = append(all, stored.get("datastore_id"))
 	}
-	base, steps := flatten(node)
-	return rootOf(base) != "" && len(steps) > 1 && steps[len(steps)-1].name == "id" && len(m.snippetsIn(base)) == 1
+	if storage := r.block.Body.Attributes["datastore_id"]; len(all) == 0 && storage != nil {
+		for _, origin := range r.module.facts(r.block.Body).Of(storage.Expr) {
+			if origin.Value.IsWhollyKnown() {
+				all = append(all, expr.Literal(origin.Value))
+			} else if !origin.Input {
+				return ""
+			}
+		}
+	}
+	if all = slices.Compact(all); len(all) != 1 || all[0].IsNull() {
+		return ""
+	}
+	return all[0]
 }
 
 // settleSeeds gives each VM the mapping for what has become of its snippets, which stay or go together.
-func (m *module) settleSeeds() {
+func (c *config) settleSeeds() {
 	for changed := true; changed; {
 		changed = false
-		for _, vm := range m.resources {
+		for vm := range c.allResources {
 			if len(vm.snippets) == 0 {
 				continue
 			}
@@ -262,7 +318,13 @@ func (s scope) convertSnippet(res *resource) string {
 func (t translation) finishSeed(seed *node) {
 	res := t.owner
 	file := res.snippets[0]
-	seed.at(0, "storage").set(t.run.scopeOf(t.module, file.file, file.block, t.report).text(res.storageOf(file)), false)
+	if storage := res.storageOf(file); storage != nil {
+		seed.at(0, "storage").set(t.run.scopeOf(t.module, file.file, file.block, t.report).text(storage), false)
+	} else {
+		seed.at(0, "storage").set(file.constantStorage(), false)
+		t.Note("seed.storage is a constant: the storage that " + file.address() + " has today")
+	}
+	t.rejectFileIDs()
 	t.Note("new VMs get a seed, whose storage must allow the content type iso. As with bpg, a change of the text replaces the VM")
 	t.limitToInterfaces(seed)
 	// Proxmox VE ignores the settings whose file a snippet replaces, and a seed would not.
@@ -276,6 +338,24 @@ func (t translation) finishSeed(seed *node) {
 	}
 	if interfaces := seed.find("interfaces"); interfaces != nil && mayBeStatic.MatchString(string(interfaces.render())) {
 		t.addNodeDNS(seed)
+	}
+}
+
+// rejectFileIDs tells a module's later callers that what took a snippet's id now takes its text.
+func (t translation) rejectFileIDs() {
+	const advice = "pass the text of the snippet, not its id"
+	mayBeInput := func(origin expr.Origin) bool {
+		return origin.Input || !origin.Value.IsKnown() && origin.Excludes == nil
+	}
+	for _, each := range t.body.items {
+		if t.module.isRoot() || mapping.SeedData[each.name] == "" || each.value == nil {
+			continue
+		}
+		if text := t.text(each.value); slices.ContainsFunc(t.facts().Of(text.Parse()), mayBeInput) {
+			t.own = each
+			t.Note("the module's callers now " + advice + ", and a precondition rejects an id")
+			t.addPrecondition(t.Fill(`!can(regex("^\\S+:snippets/", $1))`, text), advice)
+		}
 	}
 }
 

@@ -100,11 +100,16 @@ func TestPasswordThatNeedsANewVersionIsReported(t *testing.T) {
 	expect(t, got.report, "data: a new value takes effect only if you also change data_wo_version")
 }
 
-func TestTemplateThatEveryPlanNeedsIsReported(t *testing.T) {
+func TestTemplateMayBeGone(t *testing.T) {
 	t.Parallel()
-	got := run(t, tree{"main.tf": block("proxmox_vm_qemu", "v", `clone = "debian-13"`)}, options(""))
-	expect(t, got.report, "before you rename or delete it, remove template and its data source")
-	expect(t, got.files["main.tf"], `remove this block and their template. data "proxmox_template" "v"`)
+	got := run(t, tree{"main.tf": block("proxmox_vm_qemu", "v", `count = 2; clone = "debian-13"`)}, options(""))
+	expect(t, got.files["main.tf"], `data "proxmox_template" "v" { name = "debian-13" allow_missing = true }`, "template = data.proxmox_template.v.vmid")
+}
+
+func TestDriveOfTheNode(t *testing.T) {
+	t.Parallel()
+	got := run(t, tree{"main.tf": block("@vm", "v", `vm_id = 120; cdrom { interface = "ide2" }`)}, options(""))
+	expect(t, got.report+got.files["main.tf"], `cdrom = { ide2 = { volume_id = "cdrom" } }`, "!to do")
 }
 
 func TestDiskFromAFileInISO(t *testing.T) {

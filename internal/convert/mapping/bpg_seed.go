@@ -12,12 +12,12 @@ var SeedData = map[string]string{
 	"user_data_file_id": "user_data", "vendor_data_file_id": "vendor_data", "meta_data_file_id": "meta_data", "network_data_file_id": "network_config",
 }
 
-// SnippetText maps bpg's file if it is cloud-init data for VMs of its module. It becomes a local
+// SnippetText maps bpg's file if it is cloud-init data for VMs. It becomes a local
 // with its text, and its id stands for that text.
 var SnippetText = Type{From: "file", To: "local", Role: Snippet, Reads: []Read{read("id", `$`)}}
 
 var bpgSeed = block("initialization", "seed",
-	same("user_data_file_id:user_data vendor_data_file_id:vendor_data meta_data_file_id:meta_data network_data_file_id:network_config"),
+	optional(empty, "user_data_file_id:user_data vendor_data_file_id:vendor_data meta_data_file_id:meta_data network_data_file_id:network_config"),
 	each(
 		dropped("datastore_id|interface|file_format|type", "a seed is a NoCloud image, which takes the place of the cloud-init drive"),
 		dropped("upgrade", "write `package_upgrade` into the user data or vendor data"),

@@ -70,3 +70,21 @@ func TestVMThatKeepsItsSnippetIsReplacedWithASeed(t *testing.T) {
 		}
 	}
 }
+
+// TestAdoptedVMWithoutASnippetKeepsItsDrive covers a module of which only other callers pass user data.
+func TestAdoptedVMWithoutASnippetKeepsItsDrive(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{
+		"name": "web", "net0": "virtio=" + macOf(100) + ",bridge=vmbr0", "ide2": "local-lvm:cloudinit", "ciuser": "ann",
+	}))
+	lab.Restart(t)
+	before, _ := settingsOf(t, lab.Hand, 100)
+	r, _ := lab.Move(t, bpg+"vm", "proxmox_vm", bpgVM)
+	step := protocol.Step{Config: object{"name": "web", "seed": object{"storage": "seeds", "user": "ann", "replace_on_change": true}}}
+	wantNoErrors(t, r.Run(t, step).Diagnostics())
+	r.WantSettled(t, step)
+	if after, _ := settingsOf(t, lab.Hand, 100); !maps.Equal(before, after) {
+		t.Errorf("the switch changed %v to %v", before, after)
+	}
+}
