@@ -79,7 +79,7 @@ func (e *StaleLockError) Unwrap() error { return e.Err }
 //
 // The destroy request is sent before the stop. PVE rejects it for a running guest, but checks
 // protection and HA first. So a guest is never stopped unless it can be destroyed, and a stopped
-// guest takes only two requests, and a share of its storages' lists.
+// guest takes only two requests, and at most one list of each of its storages.
 //
 // Volumes that PVE fails to delete are deleted afterwards. If that fails too, the error is a
 // [*LeftoverError], and calling Destroy again continues, although the guest is gone.
@@ -195,7 +195,6 @@ func (d *destruction) request(ctx context.Context, own *proxmox.Owned) error {
 
 // delete starts the destroy task and waits for it.
 func (d *destruction) delete(ctx context.Context, own *proxmox.Owned) (proxmox.TaskResult, error) {
-	defer d.c.Storage.ExpectResult(own.Node(), d.site.Storages)()
 	upid, err := d.c.Guests(d.guest.GuestKind()).Delete(ctx, own, proxmox.DeleteOptions{Purge: d.o.Purge, DestroyUnreferencedDisks: d.o.DestroyUnreferencedDisks})
 	if err == nil || apierrors.IsLostResponse(err) {
 		d.requested, d.traces.all = true, d.o.DestroyUnreferencedDisks

@@ -173,7 +173,6 @@ func (t *Traces) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOption
 // The volumes are unwanted if the task succeeded, may have, or still may.
 func (t *Traces) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
 	t.guest.Node = own.Node()
-	defer t.c.Storage.ExpectResult(own.Node(), storagesIn(volids...))()
 	upid, err := start()
 	if err == nil {
 		_, err = t.wait(ctx, upid, proxmox.WaitOptions{Progress: progress, ReadLog: len(volids) > 0})

@@ -50,7 +50,6 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 
 // convert converts one disk of a template, or the whole VM if slot is "".
 func convert(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, slot string, progress func(line string)) error {
-	defer c.Storage.ExpectResult(own.Node(), ownStorages(own.Config()))()
 	start := func() (codec.UPID, error) {
 		if slot != "" {
 			volume, err := c.Gate.OwnVolume(ctx, own, slot)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -16,18 +15,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// A list waits for the other tasks on its storage for at most gatherPolls times gatherPoll.
-const (
-	gatherPoll  = 20 * time.Millisecond
-	gatherPolls = 25
-)
+// What a list of volumes costs depends on the storage. If it has a path, PVE runs qemu-img for each
+// image that passes the VMID filter, and fails if one is deleted meanwhile: each guest is best
+// served by a list of its own. LVM, ZFS and Ceph read all volumes whatever the filter, so guests
+// share a list there.
 
 // resultLists shares the lists from which the results of tasks are read. Unlike those of the
 // [View], such a list is never older than the call.
 type resultLists struct {
 	mu sync.Mutex
-	// busy counts the running tasks whose results will be read, by node and storage.
-	busy map[[2]string]int
+	// callers counts the running calls of [StorageService.VolumesOf].
+	callers map[resultKey]int
 	// next is the list that has not started yet, and last the latest one.
 	next, last map[resultKey]*resultList
 }
@@ -41,42 +39,29 @@ type resultList struct {
 }
 
 func newResultLists() *resultLists {
-	return &resultLists{busy: map[[2]string]int{}, next: map[resultKey]*resultList{}, last: map[resultKey]*resultList{}}
+	return &resultLists{callers: map[resultKey]int{}, next: map[resultKey]*resultList{}, last: map[resultKey]*resultList{}}
 }
 
-// ExpectResult announces a task whose result will be read with [StorageService.VolumesOf], so that
-// other guests wait a moment and share the list. Call ended when the task has ended.
-func (s *StorageService) ExpectResult(node string, storages []string) (ended func()) {
-	add := func(n int) {
-		s.results.mu.Lock()
-		defer s.results.mu.Unlock()
-		for _, storage := range storages {
-			s.results.busy[[2]string{node, storage}] += n
-		}
-	}
-	add(1)
-	return func() { add(-1) }
+// addCallers changes the number of callers, and returns it.
+func (r *resultLists) addCallers(key resultKey, n int) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.callers[key] += n
+	return r.callers[key]
 }
 
 // VolumesOf lists the volumes on a storage that have a VMID in their name, bypassing the cache.
 // kind is that of the guest that has the VMID now; if none has, PVE lists the volumes as a VM's.
 // The list omits what the token may not see: see [View.ShowsVolumes].
 func (s *StorageService) VolumesOf(ctx context.Context, node, storage string, kind guestconfig.Kind, vmid int) ([]Volume, error) {
-	r, key := s.results, resultKey{node, storage, contentOf(kind)}
-	r.mu.Lock()
-	list := r.next[key]
-	if list == nil {
-		var before *sharedread.Read
-		if last := r.last[key]; last != nil {
-			before = last.read
-		}
-		list = &resultList{}
-		list.read = sharedread.Begin(ctx, before, func(ctx context.Context) ([]Volume, error) { return s.listResults(ctx, key) })
-		r.next[key], r.last[key] = list, list
+	key := resultKey{node, storage, contentOf(kind)}
+	isAlone := s.results.addCallers(key, 1) == 1
+	defer s.results.addCallers(key, -1)
+	// A guest that is alone gets a list of its own anyway, without a call for the storage's type.
+	if !isAlone && s.c.View.hasPath(ctx, storage) {
+		return s.listResults(ctx, key, vmid)
 	}
-	list.vmids = append(list.vmids, vmid)
-	r.mu.Unlock()
-	all, err := sharedread.Await[[]Volume](ctx, list.read)
+	all, err := sharedread.Await[[]Volume](ctx, s.joinNextList(ctx, key, vmid))
 	var own []Volume
 	for _, volume := range all {
 		if int(volume.VMID) == vmid {
@@ -86,24 +71,45 @@ func (s *StorageService) VolumesOf(ctx context.Context, node, storage string, ki
 	return own, err
 }
 
-// listResults waits for more guests to join the next list, and then reads it.
-func (s *StorageService) listResults(ctx context.Context, key resultKey) (volumes []Volume, _ error) {
+// joinNextList adds a guest to the list that starts as soon as the running one, if any, has ended.
+func (s *StorageService) joinNextList(ctx context.Context, key resultKey, vmid int) *sharedread.Read {
 	r := s.results
 	r.mu.Lock()
-	for poll := 0; poll < gatherPolls && r.busy[[2]string{key.node, key.storage}] > 0; poll++ {
-		r.mu.Unlock()
-		_ = s.c.Clock.Sleep(ctx, gatherPoll) // If the context has ended, the read fails.
-		r.mu.Lock()
+	defer r.mu.Unlock()
+	list := r.next[key]
+	if list == nil {
+		var before *sharedread.Read
+		if last := r.last[key]; last != nil {
+			before = last.read
+		}
+		list = &resultList{}
+		list.read = sharedread.Begin(ctx, before, func(ctx context.Context) ([]Volume, error) {
+			r.mu.Lock()
+			delete(r.next, key)
+			r.mu.Unlock()
+			return s.listResults(ctx, key, list.vmids...)
+		})
+		r.next[key], r.last[key] = list, list
 	}
-	vmids := r.next[key].vmids
-	delete(r.next, key)
-	r.mu.Unlock()
+	list.vmids = append(list.vmids, vmid)
+	return list.read
+}
+
+// listResults lists the volumes of one VMID or, for several, all volumes.
+func (s *StorageService) listResults(ctx context.Context, key resultKey, vmids ...int) (volumes []Volume, _ error) {
 	query := url.Values{"content": {key.content}}
 	if len(vmids) == 1 {
 		query.Set("vmid", strconv.Itoa(vmids[0]))
 	}
 	err := s.c.get(ctx, at("nodes", key.node, "storage", key.storage, "content"), query, &volumes)
 	return volumes, err
+}
+
+// hasPath reports whether a storage is known to keep its volumes in a directory. It has a cache
+// entry of its own, so that [View.StorageConfigs] sees a storage that the apply creates later.
+func (v *View) hasPath(ctx context.Context, storage string) bool {
+	configs, _ := shared(ctx, v, viewKey[[]StorageConfig]{viewID{what: "storage paths"}}, v.c.Storage.Configs) // A shared list is only slower.
+	return slices.ContainsFunc(configs, func(c StorageConfig) bool { return c.Storage == storage && c.Path != "" })
 }
 
 // contentOf returns the content type of the volumes of a kind of guest.

@@ -260,6 +260,21 @@ func (c *cluster) tenVMs(t *testing.T) (all []*protocol.Resource) {
 	return all
 }
 
+// TestDestroysOpenNoOtherImages counts lists, because a shared one makes PVE open every image file.
+func TestDestroysOpenNoOtherImages(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, setup{"9.2", "dir", "full"}, nil)
+	all := c.tenVMs(t)
+	before := c.Counters().Snapshot()
+	if errs := c.applyAll(t, all, func(int) object { return nil }); len(errs) > 0 {
+		t.Fatal(errs)
+	}
+	if lists := c.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/storage/{storage}/content"]; lists != len(all) {
+		t.Errorf("got %d lists, want one for each of the %d VMs", lists, len(all))
+	}
+	c.wantExactVolumes(t)
+}
+
 func TestDestroysCountAgainstTasksPerStorage(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, setup{"9.2", rbd, "full"}, object{"tasks_per_storage": 1})
