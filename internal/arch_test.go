@@ -34,7 +34,7 @@ const (
 // Every layer but the lab may import textfile and runfacts.
 var arrows = map[string][]string{
 	"main":         {"provider", "statefile"},
-	"cmd":          {"pvelab"},
+	"cmd":          {"pvelab", "scripts"},
 	"pveconvert":   {"convert", "keycheck", "provider"},
 	"convert":      {"mapping", "keycheck", "hclinput", "server"},
 	"mapping":      {"functions"},
@@ -72,7 +72,8 @@ var arrows = map[string][]string{
 	"releases":     {},
 	"textfile":     {},
 	"runfacts":     {},
-	"pvelab":       {},
+	"pvelab":       {"scripts"},
+	"scripts":      {},
 	"acctest":      {"provider", "server", "engine", "tfbase", "privileges", "proxmox", "pvetest", "pvelab"},
 	"bench":        {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":         {"acctest", "pvelab"},

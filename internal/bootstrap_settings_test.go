@@ -52,6 +52,7 @@ func wantSameGrants(t *testing.T, hand *byhand.Hand, token string) {
 	}
 }
 
+// The script and the lab read the same tables, each in its own language.
 func TestLeastTokenHasWhatTheScriptGrants(t *testing.T) {
 	t.Parallel()
 
@@ -63,17 +64,48 @@ func TestLeastTokenHasWhatTheScriptGrants(t *testing.T) {
 	})
 }
 
+// scriptEnv returns the settings with which the script acts on the lab.
+func (l printedLab) scriptEnv() []string {
+	v := l.variables
+	return []string{"STANDIN_LAB=" + v["PROXMOX_ENDPOINT"], "STANDIN_CA=" + v["PROXMOX_CA_FILE"], "STANDIN_PASSWORD=" + v["PVELAB_ROOT_PASSWORD"], "POOL=terraform"}
+}
+
 func TestAccPrintedLeastTokenHasWhatTheScriptGrants(t *testing.T) {
 	t.Parallel()
 
-	v := startPrintedLab(t).variables
-	n := newNode(t, "9.2")
-	env := []string{"STANDIN_LAB=" + v["PROXMOX_ENDPOINT"], "STANDIN_CA=" + v["PROXMOX_CA_FILE"], "STANDIN_PASSWORD=" + v["PVELAB_ROOT_PASSWORD"], "POOL=terraform"}
+	lab := startPrintedLab(t)
+	n, v, env := newNode(t, "9.2"), lab.variables, lab.scriptEnv()
 	n.grantAsInLab(t, env...)
 	n.run(t, env, "seed", "token", "images")
 	hand, err := byhand.New(v["PROXMOX_ENDPOINT"], v["PROXMOX_TOKEN_ID"], v["PROXMOX_TOKEN_SECRET"], content(t, v["PROXMOX_CA_FILE"]))
 	acctest.Must(t, err)
 	wantSameGrants(t, hand, v["PVELAB_LEAST_TOKEN_ID"])
+}
+
+func TestBootstrapStepsForHAAndFences(t *testing.T) {
+	t.Parallel()
+
+	n := newNode(t, "9.2")
+	for setting, want := range map[string]string{
+		"FENCE_VMIDS=": "not a list of VMIDs", "FENCE_VMIDS=101,102": "not a list of VMIDs", "FENCE_VMIDS=101": "run the step token first", "POOL=a b": "without spaces",
+	} {
+		if output, changes, err := n.try(t, []string{setting}, "ha", "fence"); err == nil || len(changes) != 0 || !strings.Contains(output, want) {
+			t.Errorf("%s: got %v and the changes %v, want only %q:\n%s", setting, err, changes, want, output)
+		}
+	}
+	n.run(t, []string{"FENCE_VMIDS=101 102"}, "role", "token", "ha", "fence")
+	for grant, want := range map[string]bool{"Sys.Console /": true, "Sys.Console /nodes/pve1": false, "VM.PowerMgmt /vms/102": true, "VM.PowerMgmt /vms/103": false} {
+		privilege, path, _ := strings.Cut(grant, " ")
+		held, err := n.client(t).Access.Permissions(t.Context(), path)
+		acctest.Must(t, err)
+		if _, has := held[path][privilege]; has != want {
+			t.Errorf("the token has %s on %s: %t, want %t", privilege, path, has, want)
+		}
+	}
+	_, changes := n.run(t, nil, "uninstall")
+	if !slices.Contains(changes, "pveum role delete BootstrapHA") || !slices.Contains(changes, "pveum role delete BootstrapFence") {
+		t.Errorf("uninstall leaves a role: %v", changes)
+	}
 }
 
 func TestBootstrapRejectsMissingStoragesAndBridges(t *testing.T) {

@@ -1,6 +1,7 @@
 package internal_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path"
@@ -36,9 +37,6 @@ func TestExampleModulesAreListed(t *testing.T) {
 	}
 }
 
-// needsAdministrator has the modules that create their own token, or get one for each site.
-var needsAdministrator = map[string]bool{"least-privilege": true, "two-sites": true}
-
 // extraPrivileges matches the setting of the bootstrap script that a module's comment asks for.
 var extraPrivileges = regexp.MustCompile(`EXTRA_GUEST_PRIVS=("[^"]+"|\S*\w)`)
 
@@ -67,9 +65,7 @@ func TestAccExampleModules(t *testing.T) {
 			lab := startPrintedLab(t)
 			workspace := lab.workspace(t)
 			acctest.Must(t, os.CopyFS(workspace.Dir(), os.DirFS(filepath.Join(root, module))))
-			if !needsAdministrator[path.Base(module)] {
-				lab.useLeastToken(t, workspace, string(read(t, module+"/main.tf")))
-			}
+			lab.useLeastToken(t, workspace, string(read(t, module+"/main.tf")))
 			switch path.Base(module) {
 			case "demo":
 				acctest.MustRun(t, workspace, "apply", "-auto-approve", "-state=fresh.tfstate")
@@ -89,7 +85,8 @@ func TestAccExampleModules(t *testing.T) {
 	}
 }
 
-// twoSites starts the other site of examples/two-sites, and returns what its script prints.
+// twoSites starts the other site of examples/two-sites, and returns what its script prints, with the
+// bootstrap script's tokens.
 func twoSites(t *testing.T, dc2 printedLab) string {
 	t.Helper()
 
@@ -101,5 +98,41 @@ func twoSites(t *testing.T, dc2 printedLab) string {
 	command.Stderr = t.Output()
 	sites, err := command.Output()
 	acctest.Must(t, err)
-	return string(sites)
+	return dc1.withSiteToken(t, "dc1", "8.4", dc2.withSiteToken(t, "dc2", "9.2", string(sites)))
+}
+
+// withSiteToken runs the bootstrap script as the comment of examples/two-sites shows it for a site,
+// and replaces the lab's token in sites with the new one.
+func (l printedLab) withSiteToken(t *testing.T, site, version, sites string) string {
+	t.Helper()
+
+	const credentials = `token_id = %q, token_secret = %q`
+	full := fmt.Sprintf(credentials, l.variables["PROXMOX_TOKEN_ID"], l.variables["PROXMOX_TOKEN_SECRET"])
+	command := regexp.MustCompile(site + `: (.*) bootstrap-proxmox-host\.sh (.*)`).FindStringSubmatch(string(read(t, "examples/two-sites/main.tf")))
+	if command == nil || !strings.Contains(sites, full) {
+		t.Fatalf("the example has no command or no token for %s", site)
+	}
+	n := newNode(t, version)
+	n.run(t, append(l.scriptEnv(), strings.Fields(command[1])...), strings.Fields(command[2])...)
+	secret := secretPattern.FindStringSubmatch(n.file(t, "proxmox.auto.tfvars"))[1]
+	return strings.Replace(sites, full, fmt.Sprintf(credentials, "bootstrap@pve!provider", secret), 1)
+}
+
+// TestAccExampleTokenOfAnAdministrator runs examples/least-privilege with the token that its module
+// admin creates.
+func TestAccExampleTokenOfAnAdministrator(t *testing.T) {
+	t.Parallel()
+
+	lab := startPrintedLab(t)
+	admin, user := lab.workspace(t), lab.workspace(t)
+	acctest.Must(t, admin.Write(string(read(t, "examples/least-privilege/admin/main.tf"))))
+	acctest.MustRun(t, admin, "apply", "-auto-approve", "-var=template=9000")
+	for line := range strings.SplitSeq(acctest.MustRun(t, admin, "output", "-raw", "environment"), "\n") {
+		if match := exported.FindStringSubmatch(line); match != nil {
+			user.Setenv(match[1], match[2])
+		}
+	}
+	acctest.Must(t, os.CopyFS(user.Dir(), os.DirFS(filepath.Join(root, "examples/least-privilege"))))
+	lab.test(t, user, 2)
+	acctest.MustRun(t, admin, "destroy", "-auto-approve", "-var=template=9000")
 }

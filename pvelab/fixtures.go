@@ -1,6 +1,10 @@
 package pvelab
 
-import "fmt"
+import (
+	"fmt"
+
+	"terraform-provider-proxmox/scripts"
+)
 
 const (
 	gib = 1 << 30
@@ -149,25 +153,24 @@ func (s *storage) cloudInitName(vmid int) string {
 }
 
 // addDefaultTokens creates the tokens of the default lab. The "least" token has what
-// scripts/bootstrap-proxmox-host.sh grants for the lab's storages, templates and bridges; a test of
-// the script compares them.
+// scripts/bootstrap-proxmox-host.sh grants for the lab's storages, templates and bridges.
 func (l *Lab) addDefaultTokens() {
 	const owner = "terraform@pve"
 	l.access.users[owner] = &user{id: owner, enabled: true, tokens: map[string]*token{}}
 	l.addDefaultToken("full", rootUser, false)
 	l.addDefaultToken("least", owner, true)
 	l.addDefaultToken("nothing", owner, true)
-	for name, privs := range l.leastRoles() {
-		r := &role{privs: map[string]bool{}}
-		for _, p := range privs {
-			r.privs[p] = true
+	for _, g := range scripts.Grants("token", l.opts.Version, leastSettings) {
+		if g.Privileges != nil {
+			r := &role{privs: map[string]bool{}}
+			for _, p := range g.Privileges {
+				r.privs[p] = true
+			}
+			l.access.roles[g.Role] = r
 		}
-		l.access.roles[name] = r
-	}
-	for _, g := range leastGrants {
 		for kind, id := range map[string]string{"user": owner, "token": l.secrets["least"].id} {
 			l.access.acl = append(l.access.acl, aclEntry{
-				path: g.path, kind: kind, id: id, role: g.role, propagate: g.propagate,
+				path: g.Path, kind: kind, id: id, role: g.Role, propagate: g.Propagate,
 			})
 		}
 	}
@@ -179,36 +182,8 @@ func (l *Lab) addDefaultToken(name, owner string, privsep bool) {
 	l.secrets[name] = tokenSecret{id: owner + "!" + name, secret: secret}
 }
 
-// leastRoles returns the roles that the least-privilege token needs.
-func (l *Lab) leastRoles() map[string][]string {
-	agent := split("VM.Monitor")
-	if l.has(agentPrivileges) {
-		agent = split("VM.GuestAgent.Audit VM.GuestAgent.FileRead")
-	}
-	guests := split("VM.Allocate VM.Audit VM.Clone VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit VM.Config.Disk " +
-		"VM.Config.HWType VM.Config.Memory VM.Config.Network VM.Config.Options VM.PowerMgmt Pool.Allocate Pool.Audit")
-	return map[string][]string{
-		"TerraformGuests":    append(guests, agent...),
-		"TerraformSeeds":     split("Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit"),
-		"TerraformTemplates": split("Datastore.Audit"),
-		"TerraformView":      split("Sys.Audit"),
-	}
-}
-
-var leastGrants = []struct {
-	path, role string
-	propagate  bool
-}{
-	{"/", "TerraformView", false},
-	{"/nodes", "TerraformView", true},
-	{"/pool/" + defaultPool, "TerraformGuests", true},
-	{"/vms/9000", "PVETemplateUser", false},
-	{"/vms/9001", "PVETemplateUser", false},
-	{"/storage/local", "TerraformTemplates", false},
-	{"/storage/local-lvm", "PVEDatastoreUser", false},
-	{"/storage/shared-nfs", "PVEDatastoreUser", false},
-	{"/storage/seeds", "TerraformSeeds", false},
-	{"/sdn/zones/localnetwork/vmbr0", "PVESDNUser", true},
-	{"/sdn/zones/localnetwork/vmbr1", "PVESDNUser", true},
-	{"/mapping/usb/terraform-volume-holder", "PVEMappingUser", false},
+// leastSettings are the bootstrap script's settings for the "least" token.
+var leastSettings = scripts.Settings{
+	"POOL": defaultPool, "TEMPLATE_VMID": "9000 9001", "zone": "localnetwork", "BRIDGE": "vmbr0 vmbr1",
+	"STORAGES": "local-lvm shared-nfs", "READ_STORAGES": "local", "SEED_STORAGE": "seeds",
 }

@@ -7,8 +7,9 @@
 #
 #   bootstrap-proxmox-host.sh [--dry-run] [--env] STEP...
 #
-# Steps: role, seed, token, cert, template, or all for these five. images, after token
-# or all, also lets the token download images and build templates. uninstall removes
+# Steps: role, seed, token, cert, template, or all for these five. After token or all,
+# images also lets the token download images and build templates, ha lets it change the HA
+# settings of every guest, and fence lets it stop and start FENCE_VMIDS. uninstall removes
 # what they created, and nothing else. Created objects have a marker in their comment;
 # roles and storages have no comment and are listed in
 # /etc/pve/priv/terraform-bootstrap/made. --dry-run only prints the changes.
@@ -23,8 +24,9 @@
 #   SEED_STORAGE=terraform-seeds    SEED_PATH=/var/lib/terraform-seeds
 #   PVE_USER=terraform@pve          TOKEN=provider
 #   FORCE_TOKEN=true                recreates the token, with a new secret
-#   ROLE_PREFIX=Terraform           the prefix of the roles Guests, Seeds, View, Templates and Downloads
+#   ROLE_PREFIX=Terraform           the prefix of the roles' names
 #   EXTRA_GUEST_PRIVS=              more privileges on the pool, such as VM.Migrate
+#   FENCE_VMIDS=                    guests outside the pool, for the step fence
 #   IMAGE_STORAGE=terraform-images  IMAGE_PATH=/var/lib/terraform-images
 #   TEMPLATE_RANGE=9100-9199        the VMIDs of the templates that the provider builds
 #   EXTRA_SAN_DNS="pve.example.com" additional names for the certificate
@@ -47,6 +49,7 @@ IMAGE_STORAGE=${IMAGE_STORAGE:-terraform-images}
 IMAGE_PATH=${IMAGE_PATH:-/var/lib/terraform-images}
 TEMPLATE_RANGE=${TEMPLATE_RANGE:-9100-9199}
 EXTRA_GUEST_PRIVS=${EXTRA_GUEST_PRIVS:-}
+FENCE_VMIDS=${FENCE_VMIDS:-}
 PVE_USER=${PVE_USER:-terraform@pve}
 TOKEN=${TOKEN:-provider}
 FORCE_TOKEN=${FORCE_TOKEN:-false}
@@ -65,6 +68,8 @@ SEED_ROLE=${ROLE_PREFIX}Seeds
 VIEW_ROLE=${ROLE_PREFIX}View
 READ_ROLE=${ROLE_PREFIX}Templates
 DOWNLOAD_ROLE=${ROLE_PREFIX}Downloads
+HA_ROLE=${ROLE_PREFIX}HA
+FENCE_ROLE=${ROLE_PREFIX}Fence
 TOKEN_ID="$PVE_USER!$TOKEN"
 STORAGE=${STORAGES%% *}
 # MARK identifies what this script created, so that it removes nothing else.
@@ -73,23 +78,58 @@ RECORDS=$PVE_DIR/priv/$MARK
 # CERT is the node's custom certificate, without the extension .pem or .key.
 CERT=$PVE_DIR/nodes/$NODE/pveproxy-ssl
 
-# Privileges on the pool and so on its guests. The agent's have another name
-# before Proxmox VE 9. A reinstall on another node than the template's copies the
-# disks of a temporary clone in the pool, which needs VM.Clone.
-GUEST_PRIVS="Pool.Allocate Pool.Audit VM.Allocate VM.Audit VM.Clone VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit
-VM.Config.Disk VM.Config.HWType VM.Config.Memory VM.Config.Network VM.Config.Options VM.PowerMgmt"
-AGENT_PRIVS_9="VM.GuestAgent.Audit VM.GuestAgent.FileRead"
-AGENT_PRIVS_8="VM.Monitor"
-SEED_PRIVS="Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit"
-VIEW_PRIVS="Sys.Audit"
-READ_PRIVS="Datastore.Audit"
-DOWNLOAD_PRIVS="Sys.AccessNetwork"
+# roles prints a role, versions of Proxmox VE, and privileges that it has there, on each
+# line. The simulator's least-privilege token is built from this table and the next.
+roles() {
+	cat <<ROLES
+${ROLE_PREFIX}Guests     8,9  Pool.Allocate Pool.Audit VM.Allocate VM.Audit VM.PowerMgmt $EXTRA_GUEST_PRIVS
+${ROLE_PREFIX}Guests     8,9  VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit VM.Config.Disk
+${ROLE_PREFIX}Guests     8,9  VM.Config.HWType VM.Config.Memory VM.Config.Network VM.Config.Options
+# A reinstall on another node than the template's copies the disks of a temporary clone.
+${ROLE_PREFIX}Guests     8,9  VM.Clone
+${ROLE_PREFIX}Guests     8    VM.Monitor
+${ROLE_PREFIX}Guests     9    VM.GuestAgent.Audit VM.GuestAgent.FileRead
+${ROLE_PREFIX}Seeds      8,9  Datastore.Allocate Datastore.AllocateTemplate Datastore.Audit
+${ROLE_PREFIX}View       8,9  Sys.Audit
+${ROLE_PREFIX}Templates  8,9  Datastore.Audit
+${ROLE_PREFIX}Downloads  8,9  Sys.AccessNetwork
+${ROLE_PREFIX}HA         8,9  Sys.Console
+${ROLE_PREFIX}Fence      8,9  VM.Audit VM.PowerMgmt
+ROLES
+}
+
+# grants prints a step, a role that it grants, whether that propagates, and the path, on
+# each line. A * is replaced by each name after it.
+grants() {
+	cat <<GRANTS
+token   ${ROLE_PREFIX}Guests     1  /pool/* $POOL
+token   PVETemplateUser          0  /vms/* $TEMPLATE_VMID
+token   PVEDatastoreUser         0  /storage/* $STORAGES
+token   ${ROLE_PREFIX}Templates  0  /storage/* $READ_STORAGES
+token   ${ROLE_PREFIX}Seeds      0  /storage/* $SEED_STORAGE
+token   PVESDNUser               1  /sdn/zones/$zone/* $BRIDGE
+# For a USB mapping that does not exist, which keeps a local proxmox_volume on its node.
+token   PVEMappingUser           0  /mapping/usb/terraform-volume-holder
+# For the cluster's name, and the nodes' clocks and versions.
+token   ${ROLE_PREFIX}View       0  /
+token   ${ROLE_PREFIX}View       1  /nodes
+images  ${ROLE_PREFIX}Seeds      0  /storage/* $IMAGE_STORAGE
+images  ${ROLE_PREFIX}Downloads  1  /nodes
+# The templates that the provider builds are in the pool. An older role lacks VM.Clone.
+images  PVETemplateUser          1  /pool/* $POOL
+# If it propagated, it would open the nodes' consoles.
+ha      ${ROLE_PREFIX}HA         0  /
+fence   ${ROLE_PREFIX}Fence      0  /vms/* $FENCE_VMIDS
+GRANTS
+}
 
 dry_run=
 images=
+fence=
 uses_node=
 output=tfvars
 work=
+zone=
 
 say() { printf '%s\n' "$*"; }
 
@@ -109,11 +149,22 @@ change() {
 check_settings() {
 	for setting in "$POOL" "$VMID_RANGE" "$STORAGES" "$BRIDGE" "$SEED_STORAGE" "$SEED_PATH" "$PVE_USER" "$TOKEN" "$ROLE_PREFIX" \
 		"$EXTRA_SAN_DNS" "${ENDPOINT:-}" "$TEMPLATE_VMID" "$TEMPLATE_NAME" "$IMAGE_URL" "$IMAGE" "$NODE" \
-		"$IMAGE_STORAGE" "$IMAGE_PATH" "$TEMPLATE_RANGE" "$EXTRA_GUEST_PRIVS" "$READ_STORAGES"; do
+		"$IMAGE_STORAGE" "$IMAGE_PATH" "$TEMPLATE_RANGE" "$EXTRA_GUEST_PRIVS" "$READ_STORAGES" "$FENCE_VMIDS"; do
 		case $setting in
 		*[!][A-Za-z0-9\ .,:/@_~%+=-]* | -*) die "invalid setting '$setting': use only letters, digits, spaces and [].,:/@_~%+=-, and no leading -" ;;
 		esac
 	done
+	# The tables would read two words as two names.
+	for setting in "$ROLE_PREFIX" "$POOL" "$TEMPLATE_VMID" "$SEED_STORAGE" "$IMAGE_STORAGE"; do
+		case $setting in
+		*' '*) die "invalid setting '$setting': use one name, without spaces" ;;
+		esac
+	done
+}
+
+check_fence() {
+	printf '%s\n' "$FENCE_VMIDS" | grep -qxE '[1-9][0-9]{2,8}( +[1-9][0-9]{2,8})*' ||
+		die "FENCE_VMIDS is not a list of VMIDs such as \"101 102\": $FENCE_VMIDS"
 }
 
 # check_images refuses an existing storage on which the token could delete more than images.
@@ -177,13 +228,14 @@ get() { pvesh get "$@" --output-format json 2>/dev/null; }
 
 exists() { get "$@" >/dev/null; }
 
-# guest_privs adds the privileges whose names depend on the version.
-guest_privs() {
+# privileges_of ROLE prints a role's privileges on this version of Proxmox VE.
+privileges_of() {
 	case $(pveversion) in
-	pve-manager/8.*) say "$GUEST_PRIVS $AGENT_PRIVS_8" ;;
-	pve-manager/9.*) say "$GUEST_PRIVS $AGENT_PRIVS_9" ;;
+	pve-manager/8.*) major=8 ;;
+	pve-manager/9.*) major=9 ;;
 	*) die "this is not Proxmox VE 8 or 9: $(pveversion)" ;;
-	esac | tr '\n' ' '
+	esac
+	roles | awk -v role="$1" -v major="$major" '$1 == role && index($2, major) { $1 = $2 = ""; print }' | words
 }
 
 # note WHAT NAME records that this script created an object that has no comment.
@@ -208,9 +260,9 @@ leave() { say "$* is left alone: this script did not create it"; }
 # words prints its input as sorted words, one per line.
 words() { tr -s '[:space:]' '[\n*]' | sed '/^$/d' | sort -u; }
 
-# ensure_role NAME PRIVS
+# ensure_role NAME
 ensure_role() {
-	wanted=$(printf '%s' "$2" | words)
+	wanted=$(privileges_of "$1")
 	if ! held=$(get "/access/roles/$1"); then
 		change pveum role add "$1" --privs "$(printf '%s' "$wanted" | tr '\n' ' ')"
 		note role "$1"
@@ -238,10 +290,26 @@ ensure_acl() {
 		change pveum acl modify "$1" --tokens "$TOKEN_ID" --roles "$2" --propagate "$3"
 }
 
+# grant STEP grants what the table has for a step.
+grant() {
+	while read -r step role propagate path names <&3; do
+		case "$step $path" in
+		"$1 "*'*') for name in $names; do ensure_acl "${path%?}$name" "$role" "$propagate"; done ;;
+		"$1 "*) ensure_acl "$path" "$role" "$propagate" ;;
+		esac
+	done 3<<EOF
+$(grants)
+EOF
+}
+
+require_token() {
+	[ -n "$dry_run" ] || exists "/access/users/$PVE_USER/token/$TOKEN" || die "there is no token $TOKEN_ID yet: run the step token first"
+}
+
 step_role() {
-	ensure_role "$GUEST_ROLE" "$(guest_privs) $EXTRA_GUEST_PRIVS"
-	ensure_role "$SEED_ROLE" "$SEED_PRIVS"
-	ensure_role "$VIEW_ROLE" "$VIEW_PRIVS"
+	ensure_role "$GUEST_ROLE"
+	ensure_role "$SEED_ROLE"
+	ensure_role "$VIEW_ROLE"
 	exists /pools --poolid "$POOL" || change pveum pool add "$POOL" --comment "Guests and reserved guest ids of Terraform ($MARK)"
 }
 
@@ -260,39 +328,36 @@ step_token() {
 	done
 	exists "/access/users/$PVE_USER" || change pveum user add "$PVE_USER" --comment "Terraform provider ($MARK)"
 	issue_token
-	ensure_acl "/pool/$POOL" "$GUEST_ROLE" 1
-	ensure_acl "/vms/$TEMPLATE_VMID" PVETemplateUser 0
-	for storage in $STORAGES; do
-		ensure_acl "/storage/$storage" PVEDatastoreUser 0
-	done
-	[ -z "$READ_STORAGES" ] || ensure_role "$READ_ROLE" "$READ_PRIVS"
-	for storage in $READ_STORAGES; do
-		ensure_acl "/storage/$storage" "$READ_ROLE" 0
-	done
-	ensure_acl "/storage/$SEED_STORAGE" "$SEED_ROLE" 0
+	[ -z "$READ_STORAGES" ] || ensure_role "$READ_ROLE"
 	zone=$(get "/cluster/sdn/vnets/$BRIDGE" | field zone)
-	ensure_acl "/sdn/zones/${zone:-localnetwork}/$BRIDGE" PVESDNUser 1
-	# For a USB mapping that does not exist, which keeps a local proxmox_volume on its node.
-	ensure_acl /mapping/usb/terraform-volume-holder PVEMappingUser 0
-	# For the cluster's name, and the nodes' clocks and versions.
-	ensure_acl / "$VIEW_ROLE" 0
-	ensure_acl /nodes "$VIEW_ROLE" 1
+	zone=${zone:-localnetwork}
+	grant token
 }
 
 # Images get their own storage for the same reason as seeds. Sys.AccessNetwork lets the
 # token make a node request any URL, also in networks that only the node reaches.
 step_images() {
-	[ -n "$dry_run" ] || exists "/access/users/$PVE_USER/token/$TOKEN" || die "there is no token $TOKEN_ID yet: run the step token first"
-	ensure_role "$DOWNLOAD_ROLE" "$DOWNLOAD_PRIVS"
+	require_token
+	ensure_role "$DOWNLOAD_ROLE"
 	if ! exists "/storage/$IMAGE_STORAGE"; then
 		change pvesm add dir "$IMAGE_STORAGE" --path "$IMAGE_PATH" --content import,iso,vztmpl
 		note storage "$IMAGE_STORAGE"
 	fi
-	ensure_acl "/storage/$IMAGE_STORAGE" "$SEED_ROLE" 0
-	ensure_acl /nodes "$DOWNLOAD_ROLE" 1
-	# The templates that the provider builds are in the pool. An older role lacks VM.Clone.
-	ensure_acl "/pool/$POOL" PVETemplateUser 1
+	grant images
 	say "keep images on the storage $IMAGE_STORAGE, and set the provider's template_range or PROXMOX_TEMPLATE_RANGE to $TEMPLATE_RANGE"
+}
+
+# Proxmox VE cannot limit HA to the guests of a pool.
+step_ha() {
+	require_token
+	ensure_role "$HA_ROLE"
+	grant ha
+}
+
+step_fence() {
+	require_token
+	ensure_role "$FENCE_ROLE"
+	grant fence
 }
 
 # The secret of a token is shown only once, so an existing token is left alone.
@@ -485,7 +550,7 @@ step_uninstall() {
 		uninstall_noted role "$role" "/access/roles/$role" pveum role delete
 	done
 	uninstall_noted storage "$SEED_STORAGE" "/storage/$SEED_STORAGE" pvesm remove
-	for role in "$READ_ROLE" "$DOWNLOAD_ROLE"; do
+	for role in "$READ_ROLE" "$DOWNLOAD_ROLE" "$HA_ROLE" "$FENCE_ROLE"; do
 		! noted role "$role" || uninstall_noted role "$role" "/access/roles/$role" pveum role delete
 	done
 	! noted storage "$IMAGE_STORAGE" || uninstall_noted storage "$IMAGE_STORAGE" "/storage/$IMAGE_STORAGE" pvesm remove
@@ -586,16 +651,18 @@ for argument in "$@"; do
 	--dry-run) dry_run=yes ;;
 	--env) output="env" ;;
 	images) images=yes ;;
+	fence) fence=yes ;;
 	token | template | all) uses_node=yes ;;
 	esac
 done
 check_settings
 [ -z "$images" ] || check_images
+[ -z "$fence" ] || check_fence
 [ -z "$uses_node" ] || check_node
 for argument in "$@"; do
 	case $argument in
 	--dry-run | --env) ;;
-	role | seed | token | cert | template | images | uninstall) "step_$argument" ;;
+	role | seed | token | cert | template | images | ha | fence | uninstall) "step_$argument" ;;
 	all)
 		step_role
 		step_seed
@@ -604,6 +671,6 @@ for argument in "$@"; do
 		step_template
 		;;
 	-h | --help) sed -n '2,/^set -eu/s/^# \{0,1\}//p' "$0" ;;
-	*) die "unknown step $argument: role, seed, token, cert, template, all, images or uninstall" ;;
+	*) die "unknown step $argument: role, seed, token, cert, template, all, images, ha, fence or uninstall" ;;
 	esac
 done

@@ -1,39 +1,41 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/pvelab"
+	"terraform-provider-proxmox/scripts"
 )
 
 // bootstrap adds the storages of the setup script's steps seed and images, and lets the
 // least-privilege token fill them. So a configuration from the guides applies to the lab unchanged.
-func bootstrap(lab *pvelab.Lab) error {
+func bootstrap(lab *pvelab.Lab, version string) (failed error) {
 	type params = map[string]string
-	token, _ := lab.Token("least")
-	user, _, _ := strings.Cut(token, "!")
-	storage := func(name, content string) params {
-		return params{"storage": name, "type": "dir", "path": "/var/lib/" + name, "content": content}
-	}
-	grant := func(path, role, propagate string) params {
-		return params{"path": path, "roles": role, "users": user, "tokens": token, "propagate": propagate}
-	}
-	for _, call := range []struct {
-		method, path string
-		params       params
-	}{
-		{http.MethodPost, "/storage", storage("terraform-seeds", "iso")},
-		{http.MethodPost, "/storage", storage("terraform-images", "import,iso,vztmpl")},
-		{http.MethodPost, "/access/roles", params{"roleid": "TerraformDownloads", "privs": "Sys.AccessNetwork"}},
-		{http.MethodPut, "/access/acl", grant("/storage/terraform-seeds", "TerraformSeeds", "0")},
-		{http.MethodPut, "/access/acl", grant("/storage/terraform-images", "TerraformSeeds", "0")},
-		{http.MethodPut, "/access/acl", grant("/nodes", "TerraformDownloads", "1")},
-	} {
-		if _, err := lab.Do(call.method, call.path, call.params); err != nil {
-			return fmt.Errorf("preparing the lab: %w", err)
+	const seeds, images = "terraform-seeds", "terraform-images"
+	do := func(method, path string, with params) {
+		if _, err := lab.Do(method, path, with); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("preparing the lab: %w", err))
 		}
 	}
-	return nil
+	do(http.MethodPost, "/storage", params{"storage": seeds, "type": "dir", "path": "/var/lib/" + seeds, "content": "iso"})
+	do(http.MethodPost, "/storage", params{"storage": images, "type": "dir", "path": "/var/lib/" + images, "content": "import,iso,vztmpl"})
+
+	token, _ := lab.Token("least")
+	user, _, _ := strings.Cut(token, "!")
+	settings := scripts.Settings{"POOL": guestPool, "SEED_STORAGE": seeds, "IMAGE_STORAGE": images}
+	for _, grant := range slices.Concat(scripts.Grants("token", version, settings), scripts.Grants("images", version, settings)) {
+		if _, missing := lab.Do(http.MethodGet, "/access/roles/"+grant.Role, nil); missing != nil {
+			do(http.MethodPost, "/access/roles", params{"roleid": grant.Role, "privs": strings.Join(grant.Privileges, ",")})
+		}
+		entry := params{"path": grant.Path, "roles": grant.Role, "users": user, "tokens": token, "propagate": "0"}
+		if grant.Propagate {
+			entry["propagate"] = "1"
+		}
+		do(http.MethodPut, "/access/acl", entry)
+	}
+	return failed
 }

@@ -7,6 +7,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -71,7 +72,7 @@ func run(ctx context.Context, args []string, out, messages io.Writer) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, lab.Close()) }()
-	if err := bootstrap(lab); err != nil {
+	if err := bootstrap(lab, options.Version); err != nil {
 		return err
 	}
 
@@ -117,7 +118,7 @@ func parse(args []string, messages io.Writer) (pvelab.Options, error) {
 		return pvelab.Options{}, fmt.Errorf("--nodes must be between 1 and %d", maxNodes)
 	}
 	o := pvelab.Options{
-		Version: *version, Standalone: *nodes == 1, Listen: *listen, Speed: *speed, NoTemplates: !*templates,
+		Version: cmp.Or(*version, flags.Lookup("version").DefValue), Standalone: *nodes == 1, Listen: *listen, Speed: *speed, NoTemplates: !*templates,
 	}
 	for i := range *nodes {
 		o.Nodes = append(o.Nodes, "pve"+strconv.Itoa(i+1))

@@ -5,6 +5,11 @@
 #
 # The VM at dc2 starts only after the fence (proxmox_fence_action) confirms that the VM at dc1
 # is stopped and will stay stopped. If dc1 is unreachable, the apply fails at the fence.
+#
+# The tokens come from the bootstrap script. dc2 runs Proxmox VE 9, which has VM.Replicate.
+#
+#   dc1: FENCE_VMIDS=101 bootstrap-proxmox-host.sh role seed token fence
+#   dc2: STORAGES=local-zfs EXTRA_GUEST_PRIVS=VM.Replicate bootstrap-proxmox-host.sh role seed token ha
 
 terraform {
   required_providers {
@@ -54,7 +59,7 @@ provider "proxmox" {
   token_secret = var.sites["dc2"].token_secret
   ca_file      = var.sites["dc2"].ca_file
   vmid_range   = { first = 20000, last = 20099 }
-  defaults     = { node = "pve1", storage = "local-zfs" }
+  defaults     = { node = "pve1", storage = "local-zfs", pool = "terraform" }
 }
 
 # Whether the replica of the standby's disks is up to date. The fence's precondition checks this.

@@ -71,14 +71,15 @@ func fixtureOf(t *testing.T, example string) fixture {
 	web := runningVM("pve1", "20007", "name=router")
 	bootstrapped := []string{`"terraform-images"`, `"local"`, `"terraform-seeds"`, `"seeds"`}
 	found := map[string]fixture{
-		"container-with-data": {variables: `{"hostname": "db", "template": ` + debianImage + `, "data": {"storage": "local-lvm", "size_gib": 10}}`},
-		"first-fleet":         {names: bootstrapped},
-		"from-nothing":        {variables: `{"servers": {"a": 20}}`},
-		"kubernetes-nodes":    {variables: `{"cluster": "k8s", "storage": "shared-nfs", "control_plane": 1, "workers": 1}`, names: bootstrapped},
-		"least-privilege":     {variables: `{"storage": "local-lvm"}`},
-		"rolling-update":      {variables: `{"storage": {"images": "local", "disks": "local-lvm"}, "web_servers": ["web-1"]}`},
-		"talos":               {variables: `{"nodes": {"control-1": "version: v1alpha1\nmachine: { type: controlplane }\n"}}`},
-		"two-sites":           {variables: `{"sites": {"dc1": ` + anySite + `, "dc2": ` + anySite + `}}`},
+		"container-with-data":   {variables: `{"hostname": "db", "template": ` + debianImage + `, "data": {"storage": "local-lvm", "size_gib": 10}}`},
+		"first-fleet":           {names: bootstrapped},
+		"from-nothing":          {variables: `{"servers": {"a": 20}}`},
+		"kubernetes-nodes":      {variables: `{"cluster": "k8s", "storage": "shared-nfs", "control_plane": 1, "workers": 1}`, names: bootstrapped},
+		"least-privilege":       {variables: `{"storage": "local-lvm"}`},
+		"least-privilege/admin": {variables: `{"storage": "local-lvm"}`},
+		"rolling-update":        {variables: `{"storage": {"images": "local", "disks": "local-lvm"}, "web_servers": ["web-1"]}`},
+		"talos":                 {variables: `{"nodes": {"control-1": "version: v1alpha1\nmachine: { type: controlplane }\n"}}`},
+		"two-sites":             {variables: `{"sites": {"dc1": ` + anySite + `, "dc2": ` + anySite + `}}`},
 		"web-tier": {variables: `{"template": "debian-13", "seed_storage": "seeds", "servers": {"web-a": "10.0.0.11"},
 			"network": {"bridge": "vmbr0", "prefix": 24, "gateway": "10.0.0.1", "admins": ["10.0.9.0/24"]}}`},
 		"windows": {variables: `{"media": {"windows": ` + installer + `, "drivers": ` + installer + `}}`},

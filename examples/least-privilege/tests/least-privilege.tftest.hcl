@@ -1,3 +1,5 @@
+# Needs a limited token: with an administrator's, no privilege is missing.
+
 variables {
   template = 9000
 }
@@ -9,8 +11,8 @@ run "enough" {
   }
 
   assert {
-    condition     = proxmox_vm.this.pool == "least"
-    error_message = "The VM is in the pool ${proxmox_vm.this.pool}, not in the pool least."
+    condition     = proxmox_vm.this.pool == var.pool
+    error_message = "The VM is in the pool ${proxmox_vm.this.pool}, not in the pool ${var.pool}."
   }
 }
 
