@@ -91,6 +91,9 @@ func (e *example) record(t *testing.T) {
 		t.Skipf("this release cannot apply the configuration: %.100s", reason)
 	}
 	acctest.Must(t, err)
+	if e.Name == haltedFleet {
+		haltRollout(t, target, workspace)
+	}
 	e.Guests = guestsOf(t, target)
 	settle(t, target, e.Guests)
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only") // Pick up the addresses of guests that have booted since.

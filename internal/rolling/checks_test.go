@@ -72,28 +72,6 @@ func TestRemovedTagOfTheChecksIsDrift(t *testing.T) {
 	}
 }
 
-func TestFleetOfAnEarlierReleaseRollsOn(t *testing.T) {
-	t.Parallel()
-	f := newVMs(t, 3, nil)
-	for i, tags := range []string{releasedTags, releasedTags, releasedTags + ";tf-rolling-not-ready"} {
-		protocol.Must(t, f.lab.Hand.Configure(t.Context(), firstVMID+i, byhand.Params{"tags": tags}))
-	}
-	if plan := f.plan(t, nil)[0]; plan.Verb != protocol.NoOp {
-		t.Errorf("the plan is %s: %v", plan.Verb, protocol.Differences(plan.Before, plan.After))
-	}
-	f.lab.Faults().MuteAgent(firstVMID+2, true)
-	f.planApart(t, moreCores)[0].Apply(t).WantContains(t, halted, "20002", "the guest agent does not respond")
-	f.lab.Faults().MuteAgent(firstVMID+2, false)
-	for _, member := range f.members {
-		member.HandTo(f.lab.Server)
-	}
-	downtime := f.watch()
-	if plans := f.apply(t, 1, moreCores); failures(plans, "Cannot") != 0 {
-		t.Fatal(said(plans))
-	}
-	downtime().want(t, 3, 1)
-}
-
 func TestRestrictedTags(t *testing.T) {
 	t.Parallel()
 	f := newVMs(t, 1, nil)
