@@ -28,11 +28,11 @@ var haRule = objects.Kind{
 	Name: "ha_rule", Noun: "HA rule", ID: "{name}",
 	Doc: "Manages an HA rule, which sets either the nodes that guests run on (`nodes`) or whether guests run together or apart " +
 		"(`affinity`).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
-		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.\n\nHA migrates guests as soon as a rule asks for it. The plan names " +
-		"them, and fails if that would restart several containers of a `rolling_update` group at once.",
+		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.\n\nHA migrates guests as soon as a rule asks for it, or a deleted " +
+		"one no longer holds them back. The plan names them, and fails if that would restart several containers of a `rolling_update` group at once.",
 	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
-	Decode:   decodeRule, Encode: encodeRule, Check: checkRule, Guests: objects.GuestsIn("guests"),
+	Decode:   decodeRule, Encode: encodeRule, Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
 	Settings: settings.Group{Arrange: planRuleType, Settings: ruleSettings},
 }
 
@@ -109,7 +109,7 @@ func checkHAGroup(ctx context.Context, c *objects.Change) {
 	if c.Plan.Exists() && settings.IsNull(c.Plan.Values["nodes"]) {
 		c.Diags.AddAttributeError(path.Root("nodes"), "Missing nodes of the HA group", "Name at least one node, such as nodes = { pve1 = 1 }.")
 	}
-	if c.State.Exists() {
+	if c.State.Exists() && !c.Deletes {
 		checkMoves(ctx, c, groupSettings)
 	}
 }

@@ -30,14 +30,18 @@ type manager struct {
 func (m manager) moves() map[int][]string {
 	all := map[int][]string{}
 	for i := range m.online {
-		for vmid, nodes := range m.movesPreferring(slices.Concat(m.online[i:], m.online[:i])) {
-			all[vmid] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all[vmid], nodes))))
-		}
+		addMoves(all, m.movesPreferring(slices.Concat(m.online[i:], m.online[:i])))
 		if len(all) == 0 {
 			break // The scheduler is never asked.
 		}
 	}
 	return all
+}
+
+func addMoves(all, more map[int][]string) {
+	for vmid, nodes := range more {
+		all[vmid] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all[vmid], nodes))))
+	}
 }
 
 // movesPreferring is [manager.moves] for one order of the nodes. In each round the manager decides

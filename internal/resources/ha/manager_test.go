@@ -58,3 +58,20 @@ func TestMovesOfARule(t *testing.T) {
 		})
 	}
 }
+
+// The manager ignores both of two rules with nodes for one guest, which only an edit of rules.cfg creates.
+func TestDeletionEndsAContradiction(t *testing.T) {
+	t.Parallel()
+	ignored := func(name string, vmid int, node string) proxmox.HARule {
+		return proxmox.HARule{Name: name, Guests: []int{vmid}, Priorities: map[string]int{node: 1}, Conflicts: true}
+	}
+	rules := []proxmox.HARule{ignored("a", 100, "pve1"), ignored("b", 100, "pve2"), ignored("c", 101, "pve2"), ignored("d", 101, "pve1")}
+	started := proxmox.HAResource{Node: "pve1", Requested: proxmox.HAStarted}
+	c := cluster{
+		client: &proxmox.Client{Facts: &runfacts.Store{}}, before: rules, after: changed(rules, "a", asDeleted), online: []string{"pve1", "pve2"},
+		status: proxmox.HAStatus{Services: map[string]proxmox.HAResource{"ct:100": started, "ct:101": started}},
+	}
+	if got, want := fmt.Sprint(c.moves()), "map[100:[pve2]]"; got != want {
+		t.Errorf("the moves are %s, want %s", got, want)
+	}
+}

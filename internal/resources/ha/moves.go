@@ -9,7 +9,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -38,15 +41,7 @@ func readCluster(ctx context.Context, client *proxmox.Client, name string, param
 	status, statusErr := client.View.HA(ctx)
 	nodes, nodesErr := client.View.Nodes(ctx)
 	guests, guestsErr := client.View.Guests(ctx)
-	c := &cluster{client: client, before: rules, after: []proxmox.HARule{{Name: name}}, status: status, listed: map[int]proxmox.Resource{}}
-	for _, rule := range rules {
-		if rule.Name == name {
-			c.after[0] = rule
-		} else {
-			c.after = append(c.after, rule)
-		}
-	}
-	c.after[0] = c.after[0].After(params)
+	c := &cluster{client: client, before: rules, after: changed(rules, name, params), status: status, listed: map[int]proxmox.Resource{}}
 	for _, node := range nodes {
 		if node.Online() {
 			c.online = append(c.online, node.Node)
@@ -57,6 +52,47 @@ func readCluster(ctx context.Context, client *proxmox.Client, name string, param
 		c.listed[guest.VMID] = guest
 	}
 	return c, cmp.Or(rulesErr, statusErr, nodesErr, guestsErr)
+}
+
+// changed returns the rules after a request for the named one, which comes first. If the manager has
+// ignored that one, the rules that may have contradicted it count as in effect again.
+func changed(rules []proxmox.HARule, name string, params url.Values) []proxmox.HARule {
+	own := proxmox.HARule{Name: name}
+	if i := slices.IndexFunc(rules, func(rule proxmox.HARule) bool { return rule.Name == name }); i >= 0 {
+		own = rules[i]
+	}
+	var revived []string
+	if own.Conflicts {
+		revived = linkedTo(name, rules)
+	}
+	if params.Has("nodes") || params.Has("affinity") { // A replacement may be of the other type.
+		own.Priorities, own.Affinity = nil, ""
+	}
+	after := []proxmox.HARule{own.After(params)}
+	for _, rule := range rules {
+		if rule.Name != name {
+			rule.Conflicts = rule.Conflicts && !slices.Contains(revived, rule.Name)
+			after = append(after, rule)
+		}
+	}
+	return after
+}
+
+// plannedChanges is the run fact of the parameters that each rule or group is planned with.
+type plannedChanges struct {
+	mu     sync.Mutex
+	byName map[string]url.Values
+}
+
+// add records a change, and returns all so far.
+func (p *plannedChanges) add(name string, params url.Values) map[string]url.Values {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byName == nil {
+		p.byName = map[string]url.Values{}
+	}
+	p.byName[name] = params
+	return maps.Clone(p.byName)
 }
 
 // services returns the guests that HA keeps running, or will once the change is made, and the
@@ -110,12 +146,19 @@ func (c *cluster) moves() map[int][]string {
 }
 
 // outageError is a change that would take too many members of a rolling update group down.
-type outageError struct{ rolling.Outage }
+type outageError struct {
+	rolling.Outage
+	// movers are the rules that may move the members once the changed one is deleted or disabled.
+	movers []string
+}
 
 func (e *outageError) Error() string {
 	text := fmt.Sprintf("HA would restart these members of the group %q without taking turns: %s.", e.Group, strings.Join(e.Restarted, ", "))
 	if len(e.Unavailable) > 0 {
 		text += " These are already unavailable: " + strings.Join(e.Unavailable, ", ") + "."
+	}
+	if len(e.movers) > 0 {
+		return text + " Other rules move them once this one no longer applies. First apply enabled = false to those, or delete them: " + strings.Join(e.movers, ", ")
 	}
 	return text + " Migrate them with their node or allowed_nodes, which takes turns. If the current rule or group prevents that, first apply " +
 		"enabled = false to the rule, or failback = false and restricted = false to the group"
@@ -129,7 +172,11 @@ func (c *cluster) checkOutages(ctx context.Context, moves map[int][]string) erro
 	outages, err := rolling.OutagesOf(ctx, c.client, serving)
 	for _, outage := range outages {
 		if len(outage.Restarted)+len(outage.Unavailable) > 1 {
-			return &outageError{outage}
+			failure := &outageError{Outage: outage}
+			if own := c.after[0]; own.Disabled {
+				failure.movers = linkedTo(own.Name, c.before)
+			}
+			return failure
 		}
 	}
 	return err
@@ -170,10 +217,10 @@ func plannedParams(rows []settings.Setting, plan settings.Document) (_ url.Value
 }
 
 // checkMoves names the guests that a new or changed rule or group moves, and rejects one that takes a
-// rolling update group down.
+// rolling update group down. That includes a replacement: the CLI drops the warnings of its second plan.
 func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Setting) {
-	if !change.Plan.Exists() || change.Deletes || change.Diags.HasError() {
-		return // A replacement is checked in its successor's plan.
+	if !change.Plan.Exists() || change.Diags.HasError() {
+		return
 	}
 	params, known := plannedParams(rows, change.Plan)
 	if !known {
@@ -184,21 +231,48 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	name := change.Plan.Text("name")
 	c, err := readCluster(ctx, change.Client, name, params)
 	if err != nil {
-		explain.AddError(change.Diags, "check which guests HA would migrate", err)
+		explain.AddError(change.Diags, checkingMoves, err)
 		return
 	}
 	c.afterUpdates = true
-	moves := c.moves()
+	if c.rejectOutages(ctx, change.Diags, "change"); !change.Diags.HasError() {
+		c.warnOfMoves(change.Diags, "saved", runfacts.Of[plannedChanges](change.Client.Facts).add(name, params))
+	}
+}
+
+const checkingMoves = "check which guests HA would migrate"
+
+// rejectOutages adds an error if the change, which noun names, takes a rolling update group down.
+func (c *cluster) rejectOutages(ctx context.Context, diags *diag.Diagnostics, noun string) {
 	var outage *outageError
-	switch err := c.checkOutages(ctx, moves); {
+	switch err := c.checkOutages(ctx, c.moves()); {
 	case errors.As(err, &outage):
-		change.Diags.AddError(fmt.Sprintf("The change of %q would take the rolling update group %q down", name, outage.Group), outage.Error()+".")
+		diags.AddError(fmt.Sprintf("The %s of %q would take the rolling update group %q down", noun, c.after[0].Name, outage.Group), outage.Error()+".")
 	case err != nil:
-		explain.AddError(change.Diags, "check which guests HA would migrate", err)
-	case len(moves) > 0:
-		change.Diags.AddWarning("HA migrates guests when this plan is applied",
-			fmt.Sprintf("Seconds after %q is saved, HA migrates these guests at the same time, and the apply does not wait for it:\n%s\n\n"+
-				"Their node or allowed_nodes must allow that.", name, c.describe(moves)))
+		explain.AddError(diags, checkingMoves, err)
+	}
+}
+
+// warnOfMoves names the guests that move once the rule is saved or deleted, as verb has it. The apply
+// may do that before or after the other planned changes.
+func (c *cluster) warnOfMoves(diags *diag.Diagnostics, verb string, planned map[string]url.Values) {
+	name, moves := c.after[0].Name, c.moves()
+	rules := slices.Clone(c.before)
+	for _, each := range slices.Sorted(maps.Keys(planned)) {
+		rules = append(rules, proxmox.HARule{Name: each}.After(planned[each]))
+	}
+	if others := slices.DeleteFunc(linkedTo(name, rules), func(other string) bool { return planned[other] == nil }); len(others) > 0 {
+		last := *c
+		for _, other := range others {
+			last.before = changed(last.before, other, planned[other])
+		}
+		last.after = changed(last.before, name, planned[name])
+		addMoves(moves, last.moves())
+	}
+	if len(moves) > 0 {
+		diags.AddWarning("HA migrates guests when this plan is applied",
+			fmt.Sprintf("Seconds after %q is %s, HA migrates these guests at the same time, and the apply does not wait for it:\n%s\n\n"+
+				"Their node or allowed_nodes must allow that.", name, verb, c.describe(moves)))
 	}
 }
 
@@ -238,5 +312,3 @@ func awaitManager(ctx context.Context, client *proxmox.Client) error {
 	}
 	return fmt.Errorf("the HA manager did not start within %s, and Proxmox VE accepts no negative rule before: check the service pve-ha-crm", managerTimeout)
 }
-
-// hasUnknown reports whether a value, or an element of a set or map, is unknown.

@@ -1,0 +1,62 @@
+package ha
+
+import (
+	"context"
+	"net/url"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// A deleted rule moves guests through the rules that remain: it may have kept a guest from the nodes
+// that another prefers, or have contradicted another, so that the manager ignored both.
+var ruleDeletion = objects.Deletion{Refuse: refuseDeletion, Warn: warnOfDeletion}
+
+// asDeleted is a change that has the same effect on the manager as a deletion.
+var asDeleted = url.Values{"disable": {"1"}}
+
+func refuseDeletion(ctx context.Context, change *objects.Change) {
+	name := change.State.Text("name")
+	rules, err := change.Client.HA.Rules(ctx)
+	if err != nil || len(linkedTo(name, rules)) == 0 {
+		explain.AddError(change.Diags, checkingMoves, err)
+		return
+	}
+	change.Client.View.Drop("") // The apply may have moved guests.
+	c, err := readCluster(ctx, change.Client, name, asDeleted)
+	if err != nil {
+		explain.AddError(change.Diags, checkingMoves, err)
+		return
+	}
+	c.rejectOutages(ctx, change.Diags, "deletion")
+}
+
+func warnOfDeletion(ctx context.Context, change *objects.Change) {
+	if change.Diags.HasError() {
+		return
+	}
+	name := change.State.Text("name")
+	c, err := readCluster(ctx, change.Client, name, asDeleted)
+	if err != nil {
+		explain.AddError(change.Diags, checkingMoves, err)
+		return
+	}
+	c.warnOfMoves(change.Diags, "deleted", runfacts.Of[plannedChanges](change.Client.Facts).add(name, asDeleted))
+}
+
+// linkedTo returns the names of the other enabled rules that share a guest with a rule, also through
+// each other. A change of the rule has no effect on any other.
+func linkedTo(name string, rules []proxmox.HARule) (names []string) {
+	linked := slices.DeleteFunc(slices.Clone(rules), func(rule proxmox.HARule) bool { return rule.Name != name })
+	for i := 0; i < len(linked); i++ {
+		for _, rule := range rules {
+			if !rule.Disabled && rule.Name != name && !slices.Contains(names, rule.Name) && appliesTo(rule, linked[i].Guests) {
+				linked, names = append(linked, rule), append(names, rule.Name)
+			}
+		}
+	}
+	return names
+}
