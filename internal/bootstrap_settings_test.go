@@ -77,9 +77,7 @@ func TestAccPrintedLeastTokenHasWhatTheScriptGrants(t *testing.T) {
 	n, v, env := newNode(t, "9.2"), lab.variables, lab.scriptEnv()
 	n.grantAsInLab(t, env...)
 	n.run(t, env, "seed", "token", "images")
-	hand, err := byhand.New(v["PROXMOX_ENDPOINT"], v["PROXMOX_TOKEN_ID"], v["PROXMOX_TOKEN_SECRET"], content(t, v["PROXMOX_CA_FILE"]))
-	acctest.Must(t, err)
-	wantSameGrants(t, hand, v["PVELAB_LEAST_TOKEN_ID"])
+	wantSameGrants(t, lab.hand(t), v["PVELAB_LEAST_TOKEN_ID"])
 }
 
 func TestBootstrapStepsForHAAndFences(t *testing.T) {

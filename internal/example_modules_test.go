@@ -48,9 +48,7 @@ func (l printedLab) useLeastToken(t *testing.T, workspace *cli.Workspace, module
 	workspace.Setenv("PROXMOX_TOKEN_ID", v["PVELAB_LEAST_TOKEN_ID"])
 	workspace.Setenv("PROXMOX_TOKEN_SECRET", v["PVELAB_LEAST_TOKEN_SECRET"])
 	if extra := extraPrivileges.FindStringSubmatch(module); extra != nil {
-		hand, err := byhand.New(v["PROXMOX_ENDPOINT"], v["PROXMOX_TOKEN_ID"], v["PROXMOX_TOKEN_SECRET"], content(t, v["PROXMOX_CA_FILE"]))
-		acctest.Must(t, err)
-		acctest.Must(t, hand.Call(t.Context(), "PUT", "/access/roles/TerraformGuests", byhand.Params{"privs": strings.Trim(extra[1], `"`), "append": "1"}, nil))
+		acctest.Must(t, l.hand(t).Call(t.Context(), "PUT", "/access/roles/TerraformGuests", byhand.Params{"privs": strings.Trim(extra[1], `"`), "append": "1"}, nil))
 	}
 }
 
@@ -134,5 +132,6 @@ func TestAccExampleTokenOfAnAdministrator(t *testing.T) {
 	}
 	acctest.Must(t, os.CopyFS(user.Dir(), os.DirFS(filepath.Join(root, "examples/least-privilege"))))
 	lab.test(t, user, 2)
+	acctest.Must(t, lab.hand(t).Call(t.Context(), "DELETE", "/pools", byhand.Params{"poolid": "least/id-20000"}, nil))
 	acctest.MustRun(t, admin, "destroy", "-auto-approve", "-var=template=9000")
 }

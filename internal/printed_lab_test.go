@@ -87,14 +87,21 @@ func (l printedLab) workspace(t *testing.T) *cli.Workspace {
 	return workspace
 }
 
-// guests returns the VMID and name of each guest and template, sorted.
-func (l printedLab) guests(t *testing.T) (all []string) {
+// hand acts on the lab with all privileges.
+func (l printedLab) hand(t *testing.T) *byhand.Hand {
 	t.Helper()
 
 	v := l.variables
 	hand, err := byhand.New(v["PROXMOX_ENDPOINT"], v["PROXMOX_TOKEN_ID"], v["PROXMOX_TOKEN_SECRET"], content(t, v["PROXMOX_CA_FILE"]))
 	acctest.Must(t, err)
-	guests, err := hand.Guests(t.Context())
+	return hand
+}
+
+// guests returns the VMID and name of each guest and template, sorted.
+func (l printedLab) guests(t *testing.T) (all []string) {
+	t.Helper()
+
+	guests, err := l.hand(t).Guests(t.Context())
 	acctest.Must(t, err)
 	for _, guest := range guests {
 		all = append(all, fmt.Sprint(guest.VMID, " ", guest.Name))

@@ -3,6 +3,9 @@
 #
 #   terraform apply -var template=9000
 #   eval "$(terraform output -raw environment)"    this shell now uses the new token
+#
+# The pool keeps the last VMID reservation. Delete that before you destroy this module, as in
+# pveum pool delete least/id-20000.
 
 terraform {
   required_providers {
