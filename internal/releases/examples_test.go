@@ -150,7 +150,10 @@ func TestAccWholeGuestOutputDoesNotWarn(t *testing.T) {
 	t.Parallel()
 
 	_, workspace := exampleOf(t, "0bfcfaf", "configurations/whole-guests.tf").open(t)
-	if output := acctest.MustRun(t, workspace, "plan", "-replace=proxmox_vm.a"); strings.Contains(strings.ToLower(output), "deprecated") {
+	output := acctest.MustRun(t, workspace, "plan", "-replace=proxmox_vm.a")
+	_, outputs, _ := strings.Cut(output, "Changes to Outputs:")
+	acctest.OutputContains(t, outputs, "~ vm = {", "mac_addresses") // One of the deprecated attributes.
+	if strings.Contains(strings.ToLower(output), "deprecated") {
 		t.Error(output)
 	}
 }

@@ -1,9 +1,9 @@
 package firewall_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -23,6 +23,8 @@ func ports(first, n int) []any {
 
 // TestCostIsLinear checks that creating, changing and destroying ten times the entries takes at
 // most twelve times the calls and bytes.
+//
+//make:test-all
 func TestCostIsLinear(t *testing.T) {
 	t.Parallel()
 	const few = 25
@@ -80,15 +82,25 @@ func TestLongListKeepsUnmanagedRule(t *testing.T) {
 	createManagedVM(t, lab, 20000, filtered)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	apply(t, firewall, of(20000, object{"ownership": "tagged", "tag": "mine", "rules": ports(1000, 60)}))
-	before, added := lab.Counters().Snapshot(), make(chan error)
+	fifth, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodDelete, Path: ".*/rules/.*", Skip: 4, Hold: true})
+	protocol.Must(t, err)
+	var meanwhile []struct{ Pos int }
+	added := make(chan error, 1)
 	go func() {
-		for mutations(lab.Counters().Snapshot().Sub(before).Requests) < 5 && t.Context().Err() == nil {
-			runtime.Gosched()
-		}
-		added <- lab.Hand.Call(t.Context(), http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1}, nil)
+		defer lab.Faults().Release(fifth)
+		added <- errors.Join(
+			lab.Faults().Reached(t.Context(), fifth),
+			lab.Hand.Call(t.Context(), http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1}, nil),
+			lab.Hand.List(t.Context(), at(20000)+"/rules", nil, &meanwhile),
+		)
 	}()
 	apply(t, firewall, nil)
-	protocol.Must(t, <-added)
+	if lab.Faults().Hits(fifth) == 0 {
+		t.Fatal("no fifth rule was deleted")
+	}
+	if protocol.Must(t, <-added); len(meanwhile) != 56 {
+		t.Errorf("the unmanaged rule was one of %d, want it added when 55 of the others were left", len(meanwhile))
+	}
 	wantRules(t, lab.Hand, at(20000), "in DROP")
 }
 
