@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -177,6 +178,8 @@ func (target *Target) sweep(t *testing.T) {
 		t.Errorf("sweeping: %v", err)
 		return
 	}
+	// Linked clones have to go before their templates, which have the last VMIDs.
+	slices.SortFunc(guests, func(a, b byhand.Guest) int { return cmp.Compare(a.VMID, b.VMID) })
 	for _, guest := range guests {
 		if guest.VMID < target.First || guest.VMID > target.Last {
 			continue
@@ -223,6 +226,14 @@ provider "proxmox" {
 }
 `, Source, target.Endpoint, target.TokenID, target.TokenSecret, target.CAFile,
 		target.First, target.Last, target.Node, strings.Join(extra, "\n  "))
+}
+
+// ProviderWithTemplates is [Target.Provider] with the test's last five VMIDs as the template_range.
+func (target *Target) ProviderWithTemplates() string {
+	guests := *target
+	guests.Last -= 5
+
+	return guests.Provider(fmt.Sprintf("template_range = { first = %d, last = %d }", guests.Last+1, target.Last))
 }
 
 // Sites renders the variable sites of examples/two-sites, with the connection settings of each

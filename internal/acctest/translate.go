@@ -29,11 +29,12 @@ func namesOf(t *testing.T, target *Target) *strings.Replacer {
 	t.Helper()
 	disks := cmp.Or(os.Getenv("PROXMOX_STORAGE"), "local")
 	shared := cmp.Or(os.Getenv("PROXMOX_SHARED_STORAGE"), disks)
+	zfs := cmp.Or(os.Getenv("PROXMOX_ZFS_STORAGE"), disks)
 	seeds := cmp.Or(os.Getenv("PROXMOX_SEED_STORAGE"), "local")
 	container := cmp.Or(os.Getenv("PROXMOX_CONTAINER_TEMPLATE"), "local:vztmpl/none")
 	names := []string{
 		seeds + ":", seeds + ":", // Keep a name that is already translated: it may end with the lab's name.
-		"local-lvm", disks, "local-zfs", disks, "shared-nfs", shared, `"seeds"`, `"` + seeds + `"`, "seeds:", seeds + ":",
+		"local-lvm", disks, "local-zfs", zfs, "shared-nfs", shared, `"seeds"`, `"` + seeds + `"`, "seeds:", seeds + ":",
 		"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", container,
 		"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst", cmp.Or(os.Getenv("PROXMOX_CONTAINER_TEMPLATE_2"), container),
 	}
@@ -70,9 +71,7 @@ func (target *Target) Nodes(t *testing.T) []string {
 func NewOn(t *testing.T, number int, lab ...pvelab.Options) *Target {
 	t.Helper()
 	target := New(t, lab...)
-	if nodes := target.Nodes(t); len(nodes) < number {
-		t.Skipf("needs a cluster of %d nodes, but found only %s", number, strings.Join(nodes, " and "))
-	}
+	target.NeedNodes(t, number)
 
 	return target
 }

@@ -2,6 +2,7 @@ package rolling_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,7 +23,7 @@ type rollout struct {
 	isHighlyAvailable  bool
 }
 
-func (r rollout) String() string {
+func (r rollout) block(template int) string {
 	ha := "null"
 	if r.isHighlyAvailable {
 		ha = "{}"
@@ -32,7 +33,7 @@ resource "proxmox_vm" %[1]q {
   count     = %[3]d
   name      = "acc-%[1]s-${count.index}"
   vmid      = %[2]d + count.index
-  template  = 9000
+  template  = %[8]d
   storage   = "shared-nfs"
   memory    = { mib = %[5]d }
   agent     = { enabled = true }
@@ -43,19 +44,21 @@ resource "proxmox_vm" %[1]q {
 
   rolling_update = { group = %[1]q, max_unavailable = %[4]d }
 }
-`, r.group, r.first, r.size, r.most, 256+16*r.memory, r.generation, ha)
+`, r.group, r.first, r.size, r.most, 256+16*r.memory, r.generation, ha, template)
 }
 
 func write(t *testing.T, target *acctest.Target, workspace *cli.Workspace, groups ...rollout) {
 	t.Helper()
 	text := target.Provider()
 	for _, group := range groups {
-		text += target.Translate(group.String())
+		text += group.block(target.Template)
 	}
 	acctest.Must(t, workspace.Write(text))
 }
 
-// TestAccRolling runs on a real node too, where it cannot check how many members were down.
+// TestAccRolling reboots a group and then reinstalls it, each from a saved plan.
+//
+//make:test
 func TestAccRolling(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: speed})
@@ -69,10 +72,7 @@ func TestAccRolling(t *testing.T) {
 		if strings.Count(output, `Members of the group "web" go down 1 at a time`) != 1 {
 			t.Errorf("want one folded warning about the group:\n%s", output)
 		}
-		since := func(int, int) downtime { return downtime{stopped: make([]int, group.size)} }
-		if target.Lab != nil {
-			since = watch(target.Lab)
-		}
+		since := watchTarget(t, target)
 		acctest.MustRun(t, workspace, "apply", "rollout.plan")
 		since(target.First, target.Last).want(t, group.size, 1)
 		acctest.EmptyPlan(t, workspace)
@@ -80,15 +80,19 @@ func TestAccRolling(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// TestAccFleet rolls 25 members out beside a second group under HA.
+// TestAccFleet rolls 25 members out, or ten on a real node, beside a second group under HA.
 func TestAccFleet(t *testing.T) {
 	acctest.Long(t, "takes 29 VMs down four times for each parallelism")
 	for _, parallelism := range []int{1, 10} {
 		t.Run(fmt.Sprint("parallelism=", parallelism), func(t *testing.T) {
 			t.Parallel()
-			target := acctest.OnlyLab(t, "reads the lab's record of power states", pvelab.Options{Speed: speed})
+			target := acctest.New(t, pvelab.Options{Speed: speed})
 			workspace := target.Workspace(t)
-			many, ha := rollout{group: "many", first: target.First, size: 25, most: 1}, rollout{group: "ha", first: target.First + 25, size: 4, most: 1, isHighlyAvailable: true}
+			many, ha := rollout{group: "many", first: target.First, size: target.UpTo(25), most: 1}, rollout{group: "ha", first: target.First + 25, size: 4, most: 1, isHighlyAvailable: true}
+			if !target.AllowsHA() {
+				t.Log("the second group is not under HA: allow that with PROXMOX_TEST_HA=1")
+				ha.isHighlyAvailable = false
+			}
 			write(t, target, workspace, many, ha)
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
 			for _, round := range []struct{ most, reboots, reinstalls int }{{1, 1, 0}, {3, 1, 0}, {1, 0, 1}, {3, 0, 1}} {
@@ -96,13 +100,14 @@ func TestAccFleet(t *testing.T) {
 					group.most, group.memory, group.generation = round.most, group.memory+round.reboots, group.generation+round.reinstalls
 				}
 				write(t, target, workspace, many, ha)
-				since := watch(target.Lab)
+				since := watchTarget(t, target)
 				acctest.MustRun(t, workspace, "apply", "-auto-approve", fmt.Sprint("-parallelism=", parallelism))
 				for _, group := range []rollout{many, ha} {
 					since(group.first, group.first+group.size-1).want(t, group.size, group.most)
 				}
 			}
 			acctest.EmptyPlan(t, workspace)
+			acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		})
 	}
 }
@@ -114,7 +119,7 @@ func TestAccFleet_killed(t *testing.T) {
 	for name, next := range map[string]func(*rollout){"reboot": func(r *rollout) { r.memory++ }, "reinstall": func(r *rollout) { r.generation++ }} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.OnlyLab(t, "reads the lab's record of power states", pvelab.Options{Speed: speed})
+			target := acctest.New(t, pvelab.Options{Speed: speed})
 			workspace, group := target.Workspace(t), rollout{group: "web", first: target.First, size: 2, most: 1}
 			write(t, target, workspace, group)
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -122,7 +127,7 @@ func TestAccFleet_killed(t *testing.T) {
 			for killed := true; killed; kills++ {
 				next(&group)
 				write(t, target, workspace, group)
-				since := watch(target.Lab)
+				since := watchTarget(t, target)
 				_, killed = target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: kills}, (*cli.Process).KillProvider, "apply", "-auto-approve")
 				target.Settle(t)
 				acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -168,19 +173,26 @@ func TestAccExamplesPlanWhileANodeIsDown(t *testing.T) {
 // TestAccCanary runs the canary of the guide.
 func TestAccCanary(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "reads the lab's record of power states", pvelab.Options{Speed: speed})
+	target, next := acctest.New(t, pvelab.Options{Speed: speed}), 9001
+	if target.Lab == nil {
+		target, next = target.Narrowed()
+		acctest.Must(t, target.Hand.Clone(t.Context(), target.Template, next, "acc-next", nil))
+		node, err := target.Hand.Node(t.Context(), next)
+		acctest.Must(t, err)
+		acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/template", node, next), nil))
+	}
 	guide, err := os.ReadFile("../../templates/guides/rolling-out-a-new-image.md")
 	acctest.Must(t, err)
 	_, shown, _ := strings.Cut(string(guide), "## A canary\n\n```terraform\n")
 	shown, _, _ = strings.Cut(shown, "```")
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+shown))
+	acctest.Must(t, workspace.Write(target.Provider()+strings.Replace(shown, "9000", fmt.Sprint(target.Template), 1)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	for _, step := range []struct {
 		variable string
 		want     []string
-	}{{"canary=9001", []string{"web-0"}}, {"stable=9001", []string{"web-1", "web-2"}}} {
-		since := watch(target.Lab)
+	}{{fmt.Sprint("canary=", next), []string{"web-0"}}, {fmt.Sprint("stable=", next), []string{"web-1", "web-2"}}} {
+		since := watchTarget(t, target)
 		acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var", step.variable)
 		found := since(target.First, target.Last)
 		found.want(t, len(step.want), 1)

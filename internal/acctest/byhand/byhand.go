@@ -96,7 +96,11 @@ func (e *StatusError) Error() string { return fmt.Sprintf("%d %s", e.Status, e.T
 func (h *Hand) Call(ctx context.Context, method, path string, params Params, out any) error {
 	form := url.Values{}
 	for name, value := range params {
-		form.Set(name, fmt.Sprint(value))
+		if list, isList := value.([]string); isList {
+			form[name] = list
+		} else {
+			form.Set(name, fmt.Sprint(value))
+		}
 	}
 
 	target := h.endpoint + "/api2/json" + path

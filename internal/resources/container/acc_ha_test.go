@@ -32,7 +32,7 @@ func wantHAAndReplication(t *testing.T, target *acctest.Target, vmid int, want s
 			got += fmt.Sprintf(" %v %v", each["target"], each["schedule"])
 		}
 	}
-	if got != want {
+	if want = target.Translate(want); got != want {
 		t.Errorf("HA and replication of container %d are %q, want %q", vmid, got, want)
 	}
 }
@@ -60,8 +60,10 @@ func wantEmptyPlan(t *testing.T, workspace *cli.Workspace) {
 // survive a reinstall.
 func TestAccContainer_ha(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "it requires ZFS")
+	needOSTemplate(t)
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
+		target.NeedHAAndReplication(t)
+		needTwoOSTemplates(t, target)
 		workspace := target.Workspace(t)
 		apply := func(template, body string) string {
 			t.Helper()
@@ -93,7 +95,9 @@ func TestAccContainer_ha(t *testing.T) {
 // TestAccContainer_haKilled kills the provider at each HA and replication call of a reinstall.
 func TestAccContainer_haKilled(t *testing.T) {
 	acctest.Long(t, "reinstalls a container for every call")
-	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: 1000})
+	target := newTarget(t, pvelab.Options{Speed: 1000})
+	target.NeedHAAndReplication(t)
+	needTwoOSTemplates(t, target)
 	const around = "reinstall = {}\nha = { max_restart = 3 }\nreplication = { pve2 = { schedule = \"*/5\" } }"
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(onZFS(target, oldTemplate, around)))

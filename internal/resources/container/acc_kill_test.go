@@ -62,6 +62,8 @@ func stopAt(t *testing.T, target *acctest.Target, workspace *cli.Workspace, task
 
 // TestAccContainer_interrupted interrupts a create with Ctrl-C while PVE unpacks. The container is
 // in the state, and the next apply finishes it.
+//
+//make:test
 func TestAccContainer_interrupted(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -105,17 +107,18 @@ func TestAccContainer_killedCreating(t *testing.T) {
 // migrates a container. Exactly one container exists in the end.
 func TestAccContainer_killedCloning(t *testing.T) {
 	acctest.Long(t, "clones a container once for every mutating call of a create")
-	target := acctest.OnlyLab(t, "it requires two nodes, each with local storage for containers", pvelab.Options{Speed: fast})
-	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
-		"vmid": 9100, "hostname": "original", "ostemplate": oldTemplate, "unprivileged": 1, "rootfs": "local-lvm:1",
+	target, original := newTarget(t, pvelab.Options{Speed: fast}).Narrowed()
+	target.NeedNodes(t, 2)
+	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
+		"vmid": original, "hostname": "original", "ostemplate": target.Translate(oldTemplate), "unprivileged": 1, "rootfs": target.Translate("local-lvm:1"),
 	}))
-	killDuringCreate(t, target, "pve2", target.Provider()+`
+	killDuringCreate(t, target, target.Translate("pve2"), target.Provider()+fmt.Sprintf(`
 resource "proxmox_container" "test" {
   hostname   = "acc-cloned"
-  clone_from = 9100
+  clone_from = %d
   node       = "pve2"
 }
-`)
+`, original))
 }
 
 // killDuringCreate kills the provider after each change while it creates a container on node.
@@ -138,7 +141,10 @@ func killDuringCreate(t *testing.T, target *acctest.Target, node, configuration 
 // running container to move a volume. The next apply leaves it running.
 func TestAccContainer_killedMoving(t *testing.T) {
 	acctest.Long(t, "moves a volume once for every mutating call of a move")
-	target := acctest.OnlyLab(t, "it requires two storages for containers", pvelab.Options{Speed: fast})
+	target := newTarget(t, pvelab.Options{Speed: fast})
+	if target.Translate("local-lvm") == target.Translate("local-zfs") {
+		t.Skip("needs two storages for containers: set PROXMOX_ZFS_STORAGE")
+	}
 	on := func(storage string) string {
 		return block(target, oldTemplate, fmt.Sprintf(`
   reboot       = "auto"
@@ -149,7 +155,8 @@ func TestAccContainer_killedMoving(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(on(storages[0])))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	before := contents(target, target.First)["mp0"]
+	vmid := only(t, target)
+	before := contents(target, vmid)["mp0"]
 	calls, more := 0, true
 	for ; more; calls++ {
 		storage := storages[(calls+1)%2]
@@ -158,8 +165,8 @@ func TestAccContainer_killedMoving(t *testing.T) {
 		_, more = target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: calls}, (*cli.Process).KillProvider, "apply", "move.plan")
 		target.Settle(t)
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
-		real := config(t, target, target.First)
-		if !strings.HasPrefix(real["mp0"], storage+":") || strings.Contains(real["description"], "creating") || contents(target, target.First)["mp0"] != before {
+		real := config(t, target, vmid)
+		if !strings.HasPrefix(real["mp0"], target.Translate(storage)+":") || strings.Contains(real["description"], "creating") || contents(target, vmid)["mp0"] != before {
 			t.Errorf("killed after call %d: mp0 is %s, the description %q; want the same data on the new storage and a finished marker", calls, real["mp0"], real["description"])
 		}
 		if status := acctest.Resource(t, workspace, address).Values["status"]; status != "running" {

@@ -24,14 +24,25 @@ const (
 	newTemplate = "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"
 )
 
-// newTarget returns the target of a test. On a real node, PROXMOX_CONTAINER_TEMPLATE must name the
-// OS template.
+// newTarget returns the target of a test that creates containers.
 func newTarget(t *testing.T, lab ...pvelab.Options) *acctest.Target {
+	t.Helper()
+	needOSTemplate(t)
+	return acctest.New(t, lab...)
+}
+
+func needOSTemplate(t *testing.T) {
 	t.Helper()
 	if os.Getenv("PROXMOX_ENDPOINT") != "" && os.Getenv("PROXMOX_CONTAINER_TEMPLATE") == "" {
 		t.Skip("PROXMOX_CONTAINER_TEMPLATE must name a container template, such as " + oldTemplate)
 	}
-	return acctest.New(t, lab...)
+}
+
+func needTwoOSTemplates(t *testing.T, target *acctest.Target) {
+	t.Helper()
+	if target.Translate(oldTemplate) == target.Translate(newTemplate) {
+		t.Skip("PROXMOX_CONTAINER_TEMPLATE_2 must name a second container template")
+	}
 }
 
 // block returns the configuration of a container with a root volume on local-lvm, plus the

@@ -139,11 +139,13 @@ func TestOSTypeAndArchitecture(t *testing.T) {
 // TestAccContainer_newTemplate checks that one apply replaces a template and its linked clone.
 func TestAccContainer_newTemplate(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires a template_range and ZFS", pvelab.Options{Speed: fast})
+	target := newTarget(t, pvelab.Options{Speed: fast})
+	target.NeedStorageType(t, "local-zfs", "zfspool", "lvmthin", "rbd") // Those with linked clones of containers.
+	needTwoOSTemplates(t, target)
 	workspace := target.Workspace(t)
 	var sources []any
 	for _, template := range []string{oldTemplate, newTemplate} {
-		acctest.Must(t, workspace.Write(target.Provider("template_range = { first = 8000, last = 8099 }")+`
+		acctest.Must(t, workspace.Write(target.ProviderWithTemplates()+`
 resource "proxmox_container" "golden" {
   hostname    = "golden"
   node        = "pve1"

@@ -21,6 +21,7 @@ func TestAccGuestCommandAndFile(t *testing.T) {
 	t.Parallel()
 	const secret, text = "only-in-the-guest", "Büro – 日本"
 	target := acctest.New(t)
+	target.NeedInGuest(t, "/var/tmp", "test -d /var/tmp")
 	workspace := target.Workspace(t)
 	createFirst := false
 	configure := func(vmid any, generation int, more string) {
@@ -129,4 +130,20 @@ action "proxmox_guest_command" "show" {
 	}
 	loseResponse()
 	run("destroy", "-auto-approve")
+}
+
+// TestAccNeedInGuest checks that a test on a real node is skipped only if the guest lacks something.
+func TestAccNeedInGuest(t *testing.T) {
+	t.Parallel()
+	for command, wantSkip := range map[string]bool{"exit 0": false, "exit 127": true} {
+		target, skipped := *acctest.New(t), false
+		target.Lab = nil
+		t.Run(command, func(t *testing.T) {
+			defer func() { skipped = t.Skipped() }()
+			target.NeedInGuest(t, "a program", command)
+		})
+		if left := target.Named(t, "acc-probe"); skipped != wantSkip || len(left) != 0 {
+			t.Errorf("%s: skipped is %t and %v are left, want %t and no guest", command, skipped, left, wantSkip)
+		}
+	}
 }

@@ -79,11 +79,12 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 // TestAccTemplate_clonesFollow replaces a template in each way. One plan shows its clones replaced or
 // reinstalled, and the plan after the apply is empty.
 func TestAccTemplate_clonesFollow(t *testing.T) {
-	target := acctest.OnlyLab(t, "it requires a VMID range for templates", pvelab.Options{Speed: fast})
+	t.Parallel()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
+	target.NeedStorageType(t, "shared-nfs", "dir", "nfs", "cifs", "btrfs", "lvmthin", "zfspool", "rbd") // Those with linked clones.
 	workspace := target.Workspace(t)
-	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9109")
 	write := func(size int, createFirst bool) {
-		acctest.Must(t, workspace.Write(target.Provider("")+fmt.Sprintf(`
+		acctest.Must(t, workspace.Write(target.ProviderWithTemplates()+fmt.Sprintf(`
 resource "proxmox_template" "base" {
   name    = "base"
   node    = "pve1"
@@ -113,12 +114,14 @@ resource "proxmox_vm" "kept" {
 		createFirst bool
 		args        []string
 	}{{2, false, nil}, {2, false, []string{"-replace=proxmox_template.base"}}, {3, true, nil}} {
+		old := target.One(t, "base").VMID
 		write(step.size, step.createFirst)
 		plan := acctest.MustRun(t, workspace, append([]string{"plan", "-out=next.plan"}, step.args...)...)
-		wantInOutput(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "may be reinstalled", "has linked clones", `"linked" on pve1`)
+		wantInOutput(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "may be reinstalled", "has linked clones", `"linked" on `+target.Node)
 		acctest.MustRun(t, workspace, "apply", "next.plan")
-		if template, err := target.Hand.Config(t.Context(), 9101+round); err != nil || template["name"] != "base" {
-			t.Errorf("round %d: the next VMID has %v (%v), want the new template", round, template, err)
+		// On a real node, earlier tests may have used the range up to its end.
+		if vmid := target.One(t, "base").VMID; vmid == old || vmid != old+1 && old != target.Last {
+			t.Errorf("round %d: the new template has the VMID %d, want the one after %d", round, vmid, old)
 		}
 		for _, name := range []string{"linked", "kept"} {
 			config, err := target.Hand.Config(t.Context(), target.One(t, name).VMID)

@@ -13,10 +13,15 @@ import (
 
 // TestAccVM_planAndStateStaySmall checks that plan and state contain only the configured values and those that only
 // Proxmox VE knows. It uses the README's first VM.
+//
+//make:test
 func TestAccVM_planAndStateStaySmall(t *testing.T) {
 	t.Parallel()
-	const mostLines, mostBytes = 28, 2800
-	target := acctest.New(t)
+	const mostLines = 28
+	target, mostBytes := acctest.New(t), 2800
+	if target.Lab == nil {
+		mostBytes = 3000 // Real names are longer: with those of one node, the state has 2,861 bytes.
+	}
 	facts, workspace := target.Facts(t), target.Workspace(t)
 	config := func(name string, memory int) string {
 		return target.Provider() + vmBlock("test", target, name, fmt.Sprintf("memory = { mib = %d }\n disks = { %s = { size_gib = %d } }\n", memory, facts.BootDisk, facts.SizeGiB+1)) +
@@ -50,6 +55,7 @@ func TestAccVM_planAndStateStaySmall(t *testing.T) {
 	acctest.Must(t, json.Unmarshal(raw, &state))
 	var compact strings.Builder
 	acctest.Must(t, json.NewEncoder(&compact).Encode(state.Resources[0].Instances[0].Attributes))
+	t.Logf("the state has %d bytes", compact.Len())
 	if compact.Len() > mostBytes {
 		t.Errorf("the state has %d bytes, more than %d: %s", compact.Len(), mostBytes, compact.String())
 	}

@@ -23,11 +23,8 @@ func golden(t *testing.T, target *acctest.Target, name, body string) string {
 	source, err := target.Hand.Config(context.Background(), target.Template)
 	acctest.Must(t, err)
 	disk, _, _ := strings.Cut(source[facts.BootDisk], ",")
-	last := strconv.Itoa(target.Last)
-	provider := strings.Replace(target.Provider(fmt.Sprintf("template_range = { first = %d, last = %s }", target.Last-4, last)),
-		"last = "+last, fmt.Sprintf("last = %d", target.Last-5), 1)
 
-	return provider + fmt.Sprintf(`
+	return target.ProviderWithTemplates() + fmt.Sprintf(`
 resource "proxmox_template" "test" {
   name       = %q
   storage    = %q

@@ -12,32 +12,33 @@ import (
 // TestAccSavedPlanAppliesElsewhere shows that the CLI accepts plans that leave configured values
 // unknown. Like every workspace, this one loses its local files before the apply.
 func TestAccSavedPlanAppliesElsewhere(t *testing.T) {
-	target := acctest.OnlyLab(t, "needs three nodes")
+	target := acctest.NewOn(t, 3)
+	target.NeedSharedStorage(t)
 	workspace := target.Workspace(t)
 	const guests = `
 resource "proxmox_vm" "respelled" {
   name     = "acc-respelled"
-  template = 9000
+  template = %[3]d
   power    = "stopped"
-  tags     = [%q, ["blue"][local.i]]
+  tags     = [%[1]q, ["blue"][local.i]]
 }
 resource "proxmox_vm" "moved" {
   name          = "acc-moved"
-  template      = 9000
+  template      = %[3]d
   storage       = "shared-nfs"
   power         = "stopped"
   node          = "pve1"
-  allowed_nodes = [["pve1", %q]][local.i]
+  allowed_nodes = [["pve1", %[2]q]][local.i]
 }
 `
-	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(guests, "Web", "pve2")+"locals { i = 0 }"))
+	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(guests, "Web", "pve2", target.Template)+"locals { i = 0 }"))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 
-	migrate := fmt.Sprintf("/nodes/pve1/qemu/%d/migrate", target.One(t, "acc-moved").VMID)
-	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, migrate, byhand.Params{"target": "pve2"}))
+	migrate := fmt.Sprintf("/nodes/%s/qemu/%d/migrate", target.Node, target.One(t, "acc-moved").VMID)
+	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, migrate, byhand.Params{"target": target.Translate("pve2")}))
 	acctest.Must(t, target.Hand.Clone(t.Context(), target.Template, target.Last, "acc-adopted", byhand.Params{}))
 	target.ConfigureByHand(t, "acc-adopted", byhand.Params{"net1": "virtio,bridge=vmbr0"})
-	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(guests, "web", "pve3")+fmt.Sprintf(`
+	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(guests, "web", "pve3", target.Template)+fmt.Sprintf(`
 resource "terraform_data" "later" { input = 0 }
 locals { i = terraform_data.later.output }
 import {
@@ -50,8 +51,8 @@ resource "proxmox_vm" "adopted" {
 }`, target.Last)))
 	acctest.MustRun(t, workspace, "plan", "-out=saved")
 	acctest.MustRun(t, workspace, "apply", "saved")
-	if node := target.One(t, "acc-moved").Node; node != "pve1" {
-		t.Errorf("the guest is on %s, want pve1", node)
+	if node := target.One(t, "acc-moved").Node; node != target.Node {
+		t.Errorf("the guest is on %s, want %s", node, target.Node)
 	}
 	acctest.EmptyPlan(t, workspace)
 }
