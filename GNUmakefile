@@ -39,17 +39,19 @@ GO_TEST  := go test -vet=off -timeout $(TIMEOUT)
 ACC_TEST := TF_ACC=1 scripts/with-cli.sh scripts/with-provider.sh $(GO_TEST) -count=1
 
 # The packages that take longest start first, so that none runs alone at the end.
-LONGEST := $(addprefix ./internal/,resources/vm rolling resources/container acctest/contract resources/firewall) ./internal ./pvelab
+LONGEST := $(addprefix ./internal/,resources/vm rolling history resources/container acctest/contract resources/firewall) ./internal ./pvelab
 
-# One go test links each package once. Tests wait much for the lab, so there is one package more
-# than there are cores. A real node gets fewer tests at once.
-.PHONY: test
-test: ## Run all tests: unit and acceptance
-ifdef PROXMOX_ENDPOINT
-	$(call each,unit acc)
-else
-	$(ACC_TEST) -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -parallel 4 $(TESTFLAGS) $(if $(filter ./...,$(PKG)),$(LONGEST)) $(PKG)
-endif
+# Tests wait much for the lab, so there is one package more than there are cores. A real node gets
+# fewer tests at once.
+PACKAGES_AT_ONCE = $(if $(PROXMOX_ENDPOINT),,-p $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
+
+# Each test is in exactly one of the two suites: see scripts/suite.sh.
+.PHONY: test test-all
+test: ## Run the quick suite: most unit tests, every resource, and a few acceptance tests
+test-all: ## Run all tests that make test leaves out
+test test-all:
+	suite=$$(scripts/suite.sh $@ $(if $(filter ./...,$(PKG)),$(LONGEST)) $(PKG)) && \
+		$(ACC_TEST) $(PACKAGES_AT_ONCE) -parallel 4 $$suite $(TESTFLAGS)
 
 # each runs all the given targets, and fails at the end if any of them failed.
 define each
@@ -58,9 +60,9 @@ define each
 endef
 
 # Compiler, tests and CLIs are short-lived, so less garbage collection saves CPU time.
-test unit acc: export GOGC ?= 400
+test test-all unit acc: export GOGC ?= 400
 # The provider connects anew for most calls, and the lab takes no post-quantum key.
-test unit race: export GODEBUG ?= tlsmlkem=0
+test test-all unit race: export GODEBUG ?= tlsmlkem=0
 
 # Many tests mostly wait for the lab or a timer, so eight run at once.
 .PHONY: unit

@@ -54,6 +54,8 @@ func (n *node) names(t *testing.T, path, key string) []string {
 }
 
 // uninstall removes what the script created, and lists what it leaves.
+//
+//make:test-all
 func TestBootstrapUninstallKeepsUnmanagedObjects(t *testing.T) {
 	t.Parallel()
 
@@ -135,6 +137,8 @@ func TestBootstrapStopsOnNameConflict(t *testing.T) {
 
 // The script no longer manages an object that was recreated manually, or a user with a manually
 // added token.
+//
+//make:test-all
 func TestBootstrapKeepsManuallyChangedObjects(t *testing.T) {
 	t.Parallel()
 
@@ -160,6 +164,8 @@ func TestBootstrapKeepsManuallyChangedObjects(t *testing.T) {
 }
 
 // An unmanaged certificate is replaced only on request, and a copy is kept.
+//
+//make:test-all
 func TestBootstrapNeedsForceForUnmanagedCertificate(t *testing.T) {
 	t.Parallel()
 
@@ -217,6 +223,8 @@ func (n *node) saved(t *testing.T) []string {
 }
 
 // The script does not follow symlinks, because others may have write access to the directory.
+//
+//make:test-all
 func TestBootstrapDoesNotFollowSymlinks(t *testing.T) {
 	t.Parallel()
 

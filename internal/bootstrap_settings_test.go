@@ -53,6 +53,8 @@ func wantSameGrants(t *testing.T, hand *byhand.Hand, token string) {
 }
 
 // The script and the lab read the same tables, each in its own language.
+//
+//make:test-all
 func TestLeastTokenHasWhatTheScriptGrants(t *testing.T) {
 	t.Parallel()
 
@@ -130,6 +132,7 @@ func TestBootstrapRejectsMissingStoragesAndBridges(t *testing.T) {
 	n.run(t, []string{"STORAGES=tank", "BRIDGE=vmbr"}, "--dry-run", "uninstall")
 }
 
+//make:test-all
 func TestBootstrapCertificateHasTheEndpointsHost(t *testing.T) {
 	t.Parallel()
 

@@ -162,6 +162,7 @@ func (n *node) file(t *testing.T, name string) string {
 	return string(content(t, filepath.Join(n.path("work"), name)))
 }
 
+//make:test-all
 func TestBootstrap(t *testing.T) {
 	t.Parallel()
 

@@ -18,6 +18,8 @@ var terraformBlock = regexp.MustCompile("(?s)```terraform\n(.*?)```")
 
 // TestAccFirstVM follows the guide: it runs the script on a fresh node, and applies the guide's
 // configuration with the script's files.
+//
+//make:test
 func TestAccFirstVM(t *testing.T) {
 	t.Parallel()
 

@@ -23,6 +23,8 @@ var floors = map[string]int{"9.2": 3168, "8.4": 1760}
 //
 //	go test ./pvelab -run TestConformance -v -topics 06 -version 9.2
 //	go test ./pvelab -run TestConformance -update
+//
+//make:test-all
 func TestConformance(t *testing.T) {
 	var runs []*versionRun
 	for _, version := range []string{"9.2", "8.4"} {

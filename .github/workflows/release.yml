@@ -47,7 +47,7 @@ jobs:
         with:
           terraform_version: 1.15.5 # as in scripts/conda-clis.sh
           terraform_wrapper: false
-      - run: make test lint docs-check
+      - run: make test test-all lint docs-check
 
   build:
     needs: check

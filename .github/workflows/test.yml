@@ -14,9 +14,13 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  unit:
+  suites:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        targets: [test race demo, test-all]
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
@@ -24,8 +28,12 @@ jobs:
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version-file: go.mod
+      - uses: hashicorp/setup-terraform@b9cd54a3c349d3f38e8881555d616ced269862dd # v3.1.2
+        with:
+          terraform_version: 1.15.5 # as in scripts/conda-clis.sh
+          terraform_wrapper: false
       - run: scripts/seed-readers.sh
-      - run: make unit race
+      - run: make ${{ matrix.targets }}
 
   coverage:
     runs-on: ubuntu-latest
@@ -39,6 +47,7 @@ jobs:
           go-version-file: go.mod
       - run: make cover
 
+  # The acceptance tests of both suites, with the other CLIs.
   acceptance:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -48,7 +57,6 @@ jobs:
         include:
           - { cli: terraform, version: 1.11.4 }
           # From 1.14 on it has actions and queries, which the others skip.
-          - { cli: terraform, version: 1.15.5 } # as in scripts/conda-clis.sh
           - { cli: terraform, version: latest }
           - { cli: tofu, version: 1.11.5 } # as in scripts/conda-clis.sh
           - { cli: tofu, version: latest }

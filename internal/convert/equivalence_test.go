@@ -269,6 +269,8 @@ func converted(t *testing.T, files tree) tree {
 
 // TestExpressionsKeepTheirValues converts a module for one caller, and evaluates it for others. It
 // must set what the conversion of the constants does that the old provider would have got from them.
+//
+//make:test-all
 func TestExpressionsKeepTheirValues(t *testing.T) {
 	t.Parallel()
 	types := []string{"@vm", "proxmox_vm_qemu", "@vm", "@container", "proxmox_vm_qemu", "proxmox_lxc"}

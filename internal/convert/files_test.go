@@ -132,6 +132,7 @@ func TestCopiedPasswordsAreNotPrinted(t *testing.T) {
 	expect(t, got.files["main.tf"], `upper(sensitive("hunter1"))`, "upper(sensitive(777777))", `password_wo = "hunter1"`)
 }
 
+//make:test-all
 func TestCostIsLinear(t *testing.T) {
 	cost := func(n int) float64 {
 		var text, rules strings.Builder

@@ -90,6 +90,8 @@ func (g *generator) configuration() string {
 
 // TestAnyConfigurationConverts checks that HCL that parses converts to HCL that parses, that a second
 // run changes nothing, and that neither a comment nor an unknown argument is lost in silence.
+//
+//make:test-all
 func TestAnyConfigurationConverts(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(seeds) {

@@ -420,6 +420,8 @@ func (b *fenceBench) createGuests(t *testing.T, first, count int) {
 
 // TestFenceNode stops sixty guests of both kinds. One ignores shutdowns, one has the requested HA
 // state started, and one has onboot enabled.
+//
+//make:test-all
 func TestFenceNode(t *testing.T) {
 	t.Parallel()
 

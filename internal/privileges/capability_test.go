@@ -1,3 +1,4 @@
+//make:test-all
 package privileges
 
 import (

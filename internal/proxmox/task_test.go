@@ -165,6 +165,8 @@ func TestWaitIsInterrupted(t *testing.T) {
 
 // TestPollingSlowsDown checks the trade-off between how late a task's end is noticed and how often
 // it is polled. Short tasks make up most of a guest's time, and each poll needs its own connection.
+//
+//make:test-all
 func TestPollingSlowsDown(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t)

@@ -50,6 +50,7 @@ func TestMembersAreTagged(t *testing.T) {
 // breakTemplate makes the agent of every copy of template 9001 silent.
 func (f *fleet) breakTemplate() { f.lab.Faults().BreakSystem(f.lab.Contents(9001)["virtio0"], true) }
 
+//make:test
 func TestBrokenImageAffectsOneMember(t *testing.T) {
 	t.Parallel()
 	f := newVMs(t, 3, nil)
@@ -82,6 +83,7 @@ func TestBrokenImageAffectsOneMember(t *testing.T) {
 	}
 }
 
+//make:test
 func TestSeveralMembersGoDownTogether(t *testing.T) {
 	t.Parallel()
 	f := newVMs(t, 4, object{"rolling_update": object{"group": "etcd", "max_unavailable": 3}})
@@ -93,6 +95,7 @@ func TestSeveralMembersGoDownTogether(t *testing.T) {
 	downtime().want(t, 3, 3)
 }
 
+//make:test
 func TestRollback(t *testing.T) {
 	t.Parallel()
 	f := newVMs(t, 3, object{"reinstall": object{"rollback": true}})
@@ -160,6 +163,7 @@ func TestMemberOnANodeThatIsDownCounts(t *testing.T) {
 	f.apply(t, 1, moreCores)[0].Applying.WantContains(t, halted, "20001", "cannot be read")
 }
 
+//make:test
 func TestReadyCommand(t *testing.T) {
 	t.Parallel()
 	checked := object{"group": "etcd", "ready_command": []any{"systemctl", "is-active", "etcd"}, "pause": "1s"}

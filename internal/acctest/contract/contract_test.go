@@ -32,6 +32,8 @@ type job struct {
 }
 
 // TestContract runs the cases. A pattern such as -run 'TestContract/vm/disks' runs all that match.
+//
+//make:test-all
 func TestContract(t *testing.T) {
 	isFiltered := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 	seed := sampleSeed(t)
@@ -71,6 +73,25 @@ func TestContract(t *testing.T) {
 	}
 }
 
+// TestEveryResource creates, replaces and destroys each resource of the provider's schema, so that
+// the quick suite covers them all.
+func TestEveryResource(t *testing.T) {
+	t.Parallel()
+	subjects, _ := generate(t)
+	results := &tally{excused: map[*exception]int{}}
+	for name := range protocol.New(t, provider.New("test")()).Schemas.ResourceSchemas {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			i := slices.IndexFunc(subjects, func(in *subject) bool { return in.resource() == name && in.variant == "" })
+			if i < 0 {
+				t.Fatal("it has no subject without a variant: add one to the subjects")
+			}
+			s := stand{drive: overProtocol, server: protocol.New(t, provider.New("test")())}
+			results.add(t, s.endEachWay(t, subjects[i], created))
+		})
+	}
+}
+
 // jobs generates all cases. It fails the test for a resource or attribute that it cannot test.
 func jobs(t *testing.T) (found []job) {
 	subjects, attributes := generate(t)
@@ -83,11 +104,8 @@ func jobs(t *testing.T) (found []job) {
 			if in.variant != "" {
 				continue
 			}
-			found = append(found, job{name: in.name() + "/" + from.name, always: len(origins) > 1, run: func(t *testing.T, s stand) (verdicts []verdict) {
-				for _, e := range endings {
-					verdicts = append(verdicts, s.end(t, in, from, e))
-				}
-				return verdicts
+			found = append(found, job{name: in.name() + "/" + from.name, always: len(origins) > 1, run: func(t *testing.T, s stand) []verdict {
+				return s.endEachWay(t, in, from)
 			}})
 		}
 	}

@@ -105,6 +105,13 @@ func (w *world) take(t testing.TB, id string) {
 	w.harness().Resource = imported
 }
 
+func (s stand) endEachWay(t *testing.T, in *subject, from origin) (verdicts []verdict) {
+	for _, e := range endings {
+		verdicts = append(verdicts, s.end(t, in, from, e))
+	}
+	return verdicts
+}
+
 // end runs one ending of an object's life.
 func (s stand) end(t *testing.T, in *subject, from origin, e ending) verdict {
 	v := verdict{name: in.name() + "/" + from.name + "/" + e.name}

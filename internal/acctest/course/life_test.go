@@ -1,3 +1,4 @@
+//make:test-all
 package course_test
 
 import (

@@ -85,6 +85,7 @@ func costOfUsers(t *testing.T, n int) (costs map[string]int, summaries map[strin
 	return costs, summaries
 }
 
+//make:test-all
 func TestCostOfUsersIsLinear(t *testing.T) {
 	t.Parallel()
 	few, _ := costOfUsers(t, 12)

@@ -48,6 +48,8 @@ func only(t *testing.T, target *acctest.Target) int {
 
 // TestAccContainer_reinstall changes the template, then the trigger. Each is one in-place update
 // that the plan announces and that keeps the data of mp0.
+//
+//make:test
 func TestAccContainer_reinstall(t *testing.T) {
 	t.Parallel()
 	for _, version := range versions() {

@@ -86,6 +86,8 @@ func TestReinstallHasFirewallAndACLBeforeTheStart(t *testing.T) {
 
 // TestReinstallKeepsFirewallAfterEachFailure fails each kind of write, to the holder and back, and
 // resumes with a different template than the failed run had.
+//
+//make:test-all
 func TestReinstallKeepsFirewallAfterEachFailure(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{

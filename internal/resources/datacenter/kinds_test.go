@@ -1,3 +1,4 @@
+//make:test-all
 package datacenter_test
 
 import (

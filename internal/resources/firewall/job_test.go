@@ -202,6 +202,8 @@ func neverMoreOpen(t *testing.T, name string, before, after, now traffic.Firewal
 
 // TestJobIsNeverMoreOpen changes random firewalls into others, including options, sets and aliases,
 // and checks PVE's state after each call.
+//
+//make:test-all
 func TestJobIsNeverMoreOpen(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -234,6 +236,8 @@ func TestJobIsNeverMoreOpen(t *testing.T) {
 }
 
 // TestJobKilled cancels a change after each of its calls, as a kill does, and then reruns it.
+//
+//make:test-all
 func TestJobKilled(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -276,6 +280,8 @@ func TestJobKilled(t *testing.T) {
 }
 
 // TestJobSurvivesDroppedResponses drops the response to each call, before and after the call takes effect.
+//
+//make:test-all
 func TestJobSurvivesDroppedResponses(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

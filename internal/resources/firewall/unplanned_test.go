@@ -114,6 +114,8 @@ func TestRuleThatAcceptsAll(t *testing.T) {
 
 // TestUnknownValues makes a leaf, an entry and a whole attribute unknown. Each turns out as it is in a
 // new firewall, unchanged, and null.
+//
+//make:test-all
 func TestUnknownValues(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -10,6 +10,7 @@ import (
 
 type o = protocol.Object
 
+//make:test-all
 func TestCourses(t *testing.T) {
 	t.Parallel()
 	objecttest.Run(t, network.Kinds())

@@ -1,3 +1,4 @@
+//make:test-all
 package node_test
 
 import (

@@ -13,6 +13,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 type o = protocol.Object
 
+//make:test-all
 func TestCourses(t *testing.T) {
 	t.Parallel()
 	objecttest.Run(t, storage.Kinds())

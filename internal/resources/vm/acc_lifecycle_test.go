@@ -63,6 +63,8 @@ resource "proxmox_vm" "test" {
 }
 
 // TestAccVM_lifecycle covers the whole lifecycle of a VM.
+//
+//make:test
 func TestAccVM_lifecycle(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

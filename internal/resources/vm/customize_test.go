@@ -230,6 +230,8 @@ func (d *device) killWhileRunning(t *testing.T, config block) {
 
 // TestCustomizeResumes ends a create at each call. Without a state that is a kill; otherwise the
 // template is tainted, and either replaced or, after an untaint, finished.
+//
+//make:test-all
 func TestCustomizeResumes(t *testing.T) {
 	t.Parallel()
 	config := customized(installAgent)

@@ -180,6 +180,8 @@ func TestReinstallIsRejectedInThePlan(t *testing.T) {
 
 // TestReinstallResumes fails a reinstall at each of its mutating calls, and continues with the
 // same, the previous or a third configuration.
+//
+//make:test-all
 func TestReinstallResumes(t *testing.T) {
 	t.Parallel()
 	const vm = "/nodes/pve1/qemu/20000"

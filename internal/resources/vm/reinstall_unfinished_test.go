@@ -168,6 +168,7 @@ func TestRecordOfAnEarlierReleaseIsTheWayBack(t *testing.T) {
 	d.wantContents(t, "scsi0", old)
 }
 
+//make:test-all
 func TestOldDisksStayUntilTheVMWasSeenReady(t *testing.T) {
 	t.Parallel()
 	member := block{"rolling_update": block{"group": "one"}}

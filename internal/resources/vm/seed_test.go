@@ -255,6 +255,8 @@ func TestSeedIsDeletedWhileANodeIsOffline(t *testing.T) {
 }
 
 // TestSeedIsKeptIfEjectFails checks that a running VM keeps its seed if the eject fails.
+//
+//make:test-all
 func TestSeedIsKeptIfEjectFails(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -331,6 +333,8 @@ func TestSharedSeedIsEjectedBeforeDeletion(t *testing.T) {
 }
 
 // TestSeedParts checks that parts given as objects or as secrets produce the same image.
+//
+//make:test-all
 func TestSeedParts(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -383,6 +387,8 @@ func texts(list any) []string {
 
 // TestSeedLimit checks that the plan rejects files whose combined size is too large, even for a VM
 // that does not exist yet.
+//
+//make:test-all
 func TestSeedLimit(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -12,6 +12,8 @@ import (
 
 // TestOddSpellings checks, for each setting and each nested group in the table, that any value that
 // passes the plan can be applied and then plans empty.
+//
+//make:test-all
 func TestOddSpellings(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", protocol.Object{

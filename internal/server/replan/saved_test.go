@@ -1,3 +1,4 @@
+//make:test-all
 package replan_test
 
 import (
