@@ -30,7 +30,7 @@ func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, 
 
 // WarnOfACLEntries warns about the ACL entries that are deleted with an object.
 func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names func(line proxmox.Object) bool) {
-	all, err := ACLEntries(ctx, c.Client)
+	all, err := entriesFor(ctx, c)
 	if err != nil {
 		return
 	}
@@ -40,11 +40,18 @@ func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names
 			going = append(going, fmt.Sprintf("%s has %s on %s", UserIDs.Decode(line["principal"]), line["role"], line["path"]))
 		}
 	}
-	if len(going) > 0 {
-		// All objects share one summary, so that the CLI collapses these warnings.
-		c.Diags.AddWarning("ACL entries are deleted with the object that they refer to", "Proxmox VE deletes these ACL entries with the "+what+", and does not restore them if it is created again: "+
-			objects.JoinNames(going)+". You can ignore entries whose proxmox_acl this run also destroys.")
+	// All objects share one summary, so that the CLI collapses these warnings.
+	c.WarnOfUsers("the ACL entry by which", going, "ACL entries are deleted with the object that they refer to", "Proxmox VE deletes these ACL entries with the "+what+", and does not restore them if it is created again: "+
+		objects.JoinNames(going)+". You can ignore entries whose proxmox_acl this run also destroys.")
+}
+
+// entriesFor reads the ACL entries once for all deletions of an apply, each of which invalidates the cached list.
+func entriesFor(ctx context.Context, c *objects.Change) ([]proxmox.Object, error) {
+	read := func(ctx context.Context) ([]proxmox.Object, error) { return ACLEntries(ctx, c.Client) }
+	if c.Rechecks {
+		return proxmox.Remember(ctx, c.Client.View, "ACL entries before deletions", read)
 	}
+	return read(ctx)
 }
 
 // UserIDs is the encoding in which PVE stores the IDs of users and tokens.

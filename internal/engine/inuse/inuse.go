@@ -85,9 +85,11 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string,
 func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, outcome string) {
 	guests, err := u.guests(ctx, c.Client)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
-	if len(guests) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.JoinNames(guests), outcome))
+	vmids := make([]string, len(guests))
+	for i, guest := range guests {
+		vmids[i], _, _ = strings.Cut(guest, " ") // A renamed guest is no new user.
 	}
+	c.WarnOfUsers("guest", vmids, summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.JoinNames(guests), outcome))
 }
 
 // MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -23,8 +24,11 @@ type Deletion struct {
 	// AllowedBy optionally names a boolean attribute that turns Refuse off. A replacement uses its
 	// planned value, a destroy the one in the state.
 	AllowedBy string
-	// Warn warns in the plan of what is deleted along with the object.
+	// Warn has the checks that run only in the plan.
 	Warn func(context.Context, *Change)
+	// Affects reports with [Change.WarnOfUsers] what is deleted with the object, or breaks without it. It
+	// runs again before the request, without a Plan: a user that the plan did not find stops the deletion.
+	Affects func(context.Context, *Change)
 	// UsedBy names the objects that keep PVE from deleting this one, such as "VNet web". The plan
 	// of a replacement and the error of a failed deletion list them, with the remedy.
 	UsedBy func(context.Context, *Change) ([]string, error)
@@ -40,7 +44,9 @@ type Deletion struct {
 const privateAllowed = "deletion_allowed"
 
 // hasChecks reports whether there is anything to check.
-func (d *Deletion) hasChecks() bool { return d.Refuse != nil || d.Warn != nil || d.UsedBy != nil }
+func (d *Deletion) hasChecks() bool {
+	return d.Refuse != nil || d.Warn != nil || d.Affects != nil || d.UsedBy != nil
+}
 
 // allows reports whether the object's attributes turn [Deletion.Refuse] off.
 func (d *Deletion) allows(object settings.Document) bool {
@@ -65,6 +71,10 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 	}
 	if k.Deletion.Warn != nil {
 		k.Deletion.Warn(ctx, c)
+	}
+	if k.Deletion.Affects != nil && !c.Diags.HasError() {
+		c.users = &shownUsers{Recreated: k.id(c.Plan) == k.id(c.State)}
+		k.Deletion.Affects(ctx, c)
 	}
 	// In a destroy, the objects that use this one are usually destroyed first, in the same run.
 	if k.Deletion.UsedBy == nil || !c.Plan.Exists() {
@@ -91,11 +101,13 @@ const createFirst = "Add this to the resource if it is missing, so that dependen
 
 // mayDelete checks right before the request that the object may be deleted, and adds an error if
 // not.
-func (k *Kind) mayDelete(ctx context.Context, client *proxmox.Client, state settings.Document, found proxmox.Object, diags *diag.Diagnostics) bool {
-	if k.Deletion.Refuse != nil && !k.Deletion.allows(state) {
-		k.Deletion.Refuse(ctx, &Change{Client: client, State: state, Diags: diags, Deletes: true, kind: k, found: found})
+func (k *Kind) mayDelete(ctx context.Context, c *Change, private tfbase.PrivateReader) bool {
+	k.checkLateUsers(ctx, c, private)
+	allowed, _ := tfbase.GetPrivate[bool](ctx, private, privateAllowed, c.Diags)
+	if k.Deletion.Refuse != nil && !allowed && !k.Deletion.allows(c.State) {
+		k.Deletion.Refuse(ctx, c)
 	}
-	return !diags.HasError()
+	return !c.Diags.HasError()
 }
 
 // addDeleteError reports a deletion that PVE rejected, and names the objects that use this one.

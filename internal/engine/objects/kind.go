@@ -197,8 +197,12 @@ type Change struct {
 	Diags  *diag.Diagnostics
 	// Deletes is set if the object of the State is destroyed or replaced.
 	Deletes bool
+	// Rechecks is set if the apply repeats a check of the deletion.
+	Rechecks bool
 
 	kind *Kind
+	// users is nil unless [Deletion.Affects] runs.
+	users *shownUsers
 	// found is the object as it was just read, or nil if it was not read.
 	found proxmox.Object
 	// reapplies is set if the object is only restored because its guest is replaced.

@@ -35,6 +35,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	defer change.recordUsers(ctx, resp.Private)
 	if req.Plan.Raw.IsNull() {
 		change.Deletes = true
 		r.AnnounceDestroyed(r.Kind.Name, r.Kind.id(change.State))
@@ -120,6 +121,7 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 		old := *change
 		old.State, old.found, old.Deletes = r.Kind.read(change.Plan, found, false, change.Diags), found, true
 		r.Kind.checkDeletion(ctx, &old)
+		change.users = old.users
 	}
 }
 

@@ -214,8 +214,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 			"It was changed or recreated outside Terraform. These attributes differ: "+strings.Join(changed, ", ")+". Nothing was deleted. Run Terraform again, so that the plan uses the object's current settings.")
 		return
 	}
-	allowed, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateAllowed, &resp.Diagnostics)
-	if !allowed && !r.Kind.mayDelete(ctx, client, state, found, &resp.Diagnostics) {
+	deletion := &Change{Client: client, State: state, Diags: &resp.Diagnostics, Deletes: true, Rechecks: true, kind: r.Kind, found: found}
+	if !r.Kind.mayDelete(ctx, deletion, req.Private) {
 		return
 	}
 	err = r.Kind.remove(ctx, client, state)

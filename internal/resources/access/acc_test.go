@@ -2,6 +2,7 @@ package access_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
@@ -137,5 +139,22 @@ resource "terraform_data" "call" {
 		t.Error("the state has the ticket or the password")
 	}
 	acctest.Must(t, workspace.Write(user))
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}
+
+// TestAccSavedDeletionOfAGroupWithANewMember checks that the CLI passes on the users that the plan found.
+func TestAccSavedDeletionOfAGroupWithANewMember(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "it leaves users behind")
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_group" "ops" { name = "ops" }`))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	for user, flag := range map[string]string{"ann@pve": "-destroy", "bob@pve": "-replace=proxmox_group.ops"} {
+		acctest.MustRun(t, workspace, "plan", "-out=saved", flag)
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/access/users", byhand.Params{"userid": user, "groups": "ops"}, nil))
+		if output, err := workspace.Run(t.Context(), "apply", "saved"); err == nil || !strings.Contains(output, user) {
+			t.Fatalf("%s: the apply does not fail for %s: %v\n%s", flag, user, err, output)
+		}
+	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }

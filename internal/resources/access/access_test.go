@@ -80,7 +80,7 @@ func TestDeletionNamesACLEntries(t *testing.T) {
 	lab := manager(t, "9.2")
 	for _, each := range []objecttest.Call{
 		{Method: http.MethodPost, Path: "/access/groups", Params: byhand.Params{"groupid": "ops"}},
-		{Method: http.MethodPost, Path: "/access/users", Params: byhand.Params{"userid": "ann@pve", "groups": "ops"}},
+		{Method: http.MethodPost, Path: "/access/users", Params: byhand.Params{"userid": "ann@pve"}},
 		{Method: http.MethodPost, Path: "/access/users/ann@pve/token/ci", Params: nil},
 		{Method: http.MethodPost, Path: "/access/roles", Params: byhand.Params{"roleid": "Ops", "privs": "VM.Audit"}},
 		{Method: http.MethodPut, Path: "/access/acl", Params: byhand.Params{"path": "/vms", "roles": "Ops", "groups": "ops"}},

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
@@ -10,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -18,7 +20,7 @@ var group = objects.Kind{
 	Doc: "Manages a group of users, whose members get the permissions granted to the group.\n\nSet membership with `groups` of `proxmox_user`. " +
 		"Destroying a group deletes its ACL entries and memberships, but no users.",
 	List: "/access/groups", Item: "/access/groups/{groupid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Deletion: objects.Deletion{Warn: checkGroupDeletion},
+	Deletion: objects.Deletion{Warn: checkGroupDeletion, Affects: warnOfGroupUsers},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "groupid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -28,12 +30,27 @@ var group = objects.Kind{
 	}},
 }
 
-// checkGroupDeletion warns of the ACL entries that are deleted with a group, and rejects a lockout
-// of the provider.
+// checkGroupDeletion rejects a lockout of the provider.
 func checkGroupDeletion(ctx context.Context, c *objects.Change) {
 	gone := "@" + c.State.Text("name")
-	inuse.WarnOfACLEntries(ctx, c, "group "+gone[1:], func(line proxmox.Object) bool { return line["principal"] == gone })
 	rejectLockout(ctx, c, "/access/groups", "Group.Allocate", func(me *caller) {
 		me.groups = slices.DeleteFunc(me.groups, func(each string) bool { return each == gone })
 	})
+}
+
+// warnOfGroupUsers warns of the ACL entries and memberships that are deleted with a group.
+func warnOfGroupUsers(ctx context.Context, c *objects.Change) {
+	name := c.State.Text("name")
+	inuse.WarnOfACLEntries(ctx, c, "group "+name, func(line proxmox.Object) bool { return line["principal"] == "@"+name })
+
+	found, err := c.Current(ctx)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which users are in group "+name, err)
+	// The list of groups calls them users, and the group itself members.
+	members := strings.FieldsFunc(found["users"]+","+found["members"], func(r rune) bool { return r == ',' || r == '\n' })
+	for i, id := range members {
+		members[i] = inuse.UserIDs.Decode(id)
+	}
+	slices.Sort(members)
+	c.WarnOfUsers("user", members, "Deleting a group that has members", "These users leave group "+name+", and do not join it if it is created again: "+
+		objects.JoinNames(members)+". You can ignore users that this run also destroys or takes out of the group.")
 }

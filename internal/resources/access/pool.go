@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
+	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -32,7 +33,7 @@ var pool = objects.Kind{
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
 	}},
-	Check: checkPool, Deletion: objects.Deletion{UsedBy: membersOfPool},
+	Check: checkPool, Deletion: objects.Deletion{Affects: warnOfPoolACL, UsedBy: membersOfPool},
 }
 
 // checkPool rejects a new name that PVE 9 does not accept.
@@ -45,6 +46,14 @@ func checkPool(ctx context.Context, c *objects.Change) {
 	}
 	if version, err := c.Client.Cluster.Version(ctx); err == nil && version.AtLeast(9, 0) {
 		c.Diags.AddAttributeError(path.Root("name"), "Invalid pool name", "In Proxmox VE 9 and later, the name of a new pool must start with a letter.")
+	}
+}
+
+// warnOfPoolACL warns of the ACL entries that are deleted with a pool. PVE keeps those of a nested pool
+// until the top-level pool is deleted.
+func warnOfPoolACL(ctx context.Context, c *objects.Change) {
+	if name := c.State.Text("name"); !strings.Contains(name, "/") {
+		inuse.WarnOfACLEntries(ctx, c, "pool "+name, func(line proxmox.Object) bool { return strings.HasPrefix(line["path"]+"/", "/pool/"+name+"/") })
 	}
 }
 

@@ -21,7 +21,7 @@ var role = objects.Kind{
 	Doc: "Manages a role: a set of privileges that `proxmox_acl` grants on a path.\n\n" +
 		"Destroying a role deletes all ACL entries that use it.",
 	List: rolesPath, Item: "/access/roles/{roleid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Decode: decodeRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
+	Decode: decodeRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion, Affects: warnOfRoleACL},
 	HideInQuery: func(role proxmox.Object) bool { return role["special"] == "1" },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -53,12 +53,15 @@ func decodeRole(role proxmox.Object) {
 	role["privs"] = strings.Join(held, ",")
 }
 
-// checkRoleDeletion warns of the ACL entries that are deleted with a role, and rejects a lockout of
-// the provider.
-func checkRoleDeletion(ctx context.Context, c *objects.Change) {
+// warnOfRoleACL warns of the ACL entries that are deleted with a role.
+func warnOfRoleACL(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	inuse.WarnOfACLEntries(ctx, c, "role "+name, func(line proxmox.Object) bool { return line["role"] == name })
-	rejectLockout(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[name] = nil })
+}
+
+// checkRoleDeletion rejects a lockout of the provider.
+func checkRoleDeletion(ctx context.Context, c *objects.Change) {
+	rejectLockout(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[c.State.Text("name")] = nil })
 }
 
 // checkRole rejects a lockout of the provider, and privileges that this version of PVE does not

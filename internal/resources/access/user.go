@@ -27,7 +27,7 @@ var user = objects.Kind{
 	Doc: "Manages a user.\n\nDestroying it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
 		"`root@pam` can be imported and changed, and is never deleted: use a `removed` block to stop managing it.",
 	List: usersPath, Query: withTokens, Item: userPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkUser, Encode: changePassword, Deletion: objects.Deletion{Refuse: rejectRootDeletion, Warn: checkUserDeletion},
+	Check: checkUser, Encode: changePassword, Deletion: objects.Deletion{Refuse: rejectRootDeletion, Warn: checkUserDeletion, Affects: warnOfUserACL},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -92,16 +92,17 @@ func rejectRootDeletion(_ context.Context, c *objects.Change) {
 	}
 }
 
-// checkUserDeletion rejects deleting the provider's own user. For another user it warns of the ACL
-// entries that are deleted too.
-func checkUserDeletion(ctx context.Context, c *objects.Change) {
+// checkUserDeletion rejects deleting the provider's own user.
+func checkUserDeletion(_ context.Context, c *objects.Change) {
 	id := c.State.Text("user_id")
-	if me, _ := c.Client.Caller(); c.Diags.HasError() {
-		return
-	} else if id == me {
+	if me, _ := c.Client.Caller(); id == me && !c.Diags.HasError() {
 		addLockout(c, "The provider logs in as "+id+".")
-		return
 	}
+}
+
+// warnOfUserACL warns of the ACL entries that are deleted with a user and its tokens.
+func warnOfUserACL(ctx context.Context, c *objects.Change) {
+	id := c.State.Text("user_id")
 	own := inuse.UserIDs.Encode(id)
 	ofTokens := own + "!"
 	inuse.WarnOfACLEntries(ctx, c, "user "+id, func(line proxmox.Object) bool {

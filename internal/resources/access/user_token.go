@@ -25,7 +25,7 @@ var userToken = objects.Kind{
 		"`secret_file` instead. The secret of an imported token is null until a change of `rotate_when` recreates the token.",
 	List: usersPath, Query: withTokens, Parent: &objects.Parent{Item: userPath, Children: tokensOf},
 	Item: tokenPath, CreatePath: tokenPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkToken, KeepResponse: saveSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
+	Check: checkToken, KeepResponse: saveSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion, Affects: warnOfTokenACL},
 	Settings: settings.Group{Arrange: planSecret, Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -109,14 +109,17 @@ func checkToken(ctx context.Context, c *objects.Change) {
 
 func tokenID(token settings.Document) string { return token.Text("user_id") + "!" + token.Text("name") }
 
-// checkTokenDeletion rejects deleting the provider's own token. For another token it warns of the
-// ACL entries that are deleted too.
-func checkTokenDeletion(ctx context.Context, c *objects.Change) {
+// checkTokenDeletion rejects deleting the provider's own token.
+func checkTokenDeletion(_ context.Context, c *objects.Change) {
 	token := tokenID(c.State)
 	if _, me := c.Client.Caller(); token == me {
 		addLockout(c, "The provider authenticates with this token.")
-		return
 	}
+}
+
+// warnOfTokenACL warns of the ACL entries that are deleted with a token.
+func warnOfTokenACL(ctx context.Context, c *objects.Change) {
+	token := tokenID(c.State)
 	own := inuse.UserIDs.Encode(token)
 	inuse.WarnOfACLEntries(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
 }

@@ -178,7 +178,7 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 }
 
 var interfaceDeletion = objects.Deletion{
-	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Warn: warnOfBridgeUsers, UsedBy: dependentInterfaces,
+	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Affects: warnOfBridgeUsers, UsedBy: dependentInterfaces,
 	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
 		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +
 		"those in a separate apply.",
@@ -200,7 +200,7 @@ func dependentInterfaces(ctx context.Context, c *objects.Change) ([]string, erro
 // warnOfBridgeUsers warns of what is attached to a bridge, which PVE deletes even when it is in
 // use.
 func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
-	if c.Diags.HasError() || settings.IsNull(c.State.Values["bridge"]) && settings.IsNull(c.State.Values["ovs_bridge"]) {
+	if settings.IsNull(c.State.Values["bridge"]) && settings.IsNull(c.State.Values["ovs_bridge"]) {
 		return
 	}
 	const summary = "Deleting a bridge that is in use"
@@ -214,13 +214,10 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 		return zone["bridge"] == name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), node))
 	})
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which SDN zones use "+bridge, err)
-	if len(zones) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. The VNets of these zones would stop working on this node. Move the "+
-			"zones to another bridge first.", bridge, objects.JoinNames(zones)))
-	}
-	network, _ := c.Client.View.NetworkConfig(ctx, node) // Cached by the refresh.
-	if joined := joinedPorts(network, name); len(joined) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("The %s has these bonds and ports: %s. Proxmox VE erases their settings and addresses "+
-			"when it deletes the bridge. Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.JoinNames(joined)))
-	}
+	c.WarnOfUsers("", zones, summary, fmt.Sprintf("The %s is used by %s. The VNets of these zones would stop working on this node. Move the "+
+		"zones to another bridge first.", bridge, objects.JoinNames(zones)))
+	network, _ := c.Client.View.NetworkConfig(ctx, node) // Reading the bridge reports an error.
+	joined := joinedPorts(network, name)
+	c.WarnOfUsers("interface", joined, summary, fmt.Sprintf("The %s has these bonds and ports: %s. Proxmox VE erases their settings and addresses "+
+		"when it deletes the bridge. Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.JoinNames(joined)))
 }

@@ -191,7 +191,7 @@ var vnetDeletion = objects.Deletion{
 	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
 		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
 		"collide with the old ones in the same zone.",
-	Warn: func(ctx context.Context, c *objects.Change) {
+	Affects: func(ctx context.Context, c *objects.Change) {
 		name := c.State.Text("name")
 		inuse.AttachedTo(name).Warn(ctx, c, "Deleting a VNet that guests use", "VNet "+name, "Once the deletion is applied to the SDN, these guests lose "+
 			"their network and do not start."+inuse.MoveGuestsFirst(c))
@@ -251,7 +251,7 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 }
 
 var subnetDeletion = objects.Deletion{
-	Warn: func(ctx context.Context, c *objects.Change) {
+	Affects: func(ctx context.Context, c *objects.Change) {
 		inuse.AttachedTo(c.State.Text("vnet")).Warn(ctx, c, "Deleting an SDN subnet that guests may use", "VNet "+c.State.Text("vnet"),
 			"Guests in "+c.State.Text("cidr")+" would lose the subnet's gateway and DHCP. Proxmox VE rejects the deletion while the IPAM has a "+
 				"guest's address in the subnet, even with create_before_destroy. First remove the guests' network devices from the VNet, or delete "+

@@ -214,7 +214,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 }
 
 var storageDeletion = objects.Deletion{
-	Refuse: prepareDeletion, AllowedBy: "allow_encryption_key_deletion", Warn: warnOfStorageDeletion, UsedBy: storagesOn,
+	Refuse: prepareDeletion, AllowedBy: "allow_encryption_key_deletion", Warn: warnOfErasedSecret, Affects: warnOfStorageDeletion, UsedBy: storagesOn,
 	Remedy: "The base attribute of an LVM storage cannot change, so create_before_destroy cannot help: replace the LVM storage in the same run (add replace_triggered_by to it).",
 }
 
@@ -261,23 +261,18 @@ func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 
 	pools, err := poolsWith(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which pools have storage "+name, err)
-	if len(pools) > 0 {
-		c.Diags.AddWarning("Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. Users "+
-			"lose the access that they have through these pools, and a new storage of the same name must be added to them again.", name, objects.JoinNames(pools)))
-	}
-	if c.Plan.Text("name") != name {
+	c.WarnOfUsers("pool", pools, "Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. Users "+
+		"lose the access that they have through these pools, and a new storage of the same name must be added to them again.", name, objects.JoinNames(pools)))
+	if !c.IsRecreated() {
 		jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
 		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which backup jobs use storage "+name, err)
-		if len(jobs) > 0 {
-			c.Diags.AddWarning("Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.JoinNames(jobs)))
-		}
+		c.WarnOfUsers("backup job", jobs, "Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.JoinNames(jobs)))
 	}
-	warnOfErasedSecret(c)
 }
 
 // warnOfErasedSecret warns if a replacement loses a password or keyring that is not in the
 // configuration, as after an import.
-func warnOfErasedSecret(c *objects.Change) {
+func warnOfErasedSecret(_ context.Context, c *objects.Change) {
 	name := storageTypeOf(c.Plan)
 	config := settings.Fields(c.Config.Values[name])
 	var secret string
@@ -322,9 +317,8 @@ func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome stri
 			guests = append(guests, strconv.Itoa(int(volume.VMID)))
 		}
 	}
-	if len(guests) > 0 {
-		c.Diags.AddWarning(summary, fmt.Sprintf("These guests have volumes on storage %s and do not start without them: %s. %s", name, objects.JoinNames(slices.Compact(guests)), outcome))
-	}
+	guests = slices.Compact(guests)
+	c.WarnOfUsers("guest", guests, summary, fmt.Sprintf("These guests have volumes on storage %s and do not start without them: %s. %s", name, objects.JoinNames(guests), outcome))
 }
 
 // hasTwin reports whether another storage is built on the same directory, volume group or pool, and

@@ -1,0 +1,65 @@
+package objects
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// privateUsers passes [shownUsers] from the plan of a destroy or replacement to its Delete.
+const privateUsers = "users"
+
+// shownUsers is what [Deletion.Affects] has found.
+type shownUsers struct {
+	Names []string `json:"names,omitempty"`
+	// Recreated is set if the object is replaced under the same name.
+	Recreated bool `json:"recreated,omitempty"`
+}
+
+// WarnOfUsers adds a warning to the plan, unless there are no users. The noun, which may be empty,
+// and a user's name identify it in the apply.
+func (c *Change) WarnOfUsers(noun string, names []string, summary, detail string) {
+	if c.users != nil {
+		for _, name := range names {
+			c.users.Names = append(c.users.Names, strings.TrimSpace(noun+" "+name))
+		}
+	}
+	if len(names) > 0 && !c.Rechecks {
+		c.Diags.AddWarning(summary, detail)
+	}
+}
+
+// IsRecreated tells [Deletion.Affects] whether the object is replaced under the same name.
+func (c *Change) IsRecreated() bool { return c.users.Recreated }
+
+// recordUsers passes the users to the apply. The second plan of a replacement, which has no state,
+// keeps those of the first.
+func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) {
+	switch {
+	case c.users != nil:
+		tfbase.SetPrivate(ctx, private, privateUsers, c.users, c.Diags)
+	case c.State.Exists():
+		tfbase.DropPrivate(ctx, private, privateUsers, c.Diags)
+	}
+}
+
+// checkLateUsers adds an error if a deletion would affect a user that its plan did not find.
+func (k *Kind) checkLateUsers(ctx context.Context, c *Change, private tfbase.PrivateReader) {
+	shown, checked := tfbase.GetPrivate[shownUsers](ctx, private, privateUsers, c.Diags)
+	if !checked || k.Deletion.Affects == nil {
+		return
+	}
+	c.users = &shownUsers{Recreated: shown.Recreated}
+	k.Deletion.Affects(ctx, c)
+	slices.Sort(shown.Names)
+	late := slices.DeleteFunc(c.users.Names, func(name string) bool {
+		_, isShown := slices.BinarySearch(shown.Names, name)
+		return isShown
+	})
+	if len(late) > 0 {
+		c.Diags.AddError("Cannot delete "+k.describe(c.State)+": it has changed since the plan",
+			"The deletion would affect what the plan did not show: "+JoinNames(late)+". Nothing was deleted. Plan again to delete it anyway.")
+	}
+}

@@ -1,0 +1,70 @@
+package objects_test
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
+	t.Parallel()
+	grant := func(path, role, to, principal string) objecttest.Call {
+		return objecttest.Call{Method: http.MethodPut, Path: "/access/acl", Params: byhand.Params{"path": path, "roles": role, to: principal}}
+	}
+	guest := func(slot, device string) objecttest.Call {
+		return objecttest.Creating("/nodes/pve1/qemu", byhand.Params{"vmid": 110, slot: device})
+	}
+	ops, bridge := o{"name": "ops"}, o{"node": "pve1", "name": "vmbr7", "bridge": o{}}
+	storage := o{"name": "ops", "content": []any{"images", "backup"}, "dir": o{"path": "/srv/ops"}}
+	for name, each := range map[string]struct {
+		kind   string
+		config o
+		late   objecttest.Call
+		want   string
+	}{
+		"group member":   {"group", ops, objecttest.Creating("/access/users", byhand.Params{"userid": "bob@pve", "groups": "ops"}), "bob@pve"},
+		"group ACL":      {"group", ops, grant("/vms", "PVEAuditor", "groups", "ops"), "@ops has PVEAuditor on /vms"},
+		"pool ACL":       {"pool", ops, grant("/pool/ops", "PVEAuditor", "users", "ann@pve"), "ann@pve has PVEAuditor on /pool/ops"},
+		"role ACL":       {"role", o{"name": "ops", "privileges": []any{"VM.Audit"}}, grant("/vms", "ops", "users", "ann@pve"), "ann@pve has ops"},
+		"user ACL":       {"user", o{"user_id": "bob@pve"}, grant("/vms", "PVEAuditor", "users", "bob@pve"), "bob@pve has PVEAuditor"},
+		"bridge guest":   {"network_interface", bridge, guest("net0", "virtio,bridge=vmbr7"), "110"},
+		"bridge zone":    {"network_interface", bridge, objecttest.Creating("/cluster/sdn/zones", byhand.Params{"zone": "late", "type": "vlan", "bridge": "vmbr7"}), "SDN zone late"},
+		"VNet guest":     {"sdn_vnet", o{"name": "ops", "zone": "lab"}, guest("net0", "virtio,bridge=ops"), "110"},
+		"storage volume": {"storage", storage, guest("scsi0", "ops:1"), "110"},
+		"storage job":    {"storage", storage, objecttest.Creating("/cluster/backup", byhand.Params{"id": "nightly", "schedule": "daily", "all": 1, "storage": "ops"}), "nightly"},
+	} {
+		for how, step := range map[string]protocol.Step{"destroy": {}, "replace": {Config: each.config, Replace: true}} {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				t.Parallel()
+				lab := objecttest.NewLab(t)
+				objecttest.Post(t, lab, "/access/users", byhand.Params{"userid": "ann@pve"})
+				objecttest.Post(t, lab, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"})
+				object := objecttest.Created(t, lab, "proxmox_"+each.kind, each.config)
+				lab.NextRun(t)
+				saved := object.Save(t, step)
+				each.late.Send(t, lab)
+				lab.NextRun(t)
+				if name == "storage job" && step.Replace { // The job goes on with the new storage.
+					if failed := saved.Apply(t).Errors(); len(failed) > 0 {
+						t.Error(failed)
+					}
+					return
+				}
+				saved.Apply(t).Errors().Single(t, "changed since the plan", each.want)
+				objecttest.WantSettled(t, lab, object, each.config)
+
+				lab.NextRun(t)
+				again := object.Run(t, step)
+				if !step.Replace { // The CLI hides the warnings of -replace.
+					again.Planning.Warnings().WantContains(t, each.want)
+				}
+				if failed := again.Diagnostics().Errors(); len(failed) > 0 {
+					t.Errorf("after a plan that finds the user: %s", failed)
+				}
+			})
+		}
+	}
+}
