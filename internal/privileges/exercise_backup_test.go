@@ -57,7 +57,7 @@ func exerciseSnapshot(ctx context.Context, s *subject) error {
 	if _, err := volumes.Snapshot(ctx, s.Client, guest, proxmox.SnapshotRequest{Name: "before"}, nil); err != nil {
 		return err
 	}
-	if err := volumes.SetSnapshotDescription(ctx, s.Client, guest, "before", "the upgrade"); err != nil {
+	if err := volumes.SetSnapshotDescription(ctx, s.Client, guest, "before", "the upgrade", func(proxmox.Snapshot) bool { return true }); err != nil {
 		return err
 	}
 	_, err = volumes.DeleteSnapshot(ctx, s.Client, guest, "before", func(proxmox.Snapshot) bool { return true })
@@ -76,7 +76,7 @@ func exerciseRollback(ctx context.Context, s *subject) error {
 	if err := s.bench.admin.Power(ctx, s.vmid, "start"); err != nil {
 		return err
 	}
-	return volumes.Rollback(ctx, s.Client, guest, "before", nil)
+	return volumes.Rollback(ctx, s.Client, guest, "before", func(proxmox.Snapshot) bool { return true }, nil)
 }
 
 func exerciseBackup(keep string) func(context.Context, *subject) error {

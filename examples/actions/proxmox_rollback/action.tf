@@ -13,7 +13,8 @@ resource "proxmox_snapshot" "before_upgrade" {
 # terraform apply -invoke=action.proxmox_rollback.upgrade
 action "proxmox_rollback" "upgrade" {
   config {
-    vmid     = proxmox_vm.db.vmid
-    snapshot = proxmox_snapshot.before_upgrade.name
+    vmid             = proxmox_vm.db.vmid
+    snapshot         = proxmox_snapshot.before_upgrade.name
+    snapshot_created = proxmox_snapshot.before_upgrade.created
   }
 }

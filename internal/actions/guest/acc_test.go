@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -67,6 +68,44 @@ action "proxmox_backup" "web" {
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodDelete, "/nodes/"+target.Node+"/storage/local/content/"+backup, nil))
 	if output = acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which are deleted with it") {
 		t.Errorf("the output does not warn about the snapshot:\n%s", output)
+	}
+}
+
+// TestAccRollbackToNamesake applies a saved plan after its snapshot was deleted and taken again.
+func TestAccRollbackToNamesake(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "it moves the clock")
+	ctx, workspace := t.Context(), target.Workspace(t)
+	acctest.NeedActions(t, workspace)
+	acctest.Must(t, workspace.Write(target.Provider()+target.VMWithSnapshot("acc-namesake")+`
+action "proxmox_rollback" "db" {
+  config {
+    vmid             = proxmox_vm.db.vmid
+    snapshot         = proxmox_snapshot.before.name
+    snapshot_created = proxmox_snapshot.before.created
+  }
+}
+`))
+	const invoke = "-invoke=action.proxmox_rollback.db"
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", invoke)
+	acctest.MustRun(t, workspace, "plan", "-out=saved", invoke)
+
+	guest := target.One(t, "acc-namesake")
+	snapshots := fmt.Sprintf("/nodes/%s/qemu/%d/snapshot", guest.Node, guest.VMID)
+	acctest.Must(t, target.Hand.Task(ctx, http.MethodDelete, snapshots+"/before", nil))
+	target.Lab.Clock().Skew(time.Minute)
+	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, snapshots, byhand.Params{"snapname": "before"}))
+	target.ConfigureByHand(t, "acc-namesake", byhand.Params{"onboot": 1})
+
+	if output, err := workspace.Run(ctx, "apply", "saved"); err == nil || !strings.Contains(output, "changed since the plan") {
+		t.Errorf("the apply does not reject the namesake: %v\n%s", err, output)
+	}
+	if output, err := workspace.Run(ctx, "plan", "-refresh=false", invoke); err == nil || !strings.Contains(output, "another snapshot has the name") {
+		t.Errorf("the plan does not reject the namesake: %v\n%s", err, output)
+	}
+	if config, err := target.Hand.Config(ctx, guest.VMID); err != nil || config["onboot"] != "1" {
+		t.Errorf("the VM was rolled back: %v, %v", config, err)
 	}
 }
 

@@ -6,17 +6,20 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 	"github.com/hashicorp/terraform-plugin-framework/action/schema"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // NewRollback returns proxmox_rollback.
@@ -33,6 +36,11 @@ var rollback = &operation{
 		"except a `proxmox_volume` that the guest still has attached.",
 	attributes: map[string]schema.Attribute{
 		"snapshot": schema.StringAttribute{Required: true, MarkdownDescription: "The snapshot's name."},
+		"snapshot_created": schema.StringAttribute{
+			Optional: true, Validators: []validator.String{validators.Time()},
+			MarkdownDescription: "The `created` attribute of the `proxmox_snapshot`. If set, the action fails when another snapshot has the name. If omitted, " +
+				"it uses whichever snapshot has the name during the apply, because Terraform passes nothing from an action's plan to its apply.",
+		},
 	},
 	uses: func(context.Context, tfsdk.Config, *proxmox.Guest) []tfbase.Use {
 		return []tfbase.Use{{Capability: "snapshot.rollback", Action: "roll back the guest"}}
@@ -45,24 +53,35 @@ var rollback = &operation{
 		// A missing snapshot is only a warning: the same run may create it before the action is
 		// invoked.
 		all, err := client.Guests(guest.GuestKind()).Snapshots(ctx, guest.Node, guest.VMID)
-		switch names := proxmox.SnapshotNames(all); {
+		names := proxmox.SnapshotNames(all)
+		switch at := slices.IndexFunc(all, func(s proxmox.Snapshot) bool { return s.Name == name }); {
 		case err != nil:
 			explain.AddError(diags, "list the snapshots of "+guest.String(), err)
-		case !slices.Contains(names, name):
+		case at < 0:
 			diags.AddAttributeWarning(path.Root("snapshot"), "The snapshot does not exist yet",
 				fmt.Sprintf("%s has no snapshot %q yet. ", guest, name)+"Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates the snapshot first.")
+		case !meantSnapshot(ctx, config)(all[at]):
+			diags.AddAttributeError(path.Root("snapshot_created"), fmt.Sprintf("Cannot roll back %s: another snapshot has the name %q", guest, name),
+				"It was taken at "+volumes.SnapshotTime(all[at])+". To roll back to it, set snapshot_created to that time.")
 		default:
 			checkRollback(ctx, client, guest, all, name, diags)
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
 		name := stringAttr(ctx, config, "snapshot")
-		err := volumes.Rollback(ctx, client, guest, name, say)
+		err := volumes.Rollback(ctx, client, guest, name, meantSnapshot(ctx, config), say)
 		if err == nil {
 			say(fmt.Sprintf("%s was rolled back to the snapshot %s", guest, name))
 		}
 		return err
 	},
+}
+
+// meantSnapshot returns a test of snapshot_created. Any snapshot passes if that is null or unknown.
+func meantSnapshot(ctx context.Context, config tfsdk.Config) func(proxmox.Snapshot) bool {
+	text := stringAttr(ctx, config, "snapshot_created")
+	created, _ := time.Parse(time.RFC3339, text) // An invalid time matches no snapshot.
+	return func(s proxmox.Snapshot) bool { return text == "" || created.Unix() == int64(s.Time) }
 }
 
 // checkRollback rejects a rollback that newer snapshots prevent, or that would reach a volume of

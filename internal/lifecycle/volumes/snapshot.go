@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -108,9 +109,31 @@ func SeekSnapshot(
 	return found, exists, err
 }
 
-// SetSnapshotDescription changes a snapshot's description.
-func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string) error {
+// checkSnapshot returns an error unless the guest has a snapshot of that name which isMeant accepts.
+func checkSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isMeant func(proxmox.Snapshot) bool) error {
+	switch found, exists, err := FindSnapshot(ctx, c, config, name); {
+	case err != nil:
+		return err
+	case !exists:
+		return fmt.Errorf("guest %d has no snapshot %q", config.VMID, name)
+	case !isMeant(found):
+		return fmt.Errorf("the snapshot %q has changed since the plan: it was deleted, and another one with that name was taken at %s. "+
+			"Nothing was changed. Plan again", name, SnapshotTime(found))
+	}
+	return nil
+}
+
+// SnapshotTime returns when a snapshot was taken, in RFC 3339. It tells snapshots of one name apart.
+func SnapshotTime(s proxmox.Snapshot) string {
+	return time.Unix(int64(s.Time), 0).UTC().Format(time.RFC3339)
+}
+
+// SetSnapshotDescription changes the description of a snapshot that isMeant accepts.
+func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string, isMeant func(proxmox.Snapshot) bool) error {
 	_, err := lifecycle.Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+		if err := checkSnapshot(ctx, c, own.Config(), name, isMeant); err != nil {
+			return err
+		}
 		return c.Guests(guest.GuestKind()).SetSnapshotDescription(ctx, own, name, description)
 	})
 	return err
@@ -183,9 +206,9 @@ func freeSavedMemory(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 	return t.CleanUp(ctx, cause)
 }
 
-// Rollback rolls a guest back to a snapshot. PVE stops the guest for that, so it is restarted if it
-// was running. Rollback first waits for any backup or migration.
-func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, progress func(string)) error {
+// Rollback rolls a guest back to a snapshot that isMeant accepts. PVE stops the guest for that, so it
+// is restarted if it was running. Rollback first waits for any backup or migration.
+func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool, progress func(string)) error {
 	service := c.Guests(guest.GuestKind())
 	status, err := lifecycle.AwaitIdle(ctx, c, guest, progress)
 	if err != nil {
@@ -196,8 +219,8 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 		return err
 	}
 	before, err := lifecycle.PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, progress, func(own *proxmox.Owned) error {
-		if _, exists, err := FindSnapshot(ctx, c, own.Config(), name); err != nil || !exists {
-			return orMissing(err, guest, name)
+		if err := checkSnapshot(ctx, c, own.Config(), name, isMeant); err != nil {
+			return err
 		}
 		if _, err := CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotRollback); err != nil {
 			return err
@@ -215,11 +238,4 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 		return errors.Join(unkept, fmt.Errorf("cannot restart the guest: %w", err))
 	}
 	return unkept
-}
-
-func orMissing(err error, guest proxmox.Guest, name string) error {
-	if err != nil {
-		return err
-	}
-	return fmt.Errorf("%s has no snapshot %q", guest, name)
 }

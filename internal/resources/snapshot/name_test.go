@@ -48,3 +48,15 @@ func TestNamesakeOfADeletedSnapshotIsRejectedInPlan(t *testing.T) {
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
 	snapshot.Run(t, protocol.Step{Config: named(nil)}).Planning.Errors().Single(t, `already has a snapshot named "before"`)
 }
+
+func TestNamesakeKeepsItsDescription(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	snapshot := lab.Manage(t, kind)
+	apply(t, lab, snapshot, named(nil))
+	saved := snapshot.Save(t, protocol.Step{Config: named(protocol.Object{"description": "Ours"})})
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/before", nil))
+	lab.Clock().Skew(time.Minute)
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
+	saved.Apply(t).Single(t, "another one with that name")
+}

@@ -208,7 +208,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 
 // matches reports whether a snapshot with the model's name is the one that this resource created.
 func (m *model) matches(s proxmox.Snapshot) bool {
-	return m.Created.IsNull() || m.Created.ValueString() == createdAt(s)
+	return m.Created.IsNull() || m.Created.ValueString() == volumes.SnapshotTime(s)
 }
 
 // isGuestGone reports whether the snapshot's guest no longer exists.
@@ -248,7 +248,7 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 		return m.create(ctx, client, diags)
 	}
 	if err == nil && redescribed {
-		err = volumes.SetSnapshotDescription(ctx, client, guest, name, m.Description.ValueString())
+		err = volumes.SetSnapshotDescription(ctx, client, guest, name, m.Description.ValueString(), state.matches)
 	}
 	explain.AddError(diags, "update the snapshot "+name, err)
 	m.UID, m.Created = state.UID, state.Created

@@ -4,7 +4,6 @@ import (
 	"context"
 	"regexp"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
@@ -23,6 +22,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -99,7 +99,7 @@ func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, 
 // refresh copies the snapshot's values from PVE into the model.
 func (m *model) refresh(guest proxmox.Guest, s proxmox.Snapshot) {
 	m.UID = types.StringValue(guest.UID)
-	m.Created = types.StringValue(createdAt(s))
+	m.Created = types.StringValue(volumes.SnapshotTime(s))
 	// PVE trims trailing whitespace, or appends a newline.
 	if found := strings.TrimSpace(s.Description); found != strings.TrimSpace(m.Description.ValueString()) {
 		m.Description = types.StringValue(found)
@@ -118,8 +118,4 @@ func checkDescription(ctx context.Context, config tfsdk.Config, diags *diag.Diag
 		diags.AddAttributeError(path.Root("description"), "Proxmox VE cannot store this text",
 			`description is "0", which Proxmox VE treats as empty. Use another text, or remove the attribute.`)
 	}
-}
-
-func createdAt(s proxmox.Snapshot) string {
-	return time.Unix(int64(s.Time), 0).UTC().Format(time.RFC3339)
 }
