@@ -1,12 +1,15 @@
 package imagefile
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 const sectorSize = 512
@@ -18,30 +21,83 @@ func CheckDisk(file io.ReaderAt, size int64) (doubt string, err error) {
 	if _, err := file.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
 		return "", &ReadError{err}
 	}
-	hasBootSector := len(head) == sectorSize && strings.HasSuffix(string(head), "\x55\xaa")
-	switch format := detect(head); {
-	case format == QCOW2:
+	switch detect(head) {
+	case QCOW2:
 		dataEnd, err := checkQCOW2(file, size, head)
 		return doubtOfEnd(size, dataEnd), err
-	case format == VMDK:
+	case VMDK:
 		dataEnd, err := checkVMDK(file, size, head)
-		return doubtOfEnd(size, dataEnd), err
-	case format != Raw:
+		return cmp.Or(doubtOfEnd(size, dataEnd), doubtOfLineEnds(head), doubtOfSectors(size)), err
+	case Raw:
+		return checkRaw(file, size, head)
+	default:
+		return "", nil
+	}
+}
+
+// checkRaw returns the doubt about a raw disk. None is an error: some firmware images end in the middle
+// of their last sector, and boot.
+func checkRaw(file io.ReaderAt, size int64, head []byte) (doubt string, _ error) {
+	hasBootSector := len(head) == sectorSize && strings.HasSuffix(string(head), "\x55\xaa")
+	switch {
 	case hasBootSector:
-		// Some firmware images end in the middle of their last sector.
-		if end := partitionsEnd(head); end >= size+sectorSize {
+		end, err := gptEnd(file)
+		if err != nil {
+			return "", err
+		}
+		if end = max(end, partitionsEnd(head)); end > size {
 			return fmt.Sprintf("has %d bytes, but its partitions end at byte %d", size, end), nil
 		}
+		return doubtOfSectors(size), nil
 	case strings.HasPrefix(string(head), "hsqs"):
 		return "is a SquashFS file system without a partition table, from which no VM boots", nil
+	case isSavedAsText(string(head)):
+		return "seems to have been saved as text, as by an editor or by > in Windows PowerShell", nil
 	case size%sectorSize != 0:
 		return fmt.Sprintf("has no boot sector, and its %d bytes are no whole number of sectors", size), nil
 	}
 	return "", nil
 }
 
+// doubtOfSectors returns the doubt about a file that ends within a sector.
+func doubtOfSectors(size int64) string {
+	if size%sectorSize == 0 {
+		return ""
+	}
+	return fmt.Sprintf("has %d bytes, which are no whole number of sectors, as after a cut or a transfer as text", size)
+}
+
+// doubtOfLineEnds checks the line endings that a VMDK's header has in order to show a transfer as text.
+func doubtOfLineEnds(head []byte) string {
+	const flagsAt, hasLineEnds, lineEndsAt = 8, 1, 73
+	hasThem := len(head) == headSize && strings.HasPrefix(string(head), "KDMV") && head[flagsAt]&hasLineEnds != 0
+	if !hasThem || strings.HasPrefix(string(head[lineEndsAt:]), "\n \r\n") {
+		return ""
+	}
+	return "has other line endings in its header, as after a transfer as text"
+}
+
+// isSavedAsText recognizes a byte order mark, and what a conversion to ASCII leaves of a boot sector's signature.
+func isSavedAsText(head string) bool {
+	return strings.HasPrefix(head, textfile.BOM) || textfile.IsUTF16(head) || strings.HasSuffix(head, "\x55?") || strings.HasSuffix(head, "\x55\x2a")
+}
+
+// gptEnd returns where the backup of a disk's GPT header ends, or 0 if it has no GPT.
+func gptEnd(file io.ReaderAt) (int64, error) {
+	const backupAt, maxSectors = 32, 1 << 53
+	header := make([]byte, backupAt+8)
+	if _, err := file.ReadAt(header, sectorSize); err != nil && !errors.Is(err, io.EOF) {
+		return 0, &ReadError{err}
+	}
+	backup := binary.LittleEndian.Uint64(header[backupAt:])
+	if !strings.HasPrefix(string(header), "EFI PART") || backup > maxSectors {
+		return 0, nil
+	}
+	return (int64(backup) + 1) * sectorSize, nil
+}
+
 // partitionsEnd returns where the last partition of a boot sector ends, or 0 if it has no partition
-// table. A disk with GPT has one partition there that covers all of it.
+// table. A disk with GPT has one partition there that covers all of it, or has no size.
 func partitionsEnd(bootSector []byte) (end int64) {
 	const tableAt, entrySize, bootable, anySize = 446, 16, 0x80, 1<<32 - 1
 	for entry := range slices.Chunk(bootSector[tableAt:tableAt+4*entrySize], entrySize) {
