@@ -39,8 +39,10 @@ func change(lab *protocol.Lab, g *generator, path string, count int) map[string]
 		key := strings.Replace(name, "[n]", g.pick([]string{"0", "1", "2"}), 1)
 		for range 6 {
 			value := g.value(strings.TrimSuffix(name, "[n]"), g.parameters[name])
-			if _, err := lab.Do(http.MethodPut, path, map[string]string{key: value}); err == nil {
-				set[key] = value
+			params := g.required()
+			params[key] = value
+			if _, err := lab.Do(http.MethodPut, path, params); err == nil {
+				maps.Copy(set, params)
 				break
 			}
 		}
@@ -154,18 +156,24 @@ func TestObjects(t *testing.T) {
 		kind := kinds[slices.IndexFunc(kinds, func(k *objects.Kind) bool { return "proxmox_"+k.Name == course.Kind })]
 		item := string(kind.Item)
 		hasPlainItem := len(placeholder.FindAllString(item, -1)) == 1 && strings.HasSuffix(item, "}") && !strings.Contains(item, "?")
-		if !hasPlainItem || slices.Contains(omitted, kind.Name) || course.Versions != nil && !slices.Contains(course.Versions, "9.2") {
+		if !hasPlainItem || course.Versions != nil && !slices.Contains(course.Versions, "9.2") {
 			continue
 		}
 		t.Run(kind.Name, func(t *testing.T) {
 			t.Parallel()
 			lab, g := newLab(t), newGenerator(t, *seed, "PUT "+item)
-			delete(g.parameters, strings.Trim(placeholder.FindString(item), "{}"))
 			objecttest.After(course.Before...)(t, lab)
 			if course.Prepare != nil {
 				course.Prepare(t, lab)
 			}
-			objecttest.Settle(t, lab, lab.Manage(t, course.Kind), course.Config)
+			object := lab.Manage(t, course.Kind)
+			objecttest.Settle(t, lab, object, course.Config)
+			switch kind.Name {
+			case "pci_mapping", "usb_mapping":
+				g.own = deviceTexts
+			case "ha_rule":
+				g.parameters["type"] = declaration{Enum: []string{fmt.Sprint(object.State["type"])}} // It selects the variant.
+			}
 			set := map[string]string{}
 			for range *rounds {
 				maps.Copy(set, change(lab, g, placeholder.ReplaceAllString(item, course.ID), 3))
@@ -173,9 +181,9 @@ func TestObjects(t *testing.T) {
 					t.Errorf("-seed=%d: with %q, %s", *seed, set, problem)
 				}
 			}
+			if len(set) == 0 {
+				t.Error("the lab accepts no setting")
+			}
 		})
 	}
 }
-
-// omitted are the kinds with secrets, which no import can generate, and one whose schema has variants.
-var omitted = []string{"acme_account", "acme_plugin", "realm", "ha_rule"}

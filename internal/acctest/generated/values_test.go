@@ -72,7 +72,15 @@ var texts = textsOf(`
 	nodes node exitnodes target: pve1 pve1,pve2
 	schedule: daily */15 sat,sun
 	content: iso images,rootdir none backup,snippets
-	email mailto from-address: ann@example.com ann
+	email mailto from-address contact: ann@example.com ann
+	contact: b@example.com,A@example.com
+	resources: vm:9000 9001 vm:9001,vm:9000
+	nodes: pve2:1,pve1 pve1:0 pve3:1000
+	issuer-url: https://id.example.com/a?b
+	base_dn bind_dn group_dn: dc=example,dc=com CN=é
+	sync_attributes: email=mail email=mail,firstname=givenName
+	data: QT1i
+	privs: VM.Audit Sys.Audit,VM.Audit
 	server server1 server2 peers gateway: 192.0.2.1 a.example.com
 `)
 
@@ -82,6 +90,15 @@ var workable = textsOf(`
 	asn: 1 4294967295
 	mtu: 576 1500 65520
 	pool: terraform
+	port: 1 8089 65535
+`)
+
+// deviceTexts has the values of PCI and USB mappings. An id in upper case matches no device, so the
+// provider reads it as missing.
+var deviceTexts = textsOf(`
+	id subsystem-id: 10de:2231 1234:abcd
+	path: 1-2.3 0000:01:00.0 0000:01:00 0000:01:00.0;0000:02:00.0
+	node: pve1 pve2
 `)
 
 func textsOf(table string) map[string][]string {
@@ -102,6 +119,8 @@ var anyText = []string{"a", "Text_1", "two words", "1", "é", "${a}"}
 type generator struct {
 	*rand.Rand
 	parameters map[string]declaration
+	// own has values that precede all others.
+	own map[string][]string
 	// formats are the property strings that the schema only names.
 	formats map[string]map[string]declaration
 }
@@ -112,7 +131,7 @@ func newGenerator(t *testing.T, seed uint64, call string) *generator {
 	for name, raw := range tables.Declared(t, 9, call) {
 		var declared declaration
 		protocol.Must(t, json.Unmarshal(raw, &declared))
-		if !slices.Contains(notSettings, name) {
+		if !slices.Contains(notSettings, name) && !strings.Contains(call, "{"+name+"}") {
 			g.parameters[name] = declared
 		}
 	}
@@ -123,12 +142,25 @@ func newGenerator(t *testing.T, seed uint64, call string) *generator {
 }
 
 // notSettings are the parameters that are not stored, or that make a guest something else.
-var notSettings = strings.Fields("node vmid delete digest revert force skiplock lock template unused[n] lock-token append")
+var notSettings = strings.Fields("node vmid delete digest revert force skiplock lock template unused[n] lock-token append pos")
 
 func (g *generator) pick(values []string) string { return values[g.IntN(len(values))] }
 
+// required draws the parameters that each request needs.
+func (g *generator) required() map[string]string {
+	params := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(g.parameters)) {
+		if d := g.parameters[name]; d.Optional != "1" {
+			params[name] = g.value(name, d)
+		}
+	}
+	return params
+}
+
 func (g *generator) value(name string, d declaration) string {
 	switch {
+	case g.own[name] != nil:
+		return g.pick(g.own[name])
 	case workable[name] != nil:
 		return g.pick(workable[name])
 	case d.Items != nil:

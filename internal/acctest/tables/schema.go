@@ -25,11 +25,11 @@ func Declared(t *testing.T, version int, calls ...string) map[string]json.RawMes
 	for line := range bytes.Lines(raw) {
 		var method struct {
 			Path, Method string
-			Parameters   struct{ Properties map[string]json.RawMessage }
+			Parameters   parameterSchema
 		}
 		must(t, json.Unmarshal(line, &method))
 		if slices.Contains(calls, method.Method+" "+method.Path) {
-			maps.Copy(declared, method.Parameters.Properties)
+			method.Parameters.copyTo(declared)
 			found++
 		}
 	}
@@ -37,6 +37,19 @@ func Declared(t *testing.T, version int, calls ...string) map[string]json.RawMes
 		t.Fatalf("the schema of PVE %d has %d of the calls %q", version, found, calls)
 	}
 	return declared
+}
+
+// parameterSchema declares the parameters of a call, or of its parts and variants.
+type parameterSchema struct {
+	Properties   map[string]json.RawMessage
+	AllOf, OneOf []parameterSchema
+}
+
+func (s parameterSchema) copyTo(declared map[string]json.RawMessage) {
+	maps.Copy(declared, s.Properties)
+	for _, part := range slices.Concat(s.AllOf, s.OneOf) {
+		part.copyTo(declared)
+	}
 }
 
 // parameter is a PVE parameter, with the properties of its value.

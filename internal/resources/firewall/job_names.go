@@ -51,7 +51,7 @@ func (j *job) usages() map[string]usage {
 // cluster's names are assumed to unless a rule blocks by them.
 func (j *job) usage(name string, byRules map[string]usage) usage {
 	found := byRules[name]
-	if strings.HasPrefix(name, "+"+filterSet) || !found.blocks && !j.scope.IsGuest() {
+	if j.scope.IsGuest() && strings.HasPrefix(name, "+"+filterSet) || !found.blocks && !j.scope.IsGuest() {
 		found.allows = true
 	}
 	return found

@@ -163,6 +163,8 @@ type ruleset struct {
 	// comment is a security group's comment. comments uses the configured keys; see [subjectOf].
 	comment  string
 	comments map[string]string
+	// ofCluster is set for a model of the cluster's firewall, in which no set is a source filter.
+	ofCluster bool
 }
 
 // members maps each address of an IP set to whether it is an exception (nomatch).
@@ -171,11 +173,22 @@ type members map[string]bool
 // filterSet is the name prefix of the set of a network device's allowed source addresses.
 const filterSet = "ipfilter-"
 
+// filteredDevice returns the slot of the network device whose source filter a set is, if it is one.
+func filteredDevice(set string, ofCluster bool) (string, bool) {
+	nic, ok := strings.CutPrefix(set, filterSet)
+	return nic, ok && !ofCluster && guestconfig.NetworkSlots.Has(nic)
+}
+
+func (m model) isOfCluster() bool {
+	return types.BoolValue(true).Equal(m.Scope.Attributes()["cluster"])
+}
+
 // ruleset converts the model to a normalized ruleset, omitting null and unknown values.
 func (m model) ruleset() ruleset {
 	want := ruleset{
 		managed: !m.Rules.IsNull(), options: map[string]string{},
 		sets: map[string]members{}, aliases: map[string]string{}, comment: normalizeComment(m.Comment.ValueString()), comments: knownTexts(m.Comments),
+		ofCluster: m.isOfCluster(),
 	}
 	for key, comment := range want.comments {
 		want.comments[key] = normalizeComment(comment)
@@ -264,8 +277,8 @@ func (m *model) refresh(had, has ruleset) {
 	if !m.Comments.IsNull() {
 		m.Comments = refreshedMap(types.StringType, m.Comments, had.comments, has.comments, textValue, sameText)
 	}
-	ordinary, filters := has.byKind()
-	hadOrdinary, hadFilters := had.byKind()
+	ordinary, filters := has.byKind(m.isOfCluster())
+	hadOrdinary, hadFilters := had.byKind(m.isOfCluster())
 	if !m.IPSets.IsNull() {
 		m.IPSets = refreshedMap(membersType, m.IPSets, hadOrdinary, ordinary, members.value, maps.Equal[members, members])
 	}
@@ -335,10 +348,10 @@ func (m members) value() attr.Value {
 
 // byKind splits the sets into ordinary ones and the source filters of network devices, keyed by
 // slot.
-func (r ruleset) byKind() (ordinary, filters map[string]members) {
+func (r ruleset) byKind(ofCluster bool) (ordinary, filters map[string]members) {
 	ordinary, filters = map[string]members{}, map[string]members{}
 	for name, set := range r.sets {
-		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestconfig.NetworkSlots.Has(nic) {
+		if nic, ok := filteredDevice(name, ofCluster); ok {
 			filters[nic] = set
 			continue
 		}
@@ -376,7 +389,7 @@ func (m *model) trim() {
 // addKept adds names that could not be removed to the model, so that the next plan removes them.
 func (m *model) addKept(ctx context.Context, names []proxmox.FirewallName) {
 	for _, name := range names {
-		nic, filters := strings.CutPrefix(name.Name, filterSet)
+		nic, filters := filteredDevice(name.Name, m.isOfCluster())
 		switch {
 		case !name.IsSet():
 			m.Aliases = withElement(ctx, m.Aliases, name.Name, types.StringValue(""))

@@ -161,8 +161,8 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 
 // sameAs reports for each attribute that has several spellings whether two rulesets agree in it.
 func (r ruleset) sameAs(other ruleset) map[string]bool {
-	sets, filters := r.byKind()
-	otherSets, otherFilters := other.byKind()
+	sets, filters := r.byKind(r.ofCluster)
+	otherSets, otherFilters := other.byKind(r.ofCluster)
 	return map[string]bool{
 		"options":          maps.Equal(r.options, other.options),
 		"rules":            r.managed == other.managed && slices.Equal(r.rules, other.rules),

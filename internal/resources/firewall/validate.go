@@ -102,7 +102,8 @@ func (v *validation) options() {
 		v.reject(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
 	}
 	if setsAny(v.model.Spoofing) && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
-		v.reject(path.Root("spoof_protection"), "requires the MAC filter, which options.mac_filter disables")
+		v.diags.AddAttributeWarning(path.Root("spoof_protection"), "Spoof protection without the MAC filter",
+			"options.mac_filter is false, so the guest can still send with another guest's MAC address. Remove that option unless the guest needs it.")
 	}
 }
 
@@ -144,7 +145,7 @@ func (v *validation) names() {
 		if !setReference.MatchString("+" + name) {
 			v.reject(at, "is not a valid IP set name: use 2 to 64 lower-case letters, digits, hyphens and underscores, beginning with a letter")
 		}
-		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestconfig.NetworkSlots.Has(nic) {
+		if _, ok := filteredDevice(name, !v.ofGuest()); ok {
 			v.reject(at, "is managed by spoof_protection: configure it there")
 		}
 		v.members(at, value)

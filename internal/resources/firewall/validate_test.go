@@ -40,7 +40,6 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		"trailing space":                  {group, object{"comment": "one "}, "comment", "trailing whitespace"},
 		"node option on a guest":          {vm, object{"options": object{"conntrack_max": 40000}}, "options.conntrack_max", "is only valid for nodes"},
 		"comment on unknown name":         {vm, object{"comments": object{"office": "ours"}}, "comments.office", "does not match an alias"},
-		"spoof_protection, no MAC filter": {vm, object{"spoof_protection": object{"net0": []any{"10.0.0.1"}}, "options": object{"mac_filter": false}}, "spoof_protection", "requires the MAC filter"},
 		"spoof_protection on the cluster": {cluster, object{"foreign": true, "spoof_protection": object{"net0": []any{"10.0.0.1"}}}, "spoof_protection", "is only valid for guests"},
 		"sets of a group":                 {group, object{"foreign": true, "ip_sets": object{"a1": []any{}}}, "ip_sets", "are only valid for guests and the cluster"},
 		"a set of one letter":             {vm, object{"ip_sets": object{"a": []any{}}}, "ip_sets.a", "use 2 to 64"},
@@ -138,4 +137,10 @@ func TestValidConfigIsAccepted(t *testing.T) {
 			t.Errorf("%s: %s", name, diagnostics)
 		}
 	}
+}
+
+func TestSpoofProtectionWithoutMACFilterWarns(t *testing.T) {
+	t.Parallel()
+	config := object{"scope": object{"vm": 20000}, "spoof_protection": object{"net0": []any{"10.0.0.1"}}, "options": object{"mac_filter": false}}
+	protocol.New(t, provider.New("test")()).Manage(t, "proxmox_firewall").ValidationWarnings(t, config).Single(t, "without the MAC filter")
 }

@@ -43,6 +43,19 @@ func (d *vmDraft) checkDrives() {
 	}
 }
 
+// checkMedia rejects a volume that is no ISO image, unless it is in that drive already.
+func (d *vmDraft) checkMedia() {
+	for slot, drive := range d.Elements("cdrom") {
+		volume, prior := drive["volume_id"], settings.Fields(d.State.CDROMs()[slot])["volume_id"]
+		if !settings.IsKnown(volume) || vmsettings.IsInsertable(settings.TextOf(volume)) || volume.Equal(prior) {
+			continue
+		}
+		d.Diags.AddAttributeError(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "Only an ISO image can be inserted into a CD-ROM drive",
+			settings.TextOf(volume)+" is not the volume id of an ISO image, such as local:iso/debian.iso. Another volume can only stay in a drive that "+
+				"already has it. Set an image or none, or configure a disk in disks.")
+	}
+}
+
 // isUnclaimed reports whether neither a drive nor a disk is configured in a slot.
 func (d *vmDraft) isUnclaimed(slot string) bool {
 	return d.Config.CDROMs()[slot] == nil && d.Config.Disks()[slot] == nil

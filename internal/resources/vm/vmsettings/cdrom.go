@@ -21,14 +21,21 @@ const NoMedium = "none"
 // hostDrive is the volume of a drive that passes the node's optical drive through.
 const hostDrive = "cdrom"
 
-// IsImage reports whether a drive's volume is a file on a storage.
-func IsImage(volume string) bool {
-	return volume != NoMedium && volume != hostDrive && !isHostPath(volume)
+// IsImage reports whether a drive's volume is an ISO image on a storage.
+func IsImage(volume string) bool { return imageForm.MatchString(volume) }
+
+// IsInsertable reports whether the provider puts a volume into a drive. Any other may be a guest's
+// disk, or make PVE allocate one.
+func IsInsertable(volume string) bool {
+	return volume == NoMedium || volume == hostDrive || isHostPath(volume) || IsImage(volume)
 }
 
 func isHostPath(volume string) bool { return strings.HasPrefix(volume, "/") }
 
-var imageForm = regexp.MustCompile(`^(none|cdrom|/[^,]+|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img))$`)
+var (
+	imageForm  = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img)$`)
+	mediumForm = regexp.MustCompile(`^(none|cdrom|/[^,]+|[A-Za-z][A-Za-z0-9._-]*:[^,]+)$`)
+)
 
 // CDROMGroup contains only the configured drives, not the seed's or the template's own.
 var CDROMGroup = &settings.Group{
@@ -37,9 +44,10 @@ var CDROMGroup = &settings.Group{
 		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
 		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.Immediate, Root: isHostPath,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none, cdrom or a path on the node")}},
+		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(mediumForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none, cdrom or a path on the node")}},
 		Doc: "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty. " +
-			"`cdrom` passes the node's optical drive through, and a path such as `/dev/sr1` another device.",
+			"`cdrom` passes the node's optical drive through, and a path such as `/dev/sr1` another device. " +
+			"A volume that is no ISO image can stay in the drive of an imported VM, but cannot be inserted.",
 	}},
 }
 
