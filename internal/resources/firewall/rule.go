@@ -234,7 +234,9 @@ func checkTraffic(r proxmox.FirewallRule) []problem {
 		if wrong := checkPorts(ports); wrong != "" {
 			found = append(found, problem{attribute, wrong})
 		}
-		if !slices.Contains(withPorts, r.Protocol) {
+		// Rules that are older than icmp-type have the ICMP type as their port.
+		isICMPType := icmp && attribute == "destination_port" && r.ICMPType == ""
+		if !isICMPType && !slices.Contains(withPorts, r.Protocol) {
 			found = append(found, problem{attribute, "needs a protocol that has ports: tcp, udp, sctp, dccp or udplite"})
 		}
 	}

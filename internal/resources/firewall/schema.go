@@ -191,7 +191,7 @@ func ruleAttributes() map[string]schema.Attribute {
 		"macro":            text("One of Proxmox VE's predefined sets of protocols and ports, such as `HTTPS`."),
 		"protocol":         text("The protocol, such as `tcp`, `udp`, `icmp` or `icmpv6`."),
 		"source_port":      text("The source ports: numbers, ranges such as `8000:8080`, or service names, separated by commas."),
-		"destination_port": text("The destination ports, in the same form as `source_port`."),
+		"destination_port": text("The destination ports, in the same form as `source_port`. With ICMP it is an older spelling of `icmp_type`."),
 		"icmp_type":        text("The type of ICMP message, such as `echo-request`."),
 		"source":           text("The source: addresses or networks separated by commas, an address range, an alias, or an IP set as `+name`."),
 		"destination":      text("The destination, in the same form as `source`."),

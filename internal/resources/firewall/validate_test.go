@@ -73,6 +73,7 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		"a port too high":                 {vm, ruled(object{"protocol": "tcp", "destination_port": "70000"}), "rules.0.destination_port", `"70000" is not a port`},
 		"reversed port range":             {vm, ruled(object{"protocol": "tcp", "source_port": "9:1"}), "rules.0.source_port", "the first port is greater than the last"},
 		"too many ports":                  {vm, ruled(object{"protocol": "tcp", "source_port": "1:2,3:4,5:6,7:8,9:10,11:12,13:14,15:16"}), "rules.0.source_port", "more than 15"},
+		"ICMP type and port":              {vm, ruled(object{"protocol": "icmp", "icmp_type": "any", "destination_port": "8"}), "rules.0.destination_port", "has ports"},
 		"ICMP type with TCP":              {vm, ruled(object{"protocol": "tcp", "icmp_type": "echo-request"}), "rules.0.icmp_type", "needs protocol icmp"},
 		"host bits":                       {vm, ruled(object{"source": "10.0.0.5/8"}), "rules.0.source", "the network is 10.0.0.0/8"},
 		"a set's name in capitals":        {vm, ruled(object{"source": "+Admins"}), "rules.0.source", "lowercase name"},
@@ -118,6 +119,7 @@ func TestValidConfigIsAccepted(t *testing.T) {
 			"rules": []any{
 				object{"direction": "in", "action": "ACCEPT", "protocol": "tcp", "source_port": "1:1024", "destination_port": "ssh,8000:8080,443"},
 				object{"direction": "in", "action": "ACCEPT", "protocol": "icmpv6", "icmp_type": "echo-request", "source": "+guest/admins"},
+				object{"direction": "in", "action": "ACCEPT", "protocol": "icmp", "destination_port": "echo-request"},
 				object{"direction": "out", "action": "REJECT", "macro": "SMTP", "destination": "10.0.0.1-10.0.0.9", "interface": "net0"},
 				object{"direction": "in", "action": "DROP", "source": "10.0.0.1,10.1.0.0/16", "destination": "monitor"},
 				object{"direction": "group", "action": "web", "interface": "net0", "enabled": false, "comment": "all of it"},
