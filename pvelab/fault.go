@@ -23,6 +23,9 @@ type Faults struct {
 	away  map[string]bool
 	churn churn
 
+	// imageTime is set by [Faults.SlowImages].
+	imageTime time.Duration
+
 	// hanging is keyed by storage ID, and missing by the name of a pool.
 	hanging, missing map[string]bool
 

@@ -38,7 +38,7 @@ func contentList(c *call) (any, error) {
 		out = append(out, entry)
 	}
 	rand.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
-	return out, nil
+	return out, c.openImages(s, wanted)
 }
 
 // belongs applies the vmid filter, which PVE ignores for snippets and imports.

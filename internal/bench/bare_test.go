@@ -93,15 +93,19 @@ func (b *bare) task(ctx context.Context, method, path string, form url.Values) e
 
 func bareVM(vmid int) string { return fmt.Sprintf("/nodes/%s/qemu/%d", node, vmid) }
 
-// create clones, grows, configures and starts a VM.
+// create creates and starts a VM.
 func (b *bare) create(ctx context.Context, vmid int) error {
+	return cmp.Or(b.createStopped(ctx, vmid), b.task(ctx, http.MethodPost, bareVM(vmid)+"/status/start", url.Values{}))
+}
+
+// createStopped clones, grows and configures a VM.
+func (b *bare) createStopped(ctx context.Context, vmid int) error {
 	clone := url.Values{"newid": {fmt.Sprint(vmid)}, "name": {fmt.Sprint("bare-", vmid)}, "full": {"1"}, "storage": {storage}}
 	config := url.Values{"cores": {"1"}, "tags": {"bench"}, "net0": {"virtio,bridge=vmbr0,firewall=1"}, "agent": {"1"}}
 	return cmp.Or(
 		b.task(ctx, http.MethodPost, bareVM(template)+"/clone", clone),
 		b.task(ctx, http.MethodPut, bareVM(vmid)+"/resize", url.Values{"disk": {"scsi0"}, "size": {"5G"}}),
 		b.call(ctx, http.MethodPut, bareVM(vmid)+"/config", config, nil),
-		b.task(ctx, http.MethodPost, bareVM(vmid)+"/status/start", url.Values{}),
 	)
 }
 

@@ -14,41 +14,37 @@ import (
 	"testing"
 	"time"
 
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// BenchmarkVMs runs the life cycle of 1, 100 and 1,000 VMs, or of the numbers in VMS.
-func BenchmarkVMs(b *testing.B) {
-	for size := range strings.FieldsSeq(cmp.Or(os.Getenv("VMS"), "1 100 1000")) {
+// BenchmarkVMs runs the life cycle of 1 and of 100 running VMs.
+func BenchmarkVMs(b *testing.B) { eachSize(b, "1 100", life) }
+
+// eachSize runs a benchmark for each of the numbers in VMS, which defaults to sizes.
+func eachSize(b *testing.B, sizes string, run func(b *testing.B, n int)) {
+	b.Helper()
+	for size := range strings.FieldsSeq(cmp.Or(os.Getenv("VMS"), sizes)) {
 		n, err := strconv.Atoi(size)
 		if err != nil || n < 1 || n > 5000 {
 			b.Fatalf("VMS contains %q, want numbers from 1 to 5000", size)
 		}
-		b.Run(size, func(b *testing.B) { life(b, n) })
+		b.Run(size, func(b *testing.B) { run(b, n) })
 	}
 }
 
 func life(b *testing.B, n int) {
 	b.Helper()
-	d := newComparison(b, swift, n, "vm")
+	d := newComparison(b, setup{speed: swift, n: n, unit: "vm"})
 	bare := d.bare()
 	d.apply(b, "create", vms(n, 1, "running"), each(bareID, n, bare.create))
 	guests := d.guests(b)
 	b.Run("client_refresh", func(b *testing.B) { d.refresh(b, guests, false) })
 	b.Run("client_refresh_agent", func(b *testing.B) { d.refresh(b, guests, true) })
 	d.plan(b, "plan_agent", nil)
-	if n > 100 {
-		d.beside = nil // The update takes minutes, which the size of the state decides.
-	}
+	d.planThroughLink(b, "plan_agent_30ms", 30*time.Millisecond)
 	d.apply(b, "update", vms(n, 2, "running"), each(bareID, n, bare.update))
 	d.updateFloors(b)
-	if n > 100 {
-		// The CLI rewrites its whole state for each change, so further steps would only repeat update.
-		b.Run("client_destroy", func(b *testing.B) { d.destroy(b, guests) })
-		return
-	}
 	d.apply(b, "stop", vms(n, 2, "stopped"), each(bareID, n, bare.stop))
 	d.plan(b, "plan", nil)
 	d.apply(b, "destroy", vms(0, 2, "stopped"), each(bareID, n, bare.destroy))
@@ -126,21 +122,9 @@ func (d *driver) refresh(b *testing.B, guests []proxmox.Guest, agent bool) {
 	}, nil)
 }
 
-// destroy measures how long the client alone takes to destroy running VMs.
-func (d *driver) destroy(b *testing.B, guests []proxmox.Guest) {
-	b.Helper()
-	client, bare := d.client(b), d.bare()
-	d.measure(b, 1, each(0, d.n, func(ctx context.Context, i int) error {
-		_, err := lifecycle.Destroy(ctx, client, guests[i], lifecycle.DestroyOptions{ShutdownTimeout: time.Minute, ForceStop: true})
-		return err
-	}), each(bareID, d.n, func(ctx context.Context, vmid int) error {
-		return errors.Join(bare.stop(ctx, vmid), bare.destroy(ctx, vmid))
-	}), nil)
-}
-
 // BenchmarkContainers creates a hundred containers and plans them.
 func BenchmarkContainers(b *testing.B) {
-	d := newComparison(b, swift, 100, "container")
+	d := newComparison(b, setup{speed: swift, n: 100, unit: "container"})
 	bare := d.bare()
 	d.apply(b, "create", `
 resource "proxmox_container" "many" {
@@ -158,7 +142,7 @@ resource "proxmox_container" "many" {
 
 // BenchmarkFirewall creates a list of 200 rules, plans it, and inserts one more in the middle.
 func BenchmarkFirewall(b *testing.B) {
-	d := newDriver(b, swift, 1, "list")
+	d := newDriver(b, setup{speed: swift, n: 1, unit: "list"})
 	rules := make([]string, 200)
 	for i := range rules {
 		rules[i] = fmt.Sprintf(`{ direction = "in", action = "ACCEPT", protocol = "tcp", destination_port = "%d" }`, 1000+i)
@@ -182,11 +166,17 @@ resource "proxmox_firewall" "group" {
 	d.apply(b, "insert", group(slices.Insert(rules, 100, `{ direction = "in", action = "DROP", protocol = "udp" }`)), each(0, 1, insert))
 }
 
-// BenchmarkRealPace creates sixty VMs on a lab whose tasks take as long as PVE's. The floor is the
-// lab's own time: the same tasks, with each one's end detected immediately.
+// BenchmarkRealPace creates and destroys thirty stopped VMs on a lab whose tasks take as long as
+// PVE's. The floor is the lab's own time: the same tasks, with each one's end detected immediately.
 func BenchmarkRealPace(b *testing.B) {
-	d := newDriver(b, 1, 60, "vm")
+	// imageTime is the CPU time of one "qemu-img info".
+	const imageTime = 10 * time.Millisecond
+	d := newComparison(b, setup{speed: realPace, n: 30, unit: "vm"})
 	bare := d.bare()
 	bare.poll = 10 * time.Millisecond
-	d.apply(b, "create", vms(d.n, 1, "running"), each(bareID, d.n, bare.create))
+	for each := d; each != nil; each = each.beside {
+		each.lab.Faults().SlowImages(imageTime)
+	}
+	d.apply(b, "create", vms(d.n, 1, "stopped"), each(bareID, d.n, bare.createStopped))
+	d.apply(b, "destroy", vms(0, 1, "stopped"), each(bareID, d.n, bare.destroy))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,11 +17,25 @@ func execute(b *testing.B, dir, name string, args ...string) {
 	}
 }
 
-// build builds the command in a directory, and returns the path of its binary.
+// binaries is the directory of the programs that all benchmarks share.
+var binaries string
+
+func TestMain(m *testing.M) {
+	var err error
+	if binaries, err = os.MkdirTemp("", "bench"); err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(binaries)
+	m.Run()
+}
+
+// build builds the command in a directory, once for each name, and returns the path of its binary.
 func build(b *testing.B, dir, name string) string {
 	b.Helper()
-	binary := filepath.Join(b.TempDir(), name)
-	execute(b, dir, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, ".")
+	binary := filepath.Join(binaries, name)
+	if _, err := os.Stat(binary); err != nil {
+		execute(b, dir, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, ".")
+	}
 	return binary
 }
 
@@ -36,5 +51,5 @@ func providerOf(b *testing.B, pathOrRevision string) string {
 	archive := filepath.Join(dir, "source.tar")
 	execute(b, "../..", "git", "archive", "--output", archive, "--end-of-options", pathOrRevision)
 	execute(b, dir, "tar", "-xf", archive)
-	return build(b, dir, "provider")
+	return build(b, dir, "beside")
 }

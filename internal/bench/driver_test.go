@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -20,6 +21,8 @@ const (
 	source = "holdfast/proxmox"
 	// swift makes the lab's tasks so short that the remaining time is the provider's.
 	swift = 1000
+	// realPace makes them take as long as PVE's.
+	realPace = 1
 	// parallelism is Terraform's default.
 	parallelism = 10
 	// node and storage are where the guests are created.
@@ -30,14 +33,27 @@ const (
 	firstID, lastID, bareID = 20000, 29999, 30000
 )
 
-// driver is a lab, and a directory in which a CLI runs the provider binary against it.
-type driver struct {
-	*cli.Workspace
-	lab   *pvelab.Lab
-	usage string
+// setup is what a benchmark runs on.
+type setup struct {
+	// speed is the lab's.
+	speed float64
 	// Results are reported per unit, of which there are n.
 	n    int
 	unit string
+	// cli is the path of the CLI. It defaults to TF_CLI_PATH.
+	cli string
+	// remote selects the http backend instead of a local state.
+	remote bool
+}
+
+// driver is a lab, and a directory in which a CLI runs the provider binary against it.
+type driver struct {
+	setup
+	*cli.Workspace
+	lab   *pvelab.Lab
+	usage string
+	// backend is nil for a local state.
+	backend *backend
 	// beside has its own lab, and runs each command with another build of the provider. It may be nil.
 	beside *driver
 }
@@ -53,44 +69,49 @@ func must(b *testing.B, err error) {
 }
 
 // newDriver returns a driver for the provider of this tree.
-func newDriver(b *testing.B, speed float64, n int, unit string) *driver {
+func newDriver(b *testing.B, s setup) *driver {
 	b.Helper()
 	if os.Getenv("TF_CLI_PATH") == "" {
 		b.Skip("TF_CLI_PATH is not set: run make bench")
 	}
-	return driverOf(b, build(b, "../..", "provider"), speed, n, unit)
+	return driverOf(b, build(b, "../..", "provider"), s)
 }
 
 // newComparison is like newDriver, and also runs each command with the provider that BESIDE names.
-func newComparison(b *testing.B, speed float64, n int, unit string) *driver {
+func newComparison(b *testing.B, s setup) *driver {
 	b.Helper()
-	d := newDriver(b, speed, n, unit)
+	d := newDriver(b, s)
 	if other := os.Getenv("BESIDE"); other != "" {
-		d.beside = driverOf(b, providerOf(b, other), speed, n, unit)
+		d.beside = driverOf(b, providerOf(b, other), s)
 	}
 	return d
 }
 
-func driverOf(b *testing.B, provider string, speed float64, n int, unit string) *driver {
+func driverOf(b *testing.B, provider string, s setup) *driver {
 	b.Helper()
 	must(b, cli.UnsetEnvPrefix("PROXMOX_"))
-	lab, err := pvelab.New(pvelab.Options{Speed: speed})
+	lab, err := pvelab.New(pvelab.Options{Speed: s.speed})
 	must(b, err)
 	must(b, lab.Start())
 	b.Cleanup(func() { must(b, lab.Close()) })
 
 	dir := b.TempDir()
 	id, secret := lab.Token("full")
-	d := &driver{lab: lab, usage: filepath.Join(dir, "usage"), n: n, unit: unit}
+	d := &driver{setup: s, lab: lab, usage: filepath.Join(dir, "usage")}
 	d.Workspace, err = cli.New(cli.Options{
-		Dir: filepath.Join(dir, "work"), CLI: os.Getenv("TF_CLI_PATH"), Provider: build(b, ".", "terraform-provider-proxmox"), Source: source,
+		Dir: filepath.Join(dir, "work"), CLI: cmp.Or(s.cli, os.Getenv("TF_CLI_PATH")),
+		Provider: build(b, ".", "terraform-provider-proxmox"), Source: source,
 		Env: []string{
 			"PROXMOX_ENDPOINT=" + lab.URL(), "PROXMOX_CA_PEM=" + string(lab.CAPEM()), "PROXMOX_TOKEN_ID=" + id, "PROXMOX_TOKEN_SECRET=" + secret,
 			"PROXMOX_NODE=" + node, "PROXMOX_STORAGE=" + storage, fmt.Sprintf("PROXMOX_VMID_RANGE=%d-%d", firstID, lastID),
 			"BENCH_PROVIDER=" + provider, "BENCH_USAGE=" + d.usage,
+			"GOGC=", "GODEBUG=", // The settings that speed up tests are not those of users.
 		},
 	})
 	must(b, err)
+	if s.remote {
+		d.useBackend(b)
+	}
 	return d
 }
 
@@ -129,6 +150,7 @@ func (d *driver) command(b *testing.B, rounds int, floor work, args ...string) {
 	d.report(b, "", ours, rounds)
 	if d.beside != nil {
 		d.beside.report(b, "beside-", other, rounds)
+		b.ReportMetric(float64(other.calls)/float64(rounds*d.n), "beside-calls/"+d.unit)
 	}
 }
 
@@ -136,7 +158,8 @@ func (d *driver) command(b *testing.B, rounds int, floor work, args ...string) {
 type cost struct {
 	cli, provider time.Duration
 	// peak is the provider's largest resident size in bytes.
-	peak int64
+	peak  int64
+	calls int
 }
 
 // metered returns a CLI command that adds its cost to sum.
@@ -145,6 +168,7 @@ func (d *driver) metered(sum *cost, args []string) work {
 		if err := os.WriteFile(d.usage, nil, 0o600); err != nil {
 			return err
 		}
+		before := d.lab.Counters().Snapshot()
 		process, err := d.Start(ctx, args...)
 		if err != nil {
 			return err
@@ -156,6 +180,7 @@ func (d *driver) metered(sum *cost, args []string) work {
 		if err != nil {
 			return err
 		}
+		sum.calls += callsIn(d.lab.Counters().Snapshot().Sub(before))
 		sum.cli += process.CPU()
 		for line := range strings.Lines(string(usage)) {
 			var cpu time.Duration
@@ -183,6 +208,9 @@ func (d *driver) statePath() string { return filepath.Join(d.Dir(), "terraform.t
 
 func (d *driver) stateFile(b *testing.B) []byte {
 	b.Helper()
+	if d.backend != nil {
+		return d.backend.read()
+	}
 	state, err := os.ReadFile(d.statePath())
 	must(b, err)
 	return state
@@ -203,7 +231,7 @@ func (d *driver) measure(b *testing.B, rounds int, ours, floor, beside work) {
 		must(b, ours(b.Context()))
 		sums["wall-s"] += time.Since(start).Seconds()
 		spent := d.lab.Counters().Snapshot().Sub(before)
-		sums["calls/"+d.unit] += float64(spent.Total-spent.Requests["GET /nodes/{node}/tasks/{upid}/status"]) / float64(d.n)
+		sums["calls/"+d.unit] += float64(callsIn(spent)) / float64(d.n)
 		sums["bytes"] += float64(spent.BytesIn + spent.BytesOut)
 		sums["conns"] += float64(spent.Connections)
 		for name, other := range others {
@@ -218,6 +246,11 @@ func (d *driver) measure(b *testing.B, rounds int, ours, floor, beside work) {
 	for name := range others {
 		b.ReportMetric(sums["wall-s"]/sums[name+"-s"], "x-"+name)
 	}
+}
+
+// callsIn returns the number of requests without the polls of tasks.
+func callsIn(spent pvelab.Count) int {
+	return spent.Total - spent.Requests["GET /nodes/{node}/tasks/{upid}/status"]
 }
 
 // each calls do for n numbers starting at first, with Terraform's parallelism.

@@ -11,7 +11,7 @@ import (
 func BenchmarkFirewallRules(b *testing.B) {
 	for _, n := range []int{200, 2000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
-			d := newDriver(b, swift, n, "rule")
+			d := newDriver(b, setup{speed: swift, n: n, unit: "rule"})
 			d.apply(b, "create", securityGroup(n, 10000), nil)
 			d.apply(b, "change", securityGroup(n, 20000), nil)
 			d.apply(b, "destroy", "", nil)

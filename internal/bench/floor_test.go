@@ -29,7 +29,7 @@ func compactSize(b *testing.B, state []byte) int {
 // updateData updates n terraform_data, whose state is padded to size bytes.
 func updateData(b *testing.B, n, size int) {
 	b.Helper()
-	d := driverOf(b, "", swift, n, "resource")
+	d := driverOf(b, "", setup{speed: swift, n: n, unit: "resource"})
 	run := func(count, input, padding int, args ...string) {
 		must(b, d.Write(fmt.Sprintf(`
 resource "terraform_data" "many" {

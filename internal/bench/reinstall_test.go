@@ -13,7 +13,7 @@ import (
 // BenchmarkReinstall reinstalls ten running VMs on a lab whose tasks take as long as PVE's. The
 // floor is the lab's own time: the same tasks, with each one's end detected immediately.
 func BenchmarkReinstall(b *testing.B) {
-	d := newDriver(b, 1, 10, "vm")
+	d := newDriver(b, setup{speed: realPace, n: 10, unit: "vm"})
 	bare := d.bare()
 	bare.poll = 10 * time.Millisecond
 	generation := func(n int) string {

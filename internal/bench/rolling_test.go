@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// BenchmarkRolling reboots ten members of a group one at a time, on a lab whose tasks take as long
+// BenchmarkRolling reboots three members of a group one at a time, on a lab whose tasks take as long
 // as PVE's. The floor is the sum of the pauses and of the members' own downtimes: each from the
 // request to reboot until the agent responds again.
 func BenchmarkRolling(b *testing.B) {
 	const pause = 2 * time.Second
-	d := newDriver(b, 1, 10, "vm")
+	d := newDriver(b, setup{speed: realPace, n: 3, unit: "vm"})
 	bare := d.bare()
 	bare.poll = 10 * time.Millisecond
 	withMemory := func(mib int) string {

@@ -6,11 +6,12 @@ import (
 	"testing"
 )
 
-// BenchmarkUsers creates, plans and destroys 100 and 1,000 users with an ACL entry each.
+// BenchmarkUsers creates, plans and destroys 100 and 1,000 users with an ACL entry each, in a remote
+// state.
 func BenchmarkUsers(b *testing.B) {
 	for _, n := range []int{100, 1000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
-			d := newDriver(b, swift, n, "user")
+			d := newDriver(b, setup{speed: swift, n: n, unit: "user", remote: true})
 			d.apply(b, "create", usersWithACL(n), nil)
 			d.plan(b, "plan", nil)
 			d.apply(b, "destroy", "", nil)
