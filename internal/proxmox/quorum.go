@@ -71,11 +71,15 @@ func (c *Client) QuorateStatus(ctx context.Context) (context.Context, ClusterSta
 // was created, or fails with a [*apierrors.NoQuorumError].
 func (c *Client) RequireQuorum(ctx context.Context) context.Context { return c.wire.RequireQuorum(ctx) }
 
+// quorumListKey keeps the resource list for [View.CheckQuorum] although a guest has changed, which
+// says nothing about quorum. Otherwise an apply would list all guests once for each guest.
+var quorumListKey = viewKey[Inventory]{viewID{what: "quorum", ttl: 5 * time.Second}}
+
 // CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints respond but none of their nodes has
 // quorum, according to the cached resource list and earlier checks. Unreachable endpoints are not
 // an error here; the next call reports them.
 func (v *View) CheckQuorum(ctx context.Context) error {
-	if _, err := v.Inventory(ctx); apierrors.IsNoQuorum(err) {
+	if _, err := shared(ctx, v, quorumListKey, v.Inventory); apierrors.IsNoQuorum(err) {
 		return err
 	}
 	return v.c.wire.CheckQuorum(ctx)

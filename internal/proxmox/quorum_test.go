@@ -100,3 +100,22 @@ func TestUnreachableFallbackHasNoQuorum(t *testing.T) {
 		t.Errorf("got %v from the quorum check and %v from the view after it, want no-quorum errors", proof, after)
 	}
 }
+
+func TestQuorumChecksShareOneListAcrossChanges(t *testing.T) {
+	t.Parallel()
+
+	pve, clock := newRecordedPVE(t).on(resourcesCall, data(`[]`)), newFakeClock()
+	c := pve.client(t, func(o *Options) { o.Clock = clock })
+	for want := 1; want <= 2; want++ {
+		for range 10 {
+			if err := c.View.CheckQuorum(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			c.View.Drop("pve1")
+		}
+		if lists := pve.count(resourcesCall); lists != want {
+			t.Errorf("got %d lists, want %d", lists, want)
+		}
+		clock.advance(quorumListKey.place.ttl)
+	}
+}

@@ -107,8 +107,11 @@ func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.V
 
 // checkWait rejects wait_for if the guest agent is disabled.
 func (d *vmDraft) checkWait() {
+	if !guests.Waits(d.Plan) {
+		return
+	}
 	enabled := settings.Fields(d.PlannedSettings()["agent"])["enabled"]
-	if guests.Waits(d.Plan) && settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
+	if settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
 		d.Diags.AddAttributeError(settings.At("wait_for"), "Cannot wait for the guest agent: it is disabled", "wait_for needs the QEMU guest agent. Set agent.enabled = true, or remove wait_for.")
 	}
 }
