@@ -94,7 +94,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 		return err
 	}
 	if stops(a.Plan, a.State) {
-		return a.Power(ctx, lifecycle.PowerStopped)
+		return a.powerWith(ctx, a.TakePermission(), lifecycle.PowerStopped)
 	}
 	return nil
 }
@@ -152,8 +152,13 @@ func stillPending(before []string, after *guestconfig.Config) error {
 
 // Power changes the guest's power state.
 func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
+	return a.powerWith(ctx, nil, want)
+}
+
+// powerWith is [Apply.Power] with a permission for its first request, which may be nil.
+func (a *Apply) powerWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
 	a.permission = nil // Stopping applies pending changes.
-	before, err := lifecycle.Power(ctx, a.Client, a.Guest, nil, want, a.PowerOptions(ctx))
+	before, err := lifecycle.Power(ctx, a.Client, a.Guest, own, want, a.PowerOptions(ctx))
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}

@@ -59,6 +59,31 @@ func TestRefreshQueriesAgentOnce(t *testing.T) {
 	}
 }
 
+// TestStopReadsThreeTimes checks that the comparison with the plan shares its read with the shutdown.
+func TestStopReadsThreeTimes(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "full", protocol.Object{
+		"vmid_range": protocol.Object{"first": 20000, "last": 29999},
+	})
+	guest := lab.Manage(t, "proxmox_vm")
+	apply := func(power string) (reads int) {
+		saved := guest.Save(t, protocol.Step{Config: protocol.Object{"name": "web", "template": 9000, "node": "pve1", "power": power, "tags": []any{power}}})
+		before := lab.Counters().Snapshot()
+		saved.Apply(t)
+		if errs := saved.Diagnostics().Errors(); len(errs) > 0 {
+			t.Fatal(errs)
+		}
+		return lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/qemu/{vmid}/pending"]
+	}
+	stop := func() int {
+		apply("running")
+		return apply("stopped")
+	}
+	if reads := min(stop(), stop()); reads != 3 { // On a busy machine, a permission may expire.
+		t.Errorf("got %d reads, want 3", reads)
+	}
+}
+
 // BenchmarkPlan measures the calls that TestAllocations limits.
 func BenchmarkPlan(b *testing.B) { typicalRound(b).Benchmark(b, planCallBudgets) }
 
