@@ -140,14 +140,15 @@ func (m *volumeMove) move() (any, error) {
 		return nil, err
 	}
 	g.conf["lock"] = "disk"
-	return m.c.lab.startTask(m.c, m.c.node, "move_volume", strconv.Itoa(m.vmid), func(t *task) error {
+	unlock := func(t *task) { t.lab.locked(func() { delete(g.conf, "lock") }) }
+	return m.c.lab.startPreparedTask(m.c, m.c.node, "move_volume", strconv.Itoa(m.vmid), func(t *task) error {
 		err := m.copy(t, g)
 		if errors.Is(err, errTaskLost) {
 			return err
 		}
-		t.lab.locked(func() { delete(g.conf, "lock") })
+		unlock(t)
 		return err
-	}), nil
+	}, unlock), nil
 }
 
 func (m *volumeMove) checkMove() (*guest, error) {

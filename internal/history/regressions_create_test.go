@@ -92,3 +92,16 @@ func TestRestoreOfALargerVolumeIsRefusedInThePlan(t *testing.T) {
 		t.Error(r)
 	}
 }
+
+func TestLinkedCloneThatCannotBeReplicatedIsRejected(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`}, {Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve3":{}}`}, {Of: "proxmox_vm.a", Path: "linked_clone", Value: "true"}}},
+	}})
+}
+
+func TestLinkedContainerThatCannotBeReplicatedIsRejected(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.t", Value: container("t")}, {Of: "proxmox_container.t", Path: "as_template", Value: "true"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","clone_from":"${proxmox_container.t.vmid}","linked_clone":true,"replication":{"pve3":{}}}`}}},
+	}})
+}

@@ -48,3 +48,11 @@ func TestPendingVolumeIsNotResized(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}},
 	}})
 }
+
+func TestRefilledSlotOfAStoppedVMNamesItsOldVolume(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`}}},
+	}})
+}

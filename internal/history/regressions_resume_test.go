@@ -66,3 +66,10 @@ func TestKeptOldDisksAreKnownWithoutARefresh(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v5"`}}, NoRefresh: true},
 	}})
 }
+
+func TestFailedMoveOfAContainersVolumeIsRepeated(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-dir"`}}, Troubles: []trouble{{Is: "a task fails"}}},
+	}})
+}

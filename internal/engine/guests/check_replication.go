@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // checkReplicatedVolumes rejects a new replication job for an existing guest with the volumes that it
@@ -31,32 +32,54 @@ func (c *Checker) checkReplicatedVolumes(ctx context.Context) {
 		_, isUsed := c.storages[s.Storage]
 		return isUsed && s.Features().Replicates
 	})
-	for _, slot := range slices.Sorted(maps.Keys(devicesIn(d.State))) {
-		name, isKnown := d.replicatedOn(slot)
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
-		switch {
-		case isKnown && name == "":
-		case i < 0, storages[i].Features().Replicates:
-			replicates = true // Or that is not known.
-		case !bool(storages[i].Shared):
-			d.Diags.AddAttributeError(here, fmt.Sprintf("Volumes on %s cannot be replicated", name),
-				fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is on a storage of type %s: the whole replication job would fail. "+
-					"Move it to a ZFS storage, or set replicate = false for it.", slot, storages[i].Type))
-			return
-		}
-	}
+	kept := maps.Clone(devicesIn(d.State))
+	maps.DeleteFunc(kept, func(slot, _ string) bool {
+		return d.ownVolume(slot) == "" || slices.Contains(d.Decided.DeletedSlots, slot)
+	})
+	replicates = d.checkKeptVolumes(kept, storages) || replicates
 	if addsJob && !replicates && d.Config.IsFullyKnown() {
 		d.Diags.AddAttributeError(here, "Cannot replicate the guest: there is nothing to replicate",
 			"Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. Remove the replication attribute.")
 	}
 }
 
-// replicatedOn returns the storage on which the volume in a slot ends up, or "" if replication skips it.
-func (d *Draft) replicatedOn(slot string) (storage string, isKnown bool) {
-	volid := d.ownVolume(slot)
-	if volid == "" || slices.Contains(d.Decided.DeletedSlots, slot) {
-		return "", true
+// CheckClonedVolumes rejects the replication of a new clone whose volumes stay on the storages of its
+// source, if one of those cannot be replicated. source is nil if it is not known.
+func (c *Checker) CheckClonedVolumes(ctx context.Context, source *guestconfig.Config) {
+	d := c.draft
+	if !d.Creates() || IsRestored(d.Plan) || source == nil || len(replicas(d.Config)) == 0 || !d.Config.IsFullyKnown() {
+		return
 	}
+	kept, dropped := maps.Clone(source.Current), d.Kind.dropped(d.Config, source.Current)
+	maps.DeleteFunc(kept, func(slot, device string) bool {
+		return !d.Kind.isOwnVolume(source.VMID, slot, device) || isDetached(slot) || slices.Contains(dropped, slot)
+	})
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // checkStorages reports an error.
+	d.checkKeptVolumes(kept, storages)
+}
+
+// checkKeptVolumes rejects a device whose volume would fail the replication job. It reports whether
+// the job may have any of them to replicate.
+func (d *Draft) checkKeptVolumes(devices map[string]string, storages []proxmox.NodeStorage) (hasVolumes bool) {
+	for _, slot := range slices.Sorted(maps.Keys(devices)) {
+		name, isKnown := d.replicatedOn(slot, devices[slot])
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+		switch {
+		case isKnown && name == "":
+		case i < 0, storages[i].Features().Replicates:
+			hasVolumes = true // Or that is not known.
+		case !bool(storages[i].Shared):
+			d.Diags.AddAttributeError(settings.At(guestschema.Replication.Name), fmt.Sprintf("Volumes on %s cannot be replicated", name),
+				fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is on a storage of type %s: the whole replication job would fail. "+
+					"Move it to a ZFS storage, or set replicate = false for it.", slot, storages[i].Type))
+			return true
+		}
+	}
+	return hasVolumes
+}
+
+// replicatedOn returns the storage on which the volume of a device ends up, or "" if replication skips it.
+func (d *Draft) replicatedOn(slot, device string) (storage string, isKnown bool) {
 	configured := d.Kind.deviceIn(d.Config, slot)
 	if configured != nil && configured.IsUnknown() {
 		return "", false
@@ -67,10 +90,10 @@ func (d *Draft) replicatedOn(slot string) (storage string, isKnown bool) {
 			return "", false
 		}
 	}
-	flag, _ := settings.Prop{Name: "replicate"}.Get(d.Device(slot))
+	flag, _ := settings.Prop{Name: "replicate"}.Get(device)
 	staysExcluded := flag == "0" && !settings.IsTrue(wanted["replicate"])
 	if settings.IsFalse(wanted["replicate"]) || staysExcluded {
 		return "", true
 	}
-	return cmp.Or(settings.TextOf(wanted["storage"]), codec.Disk{Volume: volid}.Storage()), true
+	return cmp.Or(settings.TextOf(wanted["storage"]), codec.Disk{Volume: codec.VolumeIn(device)}.Storage()), true
 }

@@ -99,6 +99,9 @@ func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
 	}
 	d.checkUnlimited(ctx, c)
 	c.RejectAllShared(ctx, d.storagesOfNewContainer())
+	if storageOfClone(d.Config, d.Defaults) == "" {
+		c.CheckClonedVolumes(ctx, d.source)
+	}
 	d.checkReplicatedBinds(ctx, c)
 	d.checkTemplateStorages(ctx, c)
 }

@@ -137,6 +137,9 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	c.RejectAllShared(ctx, d.storagesOfNewVM())
+	if d.storage() == "" {
+		c.CheckClonedVolumes(ctx, d.source)
+	}
 	d.checkReinstall(ctx, c)
 	d.checkVolumes(ctx, c)
 	d.checkImages(ctx, c)
