@@ -142,7 +142,7 @@ func (r *run) checkLeftovers() {
 // tellsItStays reports whether a warning names a volume, other than as one that the apply deletes.
 func (r *run) tellsItStays(output protocol.Diagnostics, v pvelab.Volume) bool {
 	for _, warning := range output.Warnings() {
-		if names(warning.Detail, v) && !r.plan.announces(warning.Detail, v) {
+		if names(warning.Detail, v) && !r.plan.announces(warning.Detail, v) && !strings.Contains(warning.Detail, ifDestroyed) {
 			return true
 		}
 	}

@@ -44,3 +44,11 @@ func TestVMFollowsTheSuccessorOfAnotherTemplate(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`}, {Of: "proxmox_template.t", Path: "disks.scsi0.size_gib", Value: "8"}}},
 	}})
 }
+
+func TestReplacementNamesTheVolumesInAHolder(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp0"]`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Replace: "proxmox_container.c"},
+	}})
+}

@@ -141,6 +141,9 @@ var (
 	saysDeleted = regexp.MustCompile(`(?i)delet|destroy`)
 )
 
+// ifDestroyed begins a sentence that does not apply to an update.
+const ifDestroyed = "A destroy or replacement deletes"
+
 // names reports whether a text has a volume's id.
 func names(text string, v pvelab.Volume) bool {
 	for rest := text; v.ID != "" && strings.Contains(rest, v.ID); {
@@ -163,6 +166,8 @@ func (p *plan) fateOf(disk int) (deleted, kept bool) {
 				for _, sentence := range sentenceEnd.Split(warning.Detail, -1) {
 					switch {
 					case !names(sentence, v), strings.Contains(sentence, "pvesm free"): // That is advice to the user.
+					case strings.HasPrefix(sentence, ifDestroyed):
+						deleted = deleted || p.destroys(address)
 					case saysKept.MatchString(sentence) && !saysDeleted.MatchString(sentence):
 						kept = kept || !p.destroys(address) // The provider is not told of -replace.
 					case saysDeleted.MatchString(warning.Summary + sentence):

@@ -38,7 +38,9 @@ func holderName(guest proxmox.Guest) string { return records.ContainerHolderName
 type Holder struct {
 	Guest proxmox.Guest
 	// Slots are the mount points whose volumes it holds.
-	Slots      []string
+	Slots []string
+	// Volumes has the IDs of its volumes, by slot.
+	Volumes    map[string]string
 	WasRunning bool
 	// OldConfig is the other container's configuration at the start of its reinstall, by key.
 	OldConfig map[string]string
@@ -98,7 +100,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
 			found = append(found, Holder{
-				Guest: held, Slots: heldSlots(config), WasRunning: running, HasAccess: !marker.Creating,
+				Guest: held, Slots: heldSlots(config), Volumes: config.Volumes(), WasRunning: running, HasAccess: !marker.Creating,
 				OldConfig: records.OldConfigIn(config.Description()), OldSource: records.OldSourceIn(config.Description()), replicas: records.ReplicasIn(config.Description()),
 			})
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -39,7 +40,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if unprivileged := f.Inspection.Config.Get("unprivileged") == "1"; !unprivileged || !settings.IsNull(state.Values["unprivileged"]) {
 		state.Values["unprivileged"] = types.BoolValue(unprivileged)
 	}
-	if f.Inspection.Ownership == proxmox.Unfinished || awaitsVolumes(ctx, f) {
+	if awaitsVolumes(ctx, f) || f.Inspection.Ownership == proxmox.Unfinished {
 		state.Values["provisioned"] = types.BoolValue(false)
 	}
 	warnUndeleted(f)
@@ -70,7 +71,24 @@ func awaitsVolumes(ctx context.Context, f *guests.Refresh) bool {
 		return false
 	}
 	holders, _ := ctreinstall.Holders(ctx, f.Client, guest) // Another node being down must not fail the refresh.
+	warnOfHeld(f, holders)
 	return len(holders) > 0
+}
+
+// warnOfHeld names the volumes that go with the container although it does not have them. The refresh
+// does that, because the plan is not told of -replace or of a tainted container.
+func warnOfHeld(f *guests.Refresh, holders []ctreinstall.Holder) {
+	for _, holder := range holders {
+		var held []string
+		for _, slot := range holder.Slots {
+			held = append(held, slot+" ("+holder.Volumes[slot]+")")
+		}
+		if len(held) > 0 {
+			f.Diags.AddWarning("A container's volumes are in a temporary container",
+				fmt.Sprintf("An earlier apply has moved volumes of %s to %s, and an update moves them back. A destroy or replacement deletes %s.",
+					kind.Describe(f.State), holder.Guest, strings.Join(held, ", ")))
+		}
+	}
 }
 
 // readGone removes a deleted container from the state, unless a holder has its volumes, which means
@@ -91,6 +109,7 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 			kind.Describe(f.State)+" is being reinstalled. "+
 				f.GoneReason()+"\n\nAn earlier run did not finish the reinstall. "+
 				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the reinstall.")
+		warnOfHeld(f, holders)
 		f.State.Values["provisioned"] = types.BoolValue(false)
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 	}
