@@ -96,7 +96,7 @@ func (t translation) IsInISO() bool {
 		return false
 	}
 	for _, variable := range t.own.value.Variables() {
-		if res := t.module.resourceOf(variable); res != nil && constantText(res.block.Body, "content_type") == "iso" && (!res.diskImage || !res.converts()) {
+		if res := t.module.resourceOf(variable); res != nil && res.hasContent("iso") && (!res.diskImage || !res.converts()) {
 			return true
 		}
 	}

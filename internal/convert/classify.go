@@ -96,6 +96,36 @@ func (r *resource) stored() []stateObject {
 	return all
 }
 
+// currentValue returns the one value that the state, or else the configuration, has for an
+// argument, or "".
+func (r *resource) currentValue(name string) expr.Expr {
+	var all []expr.Expr
+	for _, stored := range r.stored() {
+		all = append(all, stored.get(name))
+	}
+	if argument := r.block.Body.Attributes[name]; len(all) == 0 && argument != nil {
+		for _, origin := range r.module.facts(r.block.Body).Of(argument.Expr) {
+			if origin.Value.IsWhollyKnown() {
+				all = append(all, expr.Literal(origin.Value))
+			} else if !origin.Input || origin.Required {
+				return ""
+			}
+		}
+	}
+	if all = slices.Compact(all); len(all) != 1 || all[0].IsNull() {
+		return ""
+	}
+	return all[0]
+}
+
+// hasContent reports whether a file has a content type today.
+func (r *resource) hasContent(content string) bool {
+	if constant := constantText(r.block.Body, "content_type"); constant != "" {
+		return constant == content
+	}
+	return r.currentValue("content_type") == expr.String(content)
+}
+
 // providerLine returns the provider argument of the converted block, or "".
 func (r *resource) providerLine() string {
 	if r.alias == "" {

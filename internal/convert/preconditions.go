@@ -69,7 +69,8 @@ func (t translation) unsetCondition(form expr.Form) expr.Expr {
 	meets := func(value expr.Expr) bool {
 		return form.Fill(expr.Facts{}, func(string) expr.Expr { return value }) == expr.True
 	}
-	given := slices.DeleteFunc(slices.Clone(t.facts().Of(text.Parse())), func(origin expr.Origin) bool { return origin.Input })
+	mayBeUnset := func(origin expr.Origin) bool { return origin.Input && (!origin.Required || t.optional) }
+	given := slices.DeleteFunc(slices.Clone(t.facts().Of(text.Parse())), mayBeUnset)
 	isRequired := len(given) == 0 && !t.optional // Its value comes from the command line or the environment.
 	isSet := slices.ContainsFunc(given, func(origin expr.Origin) bool {
 		return !origin.Value.IsWhollyKnown() || !meets(expr.Literal(origin.Value))

@@ -52,3 +52,19 @@ func TestNoPreconditionWhereItWouldBeWrong(t *testing.T) {
 		expect(t, got.report+got.files["main.tf"], want, "!precondition")
 	}
 }
+
+func TestRequiredVariableSetsTheArgumentOfAModule(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ variable, value, want string }{
+		{"", "var.x", "to do: cpu.novel"},
+		{"type = object({ a = string })", "var.x.a", "to do: cpu.novel"},
+		{"default = null", "var.x", "nothing sets it"},
+		{"type = object({ a = optional(object({ b = string })) })", "try(var.x.a.b, null)", "nothing sets it"},
+	} {
+		got := run(t, tree{
+			"main.tf":   "variable \"x\" { " + c.variable + " }\n" + calling("m", "./m", "x = "+c.value),
+			"m/main.tf": "variable \"x\" { default = null }\n" + block("@vm", "a", "vm_id = 100; cpu { novel = var.x }"),
+		}, options(""))
+		expect(t, got.report, c.want)
+	}
+}

@@ -38,6 +38,10 @@ func TestSnippetsAreFollowedToTheirVMs(t *testing.T) {
 			root:  one + call("m", `id = { a = merge({ name = "a" }, { data = @file.u.id }) }`),
 			child: typed("map(object({ name = string, data = optional(string) }))") + eachVM, converts: "{ data = local.u }",
 		},
+		"content type in a variable": {
+			root: "variable \"c\" { default = \"snippets\" }\n" + strings.Replace(one, `"snippets"`, "var.c", 1) + viaLocal, converts: "x = local.u }",
+		},
+		"moved dependency": {root: snippet("u", raw+"; depends_on = [other_thing.a]") + viaLocal, converts: "note: depends_on has moved"},
 		"iterator": {
 			root: one + block("@vm", "a", `vm_id = 100; dynamic "initialization" {; for_each = [@file.u.id]; iterator = it; content { user_data_file_id = it.value }; }`), converts: "in [local.u]",
 		},
@@ -94,4 +98,26 @@ func TestSharedModuleGoesOnTakingIDs(t *testing.T) {
 	result, err := convert.Convert(filepath.Join(dir, "one"), options(""))
 	must(t, err)
 	expect(t, result.Diff(), "which other configurations may call with ids", "!seed =")
+}
+
+func TestContentTypeOfTheStateIsUsed(t *testing.T) {
+	t.Parallel()
+	file := block("@file", "u", `datastore_id = "local"; content_type = var.content; source_file { path = "a" }`)
+	stored := func(content string) convert.Options {
+		return options(stateOf("bpg/proxmox", `@file.u {"content_type": "`+content+`"}`))
+	}
+	got := run(t, tree{"main.tf": file + vmWithUserData("@file.u.id", "")}, stored("snippets"))
+	expect(t, got.report+got.files["main.tf"], "user_data = local.u", "!to do")
+	got = run(t, tree{"main.tf": file + block("@vm", "a", "vm_id = 100; disk { file_id = @file.u.id }")}, stored("iso"))
+	expect(t, got.report, "to do: disk.file_id: a new disk is imported only from the content type import")
+}
+
+func TestOverriddenDefaultIsNotTheStorageOfASeed(t *testing.T) {
+	t.Parallel()
+	got := run(t, tree{
+		"main.tf": "variable \"storage\" {}\n" + calling("m", "./m", "storage = var.storage") + vmWithUserData("module.m.id", ""),
+		"m/main.tf": "variable \"storage\" { default = \"local\" }\n" + output("id", "@file.u.id") +
+			strings.Replace(snippet("u", `source_raw { data = "a" }`), `"local"`, "var.storage", 1),
+	}, options(""))
+	expect(t, got.report, "not known to be on one storage")
 }

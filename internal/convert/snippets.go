@@ -90,7 +90,7 @@ func (m *module) sharedWithOthers() string {
 }
 
 func (r *resource) isSnippet() bool {
-	return r.provider == mapping.BPG && !r.data && r.typ.From == mapping.SnippetText.From && constantText(r.block.Body, "content_type") == "snippets"
+	return r.provider == mapping.BPG && !r.data && r.typ.From == mapping.SnippetText.From && r.hasContent("snippets")
 }
 
 func (r *resource) staySnippet(why string) {
@@ -228,27 +228,8 @@ func (r *resource) storageOf(file *resource) hclsyntax.Expression {
 	return storage.Expr
 }
 
-// constantStorage returns the one storage that the state, or else the configuration, has for a
-// snippet, or "".
-func (r *resource) constantStorage() expr.Expr {
-	var all []expr.Expr
-	for _, stored := range r.stored() {
-		all = append(all, stored.get("datastore_id"))
-	}
-	if storage := r.block.Body.Attributes["datastore_id"]; len(all) == 0 && storage != nil {
-		for _, origin := range r.module.facts(r.block.Body).Of(storage.Expr) {
-			if origin.Value.IsWhollyKnown() {
-				all = append(all, expr.Literal(origin.Value))
-			} else if !origin.Input {
-				return ""
-			}
-		}
-	}
-	if all = slices.Compact(all); len(all) != 1 || all[0].IsNull() {
-		return ""
-	}
-	return all[0]
-}
+// constantStorage returns the one storage that a snippet has today, or "".
+func (r *resource) constantStorage() expr.Expr { return r.currentValue("datastore_id") }
 
 // settleSeeds gives each VM the mapping for what has become of its snippets, which stay or go together.
 func (c *config) settleSeeds() {
@@ -308,6 +289,9 @@ func (s scope) convertSnippet(res *resource) string {
 		text = "{\nfor " + key + ", " + value + " in " + s.rewrite(repeat.Expr, true).Branch() + " : " + key + " => " + expr.Expr(strings.TrimSuffix(string(text), "\n")) + "\n}"
 	}
 	s.report.note(res.block.DefRange(), "the snippet has become local."+res.name+", for the seed of new VMs. VMs that exist go on using the file, so leave it on its storage")
+	if dependencies := res.block.Body.Attributes["depends_on"]; dependencies != nil {
+		s.report.note(dependencies.SrcRange, "depends_on has moved to the snippet's VMs: add it to anything else that depends on the snippet")
+	}
 	s.handOver(res)
 	at := res.block.Range()
 	comments := slices.Concat(s.file.commentsBetween(at.Start.Byte, source.Range().Start.Byte), s.file.commentsBetween(source.Range().End.Byte, at.End.Byte))

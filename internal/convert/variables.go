@@ -54,13 +54,15 @@ func (m *module) originsOfVariable(variable *hclsyntax.Block, path []string) []e
 	for i := range examples {
 		examples[i].Example, examples[i].Editable = true, false
 	}
+	isDeclared := len(path) == 0 || part.typ != cty.DynamicPseudoType
 	// Nobody passes null to a root module, unless its defaults or variable files show it.
-	nullUnexpected := m.isDeployed() && (len(path) == 0 || part.typ != cty.DynamicPseudoType)
+	nullUnexpected := m.isDeployed() && isDeclared
 	neverNull := part.optional && !part.fallback.IsNull() || len(path) == 0 && constantText(variable.Body, "nullable") == "false"
 	if neverNull {
 		examples = without(examples, cty.Value.IsNull)
 	}
-	return append(examples, expr.Origin{Value: cty.UnknownVal(part.typ.WithoutOptionalAttributesDeep()), Input: true, Excludes: func(value cty.Value) bool {
+	required := m.isRoot() && isDeclared && len(examples) == 0 && variable.Body.Attributes["default"] == nil && !declarationOf(variable).hasOptionalOn(path)
+	return append(examples, expr.Origin{Value: cty.UnknownVal(part.typ.WithoutOptionalAttributesDeep()), Input: true, Required: required, Excludes: func(value cty.Value) bool {
 		value, err := convert.Convert(value, part.typ)
 		return err != nil || value.IsNull() && (neverNull || nullUnexpected) || len(path) == 0 && rejects(variable, value)
 	}})
@@ -146,6 +148,16 @@ func (d declaration) at(path []string) (declaration, bool) {
 		d = inner
 	}
 	return d, true
+}
+
+// hasOptionalOn reports whether a path leads through an optional attribute.
+func (d declaration) hasOptionalOn(path []string) bool {
+	for i := range path {
+		if part, exists := d.at(path[:i+1]); exists && part.optional {
+			return true
+		}
+	}
+	return false
 }
 
 // exactFunctions are computed here as Terraform does.

@@ -25,6 +25,8 @@ type Origin struct {
 	Excludes func(cty.Value) bool
 	// Input is set for an input variable, or a part of one.
 	Input bool
+	// Required is set for an Input that must get a value, which no file shows.
+	Required bool
 	// Example is set for what an input variable gets today. It does not limit what it gets tomorrow.
 	Example bool
 	// Editable is set for a constant in a local, which its owner expects to be able to change.
