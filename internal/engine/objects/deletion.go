@@ -24,6 +24,8 @@ type Deletion struct {
 	// AllowedBy optionally names a boolean attribute that turns Refuse off. A replacement uses its
 	// planned value, a destroy the one in the state.
 	AllowedBy string
+	// AllowedInDestroy turns Refuse off in `terraform destroy`, if it protects what that destroys too.
+	AllowedInDestroy bool
 	// Warn has the checks that run only in the plan.
 	Warn func(context.Context, *Change)
 	// Affects reports with [Change.WarnOfUsers] what is deleted with the object, or breaks without it. It
@@ -40,8 +42,22 @@ type Deletion struct {
 }
 
 // privateAllowed is set in the plan of a replacement that [Deletion.AllowedBy] allows. Delete
-// receives the old state, in which the attribute may still be false.
+// receives the old state, in which the attribute may still be false. It is also set for
+// [Deletion.AllowedInDestroy].
 const privateAllowed = "deletion_allowed"
+
+// waiveInDestroy implements [Deletion.AllowedInDestroy]. The CLI does not name its command, but
+// refreshes for a destroy in another process. A plan with -refresh=false looks the same.
+func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase.PrivateWriter) {
+	if !r.Kind.Deletion.AllowedInDestroy || !r.Ready() {
+		return
+	}
+	if c.waived = !r.Data.IsManaged(r.Kind.describe(c.State)); c.waived {
+		tfbase.SetPrivate(ctx, private, privateAllowed, true, c.Diags)
+	} else {
+		tfbase.DropPrivate(ctx, private, privateAllowed, c.Diags)
+	}
+}
 
 // hasChecks reports whether there is anything to check.
 func (d *Deletion) hasChecks() bool {
@@ -65,7 +81,7 @@ func (c *Change) Current(ctx context.Context) (proxmox.Object, error) {
 
 // checkDeletion runs the plan's checks of an object that is destroyed or replaced.
 func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
-	allowed := k.Deletion.allows(c.Plan) || !c.Plan.Exists() && k.Deletion.allows(c.State)
+	allowed := c.waived || k.Deletion.allows(c.Plan) || !c.Plan.Exists() && k.Deletion.allows(c.State)
 	if k.Deletion.Refuse != nil && !allowed {
 		k.Deletion.Refuse(ctx, c)
 	}
@@ -73,7 +89,7 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 		k.Deletion.Warn(ctx, c)
 	}
 	if k.Deletion.Affects != nil && !c.Diags.HasError() {
-		c.users = &shownUsers{Recreated: k.id(c.Plan) == k.id(c.State)}
+		c.users = &shownUsers{Of: k.id(c.State), Recreated: k.id(c.Plan) == k.id(c.State)}
 		k.Deletion.Affects(ctx, c)
 	}
 	// In a destroy, the objects that use this one are usually destroyed first, in the same run.

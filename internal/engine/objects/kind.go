@@ -201,6 +201,8 @@ type Change struct {
 	Rechecks bool
 
 	kind *Kind
+	// waived is set if [Deletion.AllowedInDestroy] applies.
+	waived bool
 	// users is nil unless [Deletion.Affects] runs.
 	users *shownUsers
 	// found is the object as it was just read, or nil if it was not read.

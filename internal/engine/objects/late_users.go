@@ -13,6 +13,8 @@ const privateUsers = "users"
 
 // shownUsers is what [Deletion.Affects] has found.
 type shownUsers struct {
+	// Of is the object's id. The plan of a tainted resource knows only the configured one.
+	Of    string   `json:"of"`
 	Names []string `json:"names,omitempty"`
 	// Recreated is set if the object is replaced under the same name.
 	Recreated bool `json:"recreated,omitempty"`
@@ -48,7 +50,7 @@ func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) 
 // checkLateUsers adds an error if a deletion would affect a user that its plan did not find.
 func (k *Kind) checkLateUsers(ctx context.Context, c *Change, private tfbase.PrivateReader) {
 	shown, checked := tfbase.GetPrivate[shownUsers](ctx, private, privateUsers, c.Diags)
-	if !checked || k.Deletion.Affects == nil {
+	if !checked || shown.Of != k.id(c.State) || k.Deletion.Affects == nil {
 		return
 	}
 	c.users = &shownUsers{Recreated: shown.Recreated}

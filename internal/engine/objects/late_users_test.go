@@ -68,3 +68,51 @@ func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
 		}
 	}
 }
+
+// Removing the first name from a list under count gives each resource the name of the next.
+func TestReplacementByTheNameOfAnotherResourceKeepsItsOwnUsers(t *testing.T) {
+	t.Parallel()
+	for _, tainted := range []bool{false, true} {
+		lab := objecttest.NewLab(t)
+		first, second := objecttest.Created(t, lab, "proxmox_group", o{"name": "dev"}), objecttest.Created(t, lab, "proxmox_group", o{"name": "ops"})
+		objecttest.Post(t, lab, "/access/users", byhand.Params{"userid": "ann@pve", "groups": "dev"})
+		first.Tainted = tainted
+		lab.NextRun(t)
+		wantApplied(t, lab, second.Save(t, protocol.Step{}), first.Save(t, protocol.Step{Config: o{"name": "ops"}}))
+	}
+}
+
+func TestGuestMayJoinAVNetThatLosesASubnet(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	objecttest.Post(t, lab, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"})
+	objecttest.Created(t, lab, "proxmox_sdn_vnet", o{"name": "ops", "zone": "lab"})
+	saved := objecttest.Created(t, lab, "proxmox_sdn_subnet", o{"vnet": "ops", "cidr": "10.7.0.0/24"}).Save(t, protocol.Step{})
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 110, byhand.Params{"net0": "virtio,bridge=ops"}))
+	wantApplied(t, lab, saved)
+}
+
+// Each of two storages on one directory lists the volumes that guests name by the other.
+func TestDestroyOfTwoStoragesOnOneDirectory(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	storage := func(name string) *protocol.Resource {
+		return objecttest.Created(t, lab, "proxmox_storage", o{"name": name, "content": []any{"images"}, "dir": o{"path": "/srv/ops"}})
+	}
+	used, twin := storage("used"), storage("twin")
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 110, byhand.Params{"scsi0": "used:1"}))
+	objecttest.Post(t, lab, "/nodes/pve1/storage/twin/content", byhand.Params{"vmid": 110, "filename": "vm-110-disk-0.raw", "size": "1G"})
+	lab.NextRun(t)
+	wantApplied(t, lab, used.Save(t, protocol.Step{}), twin.Save(t, protocol.Step{}))
+}
+
+// wantApplied applies plans in order, each with empty caches.
+func wantApplied(t *testing.T, lab *protocol.Lab, plans ...*protocol.Saved) {
+	t.Helper()
+	for _, saved := range plans {
+		lab.NextRun(t)
+		if failed := append(saved.Planning.Errors(), saved.Apply(t).Errors()...); len(failed) > 0 {
+			t.Error(failed)
+		}
+	}
+}

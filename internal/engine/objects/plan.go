@@ -39,6 +39,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if req.Plan.Raw.IsNull() {
 		change.Deletes = true
 		r.AnnounceDestroyed(r.Kind.Name, r.Kind.id(change.State))
+		r.waiveInDestroy(ctx, &change, resp.Private)
 		r.check(ctx, &change)
 		return
 	}
@@ -205,7 +206,9 @@ func (r *Resource) checkNew(ctx context.Context, req resource.ModifyPlanRequest,
 			"The "+r.Kind.describe(change.Plan)+" is already in the Terraform state, possibly under another address. If this resource is tainted, "+
 				"the object is destroyed and recreated; `terraform untaint` prevents that. If you renamed or moved the "+
 				"resource, add a moved block, and nothing is recreated.")
-		r.checkForcedReplacement(ctx, change)
+		if replaced == "" { // Otherwise this resource deletes another object, which its first plan has checked.
+			r.checkForcedReplacement(ctx, change)
+		}
 	}
 	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)
 	if err == nil && !r.claim(change, replaced) {

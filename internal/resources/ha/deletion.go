@@ -13,7 +13,7 @@ import (
 
 // A deleted rule moves guests through the rules that remain: it may have kept a guest from the nodes
 // that another prefers, or have contradicted another, so that the manager ignored both.
-var ruleDeletion = objects.Deletion{Refuse: refuseDeletion, Warn: warnOfDeletion}
+var ruleDeletion = objects.Deletion{Refuse: refuseDeletion, AllowedInDestroy: true, Warn: warnOfDeletion}
 
 // asDeleted is a change that has the same effect on the manager as a deletion.
 var asDeleted = url.Values{"disable": {"1"}}

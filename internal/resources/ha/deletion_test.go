@@ -2,6 +2,7 @@ package ha_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -77,4 +78,23 @@ func TestReplacementByAnotherTypeOfRuleNamesTheGuestsThatMove(t *testing.T) {
 	saved.Planning.Warnings().WantContains(t, "20000", "20001")
 	f.apply(t, nil, saved)
 	f.await(t, "pve2 pve3 pve1")
+}
+
+// The CLI plans a destroy without a refresh, and the rules before their guests.
+func TestDestroyOfAFleetWithItsRules(t *testing.T) {
+	t.Parallel()
+	f := running(t, "proxmox_container", "pve1 pve2 pve2", inTurns)
+	rules := []*protocol.Resource{
+		f.addRule(t, object{"guests": []any{20000, 20001}, "affinity": "negative"}),
+		f.addRule(t, object{"name": "pair", "guests": []any{20001, 20002}, "affinity": "positive"}),
+		f.addRule(t, prefersFirstNode(20001)),
+	}
+	var plans []*protocol.Saved
+	for _, each := range slices.Concat(rules, f.members) {
+		plans = append(plans, each.Save(t, protocol.Step{NoRefresh: true}))
+	}
+	plans[0].Planning.Warnings().Single(t, "20001", "20002", "it restarts")
+	f.apply(t, nil, plans[0])
+	f.await(t, "pve1 pve1 pve1")
+	f.apply(t, nil, plans[1:]...)
 }

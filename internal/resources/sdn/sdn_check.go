@@ -250,8 +250,9 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	}
 }
 
+// A guest that joins the VNet after the plan does not stop the deletion: it may use another subnet.
 var subnetDeletion = objects.Deletion{
-	Affects: func(ctx context.Context, c *objects.Change) {
+	Warn: func(ctx context.Context, c *objects.Change) {
 		inuse.AttachedTo(c.State.Text("vnet")).Warn(ctx, c, "Deleting an SDN subnet that guests may use", "VNet "+c.State.Text("vnet"),
 			"Guests in "+c.State.Text("cidr")+" would lose the subnet's gateway and DHCP. Proxmox VE rejects the deletion while the IPAM has a "+
 				"guest's address in the subnet, even with create_before_destroy. First remove the guests' network devices from the VNet, or delete "+

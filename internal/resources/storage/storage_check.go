@@ -311,7 +311,7 @@ func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome stri
 	volumes, err := guestVolumesOn(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
 	var guests []string
-	twinned := len(volumes) > 0 && hasTwin(ctx, c.Client, name)
+	twinned := c.Rechecks || len(volumes) > 0 && hasTwin(ctx, c.Client, name) // The apply may have deleted the twin.
 	for _, volume := range volumes {
 		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
 			guests = append(guests, strconv.Itoa(int(volume.VMID)))
