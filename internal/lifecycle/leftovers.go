@@ -339,6 +339,9 @@ type references struct {
 	deleted []string
 }
 
+// cloudInitSize is the size of a cloud-init drive. A larger volume in a CD-ROM drive is a user's data.
+const cloudInitSize = 4 << 20
+
 // referencesOf accepts nil.
 func referencesOf(config *guestconfig.Config) references {
 	refs := references{attached: map[volumeName]bool{}, unused: map[volumeName]string{}}
@@ -358,7 +361,8 @@ func referencesOf(config *guestconfig.Config) references {
 			}
 			disk, _ := codec.ParseDisk(value)
 			// A migration may have given the cloud-init drive a disk's name, and PVE then does not delete it.
-			isAllocated := !disk.IsCDROM() || disk.IsCloudInit() || allocatedName.MatchString(keyOf(volid).name)
+			isRenamed := allocatedName.MatchString(keyOf(volid).name) && guestconfig.SizeIn(value) <= cloudInitSize
+			isAllocated := !disk.IsCDROM() || disk.IsCloudInit() || isRenamed
 			if isAllocated && !codec.IsForeign(volid, config.VMID) {
 				refs.deleted = append(refs.deleted, volid)
 			}

@@ -56,6 +56,23 @@ func (d *vmDraft) checkMedia() {
 	}
 }
 
+// warnOfEjectedVolumes names the VM's own volumes that leave a drive. PVE does not list them as unused.
+func (d *vmDraft) warnOfEjectedVolumes() {
+	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
+		drive, _ := d.diskInState(slot)
+		if !drive.IsCDROM() || drive.IsCloudInit() || codec.VolumeOwner(drive.Volume) != d.State.VMID() {
+			continue
+		}
+		configured := d.Config.CDROMs()[slot]
+		isManaged := !settings.IsNull(configured) || slices.Contains(d.Applied.Slots(settings.At("cdrom")), slot)
+		if isManaged && settings.TextOf(settings.Fields(configured)["volume_id"]) != drive.Volume {
+			d.Diags.AddAttributeWarning(settings.At("cdrom"), "An ejected volume stays on its storage",
+				fmt.Sprintf("%s leaves %s, and Proxmox VE does not list it as an unused disk. To get it back, run `qm disk rescan --vmid %d` "+
+					"on the node. To delete it, use `pvesm free`.", drive.Volume, slot, d.State.VMID()))
+		}
+	}
+}
+
 // isUnclaimed reports whether neither a drive nor a disk is configured in a slot.
 func (d *vmDraft) isUnclaimed(slot string) bool {
 	return d.Config.CDROMs()[slot] == nil && d.Config.Disks()[slot] == nil

@@ -17,6 +17,7 @@ import (
 // checkHardware checks the settings against the table's constraints and against each other.
 func (d *vmDraft) checkHardware() {
 	d.checkMedia()
+	d.warnOfEjectedVolumes()
 	d.EachChange(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
 		if s.Fixed && settings.IsKnown(prior) && len(d.Replaces) == 0 {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
