@@ -82,13 +82,18 @@ action "proxmox_rollback" "db" {
   config {
     vmid             = proxmox_vm.db.vmid
     snapshot         = proxmox_snapshot.before.name
-    snapshot_created = proxmox_snapshot.before.created
+    snapshot_created = var.created == null ? proxmox_snapshot.before.created : var.created
   }
 }
+
+variable "created" { default = null }
 `))
 	const invoke = "-invoke=action.proxmox_rollback.db"
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", invoke)
+	if output, err := workspace.Run(ctx, "plan", "-var=created=", invoke); err == nil || !strings.Contains(output, "snapshot_created") {
+		t.Errorf("an empty time turns the check off: %v\n%s", err, output)
+	}
 	acctest.MustRun(t, workspace, "plan", "-out=saved", invoke)
 
 	guest := target.One(t, "acc-namesake")

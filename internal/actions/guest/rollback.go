@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -62,7 +63,8 @@ var rollback = &operation{
 				fmt.Sprintf("%s has no snapshot %q yet. ", guest, name)+"Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates the snapshot first.")
 		case !meantSnapshot(ctx, config)(all[at]):
 			diags.AddAttributeError(path.Root("snapshot_created"), fmt.Sprintf("Cannot roll back %s: another snapshot has the name %q", guest, name),
-				"It was taken at "+volumes.SnapshotTime(all[at])+". To roll back to it, set snapshot_created to that time.")
+				fmt.Sprintf("snapshot_created is %q, but it was taken at %s. To roll back to it, set snapshot_created to that time.",
+					stringAttr(ctx, config, "snapshot_created"), volumes.SnapshotTime(all[at])))
 		default:
 			checkRollback(ctx, client, guest, all, name, diags)
 		}
@@ -79,9 +81,13 @@ var rollback = &operation{
 
 // meantSnapshot returns a test of snapshot_created. Any snapshot passes if that is null or unknown.
 func meantSnapshot(ctx context.Context, config tfsdk.Config) func(proxmox.Snapshot) bool {
-	text := stringAttr(ctx, config, "snapshot_created")
-	created, _ := time.Parse(time.RFC3339, text) // An invalid time matches no snapshot.
-	return func(s proxmox.Snapshot) bool { return text == "" || created.Unix() == int64(s.Time) }
+	var value types.String
+	config.GetAttribute(ctx, path.Root("snapshot_created"), &value)
+	// The CLI does not validate a variable's value. An invalid time, also an empty one, matches no snapshot.
+	created, _ := time.Parse(time.RFC3339, value.ValueString())
+	return func(s proxmox.Snapshot) bool {
+		return value.IsNull() || value.IsUnknown() || created.Unix() == int64(s.Time)
+	}
 }
 
 // checkRollback rejects a rollback that newer snapshots prevent, or that would reach a volume of
