@@ -102,6 +102,12 @@ func TestBootstrapStepsForHAAndFences(t *testing.T) {
 			t.Errorf("the token has %s on %s: %t, want %t", privilege, path, has, want)
 		}
 	}
+	if output, _ := n.run(t, []string{"FORCE_TOKEN=true"}, "--dry-run", "token"); !strings.Contains(output, "repeat the steps") {
+		t.Errorf("a new token loses HA and fences without a word:\n%s", output)
+	}
+	if output, changes, err := n.try(t, nil, "uninstall", "--dryrun"); err == nil || len(changes) != 0 || !strings.Contains(output, "unknown step") {
+		t.Errorf("a mistyped last argument: got %v and the changes %v:\n%s", err, changes, output)
+	}
 	_, changes := n.run(t, nil, "uninstall")
 	if !slices.Contains(changes, "pveum role delete BootstrapHA") || !slices.Contains(changes, "pveum role delete BootstrapFence") {
 		t.Errorf("uninstall leaves a role: %v", changes)

@@ -26,7 +26,7 @@
 #   FORCE_TOKEN=true                recreates the token, with a new secret
 #   ROLE_PREFIX=Terraform           the prefix of the roles' names
 #   EXTRA_GUEST_PRIVS=              more privileges on the pool, such as VM.Migrate
-#   FENCE_VMIDS=                    guests outside the pool, for the step fence
+#   FENCE_VMIDS=                    guests outside the pool, for the step fence; earlier ones stay granted
 #   IMAGE_STORAGE=terraform-images  IMAGE_PATH=/var/lib/terraform-images
 #   TEMPLATE_RANGE=9100-9199        the VMIDs of the templates that the provider builds
 #   EXTRA_SAN_DNS="pve.example.com" additional names for the certificate
@@ -377,6 +377,7 @@ issue_token() {
 	[ ! -e "$file" ] && [ ! -L "$file" ] || written "$file" || die "./$file was not created by this script and is left alone: move it, or run the script in another directory"
 	if [ -n "$token" ]; then
 		change pveum user token remove "$PVE_USER" "$TOKEN"
+		say "the token's permissions are deleted with it: repeat the steps images, ha and fence if it had them"
 	fi
 	say "+ pveum user token add $PVE_USER $TOKEN --privsep 1"
 	[ -z "$dry_run" ] || return 0
@@ -653,6 +654,8 @@ for argument in "$@"; do
 	images) images=yes ;;
 	fence) fence=yes ;;
 	token | template | all) uses_node=yes ;;
+	role | seed | cert | ha | uninstall | -h | --help) ;;
+	*) die "unknown step $argument: role, seed, token, cert, template, all, images, ha, fence or uninstall" ;;
 	esac
 done
 check_settings
@@ -671,6 +674,5 @@ for argument in "$@"; do
 		step_template
 		;;
 	-h | --help) sed -n '2,/^set -eu/s/^# \{0,1\}//p' "$0" ;;
-	*) die "unknown step $argument: role, seed, token, cert, template, all, images, ha, fence or uninstall" ;;
 	esac
 done
