@@ -60,7 +60,7 @@ func (e *HaltedError) Error() string {
 }
 
 func (e *HaltedError) remedy() string {
-	remedy := fmt.Sprintf("This guest was not taken down. A member that is unavailable may always be changed: fix it, start it, or revert its configuration, and apply again. "+
+	remedy := fmt.Sprintf("This guest was not taken down. A member that is stopped or has failed may always be changed: fix it, start it, or revert its configuration, and apply again. "+
 		"To go on without it, remove it from the group %q, or destroy it.", e.Group)
 	if slices.ContainsFunc(e.Obstacles, func(o Obstacle) bool { return o.inTurn }) {
 		remedy += "\n\nIf another apply is running, apply again when it has ended. A turn that no apply is working on ends with the next apply of that member's own configuration."

@@ -91,7 +91,8 @@ func (d *Draft) checkOnEach(nodes []string, outcome string, check func()) []stri
 			fit = append(fit, node)
 			continue
 		}
-		failures, reasons = append(failures, found.Errors()), append(reasons, node+": "+found.Errors()[0].Summary())
+		first := found.Errors()[0]
+		failures, reasons = append(failures, found.Errors()), append(reasons, node+": "+first.Summary()+". "+first.Detail())
 	}
 	if len(fit) == 0 {
 		d.Diags.Append(slices.Concat(failures...)...)
@@ -99,7 +100,7 @@ func (d *Draft) checkOnEach(nodes []string, outcome string, check func()) []stri
 	}
 	if len(reasons) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
-			fmt.Sprintf("%s\n\nThe %s %s %s.", strings.Join(reasons, "\n"), d.Kind, outcome, strings.Join(fit, " or ")))
+			fmt.Sprintf("%s\n\nThe %s %s %s.", strings.Join(reasons, "\n\n"), d.Kind, outcome, strings.Join(fit, " or ")))
 	}
 	return fit
 }

@@ -96,7 +96,7 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 		state.Save(ctx, &f.resp.State.Raw, diags)
 		diags.AddWarning("A guest has lost its marker",
 			who+" has lost its marker. "+
-				problem.Error())
+				problem.Error()+"\n\nFor a VM or container, restore_marker = true writes it again.")
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
