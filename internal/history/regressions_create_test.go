@@ -105,3 +105,9 @@ func TestLinkedContainerThatCannotBeReplicatedIsRejected(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","clone_from":"${proxmox_container.t.vmid}","linked_clone":true,"replication":{"pve3":{}}}`}}},
 	}})
 }
+
+func TestCloneWhoseOnlyDiskMovesToSharedStorageIsNotReplicated(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"shared-nfs"`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve3":{}}`}}},
+	}})
+}

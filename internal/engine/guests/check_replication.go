@@ -17,7 +17,7 @@ import (
 // checkReplicatedVolumes rejects a new replication job for an existing guest with the volumes that it
 // keeps, as PVE would: one volume that cannot be replicated fails the job, and so does having none.
 func (c *Checker) checkReplicatedVolumes(ctx context.Context) {
-	d, here := c.draft, settings.At(guestschema.Replication.Name)
+	d := c.draft
 	prior := settings.Entries(d.State.Values[guestschema.Replication.Name])
 	addsJob := slices.ContainsFunc(replicas(d.Config), func(target string) bool { return prior[target] == nil })
 	replacesReplicated := d.Decided.ReplacesVolumes && len(replicas(d.Config)) > 0 // PVE refuses the swap of such a disk.
@@ -36,33 +36,52 @@ func (c *Checker) checkReplicatedVolumes(ctx context.Context) {
 	maps.DeleteFunc(kept, func(slot, _ string) bool {
 		return d.ownVolume(slot) == "" || slices.Contains(d.Decided.DeletedSlots, slot)
 	})
-	replicates = d.checkKeptVolumes(kept, storages) || replicates
-	if addsJob && !replicates && d.Config.IsFullyKnown() {
-		d.Diags.AddAttributeError(here, "Cannot replicate the guest: there is nothing to replicate",
-			"Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. Remove the replication attribute.")
+	current := func(slot string) string { return codec.Disk{Volume: d.ownVolume(slot)}.Storage() }
+	if hasVolumes := d.checkReplicatedDevices(kept, current, storages); !hasVolumes && addsJob && !replicates && d.Config.IsFullyKnown() {
+		d.rejectEmptyReplication()
 	}
 }
 
-// CheckClonedVolumes rejects the replication of a new clone whose volumes stay on the storages of its
-// source, if one of those cannot be replicated. source is nil if it is not known.
-func (c *Checker) CheckClonedVolumes(ctx context.Context, source *guestconfig.Config) {
-	d := c.draft
-	if !d.Creates() || IsRestored(d.Plan) || source == nil || len(replicas(d.Config)) == 0 || !d.Config.IsFullyKnown() {
+func (d *Draft) rejectEmptyReplication() {
+	d.Diags.AddAttributeError(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate",
+		"Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. Remove the replication attribute.")
+}
+
+// UnseenVolume takes the place of a slot for the volumes of a source that cannot be read yet.
+const UnseenVolume = "the source's disk"
+
+// CheckReplicationOfNew is [Checker.checkReplicatedVolumes] for a new guest, which has the volumes of its
+// source, if that is not nil, and volumes in slots. storageOf returns the storage of one that names none, or
+// "" if that is not known.
+func (c *Checker) CheckReplicationOfNew(ctx context.Context, source *guestconfig.Config, slots []string, storageOf func(slot string) string) {
+	d, devices := c.draft, map[string]string{}
+	if len(replicas(d.Config)) == 0 || d.Diags.HasError() || d.HasUnknown(guestschema.DropName) {
 		return
 	}
-	kept, dropped := maps.Clone(source.Current), d.Kind.dropped(d.Config, source.Current)
-	maps.DeleteFunc(kept, func(slot, device string) bool {
-		return !d.Kind.isOwnVolume(source.VMID, slot, device) || isDetached(slot) || slices.Contains(dropped, slot)
-	})
+	for _, slot := range slots {
+		devices[slot] = ""
+	}
+	if source != nil {
+		dropped := d.Kind.dropped(d.Config, source.Current)
+		for slot, device := range source.Current {
+			backup, _ := settings.Prop{Name: "backup"}.Get(device)
+			isOmitted := isDetached(slot) || slices.Contains(dropped, slot) || IsRestored(d.Plan) && backup == "0"
+			if !isOmitted && (slot == rootSlot || d.Kind.isVolume(slot, device)) {
+				devices[slot] = device
+			}
+		}
+	}
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // checkStorages reports an error.
-	d.checkKeptVolumes(kept, storages)
+	if len(devices) > 0 && !d.checkReplicatedDevices(devices, storageOf, storages) {
+		d.rejectEmptyReplication()
+	}
 }
 
-// checkKeptVolumes rejects a device whose volume would fail the replication job. It reports whether
+// checkReplicatedDevices rejects a device whose volume would fail the replication job. It reports whether
 // the job may have any of them to replicate.
-func (d *Draft) checkKeptVolumes(devices map[string]string, storages []proxmox.NodeStorage) (hasVolumes bool) {
+func (d *Draft) checkReplicatedDevices(devices map[string]string, storageOf func(slot string) string, storages []proxmox.NodeStorage) (hasVolumes bool) {
 	for _, slot := range slices.Sorted(maps.Keys(devices)) {
-		name, isKnown := d.replicatedOn(slot, devices[slot])
+		name, isKnown := d.replicatedOn(slot, devices[slot], storageOf(slot))
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
 		switch {
 		case isKnown && name == "":
@@ -79,7 +98,7 @@ func (d *Draft) checkKeptVolumes(devices map[string]string, storages []proxmox.N
 }
 
 // replicatedOn returns the storage on which the volume of a device ends up, or "" if replication skips it.
-func (d *Draft) replicatedOn(slot, device string) (storage string, isKnown bool) {
+func (d *Draft) replicatedOn(slot, device, byDefault string) (storage string, isKnown bool) {
 	configured := d.Kind.deviceIn(d.Config, slot)
 	if configured != nil && configured.IsUnknown() {
 		return "", false
@@ -95,5 +114,6 @@ func (d *Draft) replicatedOn(slot, device string) (storage string, isKnown bool)
 	if settings.IsFalse(wanted["replicate"]) || staysExcluded {
 		return "", true
 	}
-	return cmp.Or(settings.TextOf(wanted["storage"]), codec.Disk{Volume: codec.VolumeIn(device)}.Storage()), true
+	storage = cmp.Or(settings.TextOf(wanted["storage"]), byDefault)
+	return storage, storage != ""
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -112,7 +111,7 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 		at, used := c.storages[storage.Storage]
 		switch {
 		case !used || storage.Features().Replicates:
-		case bool(storage.Shared) && d.Creates(): // See RejectAllShared.
+		case bool(storage.Shared) && d.Creates(): // See CheckReplicationOfNew.
 		case c.skipsReplication(at):
 		case bool(storage.Shared):
 			d.Diags.AddAttributeWarning(at, "Volumes on a shared storage are not replicated",
@@ -122,23 +121,6 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 				fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is %s: the whole replication job would fail. "+
 					"Choose another storage, or set replicate = false for the volume.", storage.Storage, storage.Type))
 		}
-	}
-}
-
-// RejectAllShared rejects the replication of a new guest whose volumes are all on shared storage.
-// names has every storage that they may be on, and is empty if that is not known.
-func (c *Checker) RejectAllShared(ctx context.Context, names []string) {
-	d := c.draft
-	if !d.Creates() || len(names) == 0 || len(replicas(d.Config)) == 0 {
-		return
-	}
-	storages, _ := c.Client.View.Storages(ctx, c.Node) // checkStorages reports an error.
-	for _, s := range storages {
-		names = slices.DeleteFunc(names, func(name string) bool { return name == s.Storage && bool(s.Shared) && !s.Features().Replicates })
-	}
-	if len(names) == 0 {
-		d.Diags.AddAttributeError(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate",
-			"All its volumes are on shared storage, which HA can reach from every node. Remove the replication attribute.")
 	}
 }
 

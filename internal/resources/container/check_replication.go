@@ -1,33 +1,37 @@
 package container
 
 import (
-	"maps"
-	"slices"
+	"cmp"
+	"context"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// storagesOfNewContainer returns every storage that a new container's volumes may be on, or nil if
-// that is not known.
-func (d *containerDraft) storagesOfNewContainer() []string {
-	mounts := d.Config.Values["mount_points"]
-	if !d.Creates() || isUnknown(mounts) {
-		return nil
+// checkReplicationOfNew checks that a new container's volumes can be replicated.
+func (d *containerDraft) checkReplicationOfNew(ctx context.Context, c *guests.Checker) {
+	root := d.Config.Values["root_volume"]
+	if !d.Creates() || d.HasUnknown("mount_points") || isUnknown(root) || isUnknown(settings.Fields(root)["storage"]) {
+		return
 	}
-	for _, volume := range append(slices.Collect(maps.Values(settings.Entries(mounts))), d.Config.Values["root_volume"]) {
-		if isUnknown(volume) || isUnknown(settings.Fields(volume)["storage"]) {
-			return nil
+	slots, isUnseen := []string{rootSlot}, inherits(d.Config) && d.source == nil
+	if isUnseen {
+		slots = append(slots, guests.UnseenVolume)
+	}
+	for slot, mount := range d.Elements("mount_points") {
+		if settings.IsNull(mount["volume"]) {
+			slots = append(slots, slot)
 		}
 	}
-	names := slices.Collect(maps.Keys(d.storages()))
-	if !inherits(d.Config) || storageOfClone(d.Config, d.Defaults) != "" {
-		return names
-	}
-	if d.source == nil {
-		return nil
-	}
-	for _, mount := range d.source.Mounts() {
-		names = append(names, mount.Storage())
-	}
-	return names
+	c.CheckReplicationOfNew(ctx, d.source, slots, func(slot string) string {
+		switch copiedTo := storageOfClone(d.Config, d.Defaults); {
+		case d.source != nil && d.source.Get(slot) != "":
+			return cmp.Or(copiedTo, d.source.Mounts()[slot].Storage())
+		case !isUnseen:
+			return d.Defaults.Storage
+		case slot == rootSlot, slot == guests.UnseenVolume:
+			return copiedTo
+		}
+		return ""
+	})
 }

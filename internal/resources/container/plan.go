@@ -98,10 +98,7 @@ func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.checkUnlimited(ctx, c)
-	c.RejectAllShared(ctx, d.storagesOfNewContainer())
-	if storageOfClone(d.Config, d.Defaults) == "" {
-		c.CheckClonedVolumes(ctx, d.source)
-	}
+	d.checkReplicationOfNew(ctx, c)
 	d.checkReplicatedBinds(ctx, c)
 	d.checkTemplateStorages(ctx, c)
 }

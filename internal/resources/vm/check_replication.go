@@ -1,40 +1,28 @@
 package vm
 
 import (
-	"maps"
-	"slices"
+	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/engine/guests"
 )
 
-// storagesOfNewVM returns every storage that a new VM's volumes may be on, or nil if that is not known.
-func (d *vmDraft) storagesOfNewVM() []string {
-	if !d.Creates() || len(settings.Entries(d.Config.Values["replication"])) == 0 {
-		return nil
+// checkReplicationOfNew checks that a new VM's volumes can be replicated.
+func (d *vmDraft) checkReplicationOfNew(ctx context.Context, c *guests.Checker) {
+	if !d.Creates() || d.HasUnknown("disks") {
+		return
 	}
-	volumes := slices.Collect(maps.Values(d.Config.Disks()))
+	var slots []string
+	d.eachVolume(func(slot string, _ path.Path, _ map[string]attr.Value) { slots = append(slots, slot) })
 	for _, g := range volumeGroups {
-		volumes = append(volumes, d.Config.Values[g.Name])
+		if d.HasUnknown(g.Name) {
+			slots = append(slots, g.Device)
+		}
 	}
-	deciding := []attr.Value{d.Config.Values["storage"], d.Config.Values["disks"]}
-	for _, volume := range volumes {
-		deciding = append(deciding, volume, settings.Fields(volume)["storage"])
+	if inherits(d.Plan) && d.source == nil {
+		slots = append(slots, guests.UnseenVolume)
 	}
-	if slices.ContainsFunc(deciding, func(v attr.Value) bool { return v != nil && v.IsUnknown() }) {
-		return nil
-	}
-	names := slices.Collect(maps.Keys(d.storages()))
-	if !inherits(d.Plan) || d.storage() != "" {
-		return names
-	}
-	if d.source == nil || bootStorage(d.source) == "" {
-		return nil
-	}
-	for _, volid := range d.source.Volumes() {
-		names = append(names, codec.Disk{Volume: volid}.Storage())
-	}
-	return names
+	c.CheckReplicationOfNew(ctx, d.source, slots, d.storageOfNew)
 }

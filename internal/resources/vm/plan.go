@@ -136,10 +136,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	if !ok || !c.CheckPlaced(ctx, append(d.uses(), d.usesOfCopy(ctx)...)) {
 		return
 	}
-	c.RejectAllShared(ctx, d.storagesOfNewVM())
-	if d.storage() == "" {
-		c.CheckClonedVolumes(ctx, d.source)
-	}
+	d.checkReplicationOfNew(ctx, c)
 	d.checkReinstall(ctx, c)
 	d.checkVolumes(ctx, c)
 	d.checkImages(ctx, c)
