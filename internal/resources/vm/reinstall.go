@@ -3,6 +3,7 @@ package vm
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -190,6 +191,10 @@ func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan
 	usesImage := settings.IsNull(config.Values["template"]) && len(configuredImages(config)) > 0
 	if plan.Integer("template") == 0 || usesImage {
 		return nil, nil
+	}
+	if hasUnknownSource(config) {
+		return nil, errors.New("template is now 0, which stands for a template that was not found, and the old VMID may belong to another one: " +
+			"create the template that the data source proxmox_template looks for, or choose another one")
 	}
 	return readTemplate(ctx, client, plan.Integer("template"))
 }

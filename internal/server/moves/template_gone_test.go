@@ -33,3 +33,16 @@ func TestTemplateThatIsGoneServesVMsThatExist(t *testing.T) {
 	_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, object{"name": "new", "template": 0})
 	diagnostics.Errors().Single(t, "a template that was not found")
 }
+
+// TestNoReinstallFromATemplateThatIsGone covers a VMID that may since belong to another template.
+func TestNoReinstallFromATemplateThatIsGone(t *testing.T) {
+	t.Parallel()
+	r := newLab(t).Manage(t, "proxmox_vm")
+	config := func(template int, trigger string) object {
+		return object{"name": "web", "template": template, "reinstall": object{"trigger": trigger}}
+	}
+	wantNoErrors(t, r.Run(t, protocol.Step{Config: config(9000, "a")}).Diagnostics())
+	r.WantEmpty(t, config(0, "a"))
+	_, diagnostics := r.Plan(t, config(0, "b"))
+	diagnostics.Errors().WantContains(t, "a template that was not found")
+}
