@@ -57,11 +57,7 @@ func (s *Server) planAction(t testing.TB, name string, block Object) (tfprotov6.
 		t.Fatalf("the provider has no action %s", name)
 	}
 	config := encode(t, schema.Schema.ValueType(), block)
-	validated, err := server.ValidateActionConfig(t.Context(), &tfprotov6.ValidateActionConfigRequest{ActionType: name, Config: config})
-	Must(t, err)
-	if len(Diagnostics(validated.Diagnostics).Errors()) != 0 {
-		return server, config, validated.Diagnostics
-	}
+	// The CLI's validation sees no value of a variable, so the plan has to reject what is invalid.
 	planned, err := server.PlanAction(t.Context(), &tfprotov6.PlanActionRequest{ActionType: name, Config: config})
 	Must(t, err)
 	return server, config, planned.Diagnostics

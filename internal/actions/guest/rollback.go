@@ -83,8 +83,7 @@ var rollback = &operation{
 func meantSnapshot(ctx context.Context, config tfsdk.Config) func(proxmox.Snapshot) bool {
 	var value types.String
 	config.GetAttribute(ctx, path.Root("snapshot_created"), &value)
-	// The CLI does not validate a variable's value. An invalid time, also an empty one, matches no snapshot.
-	created, _ := time.Parse(time.RFC3339, value.ValueString())
+	created, _ := time.Parse(time.RFC3339, value.ValueString()) // An invalid time matches no snapshot.
 	return func(s proxmox.Snapshot) bool {
 		return value.IsNull() || value.IsUnknown() || created.Unix() == int64(s.Time)
 	}

@@ -69,7 +69,7 @@ func (s *server) ReadDataSource(ctx context.Context, req *tfprotov6.ReadDataSour
 
 // PlanAction sanitizes the response's diagnostics.
 func (s *server) PlanAction(ctx context.Context, req *tfprotov6.PlanActionRequest) (*tfprotov6.PlanActionResponse, error) {
-	resp, err := s.Server.PlanAction(ctx, req)
+	resp, err := s.planValidAction(ctx, req)
 	if err == nil {
 		clean(resp.Diagnostics)
 	}
@@ -90,7 +90,7 @@ func (s *server) ListResource(ctx context.Context, req *tfprotov6.ListResourceRe
 
 // InvokeAction sanitizes the action's progress messages and diagnostics.
 func (s *server) InvokeAction(ctx context.Context, req *tfprotov6.InvokeActionRequest) (*tfprotov6.InvokeActionServerStream, error) {
-	stream, err := s.Server.InvokeAction(ctx, req)
+	stream, err := s.invokeValidAction(ctx, req)
 	if err == nil {
 		stream.Events = each(stream.Events, func(event *tfprotov6.InvokeActionEvent) {
 			switch said := event.Type.(type) {
