@@ -78,3 +78,11 @@ func TestReplicatedVMIsNotReinstalledOntoAStorageWithoutReplication(t *testing.T
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}}, Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-dir"}}},
 	}})
 }
+
+func TestOldSeedIsNoProofOfAnUpload(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_snapshot.a", Value: `{"name":"other","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}, {Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v0\n"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed.user_data", Value: `"#cloud-config\nhostname: v1\n"`}}, RollBack: "proxmox_vm.a"},
+		{Troubles: []trouble{{Is: "a response is lost"}}},
+	}})
+}

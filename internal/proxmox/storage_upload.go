@@ -66,8 +66,8 @@ const storeAttempts = 5
 // verifies it in the storage's content list. It needs Datastore.AllocateTemplate, and
 // Datastore.Audit for the list.
 //
-// After a lost response it checks that list, and uploads again if the file is missing. The bytes
-// and the name are the same, so a first upload that finishes late does no harm. Every error is a
+// After a lost response it uploads again, because a listed file may be the one that the upload is to
+// replace. The bytes and the name are the same, so a second upload does no harm. Every error is a
 // [*StoreError].
 func (s *StorageService) Store(ctx context.Context, u Upload) (Volume, error) {
 	failed := &StoreError{Refused: true}
@@ -99,10 +99,6 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 		}
 		if apierrors.IsDirectoryMissing(err) {
 			return true, err
-		}
-		if found, readErr := s.stored(ctx, u); readErr == nil {
-			volume = found
-			return false, nil
 		}
 		u.Node = s.resendNode(ctx, u.Node, u.Storage)
 		return true, err

@@ -154,7 +154,7 @@ func TestStore(t *testing.T) {
 	}{
 		"first attempt succeeds":            {uploads: 1},
 		"response lost, file not stored":    {troubles: troubles{loseBefore: 1}, uploads: 2},
-		"response lost, file stored":        {troubles: troubles{loseAfter: 1}, uploads: 1},
+		"response lost, file stored":        {troubles: troubles{loseAfter: 1}, uploads: 2},
 		"every response lost":               {troubles: troubles{loseBefore: 99}, uploads: storeAttempts, says: "the response was lost"},
 		"slow SSH, shared storage":          {troubles: troubles{slowSSH: true, shared: true}, uploads: 2},
 		"slow SSH, local storage":           {troubles: troubles{slowSSH: true}, uploads: storeAttempts, says: "the response was lost"},
@@ -205,8 +205,7 @@ func TestStoreIsRefused(t *testing.T) {
 	if n := pve.count(call); n != 1 || !IsStoreRefused(err) {
 		t.Errorf("%d calls, refused: %t", n, IsStoreRefused(err))
 	}
-	later := newRecordedPVE(t).on("GET /nodes/pve1/storage/seeds/content", data(`[]`)).
-		on(call, lost(), failure(http.StatusForbidden, "Permission check failed (/storage/seeds, Datastore.AllocateTemplate)"))
+	later := newRecordedPVE(t).on(call, lost(), failure(http.StatusForbidden, "Permission check failed (/storage/seeds, Datastore.AllocateTemplate)"))
 	if _, err := later.client(t).Storage.Store(t.Context(), seedUpload()); !apierrors.IsPermission(err) || IsStoreRefused(err) {
 		t.Errorf("status 403 after a lost response: got %v, want a permission error for which IsStoreRefused is false", err)
 	}
