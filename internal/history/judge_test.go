@@ -24,6 +24,7 @@ type run struct {
 }
 
 func (r *run) judge() {
+	r.excuseRestoredTwins()
 	r.checkUnmanaged()
 	r.checkContents()
 	for _, address := range keys(r.plan.changes) {

@@ -82,6 +82,23 @@ const (
 	abandonedSeed   = "excuses: a seed was uploaded by a killed run, and then no longer wanted"
 )
 
+// restoredTwin is a limit of saved plans that the manual lists.
+const restoredTwin = "excuses: a restore after the plan gave a volume the name and size of the one shown"
+
+// excuseRestoredTwins lets a restored volume pass for the one that the plan showed, if the API shows no
+// difference between them.
+func (r *run) excuseRestoredTwins() {
+	for _, prior := range r.plan.prior {
+		for i, shown := range prior.seen {
+			twin := find(r.before.volumes, shown.Node, shown.ID)
+			if r.restored[placeOf(twin)] && twin.Size == shown.Size && twin.Contents.Disk != shown.Contents.Disk && !r.before.has(shown.Contents.Disk) {
+				prior.seen[i] = twin
+				r.counts[restoredTwin]++
+			}
+		}
+	}
+}
+
 // findAbandonedSeeds notes the seeds that a killed apply has uploaded and not inserted. Only a
 // configuration that still has the seed on that storage leads the provider to them.
 func (r *run) findAbandonedSeeds() {

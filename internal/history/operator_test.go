@@ -183,6 +183,11 @@ func (o operator) restore() error {
 	if restored := (guest{vmid: o.guest.vmid, config: o.look().configOf(o.guest.vmid)}); err == nil && restored.uid() != o.guest.uid() {
 		o.unmanaged[o.guest.vmid] = nil // The backup is of an earlier guest with this VMID.
 	}
+	for _, v := range o.lab.Volumes() {
+		if err == nil && v.VMID == o.guest.vmid {
+			o.restored[placeOf(v)] = true
+		}
+	}
 	return err
 }
 

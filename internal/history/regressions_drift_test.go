@@ -86,3 +86,11 @@ func TestOldSeedIsNoProofOfAnUpload(t *testing.T) {
 		{Troubles: []trouble{{Is: "a response is lost"}}},
 	}})
 }
+
+func TestRestoredTwinPassesForTheVolumeShown(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}}, Between: []act{{Do: "back up", On: "proxmox_container.c"}}},
+		{Replace: "proxmox_container.c", Between: []act{{Do: "restore", On: "proxmox_container.c"}}},
+	}})
+}

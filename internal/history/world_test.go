@@ -71,6 +71,8 @@ type memory struct {
 	excusable map[place]string
 	// uploaded has the seeds that killed applies have uploaded.
 	uploaded map[place]bool
+	// restored has the volumes that operators have restored from backups.
+	restored map[place]bool
 	// snapshots has the contents that each snapshot saved.
 	snapshots map[snapshotKey][]pvelab.Volume
 	// ranIn has the system disks in which each command was sent.
@@ -141,7 +143,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		directory: directory, counts: counted, config: configuration{}, state: state{},
 		memory: memory{
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
-			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{},
+			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
 			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{},
 		},
 	}
