@@ -56,3 +56,10 @@ func TestRefilledSlotOfAStoppedVMNamesItsOldVolume(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`}}},
 	}})
 }
+
+func TestNewlyConfiguredSlotWithAPendingVolumeIsNotResized(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`}}},
+		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}, {Do: "swap", On: "proxmox_container.c", Slot: "mp1", To: "mp0"}}, Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0"}}},
+	}})
+}

@@ -78,7 +78,7 @@ func (d *Draft) rejectChangeOfIncoming() {
 		changes := func(name string) bool {
 			return settings.IsKnown(planned[name]) && !settings.IsSame(planned[name], prior[name])
 		}
-		if d.Device(slot) != "" && prior != nil && (changes("size_gib") || changes("storage")) {
+		if d.Device(slot) != "" && (changes("size_gib") || changes("storage")) {
 			d.Diags.AddError(fmt.Sprintf("Cannot resize or move %s of %s: it has a pending volume change", slot, d.Kind.Describe(d.State)),
 				"Reboot the guest first, or revert the pending change in Proxmox VE.")
 		}
