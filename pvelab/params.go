@@ -45,8 +45,6 @@ func (p params) names() []string { return sortedKeys(p) }
 
 func splitList(s string) []string { return formats.SplitList(s) }
 
-func split(s string) []string { return strings.Fields(s) }
-
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 func newUUID() string {
