@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"terraform-provider-proxmox/pvelab/internal/formats"
 )
