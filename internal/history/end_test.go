@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -97,6 +98,16 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 	followed = w.omitTakenVMIDs(errors) || followed
 	for _, g := range w.now.guests {
 		_, isUnmanaged := w.unmanaged[g.vmid]
+		who := fmt.Sprintf("%d %q on %s", g.vmid, g.name(), g.node)
+		if isUnmanaged && strings.Contains(errors, who+": it is stopped") && strings.Contains(g.config["description"], fmt.Sprintf("/%d", g.vmid)) {
+			w.unmanaged[g.vmid] = nil // It is no copy, but an earlier member that was restored.
+			do(g, "take out of the group", func(o operator) error { return o.configure(params{"delete": "tags"}) })
+		}
+		for name := range g.snapshots {
+			if w.isEnding && strings.Contains(errors, "is in use by VM "+who+" (snapshot "+name) {
+				do(g, "delete a snapshot of", func(o operator) error { return o.do("DELETE", "/snapshot/"+name, nil) })
+			}
+		}
 		for _, slot := range keys(g.config) {
 			volid := volumeIn(g.config[slot])
 			if isUnmanaged && strings.Contains(errors, "The seed "+volid+" is in use") {

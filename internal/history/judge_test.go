@@ -127,7 +127,7 @@ func (r *run) checkTurns() {
 	for address, change := range r.plan.changes {
 		g, s := r.before.guestOf(change.Before), r.plan.said(address)
 		isMember := get(change.Before, "rolling_update") != nil && get(change.After, "rolling_update") != nil
-		if isMember && g != nil && g.running && change.Verb == protocol.Update && !s.leavesStopped() {
+		if isMember && g != nil && g.running && change.Verb == protocol.Update && s.isMeantToRun() {
 			down[g.vmid] = false
 		}
 	}

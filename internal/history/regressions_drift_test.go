@@ -94,3 +94,29 @@ func TestRestoredTwinPassesForTheVolumeShown(t *testing.T) {
 		{Replace: "proxmox_container.c", Between: []act{{Do: "restore", On: "proxmox_container.c"}}},
 	}})
 }
+
+func TestGuestThatIsConfiguredAsStoppedIsNoMember(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.b", Value: `{"name":"b","template":9000}`}, {Of: "proxmox_vm.b", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_vm.b", Path: "power", Value: `"stopped"`}, {Of: "proxmox_vm.b", Path: "rolling_update", Value: `{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m"}`}}},
+		{Before: []act{{Do: "start", On: "proxmox_vm.b"}}, Edits: []edit{{Of: "proxmox_vm.b", Path: "reinstall.trigger", Value: `"v6"`}}},
+	}})
+}
+
+func TestVolumeIsDeletedAfterItsSnapshot(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`}, {Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"local-lvm"}`}}},
+		{Before: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}, Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Edits: []edit{{Of: "proxmox_volume.a"}}},
+	}})
+}
+
+func TestRestoredFormerMemberIsTakenOutOfItsGroup(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "rolling_update", Value: `{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m"}`}}},
+		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}}},
+		{Before: []act{{Do: "delete", On: "proxmox_vm.a"}}},
+		{Between: []act{{Do: "restore", On: "proxmox_vm.a"}}},
+		{},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reboot", Value: `"auto"`}, {Of: "proxmox_vm.a", Path: "cpu.cores", Value: "3"}}},
+	}})
+}

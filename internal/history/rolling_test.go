@@ -77,7 +77,7 @@ func (r *run) checkHooks() {
 		change := r.plan.changes[address]
 		hasHooks := get(change.Before, "rolling_update.after_command") != nil && get(change.After, "rolling_update.after_command") != nil
 		g := r.before.guestOf(change.Before)
-		if hasHooks && g != nil && g.running && !r.plan.destroys(address) && !r.plan.said(address).leavesStopped() {
+		if hasHooks && g != nil && g.running && !r.plan.destroys(address) && r.plan.said(address).isMeantToRun() {
 			members = append(members, address)
 		} else {
 			r.hooks = slices.DeleteFunc(r.hooks, func(each hookRun) bool { return each.address == address })

@@ -187,6 +187,9 @@ func (s said) mayStop() bool {
 
 func (s said) leavesStopped() bool { return s.asks("stopped") }
 
+// isMeantToRun is false for a guest that the manual counts as no member of its group, even if it runs.
+func (s said) isMeantToRun() bool { return !s.leavesStopped() && get(s.After, "power") != "stopped" }
+
 // mayStart reports whether the plan starts a guest that is stopped. A guest that is not provisioned
 // is planned to become so, which includes its start.
 func (s said) mayStart() bool { return s.asks("running") || s.changes("provisioned") }
