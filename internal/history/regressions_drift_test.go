@@ -120,3 +120,10 @@ func TestRestoredFormerMemberIsTakenOutOfItsGroup(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reboot", Value: `"auto"`}, {Of: "proxmox_vm.a", Path: "cpu.cores", Value: "3"}}},
 	}})
 }
+
+func TestNamesakeOfAnotherSizeIsNotDetached(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"size_gib":2}`}}},
+		{Before: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi2", To: "local-zfs"}}, Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}}, NoRefresh: true, Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}},
+	}})
+}

@@ -158,8 +158,8 @@ func (a *Apply) movesVolume() bool {
 	})
 }
 
-// changedDevices describes the touched slots that contain another device than in the prior state. A
-// volume that is deleted must also have the same size, because PVE gives its name out again.
+// changedDevices describes the touched slots that contain another device than in the prior state. The
+// guest's own volume must also have the same size, because PVE gives its name out again.
 func (a *Apply) changedDevices(config *guestconfig.Config) (changes []string) {
 	prior, actual := devicesIn(a.State), EffectiveValues(config)
 	if prior == nil {
@@ -167,7 +167,8 @@ func (a *Apply) changedDevices(config *guestconfig.Config) (changes []string) {
 	}
 	for _, slot := range a.Decided.Touches {
 		was, is := prior[slot], actual[slot]
-		resized := a.Decided.Deletes.Has(codec.VolumeIn(was)) && guestconfig.SizeIn(was) != guestconfig.SizeIn(is)
+		hasSize := a.Kind.isOwnVolume(config.VMID, slot, was) && guestconfig.SizeIn(was) != 0
+		resized := (hasSize || a.Decided.Deletes.Has(codec.VolumeIn(was))) && guestconfig.SizeIn(was) != guestconfig.SizeIn(is)
 		if resized || guestconfig.Identity(slot, was) != guestconfig.Identity(slot, is) {
 			changes = append(changes, changeIn(slot, was, is))
 		}
