@@ -50,3 +50,10 @@ func TestFailedCreationOfAContainersHolderLeavesNothing(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v7"`}}, Troubles: []trouble{{Is: "a task fails"}}},
 	}})
 }
+
+func TestFailedMountPointOrphansNoOther(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}, Troubles: []trouble{{Is: "a storage's lock times out", After: 1}}},
+	}})
+}

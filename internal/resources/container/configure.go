@@ -38,10 +38,34 @@ func (a *containerApply) configure(ctx context.Context) error {
 	if err := a.BeforeWrite(ctx); err != nil {
 		return err
 	}
+	if err := a.createVolumes(ctx, config); err != nil {
+		return err
+	}
 	if err := a.Configure(ctx, a.compare); err != nil {
 		return err
 	}
 	a.Configured = true
+	return nil
+}
+
+// createVolumes adds each new volume in a request of its own. If one key of a request fails, PVE saves
+// none, and leaves the volumes that it has created for the others on their storages.
+func (a *containerApply) createVolumes(ctx context.Context, config *guestconfig.Config) error {
+	for _, slot := range slices.Sorted(maps.Keys(a.Managed.MountPoints())) {
+		if config.Get(slot)+config.Wanted(slot) != "" {
+			continue
+		}
+		err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+			update, err := a.compare(config)
+			if !pendingVolume.MatchString(codec.ParseMount(update.Set[slot]).Volume) {
+				return proxmox.ConfigUpdate{}, err
+			}
+			return proxmox.ConfigUpdate{Set: map[string]string{slot: update.Set[slot]}}, err
+		})
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
