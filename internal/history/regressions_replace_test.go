@@ -52,3 +52,11 @@ func TestReplacementNamesTheVolumesInAHolder(t *testing.T) {
 		{Replace: "proxmox_container.c"},
 	}})
 }
+
+func TestReplacementWithoutARefreshDestroysTheHolder(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "rolling_update", Value: `{"group":"web"}`}, {Of: "proxmox_vm.b", Value: `{"name":"b","template":9000}`}, {Of: "proxmox_vm.b", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`}, {Of: "proxmox_vm.b", Path: "power", Value: `"stopped"`}}},
+		{Before: []act{{Do: "back up", On: "proxmox_container.c"}}, Edits: []edit{{Of: "proxmox_vm.b", Path: "reinstall.trigger", Value: `"v1"`}, {Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout", After: 4}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-lxc-20001-2000_01_01-00_01_31.tar"`}}, NoRefresh: true},
+	}})
+}

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -24,7 +25,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if isTemplate(d.State) && !d.PrepareTemplate(ctx) {
 		return
 	}
-	if d.Destroy(ctx) && !d.State.Provisioned() {
+	failed, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateReinstallFailed, d.Diags)
+	if d.Destroy(ctx) && (failed || !d.State.Provisioned()) {
 		err := destroyHolders(ctx, d.Client, guest)
 		explain.AddError(d.Diags, "destroy the temporary container that holds volumes of "+kind.Describe(d.State), err)
 	}
