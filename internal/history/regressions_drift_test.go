@@ -127,3 +127,11 @@ func TestNamesakeOfAnotherSizeIsNotDetached(t *testing.T) {
 		{Before: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi2", To: "local-zfs"}}, Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}}, NoRefresh: true, Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}},
 	}})
 }
+
+func TestCommandRunsAfterARestoreAndAReinstall(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_guest_command.a", Value: `{"command":["true"],"input":"never-print-this-password","timeout":"1m","vmid":"${proxmox_vm.a.vmid}"}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v3"`}}, Between: []act{{Do: "back up", On: "proxmox_vm.a"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}}, Between: []act{{Do: "restore", On: "proxmox_vm.a"}}},
+	}})
+}

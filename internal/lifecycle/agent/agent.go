@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -163,4 +165,13 @@ func InstallationOf(config *guestconfig.Config) string {
 		return ""
 	}
 	return fmt.Sprintf("%s/%d", marker.UID, vmreinstall.Count(config))
+}
+
+// Precedes reports whether one result of [InstallationOf] is an earlier system of the same VM than another.
+func Precedes(one, other string) bool {
+	uid, count, _ := strings.Cut(one, "/")
+	otherCount, isSameVM := strings.CutPrefix(other, uid+"/")
+	n, _ := strconv.Atoi(count)
+	m, _ := strconv.Atoi(otherCount)
+	return isSameVM && n < m
 }

@@ -15,6 +15,9 @@ import (
 const (
 	// privateOutdated is set by a refresh that finds another system than the command ran in.
 	privateOutdated = "outdated"
+	// privateRewound is set by a refresh that finds an earlier system, as after a restore. The next
+	// reinstall then gives another system the count of the one in which the command ran.
+	privateRewound = "rewound"
 	// privateUntainted is set by a plan that has the prior state. The delete of a -replace gets it,
 	// and that of a tainted resource does not.
 	privateUntainted = "untainted"
@@ -79,6 +82,7 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 	diags := &resp.Diagnostics
 	state := tfbase.Get[model](ctx, req.State, diags)
 	outdated, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateOutdated, diags)
+	rewound, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateRewound, diags)
 	r.AddDeferredWarnings(diags)
 	if r.Ready() {
 		outdated = outdated || r.Data.LosesSystem(state.vmid())
@@ -89,7 +93,7 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 		}
 		tfbase.SetPrivate(ctx, resp.Private, privateUntainted, true, diags)
 	}
-	if outdated || state.failed() || !plan.asksTheSame(state) {
+	if outdated || rewound || state.failed() || !plan.asksTheSame(state) {
 		return
 	}
 	plan.outcome = state.outcome

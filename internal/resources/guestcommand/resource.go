@@ -122,6 +122,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		explain.AddWarningAs(diags, explain.NotRefreshed, fmt.Sprintf("check whether VM %d is the one in which the command ran", state.vmid()), err)
 	case now != state.Installation.ValueString():
 		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, true, diags)
+		if agent.Precedes(now, state.Installation.ValueString()) {
+			tfbase.SetPrivate(ctx, resp.Private, privateRewound, true, diags)
+		}
 		return
 	default:
 		tfbase.DropPrivate(ctx, resp.Private, privateOutdated, diags)
@@ -144,7 +147,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	runs := plan.ExitCode.IsUnknown()
-	if runs && !state.failed() && plan.asksTheSame(state) {
+	rewound, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateRewound, diags)
+	if runs && !rewound && !state.failed() && plan.asksTheSame(state) {
 		now, err := plan.installation(ctx, client)
 		if err != nil {
 			plan.addError(err, "", diags)
@@ -158,6 +162,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	ctx = context.WithoutCancel(ctx)
 	tfbase.DropPrivate(ctx, resp.Private, privateOutdated, diags)
+	tfbase.DropPrivate(ctx, resp.Private, privateRewound, diags)
 	tfbase.DropPrivate(ctx, resp.Private, privateUntainted, diags)
 	diags.Append(resp.State.Set(ctx, &plan)...)
 }
