@@ -90,19 +90,6 @@ func (t translation) Examples() []expr.Expr {
 // Exists implements [mapping.Source].
 func (t translation) Exists() bool { return t.owner != nil && len(t.owner.stored()) > 0 }
 
-// IsInISO implements [mapping.Source].
-func (t translation) IsInISO() bool {
-	if t.own == nil {
-		return false
-	}
-	for _, variable := range t.own.value.Variables() {
-		if res := t.module.resourceOf(variable); res != nil && res.hasContent("iso") && (!res.diskImage || !res.converts()) {
-			return true
-		}
-	}
-	return strings.Contains(string(t.Get("")+expr.Join(t.Examples(), "")), ":iso/")
-}
-
 // Stored implements [mapping.Source].
 func (t translation) Stored(name string) expr.Expr {
 	var agreed expr.Expr

@@ -167,7 +167,7 @@ func (p *report) manual(at hcl.Range, message, source string) {
 		return
 	}
 	var mark strings.Builder
-	mark.WriteString(Marker + p.findings[len(p.findings)-1].Message + "\n")
+	mark.WriteString(markedComment(p.findings[len(p.findings)-1].Message))
 	indent := strings.Repeat(" ", max(at.Start.Column-1, 0))
 	for line := range strings.Lines(source) {
 		mark.WriteString(strings.TrimRight("#   "+strings.TrimPrefix(line, indent), " \r\n") + "\n")

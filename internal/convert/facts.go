@@ -17,6 +17,9 @@ type knowledge struct {
 	handovers map[string]*hclsyntax.Block
 	cargoes   map[string]*namedCargo
 	aliases   map[string]*referent
+	// sensitive caches [module.mayBeSensitive].
+	sensitive   map[hclsyntax.Expression]bool
+	comparisons map[*hclsyntax.BinaryOpExpr]cargo
 }
 
 // maxInstances limits how many instances are evaluated to learn an expression's values.

@@ -177,7 +177,8 @@ func (m *module) addFile(path, name string) error {
 	m.files = append(m.files, f)
 	for _, comment := range f.comments {
 		if message, marked := strings.CutPrefix(string(comment.Bytes), Marker); marked {
-			m.skipped = append(m.skipped, Finding{File: name, Line: comment.Range.Start.Line, Manual: true, Message: strings.TrimSpace(message)})
+			message = strings.TrimSpace(message) + restOfMessage(f.text[comment.Range.End.Byte:])
+			m.skipped = append(m.skipped, Finding{File: name, Line: comment.Range.Start.Line, Manual: true, Message: message})
 		}
 	}
 	return nil
@@ -221,6 +222,7 @@ func (m *module) isRoot() bool { return m == m.modules[0] }
 // reset forgets the output of a pass.
 func (m *module) reset() {
 	m.handover, m.changedOutputs = nil, map[string]bool{}
+	m.cargoes = nil // An image that now stays with bpg also stays in iso/.
 	for _, f := range m.files {
 		f.edits = nil
 	}

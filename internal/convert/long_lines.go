@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/convert/expr"
 )
 
-// longestLine is the length that a rewritten reference may give a line.
+// longestLine is the length that a rewritten reference or a message may give a line.
 const longestLine = 160
 
 // breakLongLines lays out the blocks in which rewritten references have made a line too long.
@@ -26,6 +26,36 @@ func (f *file) breakLongLines() {
 			f.edits = append(slices.DeleteFunc(f.edits, isInside), replace(at, expr.Format(text, f.linesOf(at))))
 		}
 	}
+}
+
+// continuation starts the further lines of a message behind [Marker].
+const continuation = "#             "
+
+// markedComment returns a message as a comment, broken between words.
+func markedComment(message string) string {
+	const width = longestLine - len(Marker) - len("    ") // It may be indented.
+	var lines []string
+	for word := range strings.SplitSeq(message, " ") {
+		if n := len(lines) - 1; n >= 0 && len(lines[n])+len(word) < width {
+			lines[n] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return Marker + strings.Join(lines, "\n"+continuation) + "\n"
+}
+
+// restOfMessage returns what the lines at the start of a text add to the marked comment before it.
+func restOfMessage(text string) string {
+	var rest strings.Builder
+	for line := range strings.Lines(text) {
+		words, continues := strings.CutPrefix(strings.TrimSpace(line), continuation)
+		if !continues {
+			break
+		}
+		rest.WriteString(" " + words)
+	}
+	return rest.String()
 }
 
 func longLines(text string) int {

@@ -71,11 +71,7 @@ func TestRewrittenReferencesStayShort(t *testing.T) {
 	got := run(t, tree{"main.tf": block("proxmox_vm_qemu", "v", "network { bridge = var.bridge }") + own + output("n", "length(proxmox_vm_qemu.v.network)") +
 		"output \"nics\" {\n  value = var.on ? { for i, each in proxmox_vm_qemu.v.network : i => each } : null\n}\n"}, options("")).files["main.tf"]
 	expect(t, got, "length(proxmox_vm.v.network)")
-	for line := range strings.Lines(got) {
-		if len(line) > 160 {
-			t.Errorf("a line has %d characters: %s", len(line), line)
-		}
-	}
+	wantShortLines(t, got)
 	if !strings.Contains(got, own) {
 		t.Errorf("a block without a change was formatted:\n%s", got)
 	}

@@ -21,9 +21,11 @@ type precondition struct {
 	leftover *item
 }
 
+// longestMessage keeps an error_message within [longestLine].
+const longestMessage = 130
+
 // message returns the error message, without the end of a long advice.
 func (p precondition) message() string {
-	const longestMessage = 130
 	subject := p.arguments[0] + " is"
 	if n := len(p.arguments) - 1; n > 0 {
 		subject = strings.Join(p.arguments[:n], ", ") + " and " + p.arguments[n] + " are"
@@ -134,9 +136,12 @@ func (t translation) settleLeftovers() {
 func (t translation) addPrecondition(holds expr.Expr, message string) {
 	name := t.path + t.own.name
 	if n := len(t.preconditions); n > 0 && t.preconditions[n-1].block == t.at && t.preconditions[n-1].advice == message {
-		before := &t.preconditions[n-1]
-		before.condition, before.arguments = expr.And(before.condition, holds), append(before.arguments, name)
-		return
+		joined := t.preconditions[n-1]
+		joined.condition, joined.arguments = expr.And(joined.condition, holds), append(joined.arguments, name)
+		if len(joined.message()) <= longestMessage+len(".") {
+			t.preconditions[n-1] = joined
+			return
+		}
 	}
 	t.preconditions = append(t.preconditions, precondition{condition: holds, arguments: []string{name}, block: t.at, advice: message})
 }

@@ -167,6 +167,10 @@ func (s scope) edits(all []edit, node hclsyntax.Expression, followed bool) []edi
 		}
 		return s.argumentEdits(all, n)
 	case *hclsyntax.BinaryOpExpr:
+		if s.module.comparesSensitiveText(n) {
+			at := n.Range()
+			return append(all, replace(at, "nonsensitive("+s.file.apply(at.Start.Byte, at.End.Byte, s.edits(nil, n.LHS, false))+")"))
+		}
 		all, followed = s.emptyAddressEdits(all, n), false
 	case *hclsyntax.TemplateExpr:
 		for _, part := range n.Parts {

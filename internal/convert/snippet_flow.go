@@ -3,6 +3,7 @@ package convert
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2/ext/typeexpr"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -18,6 +19,8 @@ type carried struct {
 	snippet *resource
 	// inResource is set while the id is still an attribute of the snippet's resource.
 	inResource bool
+	// inISO is set for what is computed from a file of the content type iso.
+	inISO bool
 }
 
 // cargo is all that a value may have, apart from null and "".
@@ -47,7 +50,7 @@ func (c cargo) at(key string) cargo {
 		case each.inResource && len(each.path) == 1 && key != "id":
 			all = append(all, cargo{each}.stay("more than its id is read")...)
 		case key == anyKey || each.path[0] == anyKey || each.path[0] == key:
-			all = append(all, carried{each.path[1:], each.snippet, each.inResource && len(each.path) > 1})
+			all = append(all, carried{each.path[1:], each.snippet, each.inResource && len(each.path) > 1, each.inISO})
 		}
 	}
 	return all
@@ -60,11 +63,11 @@ func (c cargo) stay(why string) cargo {
 			each.snippet.staySnippet(why)
 		}
 	}
-	return anythingElse()
+	return cargo{{inISO: c.hasISO()}}
 }
 
 // flow follows the ids of snippets through a module's expressions. A text can take the place of an
-// id that is only passed on, so any other use leaves the snippet with bpg.
+// id that is only passed on, so any other use leaves the snippet with bpg. It also follows files in iso/.
 type flow struct {
 	module *module
 	// names are loop variables, iterators of dynamic blocks, and `each`.
@@ -95,12 +98,13 @@ func (f flow) repeating(name string, body *hclsyntax.Body) flow {
 
 // consume is for expressions whose values matter.
 func (f flow) consume(nodes ...hclsyntax.Expression) cargo {
+	inISO := false
 	for _, node := range nodes {
-		if node != nil {
-			f.trace(node).stay(usedAt(node))
+		if node != nil && f.trace(node).stay(usedAt(node)).hasISO() {
+			inISO = true
 		}
 	}
-	return anythingElse()
+	return cargo{{inISO: inISO}}
 }
 
 // of returns what one of several expressions may have.
@@ -132,7 +136,7 @@ func (f flow) trace(node hclsyntax.Expression) cargo {
 		return f.of(n.TrueResult, n.FalseResult)
 	case *hclsyntax.BinaryOpExpr:
 		if value, constant := expr.Evaluate(n.RHS, nil); constant && isEmptyText(value) {
-			f.of(n.LHS) // A text is set if its id was.
+			f.module.recordComparison(n, f.of(n.LHS)) // A text is set if its id was.
 			return anythingElse()
 		}
 	case *hclsyntax.TupleConsExpr:
@@ -167,11 +171,15 @@ func (f flow) result(call *hclsyntax.FunctionCallExpr) cargo {
 	}
 	first, rest := call.Args[0], call.Args[1:]
 	switch call.Name {
-	case "try", "coalesce", "merge", "concat", "tolist", "tomap":
+	case "coalesce":
+		return f.of(call.Args...).sensitiveAsAWhole(call.Name)
+	case "try", "merge", "concat", "tolist", "tomap":
 		return f.of(call.Args...)
 	case "values":
 		return f.of(first).at(anyKey).below(anyKey)
-	case "one", "element":
+	case "one":
+		return f.of(call.Args...).at(anyKey).sensitiveAsAWhole(call.Name)
+	case "element":
 		f.consume(rest...)
 		return f.of(first).at(anyKey)
 	case "lookup":
@@ -238,9 +246,9 @@ func (f flow) head(base hclsyntax.Expression, steps []step) (cargo, int) {
 	}
 	snippet := m.resourceOf(reference.Traversal)
 	if snippet == nil || snippet.typ != &mapping.SnippetText {
-		return anythingElse(), 0
+		return cargo{{inISO: snippet.mayStayInISO()}}, 0
 	}
-	all := cargo{{[]string{"id"}, snippet, true}}
+	all := cargo{{path: []string{"id"}, snippet: snippet, inResource: true}}
 	if snippet.repeats() {
 		all = all.below(anyKey)
 	}
@@ -302,7 +310,8 @@ func (m *module) cargoOfVariable(variable *hclsyntax.Block) cargo {
 		}
 		switch {
 		case m.isRoot() || m.isOutside():
-			return all.stay(m.sharedWithOthers())
+			all.stay(m.sharedWithOthers())
+			return append(slices.DeleteFunc(all, func(each carried) bool { return !each.inISO }), anythingElse()...)
 		case slices.ContainsFunc(all, func(each carried) bool { return each.snippet != nil && declared.hasSetOn(each.path) }):
 			return all.stay("its id is in a set in var." + name + ", whose order and keys depend on it")
 		}
@@ -339,7 +348,8 @@ func cargoOfConstant(value cty.Value) cargo {
 	case isEmptyText(value):
 		return nil
 	case !value.CanIterateElements():
-		return anythingElse()
+		text, _ := expr.TextOf(value)
+		return cargo{{inISO: strings.Contains(text, ":iso/")}}
 	}
 	var all cargo
 	for key, element := range value.Elements() {

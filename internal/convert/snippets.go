@@ -373,6 +373,9 @@ func (t translation) keepWithout(seed *node, data string, names ...string) {
 		return
 	}
 	lacks := t.Fill(`$1 == null`, seed.find(data).value)
+	if compares := strings.Contains(string(lacks), "= null"); compares && slices.ContainsFunc(t.owner.snippets, (*resource).hasSensitiveText) {
+		lacks = expr.Call("nonsensitive", lacks)
+	}
 	for _, name := range names {
 		switch child := seed.find(name); {
 		case child == nil:

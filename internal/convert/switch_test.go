@@ -215,11 +215,7 @@ variable "disks" { type = list(object({ trim = bool })) }
 	expect(t, got, "tags = each.value.tags", "swap_mib = each.value.swap", "size_gib = provider::proxmox::gib(each.value.size)",
 		"ipv4 = provider::proxmox::container_ip(each.value.ip, each.value.gw)", "vmid = var.vmid", "servers = [var.server]", `for i, disk in var.disks : "scsi${i}"`,
 		"ssd = true", "discard = disk.trim", "locals { v_password = var.generate_a_password ? var.generated : var.given }", `nullif(local.v_password, "")`, "!regex")
-	for line := range strings.Lines(got) {
-		if len(line) > 160 {
-			t.Errorf("a line has %d characters: %s", len(line), line)
-		}
-	}
+	wantShortLines(t, got)
 }
 
 func TestValuesThatAFunctionRejectsAreLeftToDo(t *testing.T) {

@@ -82,6 +82,13 @@ func (m *module) examplesOf(variable *hclsyntax.Block, path []string) []expr.Ori
 		}
 	}
 	add(m.frameOf(nil), variable.Body, "default")
+	usesDefault := m.isRoot() || constantText(variable.Body, "nullable") == "false"
+	for _, caller := range m.callers {
+		usesDefault = usesDefault || caller.block.Body.Attributes[variable.Labels[0]] == nil
+	}
+	for i := range all {
+		all[i].Overridden = !usesDefault
+	}
 	for _, caller := range m.callers {
 		add(caller.parent.frameOf(caller.block.Body), caller.block.Body, variable.Labels[0])
 	}

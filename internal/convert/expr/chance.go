@@ -31,6 +31,8 @@ type Origin struct {
 	Example bool
 	// Editable is set for a constant in a local, which its owner expects to be able to change.
 	Editable bool
+	// Overridden is set for the default of a variable that every caller sets.
+	Overridden bool
 }
 
 // Facts is what is known about the expressions in one place. The zero value knows only constants.

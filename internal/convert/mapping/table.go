@@ -193,7 +193,7 @@ type Source interface {
 	Examples() []expr.Expr
 	// Exists reports whether the state has the resource.
 	Exists() bool
-	// IsInISO reports whether the row's argument is known to name a file of the content type iso.
+	// IsInISO reports whether the row's argument may come from a file of the content type iso.
 	IsInISO() bool
 }
 

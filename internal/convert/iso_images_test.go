@@ -1,0 +1,33 @@
+package convert_test
+
+import "testing"
+
+func TestImageInISOIsFollowedThroughModules(t *testing.T) {
+	t.Parallel()
+	const (
+		toDo  = "to do: disk.file_id: a new disk is imported only from the content type import"
+		disks = `[{ id = module.images.ids["a"] }]`
+	)
+	for name, c := range map[string]struct{ fallback, given, disks, want string }{
+		"default":            {"iso", "", disks, toDo},
+		"argument":           {"import", `content = "iso"`, disks, toDo},
+		"unknown":            {"import", "content = var.required", disks, toDo},
+		"through a function": {"iso", "", "flatten([" + disks + "])", toDo},
+		"text":               {"import", "", `[{ id = "${var.required}:iso/a.img" }]`, toDo},
+		"import":             {"import", "", disks, "!to do"},
+		"overridden":         {"iso", `content = "import"`, disks, "!to do"},
+		"beside the disk":    {"iso", "", `[{ id = "local:import/a.raw", cd = module.images.ids["a"] }]`, "!to do"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			got := run(t, tree{
+				"main.tf": requiring("bpg/proxmox") + "variable \"required\" {}\n" + calling("images", "./images", c.given) + calling("vm", "./vm", "disks = "+c.disks),
+				"images/main.tf": `variable "content" { default = "` + c.fallback + "\" }\n" + output("ids", "{ for k, f in @download_file.a : k => f.id }") +
+					block("@download_file", "a", `for_each = var.urls; node_name = "pve1"; datastore_id = "local"; content_type = var.content; url = each.value`),
+				"vm/main.tf": "variable \"disks\" {}\n" +
+					block("@vm", "a", `vm_id = 100; dynamic "disk" {; for_each = var.disks; content {; interface = "scsi${disk.key}"; file_id = disk.value["id"]; }; }`),
+			}, options(""))
+			expect(t, got.report, c.want)
+		})
+	}
+}
