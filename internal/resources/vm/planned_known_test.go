@@ -2,6 +2,7 @@ package vm_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -85,4 +86,51 @@ func TestOtherDevicesStayKnown(t *testing.T) {
 		t.Errorf("the plan changes %v, want %v", got, want)
 	}
 	d.wantPredicted(t, config(block{"network": block{"net0": nic}, "disks": disks}), "addresses", "devices", "mac_addresses")
+}
+
+func TestDevicesStayKnownWhenASeedReplacesCloudInit(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		seed           block
+		power, changes string
+		unknown        []string
+	}{
+		"running":           {power: "running", changes: "ide2"},
+		"stopped":           {power: "stopped", changes: "ide2", unknown: []string{"seed.user_data"}},
+		"another slot":      {seed: block{"slot": "sata1"}, power: "running", changes: "sata1"},
+		"only recorded":     {seed: block{"replace_on_change": true}, power: "stopped"},
+		"possibly recorded": {seed: block{"replace_on_change": true}, power: "stopped", changes: "ide2", unknown: []string{"seed.replace_on_change"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDevice(t, "9.2")
+			d.apply(t, config(block{"power": c.power, "cloud_init": block{"user": "one"}}))
+			step := protocol.Step{Config: seeded(c.seed, block{"power": c.power})}
+			for _, undecided := range []string{"seed", "seed.slot", "cdrom"} {
+				d.Save(t, protocol.Step{Config: step.Config, Unknown: []string{undecided}}).After.Want(t, block{"devices": protocol.Unknown})
+			}
+			step.Unknown = c.unknown
+			saved := d.run(t, step)
+			applied := d.State["devices"]
+			d.refreshed(t)
+			d.State.Want(t, block{"devices": applied})
+			want := maps.Clone(d.State.At(t, "devices"))
+			if c.changes != "" {
+				want[c.changes] = protocol.Unknown
+			}
+			if planned := saved.After["devices"]; fmt.Sprint(planned) != fmt.Sprint(want) {
+				t.Errorf("devices is planned as\n%v, want\n%v", planned, want)
+			}
+		})
+	}
+}
+
+func TestSeedWithUnknownValuesMayTurnOutOnlyRecorded(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, config(block{"cloud_init": block{"user": "one"}}))
+	for _, name := range []string{"slot", "instance_id", "storage", "replace_on_change"} {
+		d.run(t, protocol.Step{Config: seeded(block{"replace_on_change": true}, block{"description": name}), Unknown: []string{"seed." + name}})
+		d.State.At(t, "seed").Want(t, block{"volume_id": nil})
+	}
 }

@@ -58,6 +58,12 @@ func (d *vmDraft) keepsOwnDrive(given, prior seedModel) bool {
 	return given.ReplaceOnChange.ValueBool() && isFirstOrSame && !asksForDrive && d.State.Provisioned() && driveInState(d.State).slot != ""
 }
 
+// mayKeepOwnDrive reports whether [vmDraft.keepsOwnDrive] depends on values that are unknown.
+func (d *vmDraft) mayKeepOwnDrive(given seedModel) bool {
+	isUndecided := given.ReplaceOnChange.IsUnknown() || given.ReplaceOnChange.ValueBool() && !d.Config.IsFullyKnown()
+	return isUndecided && !hasSeedImage(d.State) && driveInState(d.State).slot != ""
+}
+
 // recorded returns the plan of a seed for which no image is built.
 func (m seedModel) recorded() seedModel {
 	m.HideSecrets()

@@ -33,16 +33,16 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 	}
 }
 
-// planSeedDevices marks the devices that a changed seed affects as unknown: if it keeps its drive, only
+// planSeedDevices marks the devices that a changed seed affects as unknown: if its drive is known, only
 // the drives that may contain a seed.
 func (d *vmDraft) planSeedDevices() {
-	slot := settings.TextOf(d.State.Seed()["slot"])
-	keepsDrive := d.Device(slot) != "" && settings.TextOf(d.Plan.Seed()["slot"]) == slot
-	if !keepsDrive || driveInState(d.State).slot != "" {
+	switch slot := d.predictSeedSlot(); {
+	case slot != "":
+		d.SetDevicesUnknown(slot)
+	case hasSeedImage(d.State) || hasSeedImage(d.Plan):
 		d.Plan.SetUnknown("devices")
 		return
 	}
-	d.SetDevicesUnknown(slot)
 	for other := range d.State.Devices() {
 		device := d.Device(other)
 		hasImage := guestconfig.DiskSlots.Has(other) && vmsettings.IsDrive(device) && !hasNoMedium(device)
@@ -50,6 +50,21 @@ func (d *vmDraft) planSeedDevices() {
 			d.SetDevicesUnknown(other)
 		}
 	}
+}
+
+// predictSeedSlot returns the drive that a seed keeps, or that a first seed gets, and "" if that is not known.
+func (d *vmDraft) predictSeedSlot() string {
+	planned, drive := d.Plan.Seed()["slot"], driveInState(d.State).slot
+	slot := settings.TextOf(planned)
+	switch {
+	case hasSeedImage(d.State):
+		if drive != "" || d.Device(slot) == "" || slot != settings.TextOf(d.State.Seed()["slot"]) {
+			return ""
+		}
+	case settings.IsUnknown(planned) && settings.IsNull(d.Config.Seed()["slot"]) && d.Config.CDROMs()[drive] == nil:
+		return drive // As in [vmApply.seedSlot].
+	}
+	return slot
 }
 
 func (d *vmDraft) planGivenSeed(ctx context.Context) {
@@ -93,7 +108,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 // unknown.
 func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	name := d.Plan.Values["name"]
-	if d.Creates() || !settings.IsKnown(name) {
+	if d.Creates() || !settings.IsKnown(name) || d.mayKeepOwnDrive(given) {
 		return nil
 	}
 	knowsMACs := !d.MACsChange() && !settings.IsNull(d.State.Values["addresses"])
