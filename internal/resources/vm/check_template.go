@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // templateQuery is the result of reading a new clone's template.
@@ -148,11 +149,28 @@ func (d *vmDraft) usableTemplate(c *guests.Checker, vmid int) (*guestconfig.Conf
 
 var errNoGuest = errors.New("there is no guest")
 
+var errTemplateNotFound = errors.New("template is 0, which stands for a template that was not found, and can neither create nor reinstall a VM: " +
+	"create the template that the data source proxmox_template looks for, or choose another one")
+
+// warnTemplateMayBeGone warns of an unknown template, if the VM's last one is not in the cluster. It
+// cannot wait for a replacement: only the second plan learns of -replace, and the CLI drops its warnings.
+func (d *vmDraft) warnTemplateMayBeGone(ctx context.Context) {
+	isUndecided := d.Config.Values["template"].IsUnknown() && !handover.PlanOf(ctx).IsNewTemplate("template")
+	if !isUndecided || d.Client == nil || d.Imported || settings.IsNull(d.State.Values["template"]) || guests.IsRestored(d.Plan) {
+		return
+	}
+	if _, listed, err := d.Client.View.Guest(ctx, d.State.Integer("template")); listed || err != nil {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("template"), "A replacement may destroy the VM and then find no template",
+		fmt.Sprintf("template of %s is unknown until apply, and its last template was not found. If this plan replaces the VM, the template is checked only after the destroy. "+
+			"In that case, first apply what template depends on with -target, or set lifecycle { create_before_destroy = true }.", kind.Describe(d.State)))
+}
+
 // readTemplate finds and reads a template by its VMID.
 func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guestconfig.Config, error) {
 	if vmid == 0 {
-		return nil, errors.New("0 stands for a template that was not found, and serves only VMs that exist: " +
-			"create the template that the data source proxmox_template looks for, or choose another one")
+		return nil, errTemplateNotFound
 	}
 	guest, listed, err := client.View.Guest(ctx, vmid)
 	switch {

@@ -110,6 +110,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		d.planNew()
 		return
 	}
+	d.warnTemplateMayBeGone(ctx)
 	d.planImports()
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)

@@ -3,7 +3,6 @@ package vm
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -193,8 +192,7 @@ func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan
 		return nil, nil
 	}
 	if hasUnknownSource(config) {
-		return nil, errors.New("template is now 0, which stands for a template that was not found, and the old VMID may belong to another one: " +
-			"create the template that the data source proxmox_template looks for, or choose another one")
+		return nil, errTemplateNotFound // The old VMID may belong to another template by now.
 	}
 	return readTemplate(ctx, client, plan.Integer("template"))
 }

@@ -46,3 +46,23 @@ func TestNoReinstallFromATemplateThatIsGone(t *testing.T) {
 	_, diagnostics := r.Plan(t, config(0, "b"))
 	diagnostics.Errors().WantContains(t, "a template that was not found")
 }
+
+// TestUnknownTemplateThatMayBeGoneWarns covers a data source that is read only during the apply.
+func TestUnknownTemplateThatMayBeGoneWarns(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{"name": "web", "scsi0": "local-lvm:1", "net0": "virtio=" + macOf(100) + ",bridge=vmbr0"}))
+	lab.Restart(t)
+	for template, warns := range map[int]bool{0: true, 9000: false, 9876: true} {
+		protocol.Must(t, lab.Hand.Configure(t.Context(), 100, byhand.Params{"description": "unmarked"}))
+		lab.Restart(t)
+		r, _ := lab.Move(t, bpg+"vm", "proxmox_vm", bpgVM)
+		config := object{"name": "web", "template": template, "disks": object{"scsi0": object{}}}
+		wantNoErrors(t, r.Run(t, protocol.Step{Config: config}).Diagnostics())
+		found := r.Save(t, protocol.Step{Config: config, Unknown: []string{"template"}, Replace: true}).Diagnostics()
+		wantNoErrors(t, found)
+		if found.Contains("A replacement may destroy the VM and then find no template") != warns {
+			t.Errorf("template %d: want a warning: %t, got %s", template, warns, found)
+		}
+	}
+}
