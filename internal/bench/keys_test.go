@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"testing"
 
 	"terraform-provider-proxmox/internal/convert/mapping"
@@ -40,6 +41,9 @@ func BenchmarkKeys(b *testing.B) {
 	for i := range files {
 		must(b, os.WriteFile(filepath.Join(dir, fmt.Sprint(i, ".tf")), fmt.Appendf(nil, fileWithKeys, i), 0o600))
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	provider.TuneGC()
 	before := ownCPU(b)
 	for b.Loop() {
 		schema, err := keycheck.ReadSchema(b.Context(), provider.Serve(b.Context(), "bench"))
