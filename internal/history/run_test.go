@@ -4,6 +4,7 @@ package history
 import (
 	"flag"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +59,12 @@ func TestHistories(t *testing.T) {
 		summary += fmt.Sprintf("\n%6d %s", counted[name], name)
 	}
 	t.Log(summary)
+	// Without -v, go test hides the log of a test that passes.
+	if file := os.Getenv("HISTORY_COUNTS"); file != "" {
+		if err := os.WriteFile(file, []byte(summary+"\n"), 0o600); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // shrunk returns the result of the shortest history that fails in the same way.
