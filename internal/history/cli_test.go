@@ -278,10 +278,26 @@ func (a *walk) visit(n node, delay time.Duration) {
 	isRead := ok || !same(get(saved.State, "devices"), get(change.Before, "devices"))
 	was := a.now.guestOf(change.Before)
 	hadMoved := was != nil && isGuest(n.address) && was.node != text(change.Before, "node") && same(get(saved.State, "node"), get(change.Before, "node"))
-	if isRead && !hadMoved {
+	switch {
+	case isRead && hadMoved:
+		saved.seen = slices.Concat(a.newVolumes(change.Before, saved.State, was.node), saved.seen)
+	case isRead:
 		saved.seen = a.lab.Volumes()
 	}
 	a.state[n.address], a.plan.failed[n.address] = saved, !ok
+}
+
+// newVolumes returns the volumes of the devices that an apply has changed in a guest on node, as if they
+// were on the node of its state.
+func (a *walk) newVolumes(before, after object, node string) (all []pvelab.Volume) {
+	for slot := range members(after, "devices") {
+		device := text(after, "devices."+slot)
+		if v := find(a.lab.Volumes(), node, volumeIn(device)); v.ID != "" && device != text(before, "devices."+slot) {
+			v.Node = ""
+			all = append(all, v)
+		}
+	}
+	return all
 }
 
 // succeeded reports whether the apply ended with exit code 0.

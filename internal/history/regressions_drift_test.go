@@ -135,3 +135,11 @@ func TestCommandRunsAfterARestoreAndAReinstall(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}}, Between: []act{{Do: "restore", On: "proxmox_vm.a"}}},
 	}})
 }
+
+func TestVolumeAddedAfterAMigrationIsShown(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"detach"}`}}, Between: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve3"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm"}}, NoRefresh: true},
+	}})
+}

@@ -60,3 +60,13 @@ func TestReplacementWithoutARefreshDestroysTheHolder(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-lxc-20001-2000_01_01-00_01_31.tar"`}}, NoRefresh: true},
 	}})
 }
+
+func TestDestroyWithoutARefreshAfterAKilledReinstall(t *testing.T) {
+	for calls := range 8 {
+		replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+			{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"keep":["mp0"],"trigger":"first"}`}}},
+			{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}}, Troubles: []trouble{{Is: killedAfter, After: calls}}},
+			{Edits: []edit{{Of: "proxmox_container.c"}}, NoRefresh: true},
+		}})
+	}
+}

@@ -6,12 +6,28 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
+
+// privateNoHolder is set by the plan of a destroy that has found no holder. The state cannot tell: without
+// a refresh, it knows nothing of a killed reinstall.
+const privateNoHolder = "no_holder"
+
+// planDelete looks for a holder in the lists that the plan shares, which each destroy would read again.
+func (r *Resource) planDelete(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
+	diags := &resp.Diagnostics
+	guest := kind.GuestOf(ctx, settings.Load(ctx, req.State, diags), req.Private, diags)
+	if named, err := ctreinstall.MayHaveHolder(ctx, r.Data.Client, guest); err == nil && !named {
+		tfbase.SetPrivate(ctx, resp.Private, privateNoHolder, true, diags)
+	}
+}
 
 // Delete destroys the container, and then the holders left by an unfinished reinstall. It succeeds
 // if the container is already gone.
@@ -25,8 +41,13 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if isTemplate(d.State) && !d.PrepareTemplate(ctx) {
 		return
 	}
-	failed, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateReinstallFailed, d.Diags)
-	if d.Destroy(ctx) && (failed || !d.State.Provisioned()) {
+	mayHaveHolder := !d.State.Provisioned()
+	if ruledOut, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateNoHolder, d.Diags); ruledOut {
+		tfbase.DropPrivate(ctx, resp.Private, privateNoHolder, d.Diags)
+	} else if !mayHaveHolder {
+		mayHaveHolder, _ = ctreinstall.MayHaveHolder(ctx, d.Client, guest) // The destroy reports a node that is down.
+	}
+	if d.Destroy(ctx) && mayHaveHolder {
 		err := destroyHolders(ctx, d.Client, guest)
 		explain.AddError(d.Diags, "destroy the temporary container that holds volumes of "+kind.Describe(d.State), err)
 	}

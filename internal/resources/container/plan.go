@@ -33,6 +33,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	r.resourceFor(req.State.Raw, req.Config.Raw).Plan(ctx, req, resp, func(_ context.Context, draft *guests.Draft) guests.Planner {
 		return &containerDraft{Draft: draft}
 	})
+	if req.Plan.Raw.IsNull() && !req.State.Raw.IsNull() && r.Ready() && !resp.Diagnostics.HasError() {
+		r.planDelete(ctx, req, resp)
+	}
 }
 
 // Fill computes the planned values.

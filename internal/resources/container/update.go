@@ -7,11 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
-	"terraform-provider-proxmox/internal/tfbase"
 )
-
-// privateReinstallFailed tells a destroy without a refresh that there may be a holder.
-const privateReinstallFailed = "reinstall_failed"
 
 // Update changes the container in place, reinstalls it, or resumes an unfinished run.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
@@ -31,13 +27,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	})
 	a.DropStaleReplicas(ctx)
 	if a.Diags.HasError() {
-		if a.Decided.ReplacesVolumes {
-			tfbase.SetPrivate(ctx, a.Private, privateReinstallFailed, true, a.Diags)
-		}
 		a.SaveFailed(ctx)
 		return
 	}
-	tfbase.DropPrivate(ctx, a.Private, privateReinstallFailed, a.Diags)
 	a.Save(ctx, a.Result(ctx, finished))
 }
 

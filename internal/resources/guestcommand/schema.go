@@ -37,7 +37,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 	const docStream = " Bytes that are not UTF-8 become U+FFFD. It is null if the result is unknown, or beyond the 16 MiB that the agent captures."
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Runs a command in a VM through the guest agent, without SSH, and records its result.\n\n" + docLimits + "\n\n" +
-			"The command runs again when `vmid`, `command` or `triggers` change, when the VM is replaced or reinstalled, and after a non-zero exit code. " +
+			"The command runs again when `vmid`, `command` or `triggers` change, when the VM is replaced, reinstalled or restored to before a reinstall, and after a non-zero exit code. " +
 			"The plan shows that as an update with an unknown `exit_code`. Take `vmid` from the VM's resource, so that the VM is applied first.\n\n" +
 			"After a lost response, a timeout or an interrupt, the apply fails and the result is unknown. Neither that apply nor a later one repeats the command " +
 			"until you change `triggers`. If that was its first run, the resource is tainted: plans warn, and applies fail at this resource until you " +
