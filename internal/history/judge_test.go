@@ -216,8 +216,8 @@ func (r *run) checkGuests() {
 	for _, g := range r.strays() {
 		was := r.before.guests[g.vmid]
 		isNew := was == nil || was.uid() != g.uid()       // A replacement may have the same VMID.
-		isHolder := strings.HasPrefix(g.name(), "keeps-") // Its container is in the state.
-		if r.network.interrupted[g.vmid] && isNew && !isHolder {
+		isTemporary := strings.HasPrefix(g.name(), "keeps-") || strings.HasPrefix(g.name(), "reinstalls-") // Its guest is in the state.
+		if r.network.interrupted[g.vmid] && isNew && !isTemporary {
 			r.forgotten[g.uid()] = true
 		}
 	}

@@ -68,5 +68,10 @@ func TestDestroyWithoutARefreshAfterAKilledReinstall(t *testing.T) {
 			{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}}, Troubles: []trouble{{Is: killedAfter, After: calls}}},
 			{Edits: []edit{{Of: "proxmox_container.c"}}, NoRefresh: true},
 		}})
+		replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+			{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","node":"pve2","reinstall":{"trigger":"first"},"template":9000}`}}},
+			{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}}, Troubles: []trouble{{Is: killedAfter, After: calls}}},
+			{Edits: []edit{{Of: "proxmox_vm.a"}}, NoRefresh: true},
+		}})
 	}
 }

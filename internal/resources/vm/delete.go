@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -20,8 +21,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if d == nil || !checkHeldSurvive(ctx, d, resp.Private) {
 		return
 	}
-	d.BeforeDelete = &heldSnapshotsDeletion{Deletion: d}
-	if loadReinstalls(ctx, req.Private, d.Diags).saved.Copies {
+	knowsOfCopies := loadReinstalls(ctx, req.Private, d.Diags).saved.Copies
+	d.BeforeDelete = &cleanup{Deletion: d, copiesAreGone: knowsOfCopies}
+	if knowsOfCopies {
 		if err := vmreinstall.DestroyLeftCopies(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
 			explain.AddError(d.Diags, "destroy "+kind.Describe(d.State), err)
 			return
@@ -32,30 +34,40 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 }
 
-// heldSnapshotsDeletion deletes the VM's snapshots that include a proxmox_volume. PVE would leave
-// them inside the volume, where they use space and keep their names taken.
-type heldSnapshotsDeletion struct {
+// cleanup deletes what would outlast the VM, and only its configuration shows.
+type cleanup struct {
 	*guests.Deletion
-	// found is nil until the snapshots were read.
-	found *volumes.HeldSnapshots
+	// snapshots are those that include a proxmox_volume, or nil until they were read. PVE would leave
+	// them inside the volume, where they use space and keep their names taken.
+	snapshots *volumes.HeldSnapshots
+	// hasCopies is set if a killed reinstall has recorded a temporary clone, which no refresh has seen.
+	hasCopies, copiesAreGone bool
 }
 
 // IsDue implements [lifecycle.Preparation].
-func (h *heldSnapshotsDeletion) IsDue(ctx context.Context, config *guestconfig.Config) bool {
-	if h.found == nil {
-		found, err := volumes.FindHeldSnapshots(ctx, h.Client, config)
-		h.warn(err)
-		h.found = &found
+func (c *cleanup) IsDue(ctx context.Context, config *guestconfig.Config) bool {
+	if c.snapshots == nil {
+		found, err := volumes.FindHeldSnapshots(ctx, c.Client, config)
+		c.warnOfSnapshots(err)
+		c.snapshots = &found
 	}
-	return !h.found.IsEmpty()
+	swap, _ := vmreinstall.SwapOf(config)
+	c.hasCopies = swap.Copies && !c.copiesAreGone
+	return c.hasCopies || !c.snapshots.IsEmpty()
 }
 
 // Run implements [lifecycle.Preparation].
-func (h *heldSnapshotsDeletion) Run(ctx context.Context, guest proxmox.Guest) {
-	h.warn(h.found.Delete(ctx, h.Client, guest))
+func (c *cleanup) Run(ctx context.Context, guest proxmox.Guest) {
+	if !c.snapshots.IsEmpty() {
+		c.warnOfSnapshots(c.snapshots.Delete(ctx, c.Client, guest))
+	}
+	if c.hasCopies {
+		explain.AddWarningAs(c.Diags, "Cannot destroy the temporary clone of a reinstall",
+			"destroy "+records.TemplateCopyName(guest.VMID)+", which you can delete in Proxmox VE", vmreinstall.DestroyLeftCopies(ctx, c.Client, guest))
+	}
 }
 
-func (h *heldSnapshotsDeletion) warn(err error) {
-	explain.AddWarningAs(h.Diags, "Cannot delete the snapshots inside a proxmox_volume",
-		"delete the snapshots of "+kind.Describe(h.State)+", which stay inside its proxmox_volume", err)
+func (c *cleanup) warnOfSnapshots(err error) {
+	explain.AddWarningAs(c.Diags, "Cannot delete the snapshots inside a proxmox_volume",
+		"delete the snapshots of "+kind.Describe(c.State)+", which stay inside its proxmox_volume", err)
 }
