@@ -132,3 +132,20 @@ func TestWarningsOfVMIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanRejectsAGuestOutsideANarrowedRange(t *testing.T) {
+	t.Parallel()
+	for name, s := range subjects {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t, nil)
+			r := applied(t, lab, s.resource, s.config)
+			lab.Configure(t, with(lab.Block(), object{"vmid_range": object{"first": 20001, "last": 20099}, "template_range": object{"first": 9101, "last": 9109}}))
+			defer unchanged(t, lab)()
+			run(t, r, step{Config: s.config})
+			for _, change := range []step{{Config: with(s.config, object{"description": "new"})}, {Config: s.config, Replace: true}, {}} {
+				r.Run(t, change).Planning.Errors().WantContains(t, "widen it again")
+			}
+		})
+	}
+}

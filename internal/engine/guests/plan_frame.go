@@ -143,6 +143,9 @@ func (r *Resource) checkReplacement(ctx context.Context, d *Draft, req resource.
 // nodes that fit.
 func (r *Resource) checkChanges(ctx context.Context, d *Draft, planner Planner) []string {
 	planner.CheckSettings()
+	if r.Ready() && d.updatesInPlace() && !r.checkInRange(d.State.VMID(), "update "+d.Kind.Describe(d.State), d.Diags) {
+		return nil
+	}
 	return d.checkNodes(func() {
 		scope, storages := planner.Needs()
 		if c := r.newChecker(ctx, d, scope, storages); c != nil {

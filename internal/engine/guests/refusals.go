@@ -82,6 +82,8 @@ func (r *Resource) checkLoss(ctx context.Context, l losses.Loss, diags *diag.Dia
 		refusals = []refusal{r.Kind.unmarked(guest)}
 	case !ownership.Owned():
 		return true // The apply finds out whether the guest still exists.
+	case !r.checkInRange(guest.VMID, "destroy "+l.Who(), diags):
+		return true
 	case ownership == proxmox.Ours && r.Data.ForTemplates && !config.Template():
 		refusals = []refusal{r.Kind.noTemplate()}
 	default:
@@ -99,6 +101,13 @@ func (r *Resource) checkLoss(ctx context.Context, l losses.Loss, diags *diag.Dia
 		l.Warn(ctx, diags)
 	}
 	return true
+}
+
+// checkInRange rejects an action on a guest that a narrowed VMID range no longer contains.
+func (r *Resource) checkInRange(vmid int, action string, diags *diag.Diagnostics) bool {
+	err := r.Data.Client.Gate.CheckRange(proxmox.Guest{Kind: r.Kind.Kind, VMID: vmid})
+	explain.AddError(diags, action, err)
+	return err == nil
 }
 
 // rejectLoss reports the refusals.
