@@ -58,7 +58,7 @@ func sourceAttributes() map[string]schema.Attribute {
 		"linked_clone": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether the clone shares the volumes of `clone_from` instead of copying them. " +
-				"The source must be a template on LVM-thin, ZFS or Ceph; the clone stays on the template's storage, and on the template's node unless the storage is shared. " +
+				"The source must be a template on LVM-thin, ZFS, Btrfs or Ceph; the clone stays on the template's storage, and on the template's node unless the storage is shared. " +
 				guestschema.LinkedCloneChanges("container"),
 		},
 		asTemplate: schema.BoolAttribute{

@@ -201,6 +201,7 @@ func TestOptionPhases(t *testing.T) {
 		{"ipfilter", "", late},
 		{"dhcp", "0", early},
 		{"dhcp", "1", late},
+		{"dhcp", "", late},
 		{"radv", "", early},
 		{"policy_in", "DROP", turning},
 		{"enable", "1", turning},

@@ -56,7 +56,7 @@ var options = []option{
 	{name: "policy_in", key: "policy_in", kind: text, scopes: slices.Concat(guests, cluster), defaultValue: "DROP", values: policies, description: "The action for incoming traffic that no rule matches. Defaults to `DROP`."},
 	{name: "policy_out", key: "policy_out", kind: text, scopes: slices.Concat(guests, cluster), defaultValue: "ACCEPT", values: policies, description: "The action for outgoing traffic that no rule matches. Defaults to `ACCEPT`."},
 	{name: "policy_forward", key: "policy_forward", kind: text, scopes: slices.Concat(vnets, cluster), defaultValue: "ACCEPT", values: []string{"ACCEPT", "DROP"}, description: "The action for forwarded traffic that no rule matches. Defaults to `ACCEPT`."},
-	{name: "dhcp", key: "dhcp", scopes: guests, defaultValue: "0", restrictive: "0", description: "Whether to allow DHCP regardless of the rules. Defaults to `false`."},
+	{name: "dhcp", key: "dhcp", scopes: guests, defaultValue: "1", restrictive: "0", description: "Whether to allow DHCP regardless of the rules. Defaults to `true`, although the API's schema says otherwise."},
 	{name: "ndp", key: "ndp", scopes: slices.Concat(guests, nodes), defaultValue: "1", restrictive: "0", description: "Whether to allow IPv6 neighbor discovery (NDP) regardless of the rules."},
 	{name: "radv", key: "radv", scopes: guests, defaultValue: "0", restrictive: "0", description: "Whether the guest may send IPv6 router advertisements. Defaults to `false`."},
 	{name: "mac_filter", key: "macfilter", scopes: guests, defaultValue: "1", restrictive: "1", description: "Whether to drop frames whose source MAC address is not that of the network device. Defaults to `true`."},

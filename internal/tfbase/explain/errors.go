@@ -203,7 +203,7 @@ func grantRemedy(where string, lacking []string) string {
 		"'<user>@<realm>!<name>' --roles Terraform\n(--users '<user>@<realm>' if you log in with a password).\n\n",
 		strings.Join(lacking, " or "), lacking[0], where)
 	if slices.Contains(lacking, "Datastore.Allocate") {
-		text.WriteString("It also allows deleting backups, templates and disks, and editing the storage: grant it on a dedicated storage that contains only seeds.\n\n")
+		text.WriteString("It also allows deleting backups, templates and disks: grant it on a dedicated storage that contains only seeds.\n\n")
 	}
 	if strings.HasPrefix(where, "/vms/") {
 		text.WriteString("If the guest is in a pool, grant it on /pool/<pool> instead: that applies to all guests in the pool, including a replacement of this " +
