@@ -215,7 +215,7 @@ func (r *run) checkGuests() {
 	}
 	for _, g := range r.strays() {
 		was := r.before.guests[g.vmid]
-		isNew := was == nil || was.uid() != g.uid()       // A replacement may have the same VMID.
+		isNew := was == nil || was.uid() != g.uid()                                                        // A replacement may have the same VMID.
 		isTemporary := strings.HasPrefix(g.name(), "keeps-") || strings.HasPrefix(g.name(), "reinstalls-") // Its guest is in the state.
 		if r.network.interrupted[g.vmid] && isNew && !isTemporary {
 			r.forgotten[g.uid()] = true

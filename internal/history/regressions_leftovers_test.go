@@ -57,3 +57,14 @@ func TestFailedMountPointOrphansNoOther(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}, Troubles: []trouble{{Is: "a storage's lock times out", After: 1}}},
 	}})
 }
+
+func TestOldDiskWhoseDeletionBeganIsNoWayBack(t *testing.T) {
+	for _, trigger := range []string{`"v5"`, `"first"`} {
+		replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+			{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+			{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+			{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v5"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+			{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: trigger}}},
+		}})
+	}
+}

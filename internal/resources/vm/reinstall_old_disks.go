@@ -29,11 +29,16 @@ func (d *vmDraft) oldDisks() []string {
 	return old
 }
 
+// keepableDisks returns the old disks that no earlier apply has begun to delete.
+func (d *vmDraft) keepableDisks() []string {
+	return slices.DeleteFunc(d.oldDisks(), func(volid string) bool { return slices.Contains(guests.LeftoversOf(d.State), volid) })
+}
+
 // decideOldDisks decides when the apply may delete the old disks.
 func (d *vmDraft) decideOldDisks() guests.OldDisks {
 	r := d.reinstalls
 	wasSwapped := r.saved.Swapped || r.saved.Again
-	if len(d.oldDisks()) == 0 || !wasSwapped || d.Decided.RestoresOldDisks {
+	if len(d.keepableDisks()) == 0 || !wasSwapped || d.Decided.RestoresOldDisks {
 		return guests.DeleteOldDisks
 	}
 	runs := d.WillRun(!r.saved.Stopped && !r.saved.Kept)
@@ -101,15 +106,17 @@ func (d *vmDraft) announceUnfinished() {
 	if !d.reinstalls.unfinished || d.Decided.RestoresOldDisks {
 		return
 	}
-	old := strings.Join(d.oldDisks(), ", ")
+	old, keepable := strings.Join(d.oldDisks(), ", "), strings.Join(d.keepableDisks(), ", ")
 	summary, effect := "An unfinished reinstall will be cleaned up", "deletes no disk that the VM has used"
 	switch {
 	case d.Decided.OldDisks == guests.KeepOldDisks:
 		summary = "The old disks of an unfinished reinstall are kept"
-		effect = "cannot see the VM ready, and keeps " + old + " as unused disks. Reverting the configuration brings them back. " +
+		effect = "cannot see the VM ready, and keeps " + keepable + " as unused disks. Reverting the configuration brings them back. " +
 			"They are deleted by an apply in which the VM runs and passes wait_for or the checks of rolling_update. To give them up earlier, delete them in Proxmox VE"
 	case d.Decided.OldDisks == guests.DeleteOldDisksOnceReady:
-		summary, effect = "An unfinished reinstall will be finished if the VM is ready", "deletes "+old+" once the VM is ready, and otherwise keeps its old disks"
+		summary, effect = "An unfinished reinstall will be finished if the VM is ready", "deletes "+keepable+" once the VM is ready, and otherwise keeps its old disks"
+	case old != "" && keepable == "":
+		effect = "finishes the deletion of " + old
 	case old != "":
 		summary = "The way back from a reinstall is lost"
 		effect = "deletes " + old + " without checking that the new system works. To keep the old disks until then, let the VM run, and set wait_for"
