@@ -27,6 +27,7 @@ func (r *run) judge() {
 	r.excuseRestoredTwins()
 	r.checkUnmanaged()
 	r.checkContents()
+	r.checkIdleSizes()
 	for _, address := range keys(r.plan.changes) {
 		s := r.plan.said(address)
 		before := r.before.guestOf(s.Before)

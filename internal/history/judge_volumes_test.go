@@ -56,6 +56,17 @@ func (r *run) checkContents() {
 	}
 }
 
+// checkIdleSizes checks that no volume grows that is unused, or whose removal is pending.
+func (r *run) checkIdleSizes() {
+	for _, was := range r.before.volumes {
+		is := find(r.now.volumes, was.Node, was.ID)
+		hasGrown := was.Contents.Write != 0 && is.Contents.Disk == was.Contents.Disk && is.Size != was.Size
+		if hasGrown && !r.before.isAttached(was) && !r.now.isAttached(is) && !r.plan.grows(was) {
+			r.fail("a volume grows that is in no slot", "%s", was.ID)
+		}
+	}
+}
+
 func hasAttached(t *truth, disk int) bool {
 	return slices.ContainsFunc(t.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk && t.isAttached(v) })
 }

@@ -63,3 +63,18 @@ func TestNewlyConfiguredSlotWithAPendingVolumeIsNotResized(t *testing.T) {
 		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}, {Do: "swap", On: "proxmox_container.c", Slot: "mp1", To: "mp0"}}, Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0"}}},
 	}})
 }
+
+func TestNewVolumeInASlotLeavesTheOutgoingOneAlone(t *testing.T) {
+	for _, volume := range []string{`"size_gib":1`, `"size_gib":8`, `"size_gib":4,"storage":"local-lvm"`} {
+		replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+			{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.sata1", Value: `{"size_gib":4}`}}},
+			{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1"}}},
+			{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1", Value: `{` + volume + `}`}}},
+		}})
+		replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+			{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":4}`}}},
+			{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}},
+			{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0",` + volume + `}`}}},
+		}})
+	}
+}

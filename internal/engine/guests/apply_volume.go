@@ -43,7 +43,7 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string
 		actual, exists := config.SizeOf(slot)
 		size := settings.BytesOf(sizes[slot])
 		switch {
-		case !settings.IsKnown(sizes[slot]) || !exists || actual == nil || actual.Satisfies(size):
+		case !settings.IsKnown(sizes[slot]) || !exists || actual == nil || actual.Satisfies(size), IsOutgoing(config, slot):
 		case size < *actual:
 			return nil, fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink", slot, *actual, size)
 		default:

@@ -24,11 +24,17 @@ func (k *Kind) outgoingDevices(config *guestconfig.Config) map[string]string {
 	devices := map[string]string{}
 	for _, slot := range config.PendingKeys() {
 		device := config.Get(slot)
-		if k.isOwnVolume(config.VMID, slot, device) && codec.VolumeIn(device) != codec.VolumeIn(config.Wanted(slot)) {
+		if k.isOwnVolume(config.VMID, slot, device) && IsOutgoing(config, slot) {
 			devices[slot+untilReboot] = device
 		}
 	}
 	return devices
+}
+
+// IsOutgoing reports whether a pending change takes the volume out of a slot. The size and storage that
+// are configured for the slot are then those of its successor.
+func IsOutgoing(config *guestconfig.Config, slot string) bool {
+	return config.Get(slot) != "" && codec.VolumeIn(config.Get(slot)) != codec.VolumeIn(config.Wanted(slot))
 }
 
 // outgoing returns the IDs of the outgoing volumes in the prior state, by slot.

@@ -131,7 +131,7 @@ func (d *containerDraft) checkMoves() {
 func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
 	storages := a.changedValues("storage")
 	for _, slot := range slices.Sorted(maps.Keys(storages)) {
-		if !isElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) {
+		if !isElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) || guests.IsOutgoing(config, slot) {
 			continue
 		}
 		if err := a.Move(ctx, slot, settings.TextOf(storages[slot]), ""); err != nil {

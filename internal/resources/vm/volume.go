@@ -74,6 +74,9 @@ func (a *vmApply) moves(config *guestconfig.Config) []move {
 // moveVolumes moves volumes to their configured storages.
 func (a *vmApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
 	for _, m := range a.moves(config) {
+		if guests.IsOutgoing(config, m.slot) {
+			continue
+		}
 		if err := a.Move(ctx, m.slot, m.storage, m.format); err != nil {
 			return err
 		}
