@@ -103,6 +103,10 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			w.unmanaged[g.vmid] = nil // It is no copy, but an earlier member that was restored.
 			do(g, "take out of the group", func(o operator) error { return o.configure(params{"delete": "tags"}) })
 		}
+		if isUnmanaged && strings.Contains(errors, who+" is incomplete") && strings.Contains(g.config["description"], fmt.Sprintf("/%d creating", g.vmid)) {
+			delete(w.unmanaged, g.vmid) // It was restored from the backup of an unfinished guest.
+			do(g, "destroy", operator.delete)
+		}
 		for name := range g.snapshots {
 			if w.isEnding && strings.Contains(errors, "is in use by VM "+who+" (snapshot "+name) {
 				do(g, "delete a snapshot of", func(o operator) error { return o.do("DELETE", "/snapshot/"+name, nil) })

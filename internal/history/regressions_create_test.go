@@ -111,3 +111,12 @@ func TestCloneWhoseOnlyDiskMovesToSharedStorageIsNotReplicated(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"shared-nfs"`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve3":{}}`}}},
 	}})
 }
+
+func TestRestoredUnfinishedGuestIsNamed(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}}, Edits: []edit{{Of: "proxmox_vm.a"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Between: []act{{Do: "restore", On: "proxmox_vm.a"}}},
+	}})
+}
