@@ -96,34 +96,6 @@ func (c *Checker) staysReplicated(ctx context.Context) bool {
 	return err == nil && len(targets) > len(replicas(d.State))
 }
 
-// checkReplicable rejects storages of new and moved volumes that Proxmox VE cannot replicate: one
-// such volume fails the whole job.
-func (c *Checker) checkReplicable(ctx context.Context) {
-	d := c.draft
-	if c.Node == "" || len(c.storages) == 0 {
-		return
-	}
-	storages, err := c.Client.View.Storages(ctx, c.Node)
-	if err != nil {
-		return // checkStorages reports it.
-	}
-	for _, storage := range storages {
-		at, used := c.storages[storage.Storage]
-		switch {
-		case !used || storage.Features().Replicates:
-		case bool(storage.Shared) && d.Creates(): // See CheckReplicationOfNew.
-		case c.skipsReplication(at):
-		case bool(storage.Shared):
-			d.Diags.AddAttributeWarning(at, "Volumes on a shared storage are not replicated",
-				fmt.Sprintf("Replication of %s skips its volumes on %s, which all nodes can reach.", d.Kind.Describe(d.State), storage.Storage))
-		default:
-			d.Diags.AddAttributeError(at, fmt.Sprintf("Volumes on %s cannot be replicated", storage.Storage),
-				fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is %s: the whole replication job would fail. "+
-					"Choose another storage, or set replicate = false for the volume.", storage.Storage, storage.Type))
-		}
-	}
-}
-
 // checkRestored stops a restored guest before its first start if it refers to a volume of another
 // guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
 func (a *Apply) checkRestored(config *guestconfig.Config) error {

@@ -167,8 +167,10 @@ func (a *Apply) changedDevices(config *guestconfig.Config) (changes []string) {
 	}
 	for _, slot := range a.Decided.Touches {
 		was, is := prior[slot], actual[slot]
-		hasSize := a.Kind.isOwnVolume(config.VMID, slot, was) && guestconfig.SizeIn(was) != 0
-		resized := (hasSize || a.Decided.Deletes.Has(codec.VolumeIn(was))) && guestconfig.SizeIn(was) != guestconfig.SizeIn(is)
+		before, now := guestconfig.SizeIn(was), guestconfig.SizeIn(is)
+		hasSize := a.Kind.isOwnVolume(config.VMID, slot, was) && before != 0
+		isRounded := now.Satisfies(before) || before.Satisfies(now) // A migration or a rescan rewrites size=.
+		resized := before != now && (hasSize && !isRounded || a.Decided.Deletes.Has(codec.VolumeIn(was)))
 		if resized || guestconfig.Identity(slot, was) != guestconfig.Identity(slot, is) {
 			changes = append(changes, changeIn(slot, was, is))
 		}

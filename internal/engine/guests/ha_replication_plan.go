@@ -95,10 +95,6 @@ func (c *Checker) checkServices(ctx context.Context) {
 	if c.draft.serviceChanged(guestschema.Replication) {
 		c.checkReplication(ctx)
 	}
-	c.checkReplicatedVolumes(ctx)
-	if len(c.storages) > 0 && (len(replicas(c.draft.Config)) > 0 || c.staysReplicated(ctx)) {
-		c.checkReplicable(ctx)
-	}
 }
 
 // checkHA rejects settings that the cluster's version does not support. It warns if the guest is
@@ -183,24 +179,4 @@ func (c *Checker) checkReplication(ctx context.Context) {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", d.Kind, target), "Choose another node as the replication target.")
 		}
 	}
-}
-
-// skipsReplication reports whether the volume whose storage attribute is at the path has replicate =
-// false.
-func (c *Checker) skipsReplication(at path.Path) bool {
-	value := c.draft.Config.Object()
-	for _, step := range at.Steps() {
-		switch step := step.(type) {
-		case path.PathStepAttributeName:
-			fields := settings.Fields(value)
-			if replicate := fields["replicate"]; settings.IsKnown(replicate) && !settings.IsTrue(replicate) {
-				return true
-			}
-			value = fields[string(step)]
-		case path.PathStepElementKeyString:
-			value = settings.Entries(value)[string(step)]
-		}
-	}
-	replicate := settings.Fields(value)["replicate"]
-	return settings.IsKnown(replicate) && !settings.IsTrue(replicate)
 }

@@ -8,13 +8,14 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// checkReplicationOfNew checks that a new container's volumes can be replicated.
-func (d *containerDraft) checkReplicationOfNew(ctx context.Context, c *guests.Checker) {
+// checkReplicatedVolumes checks that the container's volumes can be replicated.
+func (d *containerDraft) checkReplicatedVolumes(ctx context.Context, c *guests.Checker) {
 	root := d.Config.Values["root_volume"]
-	if !d.Creates() || d.HasUnknown("mount_points") || isUnknown(root) || isUnknown(settings.Fields(root)["storage"]) {
+	isUndecided := d.HasUnknown("mount_points") || isUnknown(root) || isUnknown(settings.Fields(root)["storage"])
+	if d.Creates() && isUndecided {
 		return
 	}
-	slots, isUnseen := []string{rootSlot}, inherits(d.Config) && d.source == nil
+	slots, isUnseen := []string{rootSlot}, d.Creates() && inherits(d.Config) && d.source == nil
 	if isUnseen {
 		slots = append(slots, guests.UnseenVolume)
 	}
@@ -23,7 +24,7 @@ func (d *containerDraft) checkReplicationOfNew(ctx context.Context, c *guests.Ch
 			slots = append(slots, slot)
 		}
 	}
-	c.CheckReplicationOfNew(ctx, d.source, slots, func(slot string) string {
+	c.CheckReplicatedVolumes(ctx, d.source, slots, func(slot string) string {
 		switch copiedTo := storageOfClone(d.Config, d.Defaults); {
 		case d.source != nil && d.source.Get(slot) != "":
 			return cmp.Or(copiedTo, d.source.Mounts()[slot].Storage())

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -101,7 +102,7 @@ func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.checkUnlimited(ctx, c)
-	d.checkReplicationOfNew(ctx, c)
+	d.checkReplicatedVolumes(ctx, c)
 	d.checkReplicatedBinds(ctx, c)
 	d.checkTemplateStorages(ctx, c)
 }
@@ -270,7 +271,8 @@ func (d *containerDraft) storages() map[string]path.Path {
 		if stays || settings.IsKnown(volume["volume"]) || isUnknown(volume["storage"]) {
 			return
 		}
-		if name := storageOfNew(volume, d.Defaults); name != "" {
+		current := codec.ParseMount(d.Device(slot)).Storage() // A reinstall stays on it.
+		if name := cmp.Or(settings.TextOf(volume["storage"]), current, d.Defaults.Storage); name != "" {
 			wanted[name] = at
 		}
 	}

@@ -285,3 +285,20 @@ func TestNonASCIIPathsAndVariables(t *testing.T) {
 		t.Errorf("want an error about the NAME=value format, got: %s", diagnostics)
 	}
 }
+
+func TestReinstallIsCheckedOnTheStoragesOfItsVolumes(t *testing.T) {
+	t.Parallel()
+	for _, byDefault := range []string{"local-lvm", "missing"} {
+		lab := protocolLab(t, object{"node": "pve1", "storage": byDefault})
+		guest := lab.Manage(t, "proxmox_container")
+		with := func(trigger string, storage any) object {
+			return placed(object{
+				"power": "stopped", "replication": object{"pve2": object{}}, "reinstall": object{"trigger": trigger},
+				"root_volume": object{"storage": storage, "size_gib": 1.0},
+			})
+		}
+		apply(t, guest, with("1", "local-zfs"))
+		wantRefused(t, guest, with("2", "local-lvm"), "root_volume", "cannot be replicated")
+		apply(t, guest, with("2", nil))
+	}
+}

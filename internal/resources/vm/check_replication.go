@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 )
 
-// checkReplicationOfNew checks that a new VM's volumes can be replicated.
-func (d *vmDraft) checkReplicationOfNew(ctx context.Context, c *guests.Checker) {
-	if !d.Creates() || d.HasUnknown("disks") {
+// checkReplicatedVolumes checks that the VM's volumes can be replicated.
+func (d *vmDraft) checkReplicatedVolumes(ctx context.Context, c *guests.Checker) {
+	if d.Creates() && d.HasUnknown("disks") {
 		return
 	}
 	var slots []string
@@ -21,8 +21,8 @@ func (d *vmDraft) checkReplicationOfNew(ctx context.Context, c *guests.Checker) 
 			slots = append(slots, g.Device)
 		}
 	}
-	if inherits(d.Plan) && d.source == nil {
+	if d.Creates() && inherits(d.Plan) && d.source == nil {
 		slots = append(slots, guests.UnseenVolume)
 	}
-	c.CheckReplicationOfNew(ctx, d.source, slots, d.storageOfNew)
+	c.CheckReplicatedVolumes(ctx, d.source, slots, d.storageOfNew)
 }

@@ -137,7 +137,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	if !ok || !c.CheckPlaced(ctx, append(d.uses(), d.usesOfCopy(ctx)...)) {
 		return
 	}
-	d.checkReplicationOfNew(ctx, c)
+	d.checkReplicatedVolumes(ctx, c)
 	d.checkReinstall(ctx, c)
 	d.checkVolumes(ctx, c)
 	d.checkImages(ctx, c)

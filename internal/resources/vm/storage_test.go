@@ -222,3 +222,36 @@ func TestTemplateWithPassthroughDevices(t *testing.T) {
 		"VM.PowerMgmt Datastore.Audit Datastore.AllocateSpace SDN.Use Sys.Audit"})
 	d.wantPlanError(t, config(block{"template": 9501}), "Mapping.Use", "/mapping/pci/gpu")
 }
+
+func TestReplicationIsCheckedForEachVolume(t *testing.T) {
+	t.Parallel()
+	with := func(disks, more block) block {
+		disks = merged(block{"scsi0": block{"replicate": false}, "scsi1": block{"size_gib": 1, "storage": "local-zfs"}}, disks)
+		return config(merged(block{"power": "stopped", "storage": "local-lvm", "replication": block{"pve2": block{}}, "disks": disks}, more))
+	}
+	d := newDevice(t, "9.2")
+	d.apply(t, with(nil, nil))
+	d.wantPlanError(t, with(block{"scsi2": block{"size_gib": 1}, "scsi3": block{"size_gib": 1, "replicate": false}}, nil), "cannot be replicated", "scsi2")
+	d.wantPlanError(t, with(block{"scsi0": block{"replicate": true}}, nil), "cannot be replicated", "scsi0")
+	for _, storage := range []string{"local-zfs", "local-lvm"} { // Replication skips a CD-ROM drive.
+		d.apply(t, with(nil, block{"cloud_init": block{"drive_storage": storage}}))
+	}
+}
+
+func TestRoundedSizeIsNoChangeSinceThePlan(t *testing.T) {
+	t.Parallel()
+	with := func(backup bool) block {
+		return config(block{"power": "stopped", "storage": "local-lvm", "disks": block{"scsi1": block{"size_gib": 1025.0 / 1024, "backup": backup}}})
+	}
+	d := newDevice(t, "9.2")
+	d.apply(t, with(true))
+	plan, diagnostics := d.Plan(t, with(false))
+	if plan == nil {
+		t.Fatal(diagnostics)
+	}
+	// Each write of the drive gives it the size that LVM has allocated.
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": d.real(t)["scsi1"] + ",ssd=1"}))
+	if failed := plan.Apply(t).Errors(); len(failed) > 0 {
+		t.Error(failed)
+	}
+}
