@@ -112,6 +112,8 @@ type Outcome struct {
 	marked bool
 	// released is set if the guest was removed from HA and replication in order to be recreated.
 	released bool
+	// writtenSlots has the devices that were added before the main write.
+	writtenSlots []string
 	// writtenServices contains the HA and replication attributes that were written.
 	writtenServices map[string]attr.Value
 	// cloudInit contains the cloud-init changes that wait for the next boot.

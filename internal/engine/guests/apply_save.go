@@ -108,6 +108,7 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 		state.Values["uid"], state.Values["marked"] = types.StringValue(a.Guest.UID), types.BoolValue(true)
 	}
 	a.saveApplied(state)
+	a.saveAdditions(ctx, state)
 	maps.Copy(state.Values, a.writtenServices)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx)

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -38,7 +39,7 @@ func (a *containerApply) configure(ctx context.Context) error {
 	if err := a.BeforeWrite(ctx); err != nil {
 		return err
 	}
-	if err := a.createVolumes(ctx, config); err != nil {
+	if err := a.addMountPoints(ctx, config); err != nil {
 		return err
 	}
 	if err := a.Configure(ctx, a.compare); err != nil {
@@ -48,16 +49,22 @@ func (a *containerApply) configure(ctx context.Context) error {
 	return nil
 }
 
-// createVolumes adds each new volume in a request of its own. If one key of a request fails, PVE saves
-// none, and leaves the volumes that it has created for the others on their storages.
-func (a *containerApply) createVolumes(ctx context.Context, config *guestconfig.Config) error {
-	for _, slot := range slices.Sorted(maps.Keys(a.Managed.MountPoints())) {
-		if config.Get(slot)+config.Wanted(slot) != "" {
+// addMountPoints adds each mount point in a request of its own. If one key of a request fails, PVE saves
+// none, and leaves the volumes that it has created for the others on their storages. The order is that of
+// a start, because a running container mounts each at once, which hides earlier ones below its path.
+func (a *containerApply) addMountPoints(ctx context.Context, config *guestconfig.Config) error {
+	mounts, mounted := a.Managed.MountPoints(), map[string]bool{}
+	for _, mount := range config.Mounts() {
+		mounted[mount.Volume] = true
+	}
+	for _, slot := range guestnet.SortedSlots(mounts) {
+		changesSlot := mounted[settings.TextOf(settings.Fields(mounts[slot])["volume"])] // It leaves the other in the main write.
+		if changesSlot || config.Get(slot)+config.Wanted(slot) != "" {
 			continue
 		}
 		err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			update, err := a.compare(config)
-			if !pendingVolume.MatchString(codec.ParseMount(update.Set[slot]).Volume) {
+			if update.Set[slot] == "" {
 				return proxmox.ConfigUpdate{}, err
 			}
 			return proxmox.ConfigUpdate{Set: map[string]string{slot: update.Set[slot]}}, err
@@ -65,6 +72,7 @@ func (a *containerApply) createVolumes(ctx context.Context, config *guestconfig.
 		if err != nil {
 			return err
 		}
+		a.RecordDevice(slot)
 	}
 	return nil
 }
