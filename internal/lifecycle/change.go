@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -70,14 +69,10 @@ func WriteTraced(ctx context.Context, t *Traces, own *proxmox.Owned, update prox
 	return t.delete(ctx, own, deletedBy(own.Config(), update), nil, func() (codec.UPID, error) { return c.VMs.UpdateAsync(ctx, own, update) })
 }
 
-// newVolume matches a drive value that requests a new volume: a storage with a size, or
-// "cloudinit".
-var newVolume = regexp.MustCompile(`:(\d+(\.\d+)?|cloudinit)$`)
-
 // needsStorage reports whether a change creates or deletes a volume.
 func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
 	for slot, value := range u.Set {
-		if guestconfig.VolumeSlots.Has(slot) && newVolume.MatchString(codec.VolumeIn(value)) {
+		if guestconfig.VolumeSlots.Has(slot) && codec.RequestsVolume(value) {
 			return true
 		}
 	}

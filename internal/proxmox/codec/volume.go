@@ -31,6 +31,12 @@ func VolumeIn(value string) string {
 	return ""
 }
 
+var newVolume = regexp.MustCompile(`^[^/:]+:(\d+(\.\d+)?|cloudinit)$`)
+
+// RequestsVolume reports whether the property string of a drive or mount point has a volume that PVE
+// is yet to create, such as local-lvm:8 or local-lvm:cloudinit.
+func RequestsVolume(value string) bool { return newVolume.MatchString(VolumeIn(value)) }
+
 var (
 	// ownerDirectory matches the end of a file volume's name, 100/any.qcow2, whose directory is the
 	// owner.

@@ -2,15 +2,11 @@ package container
 
 import (
 	"fmt"
-	"regexp"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
-
-// pendingVolume matches the request for a volume, such as local-lvm:8, that PVE has not created yet.
-var pendingVolume = regexp.MustCompile(`^[^/:]+:[\d.]+$`)
 
 // checkSizes rejects shrinking a volume, and resizing another guest's volume.
 func (d *containerDraft) checkSizes() {
@@ -21,7 +17,7 @@ func (d *containerDraft) checkSizes() {
 		actual, size, here := codec.ParseMount(d.Device(slot)), settings.BytesOf(want), volumeAt(slot).AtName("size_gib")
 		prior := volumeValues(d.State, "size_gib")[slot]
 		switch {
-		case pendingVolume.MatchString(actual.Volume) && d.keepsVolume(slot) && settings.IsKnown(want) && !want.Equal(prior):
+		case codec.RequestsVolume(d.Device(slot)) && d.keepsVolume(slot) && settings.IsKnown(want) && !want.Equal(prior):
 			d.Diags.AddAttributeError(here, slot+" cannot be resized: its new volume is pending",
 				fmt.Sprintf("Proxmox VE creates %s at the container's next start. Reboot the container first, or revert the pending change in Proxmox VE.", actual.Volume))
 		case !settings.IsKnown(want), !d.keepsVolume(slot), actual.Size != nil && actual.Size.Satisfies(size):
