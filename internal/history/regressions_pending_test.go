@@ -78,3 +78,11 @@ func TestNewVolumeInASlotLeavesTheOutgoingOneAlone(t *testing.T) {
 		}})
 	}
 }
+
+func TestReinstallFinishesTheRemovalInARefilledSlot(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`}, {Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`}, {Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}},
+	}})
+}

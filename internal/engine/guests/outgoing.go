@@ -54,21 +54,22 @@ func (d *Draft) PlanOutgoingDeletions(when string) {
 }
 
 // warnRefilledSlots warns of a new device in a slot whose removal is pending. PVE then forgets the removal,
-// also if that was to delete the volume.
+// also if that was to delete the volume, unless the guest is stopped first.
 func (d *Draft) warnRefilledSlots() {
-	remedy := "reboot the guest"
-	if d.State.Status() == PowerStopped { // A deletion that failed stays pending.
-		remedy = "start the guest once"
-	} else if !d.KeepsRunning() {
-		return // The stop finishes the removal.
+	const kept = "%s keeps %s (%s) as an unused disk, whatever its on_removal was. To finish the removal instead, "
+	detail := kept + "reboot the guest before you apply."
+	switch {
+	case d.State.Status() == PowerStopped: // A deletion that failed stays pending.
+		detail = kept + "start the guest once before you apply."
+	case !d.KeepsRunning() || d.RunsReinstall || d.Decided.StopsToMove:
+		detail = `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". ` +
+			"To get that volume back instead of a new one, revert the pending change in Proxmox VE."
 	}
 	outgoing := d.outgoing()
 	for _, slot := range slices.Sorted(maps.Keys(outgoing)) {
 		isRefilled := d.Device(slot) == "" && !settings.IsNull(d.Kind.deviceIn(d.Plan, slot))
 		if isRefilled && !d.Decided.Deletes.Has(outgoing[slot]) {
-			d.Diags.AddWarning("A new device takes a slot whose removal is still pending",
-				fmt.Sprintf("%s keeps %s (%s) as an unused disk, whatever its on_removal was. To finish the removal instead, %s before you apply.",
-					d.Kind.Describe(d.State), slot, outgoing[slot], remedy))
+			d.Diags.AddWarning("A new device takes a slot whose removal is still pending", fmt.Sprintf(detail, d.Kind.Describe(d.State), slot, outgoing[slot]))
 		}
 	}
 }
