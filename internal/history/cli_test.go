@@ -275,9 +275,10 @@ func (a *walk) visit(n node, delay time.Duration) {
 	}
 	// After an error, a device that is unchanged in the state may not have been read again.
 	// Nor has one of a guest that an operator has moved to another node.
-	isRead := ok || !same(get(saved.State, "devices"), get(change.Before, "devices"))
+	keepsNode := same(get(saved.State, "node"), get(change.Before, "node"))
+	isRead := ok || !keepsNode || !same(get(saved.State, "devices"), get(change.Before, "devices"))
 	was := a.now.guestOf(change.Before)
-	hadMoved := was != nil && isGuest(n.address) && was.node != text(change.Before, "node") && same(get(saved.State, "node"), get(change.Before, "node"))
+	hadMoved := was != nil && isGuest(n.address) && was.node != text(change.Before, "node") && keepsNode
 	switch {
 	case isRead && hadMoved:
 		saved.seen = slices.Concat(a.newVolumes(change.Before, saved.State, was.node), saved.seen)

@@ -3,6 +3,7 @@ package history
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -39,7 +40,7 @@ func (r *run) checkContents() {
 		switch deleted, kept := r.plan.fateOf(v.Contents.Disk); {
 		case kept:
 			r.fail("a volume is deleted that the plan said it keeps", "%s", v.ID)
-		case isApproved, deleted:
+		case isApproved, deleted, r.goesWithItsSnapshot(v):
 			r.counts["volumes deleted as planned"]++
 		case !isGiven:
 			r.fail("data is lost without the plan's word", "%s", v.ID)
@@ -54,6 +55,26 @@ func (r *run) checkContents() {
 		word.removed = word.removed && hasAttached(r.before, disk) && !hasAttached(r.now, disk)
 		r.given[disk] = word
 	}
+}
+
+// goesWithItsSnapshot reports whether a volume is in no slot, but in a snapshot whose loss the plan named.
+func (r *run) goesWithItsSnapshot(v pvelab.Volume) bool {
+	g := r.before.guests[v.VMID]
+	if g == nil || slices.ContainsFunc(keys(g.config), func(slot string) bool { return r.before.in(g, slot) == v }) {
+		return false
+	}
+	for _, warning := range r.plan.output().Warnings() {
+		who, named, _ := strings.Cut(warning.Detail, ": ")
+		if !strings.Contains(warning.Summary, "snapshots, which are deleted") || !strings.Contains(who, strconv.Itoa(g.vmid)) {
+			continue
+		}
+		for name := range strings.SplitSeq(named, ", ") {
+			if find(r.snapshots[keyOf(g, name)], g.node, v.ID).Contents.Disk == v.Contents.Disk {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkIdleSizes checks that no volume grows that is unused, or whose removal is pending.

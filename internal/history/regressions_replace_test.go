@@ -75,3 +75,12 @@ func TestDestroyWithoutARefreshAfterAKilledReinstall(t *testing.T) {
 		}})
 	}
 }
+
+func TestVolumeOfASnapshotGoesWithIt(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`}}},
+		{Between: []act{{Do: "snapshot", On: "proxmox_container.c", To: "before"}}},
+		{Before: []act{{Do: "roll back", On: "proxmox_container.c"}, {Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}}},
+		{Before: []act{{Do: "delete unused", On: "proxmox_container.c", Slot: "unused0"}}},
+	}})
+}

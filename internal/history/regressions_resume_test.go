@@ -73,3 +73,11 @@ func TestFailedMoveOfAContainersVolumeIsRepeated(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-dir"`}}, Troubles: []trouble{{Is: "a task fails"}}},
 	}})
 }
+
+func TestFailedUpdateHasMigratedTheShownVolume(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}, {Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v2"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout", After: 2}}},
+		{NoRefresh: true},
+	}})
+}
