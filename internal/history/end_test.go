@@ -177,7 +177,8 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			}
 		}
 		if strings.Contains(errors, "unknown_disks") {
-			for _, slot := range slices.Concat(g.unused(), g.disks()) {
+			outgoing := slices.DeleteFunc(keys(g.current), func(slot string) bool { return g.config[slot] != "" || !isDisk(slot, g.current[slot]) })
+			for _, slot := range slices.Concat(g.unused(), g.disks(), outgoing) {
 				if names(errors, pvelab.Volume{ID: volumeIn(g.config[slot])}) || names(errors, pvelab.Volume{ID: volumeIn(g.current[slot])}) {
 					do(g, "delete "+slot+" of", func(o operator) error { return o.deleteDisk(slot) })
 				}
@@ -227,7 +228,7 @@ func (o operator) unlock() error {
 
 // deleteDisk detaches and deletes what is in a slot.
 func (o operator) deleteDisk(slot string) error {
-	volid := volumeIn(o.guest.config[slot])
+	volid := volumeIn(cmp.Or(o.guest.config[slot], o.guest.current[slot]))
 	if o.guest.running {
 		_ = o.do("POST", "/status/stop", nil)
 		o.settle()

@@ -86,3 +86,11 @@ func TestReinstallFinishesTheRemovalInARefilledSlot(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`}, {Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}},
 	}})
 }
+
+func TestReinstallWithAPendingDetach(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`}, {Of: "proxmox_container.c", Path: "rolling_update", Value: `{"group":"web","ready_url":"http://members.test/{name}"}`}}},
+		{Before: []act{{Do: "detach", On: "proxmox_container.c", Slot: "mp0"}}, Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}},
+	}})
+}

@@ -182,3 +182,29 @@ func TestDestroyAcceptsTheVolumeThatItsOwnStopDetaches(t *testing.T) {
 		t.Errorf("%s still exists", volid)
 	}
 }
+
+func TestPendingDetachBlocksADestroyBeforeTheStop(t *testing.T) {
+	t.Parallel()
+	for kind, d := range map[string]drives{"VM": {vm, "disks", "sata1", ""}, "container": withDrives["container"]} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t, nil)
+			d.config = with(d.config, object{"power": "running", "reinstall": object{"trigger": "a"}})
+			r := applied(t, lab, d.resource, d.having(object{d.first: d.volume(d.first, 1, nil)}))
+			volid := d.volumeIn(t, lab, d.first)
+			run(t, r, step{Config: d.config})
+			steps := []step{{}, {Config: d.config, Replace: true}}
+			if d.api == "lxc" {
+				steps = append(steps, step{Config: with(d.config, object{"reinstall": object{"trigger": "b"}})})
+			}
+			for _, s := range steps {
+				r.Run(t, s).Planning.Errors().WantContains(t, d.first+"_until_reboot="+volid, "unknown_disks")
+			}
+			run(t, r, step{Config: with(d.config, object{"on_destroy": object{"unknown_disks": "destroy"}})})
+			run(t, r, step{})
+			if exists(t, lab, volid) {
+				t.Errorf("%s is left", volid)
+			}
+		})
+	}
+}

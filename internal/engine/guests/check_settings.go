@@ -85,7 +85,7 @@ func (d *Draft) CheckTexts() {
 // again shows how to configure an existing volume.
 func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 	removed := Removed(name, d.Applied, d.Config)
-	if d.Creates() || d.RunsReinstall || len(d.Replaces) > 0 || len(fresh) == 0 || len(removed) == 0 {
+	if !d.updatesInPlace() || d.RunsReinstall || d.ResumesReinstall || len(fresh) == 0 || len(removed) == 0 {
 		return
 	}
 	prior, configured := settings.Entries(d.State.Values[name]), settings.Entries(d.Config.Values[name])

@@ -158,27 +158,34 @@ func (k *Kind) checkVolumes(guest tfbase.ManagedGuest, config *guestconfig.Confi
 	if guest.AnyDisks {
 		return nil
 	}
-	values, known := AllValues(config), guest.Known
+	known := guest.Known
 	if marker, _ := config.Marker(); guest.Unfinished && marker.Progress != records.Reopened {
 		if k.Kind == guestconfig.KindContainer {
 			return nil
 		}
-		known = slices.Concat(known, k.Attached(values))
+		known = slices.Concat(known, k.Attached(AllValues(config)))
 	}
-	return k.checkKnown(guest.VMID, values, known)
+	return k.checkKnown(config, known, nil)
 }
 
-// CheckUnknown returns an error if values has a volume outside the known slots, unless on_destroy
-// allows destroying it.
-func (k *Kind) CheckUnknown(d settings.Document, values map[string]string, known []string) error {
+// CheckUnknown returns an error if a guest has a volume outside the known slots, unless on_destroy
+// allows destroying it. The volumes of the kept slots stay, whatever is pending.
+func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, known, kept []string) error {
 	if destroysUnknownDisks(d) {
 		return nil
 	}
-	return k.checkKnown(d.VMID(), values, known)
+	return k.checkKnown(config, known, kept)
 }
 
-func (k *Kind) checkKnown(vmid int, values map[string]string, known []string) error {
-	if disks := k.unknownDisks(vmid, values, known); len(disks) > 0 {
+func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) error {
+	var detaching []string
+	for _, slot := range k.detachedByAStop(config) {
+		volid := codec.VolumeIn(config.Get(slot))
+		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(known, volid) {
+			detaching = append(detaching, slot+untilReboot+"="+volid)
+		}
+	}
+	if disks := slices.Concat(k.unknownDisks(config.VMID, AllValues(config), known), detaching); len(disks) > 0 {
 		return &UnknownDisksError{Kind: k.Kind, Disks: disks}
 	}
 	return nil
@@ -241,7 +248,7 @@ func (e *UnknownDisksError) Error() string {
 	} {
 		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool {
 			slot, _, _ := strings.Cut(disk, "=")
-			return isDetached(slot) != group.detached
+			return (isDetached(slot) || strings.HasSuffix(slot, untilReboot)) != group.detached
 		})
 		if len(disks) > 0 {
 			reasons = append(reasons, "it has "+group.what+": "+strings.Join(disks, "; "))

@@ -37,6 +37,16 @@ func IsOutgoing(config *guestconfig.Config, slot string) bool {
 	return config.Get(slot) != "" && codec.VolumeIn(config.Get(slot)) != codec.VolumeIn(config.Wanted(slot))
 }
 
+// detachedByAStop returns the slots whose outgoing volumes become unused when the guest stops.
+func (k *Kind) detachedByAStop(config *guestconfig.Config) []string {
+	pending := config.PendingKeys()
+	return slices.DeleteFunc(slices.Clone(pending), func(slot string) bool {
+		device := config.Get(slot)
+		staysAttached := slices.ContainsFunc(pending, func(to string) bool { return codec.VolumeIn(config.Wanted(to)) == codec.VolumeIn(device) })
+		return !k.isOwnVolume(config.VMID, slot, device) || staysAttached || slices.Contains(config.PendingDestroy, slot)
+	})
+}
+
 // outgoing returns the IDs of the outgoing volumes in the prior state, by slot.
 func (d *Draft) outgoing() map[string]string {
 	volumes := map[string]string{}

@@ -66,7 +66,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
 		Tag:         a.TagSubstitute,
 		Check: func(config *guestconfig.Config) error {
-			if err := kind.CheckUnknown(a.Plan, guests.AllValues(config), withConfigured(a.Known, a.Managed, a.Plan)); err != nil {
+			if err := kind.CheckUnknown(a.Plan, config, withConfigured(a.Known, a.Managed, a.Plan), kept); err != nil {
 				return err
 			}
 			return a.CheckDeletions(config)

@@ -155,14 +155,19 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 		d.Diags.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
 			"Only root@pam, logged in with a password, can set these, so the reinstalled container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
 	}
-	if err := kind.CheckUnknown(d.Plan, guests.AllValues(config), d.knownSlots()); err != nil {
-		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
-			". To keep them in this container, add them to mount_points and to reinstall.keep.")
-	}
+	d.checkUnmanagedVolumes(config)
 	d.checkSnapshots(ctx, c, config)
 	d.checkRawLines(ctx, c)
 	d.checkUnmanagedHA(ctx, c)
 	d.checkACL(ctx, c)
+}
+
+// checkUnmanagedVolumes rejects a reinstall that would destroy volumes that are not configured.
+func (d *containerDraft) checkUnmanagedVolumes(config *guestconfig.Config) {
+	if err := kind.CheckUnknown(d.Plan, config, d.knownSlots(), keptSlots(d.Plan)); err != nil {
+		d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
+			". To keep them in this container, add them to mount_points and to reinstall.keep.")
+	}
 }
 
 // backupSnapshot is the snapshot that a backup creates, and deletes at its end.

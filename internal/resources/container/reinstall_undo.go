@@ -81,6 +81,7 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 		d.Diags.AddAttributeWarning(settings.At("reinstall"), "An unfinished reinstall goes on",
 			fmt.Sprintf("Container %d is stopped, destroyed and created again under its VMID, with its kept volumes.", d.State.VMID()))
 		d.planReinstallDeletions()
+		d.checkUnmanagedVolumes(config)
 	}
 }
 

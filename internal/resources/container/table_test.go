@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 func TestSchema(t *testing.T) {
@@ -120,7 +121,8 @@ func TestUnknownVolumes(t *testing.T) {
 		"rootfs": "l:vm-1-disk-0,size=8G", "mp0": "l:vm-1-disk-1,mp=/a", "mp1": "l:vm-1-disk-2,mp=/b", "mp2": "/srv,mp=/srv",
 		"unused0": "l:vm-1-disk-3", "net0": "name=eth0",
 	}
-	err := kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"vmid": types.Int64Value(1)}}, values, []string{"mp0", "unused0"})
+	config := &guestconfig.Config{VMID: 1, Current: values}
+	err := kind.CheckUnknown(settings.Document{}, config, []string{"mp0", "unused0"}, nil)
 	var unknown *guests.UnknownDisksError
 	if !errors.As(err, &unknown) {
 		t.Fatalf("got %v, want an UnknownDisksError", err)
@@ -136,7 +138,7 @@ func TestUnknownVolumes(t *testing.T) {
 	allowed := destroyGroup.Object(map[string]attr.Value{
 		"unknown_disks": types.StringValue("destroy"), "unreferenced_disks": types.BoolValue(false), "purge": types.BoolValue(false),
 	})
-	if err := kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, values, nil); err != nil {
+	if err := kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, config, nil, nil); err != nil {
 		t.Error(err)
 	}
 }
