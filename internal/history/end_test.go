@@ -120,8 +120,8 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 					return o.configure(params{"protection": "0", slot: "none,media=cdrom"})
 				})
 			}
-			isLent := g.kind == "lxc" && isDisk(slot, g.config[slot]) && w.now.in(g, slot).VMID == namesake
-			if isLent && failedToStart(errors, g) { // A VM's disk has no file system to mount.
+			isLent := g.kind == "lxc" && isDisk(slot, g.config[slot]) && strings.Contains(volid, fmt.Sprintf("-%d-disk", namesake))
+			if isLent && failedToStart(errors, g) { // A VM's disk has no file system to mount, and may be on another node.
 				do(g, "take the lent disk from", func(o operator) error {
 					_ = o.call("PUT", "/cluster/ha/resources/ct:"+strconv.Itoa(g.vmid), params{"state": "disabled"}) // It may have no HA.
 					o.settle()
@@ -197,7 +197,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 // failedToStart reports whether the errors say that a container did not start, directly or through HA.
 func failedToStart(errors string, g *guest) bool {
 	vmid := strconv.Itoa(g.vmid)
-	return strings.Contains(errors, "startup for container '"+vmid) || strings.Contains(errors, "'ct:"+vmid+"' in error state")
+	return strings.Contains(errors, "startup for container '"+vmid) || strings.Contains(errors, "task vzstart of "+vmid) || strings.Contains(errors, "'ct:"+vmid+"' in error state")
 }
 
 // omitTakenVMIDs lets new guests get a free VMID if an operator's guest has the configured one.

@@ -116,7 +116,8 @@ func (r *run) checkService(s said, before *guest) {
 		r.fail("a "+kind+" is left stopped", "%s", s.address)
 	}
 	for _, change := range r.lab.NodeChanges()[r.before.nodeChanges:] {
-		if change.VMID == before.vmid && !s.mayMove() {
+		finishesCreation := get(s.Before, "devices") == nil && s.changes("provisioned") && change.To == text(s.After, "node")
+		if change.VMID == before.vmid && !s.mayMove() && !finishesCreation {
 			r.fail("a "+kind+" is migrated unannounced", "%s from %s to %s", s.address, change.From, change.To)
 		}
 	}

@@ -120,3 +120,11 @@ func TestRestoredUnfinishedGuestIsNamed(t *testing.T) {
 		{Between: []act{{Do: "restore", On: "proxmox_vm.a"}}},
 	}})
 }
+
+func TestUnfinishedCloneMovesToItsNodeWithoutARefresh(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`}, {Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`}, {Of: "proxmox_vm.a", Path: "linked_clone", Value: "true"}, {Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "linked_clone"}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{NoRefresh: true},
+	}})
+}

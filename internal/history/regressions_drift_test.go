@@ -143,3 +143,11 @@ func TestVolumeAddedAfterAMigrationIsShown(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm"}}, NoRefresh: true},
 	}})
 }
+
+func TestLentDiskIsOnAnotherNode(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "reboot", Value: `"auto"`}, {Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}},
+		{Before: []act{{Do: "lend a disk", On: "proxmox_container.c", Slot: "mp1"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-lvm"`}}},
+	}})
+}

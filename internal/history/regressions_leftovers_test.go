@@ -68,3 +68,10 @@ func TestOldDiskWhoseDeletionBeganIsNoWayBack(t *testing.T) {
 		}})
 	}
 }
+
+func TestFailedWriteOrphansNoCloudInitDrive(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}, {Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}, Troubles: []trouble{{Is: "a storage's lock times out"}, {Is: "deletions time out on the storage's lock"}}},
+	}})
+}

@@ -66,7 +66,13 @@ func WriteTraced(ctx context.Context, t *Traces, own *proxmox.Owned, update prox
 		return err
 	}
 	t.writesTo(storagesOf(update.Set)...)
-	return t.delete(ctx, own, deletedBy(own.Config(), update), nil, func() (codec.UPID, error) { return c.VMs.UpdateAsync(ctx, own, update) })
+	drives := deletedBy(own.Config(), update)
+	err := t.delete(ctx, own, drives, nil, func() (codec.UPID, error) { return c.VMs.UpdateAsync(ctx, own, update) })
+	var failed *apierrors.TaskError
+	if errors.As(err, &failed) { // PVE writes key by key, so the drive may be gone before another key fails.
+		t.expectGone(drives...)
+	}
+	return err
 }
 
 // needsStorage reports whether a change creates or deletes a volume.
