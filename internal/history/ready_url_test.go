@@ -78,7 +78,7 @@ func (r *run) membersWithURL() map[int]object {
 	for address, change := range r.plan.changes {
 		hasURL := get(change.Before, "rolling_update.ready_url") != nil && get(change.After, "rolling_update.ready_url") != nil
 		g := r.before.guestOf(change.Before)
-		if hasURL && g != nil && g.running && !r.plan.destroys(address) && !r.plan.said(address).leavesStopped() {
+		if hasURL && g != nil && g.running && !r.plan.destroys(address) && r.plan.said(address).isMeantToRun() {
 			all[g.vmid] = members(change.After, "rolling_update")
 		}
 	}

@@ -128,3 +128,10 @@ func TestUnfinishedCloneMovesToItsNodeWithoutARefresh(t *testing.T) {
 		{NoRefresh: true},
 	}})
 }
+
+func TestUnfinishedContainerIsNotReplicatedToItsOwnNode(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}},
+	}})
+}

@@ -151,3 +151,10 @@ func TestLentDiskIsOnAnotherNode(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-lvm"`}}},
 	}})
 }
+
+func TestGuestThatIsMeantToBeStoppedNeedsNoReadyURL(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}, {Of: "proxmox_container.c", Path: "node", Value: `"pve1"`}, {Of: "proxmox_container.c", Path: "rolling_update", Value: `{"group":"web","ready_url":"http://members.test/{name}"}`}}},
+		{Before: []act{{Do: "start", On: "proxmox_container.c"}}, Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}}},
+	}})
+}

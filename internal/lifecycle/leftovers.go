@@ -361,7 +361,8 @@ func referencesOf(config *guestconfig.Config) references {
 			}
 			disk, _ := codec.ParseDisk(value)
 			// A migration may have given the cloud-init drive a disk's name, and PVE then does not delete it.
-			isRenamed := allocatedName.MatchString(keyOf(volid).name) && guestconfig.SizeIn(value) <= cloudInitSize
+			size := guestconfig.SizeIn(value)
+			isRenamed := allocatedName.MatchString(keyOf(volid).name) && size > 0 && size <= cloudInitSize
 			isAllocated := !disk.IsCDROM() || disk.IsCloudInit() || isRenamed
 			if isAllocated && !codec.IsForeign(volid, config.VMID) {
 				refs.deleted = append(refs.deleted, volid)

@@ -165,7 +165,7 @@ func (c *Checker) checkReplication(ctx context.Context) {
 	targets := replicas(d.Config)
 	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: d.State.VMID(), Node: c.Node}, targets)
 	// The holder of an interrupted reinstall may have a reversed job: see [Apply.Release].
-	mayBeReversed := d.Unfinished() && !settings.IsNull(d.State.Values["reinstall"])
+	mayBeReversed := d.HasHolder || d.Unfinished() && (d.HasUnknown("template") || d.HasUnknown("reinstall"))
 	for _, target := range targets {
 		at := here.AtMapKey(target)
 		if prior[target] != nil || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {

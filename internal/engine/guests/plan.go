@@ -41,6 +41,8 @@ type Draft struct {
 	RunsReinstall bool
 	// ResumesReinstall is set if it destroys the old container of an unfinished reinstall.
 	ResumesReinstall bool
+	// HasHolder is set if an unfinished reinstall has left its temporary container.
+	HasHolder bool
 	// AddsDrive describes a drive outside the table that the update adds, which a running guest
 	// gets only at its next start. It is "" if there is none.
 	AddsDrive string

@@ -25,8 +25,6 @@ type containerDraft struct {
 	// source is the configuration of the container that a new one is cloned or restored from. It is
 	// nil if there is none, or it is unknown.
 	source *guestconfig.Config
-	// hasHolder is set if an unfinished reinstall has left its temporary container.
-	hasHolder bool
 }
 
 // ModifyPlan builds the plan, and checks everything that can be checked before the apply.

@@ -26,8 +26,8 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		return
 	}
 	holders, _ := ctreinstall.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
-	d.hasHolder = len(holders) > 0
-	if !d.hasHolder {
+	d.HasHolder = len(holders) > 0
+	if !d.HasHolder {
 		d.planReturn(ctx)
 	}
 	d.checkStillKept(holders)
@@ -76,7 +76,7 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 	}
 	marker, _ := config.Marker()
 	isNew := marker.Creating && marker.Progress == sourceDigest(d.Plan)
-	if !isNew && (d.Decided.ReplacesVolumes || d.hasHolder) {
+	if !isNew && (d.Decided.ReplacesVolumes || d.HasHolder) {
 		d.ResumesReinstall = true
 		d.Diags.AddAttributeWarning(settings.At("reinstall"), "An unfinished reinstall goes on",
 			fmt.Sprintf("Container %d is stopped, destroyed and created again under its VMID, with its kept volumes.", d.State.VMID()))
