@@ -75,3 +75,10 @@ func TestFailedWriteOrphansNoCloudInitDrive(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}, {Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`}}, Troubles: []trouble{{Is: "a storage's lock times out"}, {Is: "deletions time out on the storage's lock"}}},
 	}})
 }
+
+func TestLeftoverThatStaysLeavesNoUnknownValue(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"size_gib":2}`}}},
+		{Before: []act{{Do: "protect", On: "proxmox_vm.a"}}, Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":2}`}, {Of: "proxmox_vm.a", Path: "network.net1", Value: `{"bridge":"vmbr0"}`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock", After: 1}}},
+	}})
+}

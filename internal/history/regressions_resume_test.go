@@ -81,3 +81,13 @@ func TestFailedUpdateHasMigratedTheShownVolume(t *testing.T) {
 		{NoRefresh: true},
 	}})
 }
+
+func TestFailedUpdateThatAddedANICHasAValidState(t *testing.T) {
+	for _, next := range []edit{set("proxmox_vm.a", "description", "new"), set("proxmox_vm.a", "network", nil)} {
+		replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+			{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","power":"stopped","template":9000}`}}},
+			{Edits: []edit{set("proxmox_vm.a", "power", "running"), set("proxmox_vm.a", "cloud_init.user", "admin"), set("proxmox_vm.a", "network.net1.bridge", "vmbr0")}, Troubles: []trouble{{Is: taskFails}}},
+			{Edits: []edit{next}, NoRefresh: true},
+		}})
+	}
+}

@@ -40,6 +40,7 @@ func (a *Apply) saveAdditions(ctx context.Context, state settings.Document) {
 	isWritten := func(key string) bool { return a.Configured || slices.Contains(a.writtenSlots, key) }
 	maps.Copy(state.Values, table.Additions(state.Object(), actual, isWritten))
 	a.saveAddedDevices(state, values)
+	a.Kind.reportDeprecated(state, state.Values["network"])
 	if !a.Configured {
 		applied, known := settings.AppliedIn(state)
 		for at := range table.ConfiguredPaths(state) {
