@@ -158,3 +158,14 @@ func TestGuestThatIsMeantToBeStoppedNeedsNoReadyURL(t *testing.T) {
 		{Before: []act{{Do: "start", On: "proxmox_container.c"}}, Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}}},
 	}})
 }
+
+func TestUndoneReinstallComparesItsSlots(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c"}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp1"]`}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v3"`}}, Troubles: []trouble{{Is: "a task fails", After: 1}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Between: []act{{Do: "detach", On: "proxmox_container.c", Slot: "mp1"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}, Between: []act{{Do: "attach unused", On: "proxmox_container.c", Slot: "unused0", To: "mp0"}}},
+	}})
+}

@@ -93,7 +93,7 @@ func (a *Apply) asPlanned(work func(context.Context) error) func(context.Context
 func (a *Apply) compareWithPlan(ctx context.Context) error {
 	needed := a.neededPower()
 	// The devices of a guest that is being created or recreated still change by themselves.
-	wasConfigured := len(a.Applied) > 0 && settings.IsNull(a.Plan.Values["reinstall"])
+	wasConfigured := len(a.Applied) > 0 && !a.Decided.ReplacesVolumes
 	isSettled := a.State.Provisioned() || wasConfigured
 	if !isSettled {
 		return nil // That includes a new guest, which has no state to compare.
