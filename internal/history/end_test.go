@@ -164,6 +164,12 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			followed = true
 			w.config = w.config.edited([]edit{set(address, "disks.scsi3", object{})})
 		}
+		if strings.Contains(errors, "reassign the disk to a new, stopped VM") && w.config[address] == nil {
+			do(g, "take scsi3 from", func(o operator) error { return o.deleteDisk("scsi3") })
+		}
+		if strings.Contains(errors, "is still being removed") {
+			do(g, "wait for", func(operator) error { return nil })
+		}
 		if strings.Contains(errors, "remove the guest from HA") && strings.Contains(errors, "HA manager manages it") {
 			sid := map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)
 			do(g, "take out of HA", func(o operator) error { return o.call("DELETE", "/cluster/ha/resources/"+sid, nil) })

@@ -169,3 +169,10 @@ func TestUndoneReinstallComparesItsSlots(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}, Between: []act{{Do: "attach unused", On: "proxmox_container.c", Slot: "unused0", To: "mp0"}}},
 	}})
 }
+
+func TestMovedVolumeBlocksADestroyUntilItIsTakenAway(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`}, {Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"local-dir"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a"}}, Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi3", To: "local-zfs"}}},
+	}})
+}

@@ -84,3 +84,11 @@ func TestVolumeOfASnapshotGoesWithIt(t *testing.T) {
 		{Before: []act{{Do: "delete unused", On: "proxmox_container.c", Slot: "unused0"}}},
 	}})
 }
+
+func TestKilledDestroyHasBegunToRemoveTheReplicationJob(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Pool: "terraform", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}, {Of: "proxmox_container.c", Path: "vmid", Value: "20100"}, {Of: "proxmox_container.c", Path: "tags", Value: `["one"]`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}}, Troubles: []trouble{{Is: "killed after a call"}}},
+		{Troubles: []trouble{{Is: "reads fail", After: 2}}},
+		{Troubles: []trouble{{Is: "killed after a call"}}},
+	}})
+}

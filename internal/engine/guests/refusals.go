@@ -193,7 +193,12 @@ func unmanagedServices(ctx context.Context, client *proxmox.Client, guest tfbase
 	own := slices.Collect(maps.Values(proxmox.ReplicationsTo(jobs, guest.Guest, guest.Replicas)))
 	for _, job := range jobs {
 		isOwn := slices.ContainsFunc(own, func(each proxmox.ReplicationJob) bool { return each.ID == job.ID })
-		if int(job.Guest) == guest.VMID && !isOwn {
+		switch {
+		case int(job.Guest) != guest.VMID || isOwn:
+		case job.Removing != "":
+			return refusal{"its replication job is still being removed", fmt.Sprintf("Nothing was stopped or destroyed. Proxmox VE removes job %s "+
+				"at its next run, usually within a minute. Then destroy again. If the job stays, check its log in Proxmox VE.", job.ID)}, true
+		default:
 			reasons = append(reasons, fmt.Sprintf("It is replicated (job %s).", job.ID))
 		}
 	}
