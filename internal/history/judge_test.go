@@ -219,7 +219,8 @@ func (r *run) checkGuests() {
 		was := r.before.guests[g.vmid]
 		isNew := was == nil || was.uid() != g.uid()                                                        // A replacement may have the same VMID.
 		isTemporary := strings.HasPrefix(g.name(), "keeps-") || strings.HasPrefix(g.name(), "reinstalls-") // Its guest is in the state.
-		if r.network.interrupted[g.vmid] && isNew && !isTemporary {
+		isNamed := r.plan.output().Errors().Contains("created the VM " + g.name() + " despite this error")
+		if isNew && (isNamed || r.network.interrupted[g.vmid] && !isTemporary) {
 			r.forgotten[g.uid()] = true
 		}
 	}

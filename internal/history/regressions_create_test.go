@@ -135,3 +135,10 @@ func TestUnfinishedContainerIsNotReplicatedToItsOwnNode(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}},
 	}})
 }
+
+func TestFailedCreationOfAVolumeNamesItsHolder(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"shared-nfs"}`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Edits: []edit{{Of: "proxmox_volume.a"}}},
+	}})
+}

@@ -91,3 +91,11 @@ func TestFailedUpdateThatAddedANICHasAValidState(t *testing.T) {
 		}})
 	}
 }
+
+func TestSwappedDiskCannotShrink(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "rolling_update", Value: `{"group":"web","ready_command":["true"]}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":1}`}, {Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}}, SilentAgent: true},
+		{Between: []act{{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused1", To: "scsi1"}}},
+	}})
+}

@@ -61,7 +61,7 @@ type world struct {
 type memory struct {
 	// unmanaged has the configurations of the unmanaged guests.
 	unmanaged map[int]map[string]string
-	// forgotten has the uids of the guests whose creation was killed, so that no state has them.
+	// forgotten has the uids of the guests whose creation was killed, or whose error named them. No state has them.
 	forgotten map[string]bool
 	// given has the disks whose deletion a plan showed, and an apply may not have finished.
 	given map[int]approval

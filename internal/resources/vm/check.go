@@ -54,6 +54,9 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 		d.Diags.AddAttributeError(at, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", "The VM has "+slot+"="+actual.Text()+". A disk needs another slot.")
 		return
 	case d.replacesDisk(slot):
+		if isNew := !d.reinstalls.replacesDisks(d.Plan); isNew && exists && actual.Size != nil { // An earlier run has swapped it in.
+			d.checkGrowth(at, slot, disk["size_gib"], *actual.Size, "is")
+		}
 	case !exists:
 		d.checkNewDisk(at, slot, disk)
 		return

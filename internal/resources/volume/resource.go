@@ -46,7 +46,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	if err != nil {
 		explain.AddError(diags, "create "+plan.String(), err,
-			fmt.Sprintf("If Proxmox VE created the VM volume-%s despite this error, the next apply takes it over.", plan.Name.ValueString()))
+			fmt.Sprintf("If Proxmox VE created the VM volume-%s despite this error, the next apply takes it over. "+
+				"If you remove this resource instead, turn off that VM's protection and delete it in Proxmox VE.", plan.Name.ValueString()))
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
