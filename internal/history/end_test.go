@@ -133,8 +133,10 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 	for _, v := range w.now.orphans() {
 		// The task's error has a path or a name, and not the volume's ID.
 		isInTheWay := strings.Contains(errors, "pvesm free") && strings.Contains(errors, volumeName.FindString(v.ID))
-		if limit := w.excusable[placeOf(v)]; isInTheWay && limit != "" {
-			w.counts[limit]++
+		if limit := w.excusable[placeOf(v)]; isInTheWay && (limit != "" || w.accounted[placeOf(v)]) {
+			if limit != "" {
+				w.counts[limit]++
+			}
 			do(&guest{vmid: v.VMID}, "free "+v.ID+" of", func(o operator) error {
 				return o.call("DELETE", "/nodes/"+cmp.Or(v.Node, w.lab.Nodes()[0])+"/storage/"+storageOf(v)+"/content/"+v.ID, nil)
 			})

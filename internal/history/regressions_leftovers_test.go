@@ -82,3 +82,11 @@ func TestLeftoverThatStaysLeavesNoUnknownValue(t *testing.T) {
 		{Before: []act{{Do: "protect", On: "proxmox_vm.a"}}, Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":2}`}, {Of: "proxmox_vm.a", Path: "network.net1", Value: `{"bridge":"vmbr0"}`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock", After: 1}}},
 	}})
 }
+
+func TestNamedOrphanIsInTheWayOfAReplacement(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "vmid", Value: "20100"}}},
+		{Replace: "proxmox_vm.a", Troubles: []trouble{{Is: "killed after a call", After: 2}, {Is: "deletions time out on the storage's lock"}}},
+		{OtherToken: true},
+	}})
+}
