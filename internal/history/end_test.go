@@ -172,9 +172,12 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if strings.Contains(errors, "is still being removed") {
 			do(g, "wait for", func(operator) error { return nil })
 		}
+		service := "/cluster/ha/resources/" + map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)
 		if strings.Contains(errors, "remove the guest from HA") && strings.Contains(errors, "HA manager manages it") {
-			sid := map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)
-			do(g, "take out of HA", func(o operator) error { return o.call("DELETE", "/cluster/ha/resources/"+sid, nil) })
+			do(g, "take out of HA", func(o operator) error { return o.call("DELETE", service, nil) })
+		}
+		if strings.Contains(errors, "in error state, must be disabled") {
+			do(g, "clear the HA error of", func(o operator) error { return o.call("PUT", service, params{"state": "disabled"}) })
 		}
 		if strings.Contains(errors, "protect") && g.config["protection"] == "1" && isGuest(address) {
 			do(g, "unprotect", func(o operator) error { return o.configure(params{"protection": "0"}) })

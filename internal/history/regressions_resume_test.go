@@ -99,3 +99,10 @@ func TestSwappedDiskCannotShrink(t *testing.T) {
 		{Between: []act{{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused1", To: "scsi1"}}},
 	}})
 }
+
+func TestFailedStopNamesHAsErrorState(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "ha", Value: "{}"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}, Troubles: []trouble{{Is: "a task fails"}}},
+	}})
+}
