@@ -176,3 +176,10 @@ func TestMovedVolumeBlocksADestroyUntilItIsTakenAway(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a"}}, Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi3", To: "local-zfs"}}},
 	}})
 }
+
+func TestTaintedVMKeepsADiskAddedAfterThePlan(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "tags", Value: `["one"]`}, {Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"ceph"}`}}, Troubles: []trouble{{Is: "reads fail", After: 3}}},
+		{Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}},
+	}})
+}

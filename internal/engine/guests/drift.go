@@ -252,7 +252,8 @@ func (a *Apply) CheckDeletions(config *guestconfig.Config) error {
 // prior state, and so the plan, did not have.
 func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) error {
 	prior := devicesIn(state)
-	if prior == nil || !state.Provisioned() {
+	applied, _ := settings.AppliedIn(state)
+	if isBeingCreated := !state.Provisioned() && len(applied) == 0; prior == nil || isBeingCreated {
 		return nil
 	}
 	sizes := map[string]codec.Size{}
