@@ -153,3 +153,12 @@ func TestAccessAPIOfOlderVersions(t *testing.T) {
 		t.Errorf("the token is %v, want its comment unchanged: PVE cannot clear it", token)
 	}
 }
+
+// Errors such as noAuthentication are shared by all labs of a process, which have no common lock.
+func TestResponseLeavesItsErrorUnchanged(t *testing.T) {
+	t.Parallel()
+	err := &apiError{status: http.StatusUnauthorized, text: "authentication failure"}
+	if resp := failure(err); resp.delay != authDelay || err.delay != 0 {
+		t.Errorf("the response has a delay of %v, and the error of %v", resp.delay, err.delay)
+	}
+}

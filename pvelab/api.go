@@ -380,13 +380,11 @@ func failure(err error) *response {
 	if len(ae.params) > 0 {
 		body["errors"] = ae.params
 	}
+	resp := &response{status: ae.status, reason: ae.text, contentType: jsonType, body: encode(body), delay: ae.delay}
 	if ae.status == http.StatusUnauthorized {
-		ae.delay = authDelay
+		resp.delay = authDelay
 	}
-	return &response{
-		status: ae.status, reason: ae.text, contentType: jsonType,
-		body: encode(body), delay: ae.delay,
-	}
+	return resp
 }
 
 func encode(body any) []byte {

@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"fmt"
+	"slices"
 
 	"terraform-provider-proxmox/scripts"
 )
@@ -21,7 +22,7 @@ func (l *Lab) addFixtures() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.addDefaultStorages()
-	l.appliances = defaultAppliances
+	l.appliances = slices.Clone(defaultAppliances)
 	for _, n := range l.nodes {
 		n.addBridge("vmbr1")
 	}
