@@ -260,6 +260,9 @@ func (w *world) observe() {
 	w.note("  lab: %s; unreferenced: %v", strings.Join(lines, "; "), w.now.orphans())
 }
 
+// outlivedSnapshot is the limit that templates/resources/snapshot.details.md lists.
+const outlivedSnapshot = "excuses: a snapshot's name was reused after its VM was deleted or restored manually"
+
 // rollBack invokes proxmox_rollback, which may take the snapshot's volumes back to the snapshot's
 // contents, and change no others.
 func (w *world) rollBack(s step) {
@@ -281,6 +284,11 @@ func (w *world) rollBack(s step) {
 		w.counts["rollbacks"]++
 	}
 	for _, v := range w.lab.LostSince(saved) {
+		reached := find(w.now.volumes, v.Node, v.ID).Contents
+		if v.VMID != g.vmid && slices.ContainsFunc(w.outlived[name], func(old pvelab.Volume) bool { return old.Contents == reached }) {
+			w.counts[outlivedSnapshot]++
+			continue
+		}
 		w.fail("a rollback does not reach the snapshot's contents", "%s", v.ID)
 	}
 	for _, v := range w.lab.LostSince(before.volumes) {

@@ -213,7 +213,22 @@ func (o operator) delete() error {
 		_ = o.do("POST", "/status/stop", nil) // The deletion reports a guest that still runs.
 		o.settle()
 	}
-	return o.do("DELETE", "", params{"purge": "1"})
+	if err := o.do("DELETE", "", params{"purge": "1"}); err != nil {
+		return err
+	}
+	for name := range o.guest.snapshots {
+		if o.Do == "restore" || !o.managesSnapshot(name) {
+			o.outlived[name] = append(o.outlived[name], o.snapshots[keyOf(o.guest, name)]...)
+		}
+	}
+	return nil
+}
+
+func (o operator) managesSnapshot(name string) bool {
+	return slices.ContainsFunc(keys(o.state), func(address string) bool {
+		values := o.state.values(address)
+		return typeOf(address) == "proxmox_snapshot" && text(values, "name") == name && number(values, "vmid") == o.guest.vmid
+	})
 }
 
 // takeVMID replaces the guest with an unmanaged VM of the same name.

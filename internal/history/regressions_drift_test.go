@@ -183,3 +183,12 @@ func TestTaintedVMKeepsADiskAddedAfterThePlan(t *testing.T) {
 		{Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}},
 	}})
 }
+
+func TestSnapshotOutlivesManuallyDeletedVM(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`}, {Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`}, {Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"shared-nfs"}`}}},
+		{Before: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}, {Do: "delete", On: "proxmox_vm.a"}}},
+		{Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}},
+		{RollBack: "proxmox_vm.a"},
+	}})
+}
