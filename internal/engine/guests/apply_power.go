@@ -17,18 +17,27 @@ import (
 
 // Start sets a new guest's initial power state, then configures HA and replication.
 func (a *Apply) Start(ctx context.Context) error {
+	if err := a.startWithServices(ctx); err != nil {
+		return err
+	}
+	if mayReboot := a.Unprovisioned && a.Decided.Restarts; !mayReboot && len(a.remainingSizes()) == 0 {
+		return nil
+	}
+	a.completion = nil // An earlier run has started the guest, and a reboot outdates what was read.
+	if _, err := a.rebootIfPending(ctx); err != nil {
+		return err
+	}
+	return a.growRemaining(ctx)
+}
+
+func (a *Apply) startWithServices(ctx context.Context) error {
 	if err := a.start(ctx); err != nil {
 		return err
 	}
 	if err := a.applyServices(ctx); err != nil {
 		return err
 	}
-	if err := a.returnToNode(ctx); err != nil || !a.Unprovisioned || !a.Decided.Restarts {
-		return err
-	}
-	a.completion = nil // An earlier run has started the guest, and a reboot outdates what was read.
-	_, err := a.rebootIfPending(ctx)
-	return err
+	return a.returnToNode(ctx)
 }
 
 // start sets a new guest's initial power state. A newly created guest is stopped; one left by an
@@ -46,6 +55,11 @@ func (a *Apply) start(ctx context.Context) error {
 	if want != lifecycle.PowerRunning {
 		return a.Power(ctx, want)
 	}
+	return a.boot(ctx)
+}
+
+// boot starts a guest that is marked as unfinished.
+func (a *Apply) boot(ctx context.Context) error {
 	completion, err := lifecycle.StartNew(ctx, a.Client, a.Guest, nil, a.PowerOptions(ctx))
 	if err != nil {
 		return fmt.Errorf("start it: %w", err)
@@ -68,6 +82,10 @@ func (a *Apply) RunsAfterReinstall() bool {
 // fails. The guest is marked as unfinished in the meantime, so that the next run starts it if this
 // one is killed.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
+	return a.whileStopped(ctx, change, a.startWithServices)
+}
+
+func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Context) error) error {
 	if err := a.TakeTurn(ctx); err != nil {
 		return err
 	}
@@ -80,7 +98,7 @@ func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) 
 	if err = a.Power(ctx, lifecycle.PowerStopped); err == nil {
 		err = change(ctx)
 	}
-	if again := a.Start(ctx); again != nil {
+	if again := start(ctx); again != nil {
 		return errors.Join(err, again)
 	}
 	return errors.Join(err, a.Complete(ctx))
@@ -96,12 +114,15 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	if stops(a.Plan, a.State) {
 		return a.powerWith(ctx, a.TakePermission(), lifecycle.PowerStopped)
 	}
+	if a.State.Status() == PowerStopped {
+		return a.attachIncoming(ctx)
+	}
 	return nil
 }
 
 // BringUp applies any planned power state other than stopped to an updated guest, then configures
 // HA and replication. If changes are pending, it reboots the guest if the plan allows that, and
-// otherwise warns about them.
+// otherwise warns about them. Volumes that were pending get their sizes.
 func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	if want := a.Plan.Power(); changesPower(a.Plan, a.State) && want != PowerStopped {
 		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
@@ -114,7 +135,10 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	if err := a.returnToNode(ctx); err != nil {
 		return false, err
 	}
-	return a.rebootIfPending(ctx)
+	if restarted, err = a.rebootIfPending(ctx); err != nil {
+		return restarted, err
+	}
+	return restarted, a.growRemaining(ctx)
 }
 
 func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error) {
@@ -131,7 +155,7 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 	if err := a.takeTurnToReboot(ctx); err != nil {
 		return false, err
 	}
-	if err := lifecycle.Restart(ctx, a.Client, a.Guest, a.PowerOptions(ctx)); err != nil {
+	if err := a.restart(ctx); err != nil {
 		return false, err
 	}
 	a.Started, a.cloudInit = true, pendingCloudInit{}
@@ -139,6 +163,20 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 		return true, err
 	}
 	return true, stillPending(waiting, a.Latest)
+}
+
+// restart reboots the guest. Incoming volumes grow while it is down, so that it boots with their full size,
+// unless its marker has to keep the record of an unfinished create or reinstall.
+func (a *Apply) restart(ctx context.Context) error {
+	if len(a.remainingSizes()) == 0 || !a.State.Provisioned() || a.Decided.RunsReinstall {
+		return lifecycle.Restart(ctx, a.Client, a.Guest, a.PowerOptions(ctx))
+	}
+	err := a.whileStopped(ctx, a.growRemaining, a.boot)
+	a.found = nil // The guest has no addresses yet.
+	if unwritten := new(lastWriteError); errors.As(err, &unwritten) {
+		return errors.New(err.Error()) // No mere warning, because the plan has provisioned = true.
+	}
+	return err
 }
 
 // stillPending returns an error if a reboot has left changes pending. PVE only logs those that fail.

@@ -10,12 +10,13 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Grow grows volumes to their configured sizes, in order of their slots, and checks the result.
-// A size that is null and a volume that does not exist yet are skipped.
+// A size that is null and a volume that is not in its slot yet are skipped: see [Apply.growRemaining].
 func (a *Apply) Grow(ctx context.Context, config *guestconfig.Config, sizes map[string]attr.Value) error {
 	a.Grown = map[string]codec.Size{}
 	slots, err := tooSmall(config, sizes)
@@ -51,6 +52,78 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string
 		}
 	}
 	return slots, nil
+}
+
+// mustGrow reports whether a volume is known to be smaller than configured. A size of 0 is not known.
+func mustGrow(actual codec.Size, configured attr.Value) bool {
+	size := settings.BytesOf(configured)
+	return settings.IsKnown(configured) && actual != 0 && actual < size && !actual.Satisfies(size) && !actual.MayCover(size)
+}
+
+// plannedChange returns the configured value of a device's attribute if the plan changes it, and otherwise nil.
+func (a *Apply) plannedChange(slot, name string) attr.Value {
+	value := settings.Fields(a.Kind.deviceIn(a.Managed, slot))[name]
+	if !settings.IsKnown(value) || a.changesOnly() && settings.IsSame(value, settings.Fields(a.Kind.deviceIn(a.State, slot))[name]) {
+		return nil
+	}
+	return value
+}
+
+// remainingSizes returns the planned sizes that volumes still lack in the latest configuration, by slot.
+func (a *Apply) remainingSizes() map[string]attr.Value {
+	sizes := map[string]attr.Value{}
+	for _, slot := range a.Decided.Touches {
+		size := a.plannedChange(slot, "size_gib")
+		if a.Latest != nil && a.Grown[slot] == 0 && mustGrow(guestconfig.SizeIn(a.Latest.Wanted(slot)), size) {
+			sizes[slot] = size
+		}
+	}
+	return sizes
+}
+
+// growRemaining grows the volumes that have entered their slots during the update, and fails for one
+// that is still incoming.
+func (a *Apply) growRemaining(ctx context.Context) error {
+	sizes := a.remainingSizes()
+	if len(sizes) == 0 {
+		return nil
+	}
+	if err := a.read(ctx); err != nil {
+		return err
+	}
+	err := a.Grow(ctx, a.Latest, sizes)
+	a.permission, a.completion = nil, nil
+	if err != nil {
+		return err
+	}
+	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
+		if isIncoming(a.Latest, slot) {
+			return fmt.Errorf("grow %s: its volume is pending until a reboot, and stays at %v GiB. %s",
+				slot, settings.InGiB(guestconfig.SizeIn(a.Latest.Wanted(slot))), incomingRemedy)
+		}
+	}
+	return a.read(ctx)
+}
+
+// attachIncoming puts the incoming volumes of a stopped guest into their slots, if the plan grows or moves
+// one. A VM that has shut itself down keeps its pending changes until the next write.
+func (a *Apply) attachIncoming(ctx context.Context) error {
+	for _, slot := range a.State.RebootRequired() {
+		changes := func(name string) bool { return a.plannedChange(slot, name) != nil }
+		if !slices.ContainsFunc([]string{"size_gib", "storage", "format"}, changes) {
+			continue
+		}
+		err := a.Configure(ctx, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
+			if isIncoming(config, slot) {
+				update.Set = map[string]string{slot: config.Wanted(slot)}
+			}
+			return update, nil
+		})
+		if err != nil {
+			return fmt.Errorf("apply the pending change of %s: %w", slot, err)
+		}
+	}
+	return nil
 }
 
 // checkSize compares the size after a resize with the one requested.

@@ -72,7 +72,7 @@ func (c *Checker) CheckValues(ctx context.Context) {
 	c.checkRoot()
 	c.rejectSnapshottedRemovals(ctx)
 	c.rejectSnapshottedOutgoing(ctx)
-	c.draft.rejectChangeOfIncoming()
+	c.rejectChangeOfIncoming(ctx)
 	c.checkSince(ctx)
 }
 

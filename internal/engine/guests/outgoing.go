@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -68,12 +69,14 @@ func (d *Draft) PlanOutgoingDeletions(when string) {
 func (d *Draft) warnRefilledSlots() {
 	const kept = "%s keeps %s (%s) as an unused disk, whatever its on_removal was. To finish the removal instead, "
 	detail := kept + "reboot the guest before you apply."
+	const revert = "To get that volume back instead of a new one, revert the pending change in Proxmox VE."
 	switch {
+	case d.Kind.Kind == guestconfig.KindContainer: // Its pending removals never delete.
+		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " + revert
 	case d.State.Status() == PowerStopped: // A deletion that failed stays pending.
 		detail = kept + "start the guest once before you apply."
-	case !d.KeepsRunning() || d.RunsReinstall || d.Decided.StopsToMove:
-		detail = `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". ` +
-			"To get that volume back instead of a new one, revert the pending change in Proxmox VE."
+	case !d.KeepsRunning() || d.RunsReinstall:
+		detail = `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". ` + revert
 	}
 	outgoing := d.outgoing()
 	for _, slot := range slices.Sorted(maps.Keys(outgoing)) {
@@ -84,22 +87,55 @@ func (d *Draft) warnRefilledSlots() {
 	}
 }
 
-// rejectChangeOfIncoming rejects the growth or move of a volume that enters its slot only at the next
-// start. PVE would grow or move the outgoing one.
-func (d *Draft) rejectChangeOfIncoming() {
-	if !d.KeepsRunning() || !d.updatesInPlace() {
+// isIncoming reports whether a volume enters a slot only by a pending change. PVE can neither grow nor move it.
+func isIncoming(config *guestconfig.Config, slot string) bool {
+	return config.Wanted(slot) != "" && codec.VolumeIn(config.Wanted(slot)) != codec.VolumeIn(config.Get(slot))
+}
+
+// incomingRemedy is how to get an incoming volume grown.
+const incomingRemedy = `Set reboot = "auto" or power = "stopped" for this apply, or keep the volume's size until the guest has been rebooted`
+
+// rejectChangeOfIncoming rejects the conversion of an incoming volume, and its growth unless the update may
+// restart the guest. Each kind of guest checks its moves to another storage.
+func (c *Checker) rejectChangeOfIncoming(ctx context.Context) {
+	d := c.draft
+	if !d.KeepsRunning() || !d.updatesInPlace() || d.Decided.ReplacesVolumes || d.Decided.StopsToMove {
 		return
 	}
-	for _, slot := range slices.Sorted(maps.Keys(d.outgoing())) {
-		planned, prior := settings.Fields(d.Kind.deviceIn(d.Plan, slot)), settings.Fields(d.Kind.deviceIn(d.State, slot))
-		changes := func(name string) bool {
-			return settings.IsKnown(planned[name]) && !settings.IsSame(planned[name], prior[name])
+	for _, slot := range d.touchedSlots() {
+		planned, volume := settings.Fields(d.Kind.deviceIn(d.Plan, slot)), codec.Disk{Volume: codec.VolumeIn(d.Device(slot))}
+		size, format := guestconfig.SizeIn(d.Device(slot)), settings.TextOf(planned["format"])
+		if image := settings.TextOf(planned["import_from"]); image != "" && d.Device(slot) == "" {
+			found, _, _ := c.Client.View.Importable(ctx, cmp.Or(c.Node, d.State.Node()), image) // The apply reports what is not known here.
+			size = codec.Size(found.Size)
 		}
-		if d.Device(slot) != "" && (changes("size_gib") || changes("storage")) {
-			d.Diags.AddError(fmt.Sprintf("Cannot resize or move %s of %s: it has a pending volume change", slot, d.Kind.Describe(d.State)),
-				"Reboot the guest first, or revert the pending change in Proxmox VE.")
+		which := fmt.Sprintf("%s of %s: its volume is pending until a reboot", slot, d.Kind.Describe(d.State))
+		switch converts := format != "" && volume.Storage() != "" && format != volume.VolumeFormat(); {
+		case converts && c.willBeIncoming(ctx, slot):
+			d.Diags.AddError("Cannot convert "+which, `Reboot the guest first, or set power = "stopped" for this apply.`)
+		case !d.Decided.Restarts && mustGrow(size, planned["size_gib"]) && c.willBeIncoming(ctx, slot):
+			d.Diags.AddError("Cannot resize "+which,
+				fmt.Sprintf("Proxmox VE cannot grow a volume that is not hotplugged, so it would stay at %v GiB. %s.", settings.InGiB(size), incomingRemedy))
 		}
 	}
+}
+
+// willBeIncoming reports whether the volume in a slot is incoming, or is a new disk that PVE does not hotplug.
+func (c *Checker) willBeIncoming(ctx context.Context, slot string) bool {
+	d := c.draft
+	isNew := d.Device(slot) == ""
+	if !isNew && !slices.Contains(d.State.RebootRequired(), slot) {
+		return false
+	}
+	config, err := c.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
+	if err != nil {
+		return false // The apply reports a guest that cannot be read.
+	}
+	if !isNew {
+		return codec.VolumeIn(config.Get(slot)) != codec.VolumeIn(d.Device(slot))
+	}
+	hotplug := settings.ItemsOf(settings.Fields(d.Kind.AllSettings(config.Current))["hotplug"])
+	return strings.HasPrefix(slot, "ide") || strings.HasPrefix(slot, "sata") || settings.WaitsWithout(hotplug)(settings.HotplugDisk)
 }
 
 // rejectSnapshottedOutgoing rejects a reboot for a pending deletion that a snapshot blocks. PVE would
