@@ -29,7 +29,7 @@ func (c *Checker) CheckReplicatedVolumes(ctx context.Context, source *guestconfi
 	}
 }
 
-// checkReplicationOfExisting checks the volumes that enter replication or move, and for a new job all.
+// checkReplicationOfExisting checks the volumes that enter replication, move or are unused, and for a new job all.
 func (c *Checker) checkReplicationOfExisting(ctx context.Context, slots []string, storageOfNew func(slot string) string) {
 	d, devices := c.draft, map[string]string{}
 	prior := settings.Entries(d.State.Values[guestschema.Replication.Name])
@@ -41,8 +41,10 @@ func (c *Checker) checkReplicationOfExisting(ctx context.Context, slots []string
 		}
 	}
 	current := func(slot string) string { return codec.Disk{Volume: d.ownVolume(slot)}.Storage() }
+	removals := d.removals()
 	for slot, device := range devicesIn(d.State) {
-		if d.ownVolume(slot) == "" || d.recreates() || slices.Contains(d.Decided.DeletedSlots, slot) {
+		isRemoved := slices.ContainsFunc(removals, func(r removal) bool { return r.slot == slot })
+		if d.ownVolume(slot) == "" || d.recreates() || isRemoved || isDetached(slot) {
 			continue
 		}
 		storage, _ := d.replicatedOn(slot, device, current(slot))
@@ -50,13 +52,160 @@ func (c *Checker) checkReplicationOfExisting(ctx context.Context, slots []string
 			devices[slot] = device
 		}
 	}
-	if !addsJob && (len(devices) == 0 || !c.staysReplicated(ctx)) {
+	attached, isKnown := d.attachedByID()
+	for slot, volid := range attached {
+		if d.Device(slot) == "" && d.Kind.isOwnVolume(d.State.VMID(), slot, volid) {
+			devices[slot] = ""
+		}
+	}
+	unused := slices.DeleteFunc(c.unusedVolumes(ctx, addsJob), func(v unusedVolume) bool {
+		return !isKnown || slices.Contains(slices.Collect(maps.Values(attached)), v.volid)
+	})
+	if !addsJob && (len(devices)+len(unused) == 0 || !c.staysReplicated(ctx)) {
 		return
 	}
-	storageOf := func(slot string) string { return cmp.Or(current(slot), storageOfNew(slot)) }
-	if !c.checkReplicatedDevices(ctx, devices, storageOf) && addsJob && !d.recreates() && d.Config.IsFullyKnown() {
+	storageOf := func(slot string) string {
+		return cmp.Or(current(slot), codec.Disk{Volume: attached[slot]}.Storage(), storageOfNew(slot))
+	}
+	hasAttached, hasUnused := c.checkReplicatedDevices(ctx, devices, storageOf), c.checkReplicatedUnused(ctx, unused)
+	if !hasAttached && !hasUnused && addsJob && !d.recreates() && d.Config.IsFullyKnown() {
 		d.rejectEmptyReplication()
 	}
+}
+
+// attachedByID returns, by slot, the existing volumes that the configuration names, and whether it knows all.
+func (d *Draft) attachedByID() (volids map[string]string, isKnown bool) {
+	volids, isKnown = map[string]string{}, true
+	for _, g := range d.Kind.Table.Groups {
+		if g.Volume == nil || g.Slots == nil {
+			continue
+		}
+		isKnown = isKnown && !hasUnknownEntry(d.Config.Values[g.Name])
+		for slot, device := range d.Elements(g.Name) {
+			volume := device["volume"]
+			if settings.IsNull(volume) && d.Device(slot) == "" {
+				volume = device["attach"]
+			}
+			isKnown = isKnown && !settings.IsUnknown(volume)
+			if settings.IsKnown(volume) {
+				volids[slot] = settings.TextOf(volume)
+			}
+		}
+	}
+	return volids, isKnown
+}
+
+// unusedVolume is a volume that a job finds unused. It has no options then, so it cannot be excluded.
+type unusedVolume struct {
+	slot, volid, remedy string
+	// predatesPlan is set if the plan brings about neither the unused volume nor the job.
+	predatesPlan bool
+}
+
+// unusedVolumes returns the volumes that stay unused after the update, or are when it creates a job.
+func (c *Checker) unusedVolumes(ctx context.Context, addsJob bool) (unused []unusedVolume) {
+	d := c.draft
+	if d.recreates() || d.ResumesReinstall { // They are destroyed with the container.
+		return nil
+	}
+	removals := d.removals()
+	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
+		v := unusedVolume{slot: slot, volid: d.ownVolume(slot)}
+		i := slices.IndexFunc(removals, func(r removal) bool { return r.slot == slot && !r.undecided })
+		switch {
+		case v.volid == "", slices.Contains(d.Decided.DeletedSlots, slot):
+		case addsJob && d.isOldDisk(slot):
+			v.remedy = "Finish the reinstall, which deletes it last, and add the replication in a later apply."
+		case d.Decided.Deletes.Has(v.volid):
+		case isDetached(slot) && !d.Decided.RestoresOldDisks:
+			v.remedy, v.predatesPlan = "Delete it in Proxmox VE, or attach it with replicate = false.", !addsJob
+		case i < 0, d.isAlsoElsewhere(slot):
+		case !removals[i].destroys:
+			v.remedy = `Before you remove it, apply on_removal = "destroy" for it, or move it to a ZFS or shared storage to keep its data.`
+		case !d.HasUnknown("power"):
+			v.remedy = `A running container only detaches a mount point. To delete it, set power = "stopped" in the same apply.`
+		}
+		if v.remedy != "" {
+			unused = append(unused, v)
+		}
+	}
+	return append(unused, c.unusedAfterReboot(ctx, addsJob)...)
+}
+
+// isOldDisk reports whether a VM's reinstall is certain to have the volume in a slot as unused until its end.
+func (d *Draft) isOldDisk(slot string) bool {
+	volid := d.ownVolume(slot)
+	return d.RunsReinstall && !slices.Contains(d.Known, volid) && slices.ContainsFunc(d.Decided.Deletes, func(each proxmox.Deletion) bool {
+		return each.Volume == volid && (isDetached(slot) || each.When == "")
+	})
+}
+
+// unusedAfterReboot returns the outgoing volumes that their pending change neither deletes nor attaches again.
+func (c *Checker) unusedAfterReboot(ctx context.Context, addsJob bool) (unused []unusedVolume) {
+	d := c.draft
+	outgoing := d.outgoing()
+	if len(outgoing) == 0 || !c.staysReplicated(ctx) {
+		return nil
+	}
+	config, err := c.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
+	if err != nil {
+		return nil // The apply reports a guest that cannot be read.
+	}
+	detached := d.Kind.detachedByAStop(config)
+	stopsFirst := d.State.Status() != PowerStopped && (!d.KeepsRunning() || d.RunsReinstall || d.Decided.StopsToMove)
+	for _, slot := range slices.Sorted(maps.Keys(outgoing)) {
+		isRefilled := d.Device(slot) == "" && settings.IsKnown(d.Kind.deviceIn(d.Plan, slot))
+		forgetsDeletion := isRefilled && !stopsFirst && slices.Contains(config.PendingDestroy, slot)
+		if (forgetsDeletion || slices.Contains(detached, slot)) && !d.Decided.Deletes.Has(outgoing[slot]) {
+			unused = append(unused, unusedVolume{
+				slot: slot, volid: outgoing[slot], predatesPlan: !addsJob && !isRefilled,
+				remedy: "Revert its pending removal in Proxmox VE, or reboot the guest and delete the volume if it is left.",
+			})
+		}
+	}
+	return unused
+}
+
+// checkReplicatedUnused is like [Checker.checkReplicatedDevices] for unused volumes. It only warns of a job
+// that fails without the plan too, so that the guest can still be repaired.
+func (c *Checker) checkReplicatedUnused(ctx context.Context, unused []unusedVolume) (hasVolumes bool) {
+	d := c.draft
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // checkStorages reports an error.
+	for _, v := range unused {
+		name := codec.Disk{Volume: v.volid}.Storage()
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+		if i >= 0 && bool(storages[i].Shared) {
+			continue
+		}
+		hasVolumes = true
+		if i < 0 || storages[i].Features().Replicates {
+			continue
+		}
+		report := d.Diags.AddAttributeError
+		if v.predatesPlan {
+			report = d.Diags.AddAttributeWarning
+		}
+		report(d.replicatedAt(v.slot), fmt.Sprintf("An unused volume on %s cannot be replicated", name),
+			fmt.Sprintf("%s would have %s (%s) as an unused volume, which fails its whole replication job: Proxmox VE replicates only volumes on ZFS, "+
+				"and replicate = false applies only to attached ones. %s", d.Kind.Describe(d.State), v.slot, v.volid, v.remedy))
+	}
+	return hasVolumes
+}
+
+// willBeExcluded reports whether a device has replicate=0 after the apply, which resets the option if it was
+// applied and is no longer configured.
+func (d *Draft) willBeExcluded(slot, device string) bool {
+	if wanted := settings.Fields(d.Kind.deviceIn(d.Config, slot))["replicate"]; settings.IsKnown(wanted) {
+		return settings.IsFalse(wanted)
+	}
+	wasApplied := func(g *settings.Group) bool {
+		at := settings.At(g.Name)
+		if g.Slots != nil {
+			at = at.AtMapKey(slot)
+		}
+		return g.Has(slot) && d.Applied.Has(at.AtName("replicate"))
+	}
+	return isExcluded(device) && (d.Creates() || !slices.ContainsFunc(d.Kind.Table.Groups, wasApplied))
 }
 
 // isExcluded reports whether a device has replicate=0.
@@ -146,8 +295,7 @@ func (d *Draft) replicatedOn(slot, device, byDefault string) (storage string, is
 			return "", false
 		}
 	}
-	staysExcluded := isExcluded(device) && !settings.IsTrue(wanted["replicate"])
-	if settings.IsFalse(wanted["replicate"]) || staysExcluded {
+	if d.willBeExcluded(slot, device) {
 		return "", true
 	}
 	storage = cmp.Or(settings.TextOf(wanted["storage"]), byDefault)

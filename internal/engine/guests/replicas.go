@@ -3,6 +3,8 @@ package guests
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -72,9 +74,10 @@ func (a *Apply) hasDeletedVolume() bool {
 	case a.Latest == nil:
 		return false
 	}
+	left := slices.Collect(maps.Values(a.Latest.Volumes()))
 	for slot, device := range a.State.Devices() {
 		volid := codec.VolumeIn(settings.TextOf(device))
-		if a.Kind.isVolume(slot, settings.TextOf(device)) && volid != "" && !codec.IsForeign(volid, a.Guest.VMID) && a.Latest.SlotOf(volid) == "" {
+		if a.Kind.isVolume(slot, settings.TextOf(device)) && volid != "" && !codec.IsForeign(volid, a.Guest.VMID) && a.Latest.SlotOf(volid) == "" && !slices.Contains(left, volid) {
 			return true
 		}
 	}
