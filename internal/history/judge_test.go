@@ -161,6 +161,12 @@ func (r *run) checkDevices(s said, before, after *guest) {
 			was, is := r.before.in(before, slot), r.now.in(after, slot)
 			changed = was.Contents != is.Contents || was.Size != is.Size && !r.plan.grows(was) || storageOf(was) != storageOf(is)
 			isOther = was.Contents.Disk != s.shown(slot).Contents.Disk
+			// A backup omits an EFI disk that is not in use. A restore keeps its line, and may give the name to another disk.
+			isStaleLine := slot == "efidisk0" && r.restored[placeOf(was)] && before.config[slot] == text(s.Before, "devices."+slot)
+			if changed && isOther && isStaleLine && hasAttached(r.now, was.Contents.Disk) {
+				isOther = false
+				r.counts[restoredTwin]++
+			}
 			if s.touchesReinstall() && was.Contents.Write == 0 {
 				continue // A reinstall has slots of its own.
 			}

@@ -192,3 +192,17 @@ func TestSnapshotOutlivesManuallyDeletedVM(t *testing.T) {
 		{RollBack: "proxmox_vm.a"},
 	}})
 }
+
+func TestRestoredEFIDiskNamesAnotherDisk(t *testing.T) {
+	for _, onRemoval := range []string{"detach", "destroy"} {
+		restore := []act{{Do: "restore", On: "proxmox_vm.a"}}
+		removal := []edit{{Of: "proxmox_vm.a", Path: "efi_disk"}}
+		for _, last := range []step{{Edits: removal, Between: restore}, {Edits: removal, Before: restore}} {
+			replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+				{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi1":{"size_gib":1}},"efi_disk":{"on_removal":"` + onRemoval + `"}}`}}},
+				{Before: []act{{Do: "back up", On: "proxmox_vm.a"}}},
+				last,
+			}})
+		}
+	}
+}
