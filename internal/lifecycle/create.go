@@ -98,8 +98,8 @@ type UnfinishedError struct {
 }
 
 func (e *UnfinishedError) Error() string {
-	return fmt.Sprintf("%s is incomplete because an earlier run did not finish it (uid %s), so no duplicate is created. Either import it by its id, %d, "+
-		"and apply to finish it, or destroy it in Proxmox VE", proxmox.NameGuest(e.Kind, e.VMID, e.Name, e.Node), e.UID, e.VMID)
+	return fmt.Sprintf("%s is incomplete because an earlier run did not finish it (uid %s), so no duplicate is created",
+		proxmox.NameGuest(e.Kind, e.VMID, e.Name, e.Node), e.UID)
 }
 
 // CreateClone creates a guest from a template. It waits for clones in the range that could turn out

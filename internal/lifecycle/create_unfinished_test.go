@@ -62,7 +62,7 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 			if *found != (UnfinishedError{Kind: guestconfig.KindVM, VMID: 10005, Node: "pve1", Name: "web", UID: pvetest.UIDB}) {
 				t.Errorf("found %+v", found)
 			}
-			for _, part := range []string{`VM 10005 "web" on pve1`, "import it", "destroy it"} {
+			for _, part := range []string{`VM 10005 "web" on pve1`, pvetest.UIDB, "no duplicate"} {
 				if !strings.Contains(err.Error(), part) {
 					t.Errorf("%q lacks %q", err, part)
 				}

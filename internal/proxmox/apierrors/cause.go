@@ -93,6 +93,7 @@ var (
 	textFileTaken        = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
 	textDirectoryMissing = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
 		`|download failed: /\S+: No such file or directory`)
+	textHAError = regexp.MustCompile(`service '([^']*)' in error state`)
 	// The transferred data does not match the expected checksum.
 	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
 )
@@ -338,6 +339,16 @@ func RefusedTag(err error) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// HAResourceInError returns the HA resource, such as "vm:100", whose error state made a call fail, or "".
+func HAResourceInError(err error) string {
+	for _, text := range texts(err) {
+		if found := textHAError.FindStringSubmatch(text); found != nil {
+			return found[1]
+		}
+	}
+	return ""
 }
 
 // UnknownParams returns the sorted names of the parameters that this PVE version does not know.

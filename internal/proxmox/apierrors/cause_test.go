@@ -106,6 +106,7 @@ var unrecorded = []string{
 	`command 'guest-exec' failed - `,
 	`^Agent error: can't execute command`,
 	`^Agent error: (PID \S+ does not exist|Invalid parameter 'pid')`,
+	`service '([^']*)' in error state`,
 }
 
 // TestTextsAreRecorded requires a recording for each text that this package matches.
@@ -124,7 +125,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking,
-		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped,
+		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped, textHAError,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
 			if !matchesAny(said, regexp.MustCompile(alternative)) {

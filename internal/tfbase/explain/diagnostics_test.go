@@ -100,6 +100,11 @@ func TestAddError(t *testing.T) {
 			[]string{"no such bridge"},
 			[]string{"vmbr9", "proxmox_node"},
 		},
+		"an HA resource in the error state": {
+			&apierrors.TaskError{UPID: upid, ExitStatus: "failed: exit code 255", LogTail: []string{"service 'ct:100' in error state, must be disabled and fixed first"}},
+			[]string{"HA resource is in the error state"},
+			[]string{"ha-manager set ct:100 --state disabled"},
+		},
 		"a storage that does not exist": {
 			apiError(http.StatusInternalServerError, "storage 'nope' does not exist"),
 			[]string{"no such storage"},

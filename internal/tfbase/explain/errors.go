@@ -291,6 +291,12 @@ func missing(err error) (explanation, bool) {
 			cause:  "the node has no such bridge",
 			remedy: "The proxmox_node data source lists a node's bridges. Bridges are configured per node, and a guest starts only on a node that has its bridge.",
 		}, true
+	case apierrors.HAResourceInError(err) != "":
+		return explanation{
+			cause: "its HA resource is in the error state",
+			remedy: "The HA manager has given up on the guest; the guest's task history shows why. Clear the error with `ha-manager set " +
+				apierrors.HAResourceInError(err) + " --state disabled`, which also stops the guest, correct the cause, and apply again.",
+		}, true
 	case apierrors.IsNoSpace(err):
 		return explanation{
 			cause:  "the storage is full",
