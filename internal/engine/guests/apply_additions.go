@@ -25,31 +25,73 @@ func (a *Apply) saveAdditions(ctx context.Context, state settings.Document) {
 	table, prior := a.Kind.Table, a.Kind.configuredPaths(a.State)
 	added := maps.Clone(a.Decided.Applied)
 	maps.DeleteFunc(added, func(at string, _ bool) bool { return prior[at] })
-	wrote := a.Configured || len(a.writtenSlots) > 0
-	if !wrote || len(added) == 0 || !a.changesOnly() || a.Decided.RunsReinstall {
+	mayHaveWritten := a.Configured || len(a.writtenSlots) > 0 || a.written.before != nil
+	if !mayHaveWritten || len(added) == 0 || !a.changesOnly() {
 		return
 	}
+	listed := a.forgetNewlyListed(state)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), additionsTimeout)
 	defer cancel()
-	if a.read(ctx) != nil {
+	if a.Decided.RunsReinstall || a.read(ctx) != nil {
 		return // The apply has its error already.
 	}
 	values := EffectiveValues(a.Latest)
+	written := a.writtenValues(values)
+	maps.DeleteFunc(written, func(key, _ string) bool { return slices.Contains(listed, key) })
 	planned := (&settings.Reader{Values: values, Purpose: settings.Settling}).Object(table, "", a.Plan.Object())
 	actual := (&settings.Reader{Values: values, Purpose: settings.Refreshing}).Object(table, "", planned)
-	isWritten := func(key string) bool { return a.Configured || slices.Contains(a.writtenSlots, key) }
+	isWritten := func(key string) bool { return written[key] != "" || a.Configured && !slices.Contains(listed, key) }
 	maps.Copy(state.Values, table.Additions(state.Object(), actual, isWritten))
 	a.saveAddedDevices(state, values)
 	a.Kind.reportDeprecated(state, state.Values["network"])
-	if !a.Configured {
+	if !a.Configured && len(written) > 0 {
 		applied, known := settings.AppliedIn(state)
 		for at := range table.ConfiguredPaths(state) {
 			if added[at] {
 				applied[at] = true
 			}
 		}
-		state.Values[settings.AppliedName] = applied.Value(slices.Compact(slices.Sorted(slices.Values(append(known, a.writtenSlots...)))))
+		state.Values[settings.AppliedName] = applied.Value(slices.Compact(slices.Sorted(slices.Values(append(known, a.Kind.volumeSlots(written)...)))))
 	}
+}
+
+// writtenValues returns those of the guest's values that the update has changed. PVE keeps a part of a
+// write that fails.
+func (a *Apply) writtenValues(values map[string]string) map[string]string {
+	var before map[string]string
+	if a.written.before != nil {
+		before = EffectiveValues(a.written.before)
+	}
+	written := maps.Clone(values)
+	maps.DeleteFunc(written, func(key, value string) bool {
+		isChanged := a.written.update.Set[key] != "" && before[key] != value
+		return !isChanged && !slices.Contains(a.writtenSlots, key)
+	})
+	return written
+}
+
+// forgetNewlyListed returns the slots of the devices that the guest had, and that the update is the first
+// to configure. They stay unmanaged, because a revert of the configuration would otherwise remove them.
+func (a *Apply) forgetNewlyListed(state settings.Document) (slots []string) {
+	applied, known := settings.AppliedIn(state)
+	_, knownBefore := settings.AppliedIn(a.State)
+	for slot := range a.State.Devices() {
+		for _, g := range a.Kind.Table.Groups {
+			at := settings.At(g.Name)
+			if g.Slots != nil {
+				at = at.AtMapKey(slot)
+			}
+			if g.Has(slot) && !g.NeverRemoved && a.Decided.Applied.Has(at) && !a.Applied.Has(at) {
+				slots = append(slots, slot)
+				applied.Forget(at)
+			}
+		}
+	}
+	if a.Configured && len(slots) > 0 {
+		known = slices.DeleteFunc(known, func(slot string) bool { return slices.Contains(slots, slot) && !slices.Contains(knownBefore, slot) })
+		state.Values[settings.AppliedName] = applied.Value(known)
+	}
+	return slots
 }
 
 // saveAddedDevices completes the devices attribute, for a plan without a refresh.

@@ -7,7 +7,7 @@ import (
 )
 
 // Additions returns the attributes of the object prior that gain a setting or device from actual, with
-// those added. isWritten selects them by their configuration key, which is "" for the option of a device.
+// those added. isWritten selects them by their configuration key, and with "" selects a new object as a whole.
 func (g *Group) Additions(prior, actual attr.Value, isWritten func(key string) bool) map[string]attr.Value {
 	before, now, added := Fields(prior), Fields(actual), map[string]attr.Value{}
 	for i := range g.Settings {
@@ -40,15 +40,21 @@ func (g *Group) Additions(prior, actual attr.Value, isWritten func(key string) b
 
 // extended returns one object with its [Group.Additions], or nil if it has none.
 func (g *Group) extended(key string, prior, actual attr.Value, isWritten func(key string) bool) attr.Value {
-	if !IsKnown(actual) || !isWritten(key) {
+	switch {
+	case !IsKnown(actual), key != "" && !isWritten(key):
 		return nil
-	}
-	if IsNull(prior) {
+	case IsNull(prior) && isWritten(key):
 		return actual
+	case key != "":
+		isWritten = func(string) bool { return true } // A device's options are written together.
 	}
-	fields, added := Fields(prior), g.Additions(prior, actual, isWritten)
+	added := g.Additions(prior, actual, isWritten)
 	if len(added) == 0 {
 		return nil
+	}
+	fields := Fields(prior)
+	if fields == nil {
+		fields = Document{Types: g.ObjectType().AttrTypes}.Nulls()
 	}
 	maps.Copy(fields, added)
 	return g.Object(fields)

@@ -25,6 +25,14 @@ type Applied map[string]bool
 // Has reports whether the path was applied.
 func (a Applied) Has(at path.Path) bool { return a[at.String()] }
 
+// Forget removes a path and those below it.
+func (a Applied) Forget(at path.Path) {
+	maps.DeleteFunc(a, func(each string, _ bool) bool {
+		rest, found := strings.CutPrefix(each, at.String())
+		return found && (rest == "" || rest == emptyMark || rest[0] == '.')
+	})
+}
+
 // HasBelow reports whether any path inside an object was applied.
 func (a Applied) HasBelow(at path.Path) bool { return a.hasBelow(at.String()) }
 
