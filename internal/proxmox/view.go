@@ -190,11 +190,11 @@ func (v *View) VMConfig(ctx context.Context, node string, vmid int) (*guestconfi
 	return v.GuestConfig(ctx, guestconfig.KindVM, node, vmid)
 }
 
-// GuestConfig returns a guest's configuration, which may be 30 seconds old. It is shared and must
-// not be modified.
+// GuestConfig returns a guest's configuration with its pending changes, as a refresh caches it. It may be
+// 30 seconds old, is shared, and must not be modified.
 func (v *View) GuestConfig(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (*guestconfig.Config, error) {
 	return shared(ctx, v, configKey(kind, node, vmid), func(ctx context.Context) (*guestconfig.Config, error) {
-		return v.c.Guests(kind).Config(ctx, node, vmid)
+		return v.c.Pending(ctx, kind, node, vmid)
 	})
 }
 

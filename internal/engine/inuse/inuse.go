@@ -37,12 +37,14 @@ func AttachedTo(bridges ...string) GuestUse {
 }
 
 func (u GuestUse) isIn(config *guestconfig.Config) bool {
-	for key, value := range config.Current {
-		if strings.TrimRight(key, "0123456789") != u.Slot {
-			continue
-		}
-		if name, _ := u.Property.Get(value); slices.Contains(u.Names, name) {
-			return true
+	for _, values := range []map[string]string{config.Current, config.Pending} {
+		for key, value := range values {
+			if strings.TrimRight(key, "0123456789") != u.Slot {
+				continue
+			}
+			if name, _ := u.Property.Get(value); slices.Contains(u.Names, name) {
+				return true
+			}
 		}
 	}
 	return false

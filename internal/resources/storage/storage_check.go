@@ -339,7 +339,11 @@ func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volu
 		return true
 	}
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
-	return err != nil || slices.ContainsFunc(slices.Collect(maps.Values(config.Current)), func(value string) bool { return codec.VolumeIn(value) == volume.VolID })
+	if err != nil {
+		return true
+	}
+	values := slices.AppendSeq(slices.Collect(maps.Values(config.Current)), maps.Values(config.Pending))
+	return slices.ContainsFunc(values, func(value string) bool { return codec.VolumeIn(value) == volume.VolID })
 }
 
 // guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by
