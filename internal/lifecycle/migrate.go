@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -61,7 +64,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("cannot migrate to %s: %w", target, err)
+			return fmt.Errorf("cannot migrate to %s%s: %w", target, snapshotsInTheWay(ctx, c, own.Config(), err), err)
 		}
 		return nil
 	})
@@ -79,4 +82,23 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		}
 	}
 	return before, err
+}
+
+// snapshotsInTheWay returns advice if a migration has failed on a volume that only snapshots refer to, such as
+// a deleted cloud-init drive or an ejected ISO image, or else "". The task's log names only the volume.
+func snapshotsInTheWay(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, cause error) string {
+	var failed *apierrors.TaskError
+	if !errors.As(cause, &failed) {
+		return ""
+	}
+	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID) // The cause is reported anyway.
+	for _, volid := range slices.Sorted(maps.Keys(snapshots)) {
+		isRefused := func(line string) bool {
+			return strings.Contains(line, "can't migrate local") && strings.Contains(line, "'"+volid+"'")
+		}
+		if !referencesVolume(config, volid) && slices.ContainsFunc(failed.LogTail, isRefused) {
+			return fmt.Sprintf(" until you delete the snapshots that refer to %s (%s)", volid, strings.Join(snapshots[volid], ", "))
+		}
+	}
+	return ""
 }

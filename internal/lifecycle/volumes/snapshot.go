@@ -235,7 +235,7 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 		return unkept
 	}
 	if _, err = lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, lifecycle.PowerOptions{Progress: progress}); err != nil {
-		return errors.Join(unkept, fmt.Errorf("cannot restart the guest: %w", err))
+		return errors.Join(unkept, fmt.Errorf("it was rolled back, but cannot be restarted: %w", err))
 	}
 	return unkept
 }
