@@ -179,6 +179,9 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if strings.Contains(errors, "in error state, must be disabled") {
 			do(g, "clear the HA error of", func(o operator) error { return o.call("PUT", service, params{"state": "disabled"}) })
 		}
+		if g.kind == "lxc" && failedToStart(errors, g) && w.now.in(g, "rootfs").ID == "" {
+			followed, w.config = true, w.config.edited([]edit{{Of: address}}) // Its destroy has to be finished.
+		}
 		if strings.Contains(errors, "protect") && g.config["protection"] == "1" && isGuest(address) {
 			do(g, "unprotect", func(o operator) error { return o.configure(params{"protection": "0"}) })
 		}

@@ -102,12 +102,14 @@ func (w *world) checkUnmanaged() {
 // checkService checks the starts, stops and migrations of a guest that the plan keeps.
 func (r *run) checkService(s said, before *guest) {
 	kind := typeOf(s.address)
+	// The plan showed a running VM's reinstall, and an earlier run of that may have stopped it.
+	resumes := s.reinstalls() && text(s.Before, "status") == "running" && strings.Contains(before.config["description"], " reinstall:")
 	for _, change := range r.lab.PowerChanges()[r.before.powerChanges:] {
 		switch {
 		case change.VMID != before.vmid:
 		case before.running && !change.Running && !s.mayStop():
 			r.fail("a "+kind+" is stopped unannounced", "%s", s.address)
-		case !before.running && change.Running && !s.mayStart():
+		case !before.running && change.Running && !s.mayStart() && !resumes:
 			r.fail("a "+kind+" is started unannounced", "%s", s.address)
 		}
 	}

@@ -177,6 +177,7 @@ func (r *run) checkLeftovers() {
 			r.accounted[at] = true
 			r.counts["volumes left and named"]++
 		case !r.plan.succeeded() || r.drifted:
+		case output.Contains(strconv.Itoa(v.VMID) + " is not fully provisioned: timed out"): // The next run has to name it.
 		case r.excusable[at] != "":
 			r.accounted[at] = true
 			r.counts[r.excusable[at]]++
@@ -279,7 +280,7 @@ func (w *world) rollBack(s step) {
 	w.checkUnmanaged()
 
 	var saved []pvelab.Volume
-	if len(output.Errors()) == 0 {
+	if len(output.Errors()) == 0 || output.Contains("it was rolled back, but") {
 		saved = w.snapshots[keyOf(g, name)]
 		w.counts["rollbacks"]++
 	}

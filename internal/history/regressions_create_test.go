@@ -142,3 +142,17 @@ func TestFailedCreationOfAVolumeNamesItsHolder(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_volume.a"}}},
 	}})
 }
+
+func TestDiskAddedAfterThePlanOfAnEarlyTaintedVM(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`}}, Troubles: []trouble{{Is: "a task fails", After: 1}}},
+		{Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}},
+	}})
+}
+
+func TestUnfinishedVMThatWasStartedIsStopped(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Before: []act{{Do: "start", On: "proxmox_vm.a"}}},
+	}})
+}

@@ -206,3 +206,26 @@ func TestRestoredEFIDiskNamesAnotherDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotOfDeletedCloudInitDriveBlocksMigration(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}, {Of: "proxmox_snapshot.a", Value: `{"name":"other","vmid":"${proxmox_vm.a.vmid}"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v1\n"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}},
+	}})
+}
+
+func TestRollbackWhoseRestartFails(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_snapshot.c", Value: `{"name":"before","vmid":"${proxmox_container.c.vmid}"}`}, {Of: "proxmox_container.c", Path: "ha", Value: "{}"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}, Troubles: []trouble{{Is: "a task fails"}}, RollBack: "proxmox_container.c"},
+	}})
+}
+
+func TestReinstallKeepsTrackOfReversedJob(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve1"`}}, Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve2"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}}, Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}}},
+	}})
+}

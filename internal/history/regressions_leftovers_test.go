@@ -90,3 +90,20 @@ func TestNamedOrphanIsInTheWayOfAReplacement(t *testing.T) {
 		{OtherToken: true},
 	}})
 }
+
+func TestStartOfHalfDestroyedContainer(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "on_destroy.unknown_disks", Value: `"destroy"`}}},
+		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}}, Edits: []edit{{Of: "proxmox_container.c"}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock", After: 1}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "ha", Value: "{}"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"running"`}}},
+	}})
+}
+
+func TestCloneFailsAfterTheTimeout(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Between: []act{{Do: "delete", On: "proxmox_vm.a"}}},
+		{Troubles: []trouble{{Is: "a storage's lock times out", After: 1}, {Is: "a task outlasts the timeout"}}},
+	}})
+}

@@ -94,3 +94,12 @@ func TestReinstallWithAPendingDetach(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}},
 	}})
 }
+
+func TestRemovalOfPendingMountPoint(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "on_destroy.unknown_disks", Value: `"destroy"`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}, {Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve1"`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Between: []act{{Do: "attach unused", On: "proxmox_container.c", Slot: "unused0", To: "mp1"}}},
+	}})
+}

@@ -1,6 +1,9 @@
 package history
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestResumedReinstallKeepsNoRemovedMountPoint(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
@@ -105,4 +108,23 @@ func TestFailedStopNamesHAsErrorState(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "ha", Value: "{}"}}},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}, Troubles: []trouble{{Is: "a task fails"}}},
 	}})
+}
+
+func TestResumedReinstallStartsVMWithoutRefresh(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`}}, Troubles: []trouble{{Is: "killed after a call"}}},
+		{Before: []act{{Do: "stop", On: "proxmox_vm.a"}}, NoRefresh: true},
+	}})
+}
+
+func TestDestroyWithoutRefreshAfterKilledReinstall(t *testing.T) {
+	r := playAgain(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reinstall":{"trigger":"first"}}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"second"`}}, Troubles: []trouble{{Is: "killed after a call"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a"}}, NoRefresh: true},
+	}})
+	if diary := strings.Join(r.diary, "\n"); r.failure != nil || !strings.Contains(diary, "sata5=") || strings.Contains(diary, "has changed since the plan") {
+		t.Errorf("%v\n%s", r.failure, diary)
+	}
 }

@@ -185,7 +185,9 @@ func (s said) mayStop() bool {
 	return s.leavesStopped() || s.touchesReinstall() || s.warns(aboutRestart) || typeOf(s.address) == containerType && s.mayMove()
 }
 
-func (s said) leavesStopped() bool { return s.asks("stopped") }
+func (s said) leavesStopped() bool {
+	return s.asks("stopped") || s.Planning.Warnings().Contains("is stopped when this plan is applied") && get(s.After, "power") == "stopped"
+}
 
 // isMeantToRun is false for a guest that the manual counts as no member of its group, even if it runs.
 func (s said) isMeantToRun() bool { return !s.leavesStopped() && get(s.After, "power") != "stopped" }

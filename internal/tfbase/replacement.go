@@ -93,8 +93,8 @@ type ManagedGuest struct {
 	// HA and Replicas are the HA resource and the replication targets that its resource manages.
 	HA       bool
 	Replicas []string
-	// Adopting is set from its move or import until its marker is written, and Unfinished until it
-	// is fully provisioned.
+	// Adopting is set from its move or import until its marker is written, and Unfinished until Known
+	// has the volumes from its creation.
 	Adopting, Unfinished bool
 }
 

@@ -88,6 +88,8 @@ type Outcome struct {
 	// task is the creation task, which may still be running. created is set once the guest exists.
 	task    codec.UPID
 	created bool
+	// volumesKnown is set once Known has the volumes that an unfinished guest was created with.
+	volumesKnown bool
 	// permission has been granted and not yet used.
 	permission *proxmox.Owned
 	// unspent is the permission of the last configuration write, if that had nothing to change.
@@ -157,7 +159,7 @@ func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, 
 	a.action = "update " + r.Kind.Describe(a.State)
 	a.Unprovisioned = !a.State.Provisioned()
 	if a.Unprovisioned {
-		a.task = loadTask(ctx, req.Private, diags)
+		a.task, a.volumesKnown = loadTask(ctx, req.Private, diags), knowsVolumes(ctx, a.State, req.Private, diags)
 	}
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
 }
@@ -305,6 +307,7 @@ func (a *Apply) untaintAdvice() []string {
 // RecordCreated records a guest that was fully or partly created, and returns err.
 func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	if created.Guest.VMID != 0 {
+		created.Guest.Jobs = a.Guest.Jobs // A reinstall restores them.
 		a.Guest = created.Guest
 	}
 	a.permission = created.Own

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -58,6 +59,7 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 	state.SetUnknownsNull()
 	explain.AddWarningAs(a.Diags, "Cannot read all settings of the guest", "read all settings of "+a.Kind.Describe(state), a.readErr)
 	state.Save(ctx, &a.result.Raw, a.Diags)
+	a.volumesKnown = a.volumesKnown && !state.Provisioned() // A provisioned state needs no private key for it.
 	a.SavePrivate(ctx)
 	ownership := proxmox.Ours
 	if !state.Provisioned() {
@@ -134,6 +136,11 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 	} else {
 		tfbase.SetPrivate(ctx, a.Private, privateTask, a.task.String(), a.Diags)
 	}
+	if a.volumesKnown {
+		tfbase.SetPrivate(ctx, a.Private, privateVolumesKnown, true, a.Diags)
+	} else {
+		tfbase.DropPrivate(ctx, a.Private, privateVolumesKnown, a.Diags)
+	}
 	a.cloudInit.save(ctx, a.Private, a.Diags)
 	saveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
 }
@@ -141,6 +148,7 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 // saveApplied records which settings were applied, for the next run.
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
+		a.recordCreatedVolumes()
 		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.knownDisks())
 		return
 	}
@@ -159,8 +167,14 @@ func (a *Apply) AppliedPaths() settings.Applied {
 	return applied
 }
 
-// knownDisks returns the slots of the volumes that are destroyed with the guest. For a new guest,
-// that is all of them.
+// recordCreatedVolumes makes all volumes of a new guest known, once: later ones may be an operator's.
+func (a *Apply) recordCreatedVolumes() {
+	if config := cmp.Or(a.Latest, a.written.before); a.Unprovisioned && !a.volumesKnown && config != nil {
+		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(config))...), true
+	}
+}
+
+// knownDisks returns the slots of the volumes that are destroyed with the guest.
 func (a *Apply) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours.
 	known := slices.DeleteFunc(slices.Clone(a.Known), func(slot string) bool {
@@ -170,9 +184,6 @@ func (a *Apply) knownDisks() []string {
 		if g.Volume != nil {
 			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Managed.Values[g.Name])))
 		}
-	}
-	if a.Unprovisioned && a.Latest != nil {
-		known = append(known, a.Kind.volumeSlots(AllValues(a.Latest))...)
 	}
 	slices.Sort(known)
 	return slices.Compact(known)

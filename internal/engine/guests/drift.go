@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -252,9 +253,8 @@ func (a *Apply) CheckDeletions(config *guestconfig.Config) error {
 // prior state, and so the plan, did not have.
 func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) error {
 	prior := devicesIn(state)
-	applied, _ := settings.AppliedIn(state)
-	if isBeingCreated := !state.Provisioned() && len(applied) == 0; prior == nil || isBeingCreated {
-		return nil
+	if prior == nil {
+		return nil // It was never read: a refresh skips a guest while PVE creates it.
 	}
 	sizes := map[string]codec.Size{}
 	for _, device := range prior {
@@ -264,7 +264,7 @@ func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) e
 	actual := EffectiveValues(config)
 	for _, slot := range slices.Sorted(maps.Keys(actual)) {
 		volid, size := codec.VolumeIn(actual[slot]), guestconfig.SizeIn(actual[slot])
-		if actual[slot] == prior[slot] || !k.isOwnVolume(config.VMID, slot, actual[slot]) {
+		if actual[slot] == prior[slot] || !k.isOwnVolume(config.VMID, slot, actual[slot]) || vmreinstall.IsStaged(actual[slot]) {
 			continue
 		}
 		was, shown := sizes[volid]

@@ -104,6 +104,9 @@ func (d *Draft) planRemovals() {
 		case r.undecided && r.destroys:
 			d.PlanDeletion(r.slot, "if the configuration, which is unknown until apply, no longer has it")
 		case r.undecided:
+		case d.unmountsLater() && d.outgoing()[r.slot] != "" && !codec.RequestsVolume(d.Device(r.slot)):
+			d.Diags.AddError(fmt.Sprintf("Cannot remove %s of %s: it has a pending volume change", r.slot, d.Kind.Describe(d.State)),
+				"Proxmox VE would drop its only reference to "+volid+". Reboot the container first.")
 		case r.destroys && d.unmountsLater():
 			detached = append(detached, r.slot+" ("+volid+")")
 			remedy = `A running container cannot give up a mount point, so on_removal = "destroy" deletes it only with power = "stopped" in the same apply.`

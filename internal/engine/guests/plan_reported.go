@@ -22,6 +22,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	d.planLeftovers()
 	if d.Unfinished() {
 		d.PlanUnfinished()
+		d.warnStopOfUnfinished()
 		return
 	}
 	waitsForBoot := d.State.Status() != PowerStopped && len(d.Kind.cloudInitInputs(d.Plan, d.State)) > 0
@@ -48,6 +49,14 @@ func (d *Draft) PlanReported(ctx context.Context) {
 func (d *Draft) PlanUnfinished() {
 	d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required", "devices")
 	d.Plan.SetUnknown(addressAttributes...)
+}
+
+// warnStopOfUnfinished announces a stop that the plan cannot show, because the state has that power already.
+func (d *Draft) warnStopOfUnfinished() {
+	if stops(d.Plan, d.State) && !d.Differs("power") && d.State.Status() == PowerRunning {
+		d.Diags.AddAttributeWarning(settings.At("power"), "The guest is stopped when this plan is applied",
+			d.Kind.Describe(d.State)+` was started before it was fully provisioned. To keep it running, set power = "running".`)
+	}
 }
 
 // planReinstalled marks what a reinstall changes besides the addresses as unknown.

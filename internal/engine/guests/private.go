@@ -36,6 +36,8 @@ const (
 	privateOfflineNodes = "offline"
 	// privateJobs stores the IDs of the jobs that replication stands for.
 	privateJobs = "jobs"
+	// privateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
+	privateVolumesKnown = "volumes_known"
 	// privateApplied and privateDisks are the legacy location of the applied settings and known
 	// volumes, which are now in the state.
 	privateApplied = "applied"
@@ -54,6 +56,12 @@ func appliedIn(ctx context.Context, state settings.Document, from tfbase.Private
 	}
 	volumes, _ := tfbase.GetPrivate[[]string](ctx, from, privateDisks, diags)
 	return applied, volumes
+}
+
+// knowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, all count as such.
+func knowsVolumes(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) bool {
+	known, _ := tfbase.GetPrivate[bool](ctx, from, privateVolumesKnown, diags)
+	return known || state.Provisioned()
 }
 
 // fallbackIdentity is a guest's fallback identity: for a VM, values that PVE assigns at creation and never

@@ -45,7 +45,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if ruledOut, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateNoHolder, d.Diags); ruledOut {
 		tfbase.DropPrivate(ctx, resp.Private, privateNoHolder, d.Diags)
 	} else if !mayHaveHolder {
-		mayHaveHolder, _ = ctreinstall.MayHaveHolder(ctx, d.Client, guest) // The destroy reports a node that is down.
+		named, err := ctreinstall.MayHaveHolder(ctx, d.Client, guest)
+		mayHaveHolder = named || err != nil
 	}
 	if d.Destroy(ctx) && mayHaveHolder {
 		err := destroyHolders(ctx, d.Client, guest)
