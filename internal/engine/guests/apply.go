@@ -382,6 +382,7 @@ func (a *Apply) isElsewhere() bool {
 }
 
 // Relocate moves the guest to the planned pool and node, a new one without the devices that it drops.
+// It then ends a replication that the plan removes.
 // It obtains a permission for the next change, and returns the configuration that the gate read.
 // storage is the target for volumes that must be copied; "" means the storage of the same name.
 func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
@@ -398,6 +399,9 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 		if err := a.migrate(ctx, storage); err != nil {
 			return nil, err
 		}
+	}
+	if err := a.endReplication(ctx); err != nil {
+		return nil, err
 	}
 	config, err := a.Permit(ctx)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -190,6 +191,29 @@ func (c *Checker) checkReplicatedUnused(ctx context.Context, unused []unusedVolu
 				"and replicate = false applies only to attached ones. %s", d.Kind.Describe(d.State), v.slot, v.volid, v.remedy))
 	}
 	return hasVolumes
+}
+
+// CheckReplicatedHostPaths rejects a host path in a replicated guest unless it is excluded, because PVE would
+// fail the whole job. field is the attribute that has the path, in the devices of the map called name.
+func (c *Checker) CheckReplicatedHostPaths(ctx context.Context, source *guestconfig.Config, name, field string) {
+	d := c.draft
+	if !hasServices(d.Plan) || !d.Creates() && !d.Differs(name, guestschema.Replication.Name) {
+		return
+	}
+	for slot, device := range d.Elements(name) {
+		has := d.Device(slot)
+		if source != nil {
+			has = source.Get(slot)
+		}
+		mayBeExcluded := settings.IsUnknown(device["replicate"]) || d.willBeExcluded(slot, has)
+		if !strings.HasPrefix(settings.TextOf(device[field]), "/") || mayBeExcluded {
+			continue
+		}
+		if len(replicas(d.Config)) > 0 || c.staysReplicated(ctx) {
+			d.Diags.AddAttributeError(settings.At(name).AtMapKey(slot).AtName("replicate"), "Cannot replicate "+slot+": it is a bind mount or a device",
+				fmt.Sprintf("Proxmox VE would fail the %s's whole replication job. Set replicate = false for it.", d.Kind))
+		}
+	}
 }
 
 // willBeExcluded reports whether a device has replicate=0 after the apply, which resets the option if it was

@@ -19,7 +19,7 @@ import (
 // applyServices applies the planned replication and HA settings. It runs once the guest has its volumes
 // and power state, because HA takes over the guest as it is.
 func (a *Apply) applyServices(ctx context.Context) error {
-	if a.serviceChanged(guestschema.Replication) {
+	if a.serviceChanged(guestschema.Replication) && !a.hasEndedReplication() {
 		if err := a.replicate(ctx); err != nil {
 			return err
 		}
@@ -36,6 +36,25 @@ func (a *Apply) applyServices(ctx context.Context) error {
 		return nil
 	}
 	return a.setHA(ctx)
+}
+
+// endReplication removes the jobs of a guest that keeps none. It precedes the write, because PVE refuses a
+// volume that it cannot replicate until the last job is gone. It follows a migration, which may need the replicas.
+func (a *Apply) endReplication(ctx context.Context) error {
+	removed := a.Decided.Removed.Slots(settings.At(guestschema.Replication.Name))
+	if len(removed) == 0 || len(replicas(a.Plan)) > 0 || a.released || a.hasEndedReplication() {
+		return nil
+	}
+	a.permission = nil // The wait outdates what the gate has read.
+	if err := a.replicate(ctx); err != nil {
+		return err
+	}
+	a.recordService(guestschema.Replication)
+	return nil
+}
+
+func (a *Apply) hasEndedReplication() bool {
+	return a.writtenServices[guestschema.Replication.Name] != nil && len(replicas(a.Plan)) == 0
 }
 
 // serviceChanged reports whether g must be written. For a guest that is being created it is always

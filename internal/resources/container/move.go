@@ -140,24 +140,3 @@ func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Co
 	}
 	return nil
 }
-
-// checkReplicatedBinds rejects a bind mount or a device in a replicated container unless it has
-// replicate = false, because PVE would fail the whole job.
-func (d *containerDraft) checkReplicatedBinds(ctx context.Context, c *guests.Checker) {
-	if !d.Creates() && !d.Differs("mount_points", "replication") {
-		return
-	}
-	for slot, mount := range d.Elements("mount_points") {
-		flag, _ := settings.Prop{Name: "replicate"}.Get(d.Device(slot))
-		staysExcluded := settings.IsNull(mount["replicate"]) && flag == "0"
-		leftOut := settings.IsUnknown(mount["replicate"]) || settings.IsFalse(mount["replicate"]) || staysExcluded
-		if !isHostPath(settings.TextOf(mount["volume"])) || leftOut {
-			continue
-		}
-		targets, _ := c.ReplicationTargets(ctx) // On error, the check is left to PVE.
-		if len(settings.Entries(d.Config.Values["replication"])) > 0 || len(targets) > len(settings.Entries(d.State.Values["replication"])) {
-			d.Diags.AddAttributeError(volumeAt(slot).AtName("replicate"), "Cannot replicate "+slot+": it is a bind mount or a device",
-				"Proxmox VE would fail the container's whole replication job. Set replicate = false for it.")
-		}
-	}
-}

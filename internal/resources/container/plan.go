@@ -101,7 +101,7 @@ func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
 	}
 	d.checkUnlimited(ctx, c)
 	d.checkReplicatedVolumes(ctx, c)
-	d.checkReplicatedBinds(ctx, c)
+	c.CheckReplicatedHostPaths(ctx, d.source, "mount_points", "volume")
 	d.checkTemplateStorages(ctx, c)
 }
 

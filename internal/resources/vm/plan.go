@@ -138,6 +138,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.checkReplicatedVolumes(ctx, c)
+	c.CheckReplicatedHostPaths(ctx, d.source, "disks", "host_device")
 	d.checkReinstall(ctx, c)
 	d.checkVolumes(ctx, c)
 	d.checkImages(ctx, c)
