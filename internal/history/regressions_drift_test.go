@@ -229,3 +229,18 @@ func TestReinstallKeepsTrackOfReversedJob(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}}, Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}}},
 	}})
 }
+
+func TestReinstallUnderBrokenReplicationJob(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Between: []act{{Do: "replicate", On: "proxmox_vm.a", To: "pve3"}, {Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-lvm"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v3"`}}},
+	}})
+}
+
+func TestReplicationEndsBeforeDiskOutsideZFS(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "replication"}, {Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`}}, Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-btrfs"}}},
+	}})
+}

@@ -107,3 +107,11 @@ func TestCloneFailsAfterTheTimeout(t *testing.T) {
 		{Troubles: []trouble{{Is: "a storage's lock times out", After: 1}, {Is: "a task outlasts the timeout"}}},
 	}})
 }
+
+func TestLeftoverIsNamedOnceItsVMIDIsTaken(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v2\n"}`}}, Between: []act{{Do: "back up", On: "proxmox_vm.a"}}, Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}}},
+		{Before: []act{{Do: "restore", On: "proxmox_vm.a"}}},
+	}})
+}

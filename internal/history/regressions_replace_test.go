@@ -92,3 +92,11 @@ func TestKilledDestroyHasBegunToRemoveTheReplicationJob(t *testing.T) {
 		{Troubles: []trouble{{Is: "killed after a call"}}},
 	}})
 }
+
+func TestReinstallAndMigrationFromReplicationTarget(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}, {Of: "proxmox_container.c", Path: "node", Value: `"pve2"`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve1"`}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`}}},
+	}})
+}

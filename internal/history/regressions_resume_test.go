@@ -128,3 +128,11 @@ func TestDestroyWithoutRefreshAfterKilledReinstall(t *testing.T) {
 		t.Errorf("%v\n%s", r.failure, diary)
 	}
 }
+
+func TestRevertRemovesJobOfFailedUpdate(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve1":{}}`}}, Troubles: []trouble{{Is: "reads fail"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "replication"}}},
+	}})
+}

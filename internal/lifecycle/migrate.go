@@ -91,12 +91,13 @@ func snapshotsInTheWay(ctx context.Context, c *proxmox.Client, config *guestconf
 	if !errors.As(cause, &failed) {
 		return ""
 	}
+	refusals := slices.DeleteFunc(slices.Clone(failed.LogTail), func(line string) bool { return !strings.Contains(line, "can't migrate local") })
+	if len(refusals) == 0 {
+		return ""
+	}
 	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID) // The cause is reported anyway.
 	for _, volid := range slices.Sorted(maps.Keys(snapshots)) {
-		isRefused := func(line string) bool {
-			return strings.Contains(line, "can't migrate local") && strings.Contains(line, "'"+volid+"'")
-		}
-		if !referencesVolume(config, volid) && slices.ContainsFunc(failed.LogTail, isRefused) {
+		if !referencesVolume(config, volid) && strings.Contains(strings.Join(refusals, "\n"), "'"+volid+"'") {
 			return fmt.Sprintf(" until you delete the snapshots that refer to %s (%s)", volid, strings.Join(snapshots[volid], ", "))
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 // Start sets a new guest's initial power state, then configures HA and replication.
 func (a *Apply) Start(ctx context.Context) error {
+	a.recordCreatedVolumes()
 	if err := a.startWithServices(ctx); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package guests
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -148,7 +147,6 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 // saveApplied records which settings were applied, for the next run.
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
-		a.recordCreatedVolumes()
 		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.knownDisks())
 		return
 	}
@@ -167,14 +165,15 @@ func (a *Apply) AppliedPaths() settings.Applied {
 	return applied
 }
 
-// recordCreatedVolumes makes all volumes of a new guest known, once: later ones may be an operator's.
+// recordCreatedVolumes makes the volumes of a new guest known before its first start. Later ones may be an operator's.
 func (a *Apply) recordCreatedVolumes() {
-	if config := cmp.Or(a.Latest, a.written.before); a.Unprovisioned && !a.volumesKnown && config != nil {
-		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(config))...), true
+	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.written.before != nil {
+		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(a.written.before))...), true
 	}
 }
 
-// knownDisks returns the slots of the volumes that are destroyed with the guest.
+// knownDisks returns the slots of the volumes that are destroyed with the guest. Until
+// [Apply.recordCreatedVolumes], that is all of a new guest.
 func (a *Apply) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours.
 	known := slices.DeleteFunc(slices.Clone(a.Known), func(slot string) bool {
@@ -184,6 +183,9 @@ func (a *Apply) knownDisks() []string {
 		if g.Volume != nil {
 			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Managed.Values[g.Name])))
 		}
+	}
+	if a.Unprovisioned && !a.volumesKnown && a.Latest != nil {
+		known = append(known, a.Kind.volumeSlots(AllValues(a.Latest))...)
 	}
 	slices.Sort(known)
 	return slices.Compact(known)

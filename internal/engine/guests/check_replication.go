@@ -30,12 +30,12 @@ func (c *Checker) CheckReplicatedVolumes(ctx context.Context, source *guestconfi
 	}
 }
 
-// checkReplicationOfExisting checks the volumes that enter replication, move or are unused, and for a new job all.
+// checkReplicationOfExisting checks the volumes that enter replication, move or are unused. For a new job
+// it checks all, and so for a reinstall, whose swap PVE would refuse.
 func (c *Checker) checkReplicationOfExisting(ctx context.Context, slots []string, storageOfNew func(slot string) string) {
 	d, devices := c.draft, map[string]string{}
 	prior := settings.Entries(d.State.Values[guestschema.Replication.Name])
 	addsJob := slices.ContainsFunc(replicas(d.Config), func(target string) bool { return prior[target] == nil })
-	replacesReplicated := d.Decided.ReplacesVolumes && len(replicas(d.Config)) > 0 // PVE refuses the swap of such a disk.
 	for _, slot := range slots {
 		if d.Device(slot) == "" || d.recreates() {
 			devices[slot] = d.Device(slot)
@@ -49,7 +49,7 @@ func (c *Checker) checkReplicationOfExisting(ctx context.Context, slots []string
 			continue
 		}
 		storage, _ := d.replicatedOn(slot, device, current(slot))
-		if changes := storage != "" && (storage != current(slot) || isExcluded(device)); changes || addsJob || replacesReplicated {
+		if changes := storage != "" && (storage != current(slot) || isExcluded(device)); changes || addsJob || d.Decided.ReplacesVolumes {
 			devices[slot] = device
 		}
 	}

@@ -128,6 +128,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 	}
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
+			a.recordService(guestschema.Replication) // A refresh drops the jobs that were not created.
 			return a.diffService(guestschema.Replication, here.AtMapKey(target), has, config[target], planned[target])
 		})
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -54,16 +55,31 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 			"It stays in the state until an apply replaces or destroys it, which deletes them.", who, strings.Join(left, ", ")))
 	case err == nil && f.Inspection.Ownership == proxmox.Gone:
 		explain.WarnOfOrphans(f.Diags, who, lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults)))
+	case err == nil && f.Inspection.Config != nil && len(LeftoversOf(f.State)) > 0:
+		explain.WarnOfOrphans(f.Diags, who, f.leftoversUnderTakenVMID(ctx))
 	}
 	return err != nil || len(left) > 0
 }
 
-// storagesIn returns the storages of a guest's own volumes. A template's state has no devices,
-// so its storages follow from its settings.
+// leftoversUnderTakenVMID returns the state's leftovers that still exist, and that the guest which now has
+// the VMID does not refer to.
+func (f *Refresh) leftoversUnderTakenVMID(ctx context.Context) []string {
+	left := LeftoversOf(f.State)
+	for _, values := range []map[string]string{f.Inspection.Config.Current, f.Inspection.Config.Pending} {
+		for _, value := range values {
+			left = slices.DeleteFunc(left, func(volid string) bool { return volid == codec.VolumeIn(value) })
+		}
+	}
+	listed := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults))
+	return slices.DeleteFunc(listed, func(volid string) bool { return !slices.Contains(left, volid) })
+}
+
+// storagesIn returns the storages of a guest's own volumes. The state of a template, or of a guest whose
+// creation timed out, has no devices, so its storages follow from its settings.
 func (k *Kind) storagesIn(state settings.Document, defaults tfbase.Defaults) (storages []string) {
 	volids := LeftoversOf(state)
 	for slot, device := range state.Devices() {
-		if value := settings.TextOf(device); k.isVolume(slot, value) {
+		if value := settings.TextOf(device); k.isOwnVolume(state.VMID(), slot, value) {
 			volids = append(volids, codec.VolumeIn(value))
 		}
 	}
@@ -72,9 +88,9 @@ func (k *Kind) storagesIn(state settings.Document, defaults tfbase.Defaults) (st
 			storages = append(storages, storage)
 		}
 	}
-	if k.OnlyTemplates {
-		storages = append(storages, cmp.Or(state.Text("storage"), defaults.Storage))
-		for _, disk := range state.Disks() {
+	if state.Devices() == nil {
+		storages = append(storages, cmp.Or(state.Text("storage"), settings.TextOf(settings.Fields(k.deviceIn(state, rootSlot))["storage"]), defaults.Storage))
+		for _, disk := range slices.AppendSeq(slices.Collect(maps.Values(state.Disks())), maps.Values(state.MountPoints())) {
 			storages = append(storages, settings.TextOf(settings.Fields(disk)["storage"]))
 		}
 	}
