@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -227,4 +228,12 @@ func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 	case prior != "" && f.Client.View.SeesPool(ctx, prior):
 		state.Values["pool"] = types.StringNull()
 	}
+}
+
+// ReadReported reads a guest's HA, replication, devices and addresses into a state that has its settings.
+// The error is about what could not be read.
+func (k *Kind) ReadReported(ctx context.Context, client *proxmox.Client, state settings.Document, config *guestconfig.Config, status proxmox.GuestStatus) error {
+	k.report(state, config, nil, false)
+	k.reportAddresses(state, config, k.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
+	return readServices(ctx, client, state, proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}, true)
 }

@@ -9,6 +9,7 @@ import (
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestlookup"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -30,11 +31,11 @@ func New() *Resource { return &Resource{guests.NewResource("vm", kind)} }
 // NewList returns the list resource.
 func NewList() tflist.ListResource {
 	r := New()
-	return guests.NewList(&r.Resource, r)
+	return guestlookup.NewList(&r.Resource, r)
 }
 
 // NewDataSource returns the data source proxmox_vm.
-func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
+func NewDataSource() datasource.DataSource { return guestlookup.NewDataSource(kind) }
 
 // kind describes how VMs differ from containers.
 var kind = &guests.Kind{

@@ -1,4 +1,4 @@
-package guests
+package guestlookup
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/list/schema"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/tfbase/listing"
 )
 
@@ -14,13 +15,13 @@ var _ tflist.ListResourceWithConfigure = (*ListResource)(nil)
 
 // ListResource lists the managed guests of a kind.
 type ListResource struct {
-	*Resource
+	*guests.Resource
 	importer listing.Importer
 }
 
 // NewList returns the list resource of a kind. importer, which embeds r, reads the guests that are
 // found.
-func NewList(r *Resource, importer listing.Importer) tflist.ListResource {
+func NewList(r *guests.Resource, importer listing.Importer) tflist.ListResource {
 	return &ListResource{r, importer}
 }
 

@@ -1,4 +1,5 @@
-package guests
+// Package guestlookup has the data source and the list resource of a kind of guest.
+package guestlookup
 
 import (
 	"context"
@@ -15,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -28,7 +30,7 @@ import (
 // state omits.
 type DataSource struct {
 	tfbase.DataSourceBase
-	kind *Kind
+	kind *guests.Kind
 	// table contains the kind's settings that PVE stores.
 	table *settings.Group
 }
@@ -36,7 +38,7 @@ type DataSource struct {
 var _ datasource.DataSourceWithConfigValidators = (*DataSource)(nil)
 
 // NewDataSource returns the data source of a kind.
-func NewDataSource(k *Kind) *DataSource {
+func NewDataSource(k *guests.Kind) *DataSource {
 	return &DataSource{tfbase.DataSourceBase{Name: strings.ToLower(k.String())}, k, k.Table.Effective()}
 }
 
@@ -53,7 +55,6 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			attributes[name] = attribute
 		}
 	}
-	title := d.kind.title()
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The guest's VMID.",
@@ -74,7 +75,7 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: fmt.Sprintf("Reads one %[1]s, managed or not, by `vmid`, `uid` or `%[2]s`.\n\nIt returns all settings of the resource `proxmox_%[3]s`, whose page describes them in full. "+
-			"The resource's state contains only what is configured; use this data source for values that were inherited from a template or set manually.", title, d.kind.NameAttribute, strings.ToLower(d.kind.String())),
+			"The resource's state contains only what is configured; use this data source for values that were inherited from a template or set manually.", d.kind, d.kind.NameAttribute, strings.ToLower(d.kind.String())),
 		Attributes: attributes,
 	}
 }
@@ -112,12 +113,10 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		return
 	}
 	state.Values = state.Nulls()
-	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Importing}
+	r := &settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing}
 	state.Put(r.Object(d.table, "", nil))
-	guest := proxmox.Guest{Kind: d.kind.Kind, VMID: listed.VMID, Node: listed.Node}
-	explain.AddWarningAs(&resp.Diagnostics, "Cannot read all settings of the guest", fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readServices(ctx, client, state, guest, true)))
-	d.kind.report(state, config, nil, false)
-	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
+	unread := errors.Join(r.Err(), d.kind.ReadReported(ctx, client, state, config, status))
+	explain.AddWarningAs(&resp.Diagnostics, "Cannot read all settings of the guest", fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), unread)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)
 	state.SetStatus(client.OwnPower(ctx, config, status, ""))
 	if listed.Pool != "" {
