@@ -180,8 +180,8 @@ func (o operator) restore() error {
 		with["pool"] = o.history.Pool
 	}
 	err := o.call("POST", "/nodes/"+o.guest.node+"/"+o.guest.kind, with)
-	if restored := (guest{vmid: o.guest.vmid, config: o.look().configOf(o.guest.vmid)}); err == nil && restored.uid() != o.guest.uid() {
-		o.unmanaged[o.guest.vmid] = nil // The backup is of an earlier guest with this VMID.
+	if restored := (guest{vmid: o.guest.vmid, config: o.look().configOf(o.guest.vmid)}); restored.config != nil && restored.uid() != o.guest.uid() {
+		o.unmanaged[o.guest.vmid] = nil // The backup is of an earlier guest with this VMID, or the restore failed.
 	}
 	for _, v := range o.lab.Volumes() {
 		if err == nil && v.VMID == o.guest.vmid {
