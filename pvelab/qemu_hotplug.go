@@ -405,21 +405,16 @@ func (l *Lab) deallocate(c *call, g *guest, key string, d guestconf.Drive, force
 	return l.freeVolume(g.node, d.File())
 }
 
-// usesVolume reports whether a slot other than skip, or a snapshot, refers to a volume.
+// usesVolume reports whether a slot other than skip, or a snapshot, has a volume as a disk. CD-ROM and
+// cloud-init drives do not count.
 func (g *guest) usesVolume(skip, volid string) bool {
-	for _, key := range g.conf.drives() {
-		if key != skip && guestconf.ParseDrive(g.conf[key]).File() == volid {
-			return true
+	for _, conf := range append([]guestConfig{g.conf}, mapValues(g.snapshots)...) {
+		for _, key := range conf.drives() {
+			if d := guestconf.ParseDrive(conf[key]); key != skip && !d.IsCDROM() && d.File() == volid {
+				return true
+			}
 		}
-	}
-	return g.inSnapshot(volid)
-}
-
-func (g *guest) inSnapshot(volid string) bool {
-	for _, snap := range g.snapshots {
-		if snap.hasDriveVolume(volid) {
-			return true
-		}
+		skip = "" // It applies to the current configuration only.
 	}
 	return false
 }
