@@ -72,7 +72,7 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		if swap, _ := SwapOf(config); swap.Source == source && source != "" {
 			return nil
 		}
-		return slices.Sorted(maps.Values(stagedDisks(config)))
+		return slices.DeleteFunc(slices.Sorted(slices.Values(stagingSlots)), func(spare string) bool { return !IsStaged(config.Wanted(spare)) })
 	}
 	if own != nil && len(stale(own.Config())) == 0 {
 		return own, nil
@@ -148,17 +148,18 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		switch {
 		case resumes && (staged[slot] != "" || swapped && !slices.Contains(swap.Old, old)):
 			continue
+		case staged[slot] != "": // An attempt that failed has created the disk, but has not written the marker.
 		case len(spares) == 0:
 			return proxmox.ConfigUpdate{}, ErrNoSpareSlot
+		default: // Backups and replication skip a staged disk.
+			update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+records.StagedSerial(slot), spares[1:]
 		}
-		// Exclude the staged disk from backups and replication.
-		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+records.StagedSerial(slot), spares[1:]
 		swap.addOld(old)
 		if swap.From != "" {
 			swap.AddOriginal(slot, old)
 		}
 	}
-	if len(update.Set) == 0 {
+	if len(update.Set) == 0 && (resumes || len(disks) == 0) {
 		return update, nil
 	}
 	swap.Source, swap.Phase, swap.Swaps = fresh.Source, records.SwapStaging, swap.unfinished(config)
