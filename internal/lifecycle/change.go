@@ -66,7 +66,7 @@ func WriteTraced(ctx context.Context, t *Traces, own *proxmox.Owned, update prox
 		return err
 	}
 	t.writesTo(storagesOf(update.Set)...)
-	drives := deletedBy(own.Config(), update)
+	drives := DeletedBy(own.Config(), update)
 	err := t.delete(ctx, own, drives, nil, func() (codec.UPID, error) { return c.VMs.UpdateAsync(ctx, own, update) })
 	var failed *apierrors.TaskError
 	if errors.As(err, &failed) { // PVE writes key by key, so the drive may be gone before another key fails.
@@ -82,11 +82,11 @@ func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
 			return true
 		}
 	}
-	return len(deletedBy(config, u)) > 0
+	return len(DeletedBy(config, u)) > 0
 }
 
-// deletedBy returns the volume of a cloud-init drive that a change removes or replaces, which deletes it.
-func deletedBy(config *guestconfig.Config, u proxmox.ConfigUpdate) (volids []string) {
+// DeletedBy returns the volume of a cloud-init drive that a change removes or replaces, which deletes it.
+func DeletedBy(config *guestconfig.Config, u proxmox.ConfigUpdate) (volids []string) {
 	for slot, drive := range config.CDROMs() {
 		if _, set := u.Set[slot]; drive.IsCloudInit() && (set || slices.Contains(u.Delete, slot)) {
 			volids = append(volids, drive.Volume)

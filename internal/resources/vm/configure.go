@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -54,6 +55,9 @@ func (a *vmApply) configure(ctx context.Context) error {
 	}
 	a.Configured = true
 	a.recordCloudInit(ctx, config)
+	if err := a.writePostponedProtection(ctx); err != nil {
+		return err
+	}
 	return a.recordVolumeUser(ctx)
 }
 
@@ -93,6 +97,17 @@ func (a *vmApply) write(ctx context.Context) error {
 	return a.Configure(ctx, a.compare)
 }
 
+// writePostponedProtection protects a VM once the volume of its replaced cloud-init drive is deleted,
+// which protection would block.
+func (a *vmApply) writePostponedProtection(ctx context.Context) error {
+	if !a.postponesProtection {
+		return nil
+	}
+	return a.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
+	})
+}
+
 // compare returns all changes to a guest's configuration as one update. The marker keeps "creating"
 // until everything else is done.
 func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -119,6 +134,10 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	}
 	if written := cloudInitUpdate(config, update); len(written.Keys) > 0 {
 		a.cloudInitWritten = written
+	}
+	if update.Set["protection"] == "1" && len(lifecycle.DeletedBy(config, update)) > 0 {
+		delete(update.Set, "protection")
+		a.postponesProtection = true
 	}
 	a.writesDrive = setsDrive(update)
 	a.outdatesImage = a.outdatesImage || outdatesImage(config, update)

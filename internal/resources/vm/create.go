@@ -16,6 +16,10 @@ type vmApply struct {
 	withoutUpgrade bool
 	// postponesPassword is set if the last write has left out the password.
 	postponesPassword bool
+	// postponesProtection is set if a write has left out protection.
+	postponesProtection bool
+	// keepsOldDisks is set if a reinstall has ended before the VM was ready.
+	keepsOldDisks bool
 	// writesDrive is set if the last write sets a CD-ROM drive.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.

@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// Read refreshes the state. A deleted VM is removed from the state once its volumes and seed are gone
-// too. A VM that cannot be read at the moment keeps its previous state.
+// Read refreshes the state. A deleted VM is removed from the state once its volumes, its seed and a reinstall's
+// temporary clone are gone too. A VM that cannot be read at the moment keeps its previous state.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	ctx, f, cancel := r.BeginRead(ctx, req, resp)
 	defer cancel()
@@ -28,7 +28,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		f.Diags.AddWarning("A VM no longer exists",
 			kind.Describe(f.State)+" no longer exists. "+
 				f.GoneReason())
-		if !leavesSeeds(ctx, f) {
+		if !leavesSeeds(ctx, f) && !loadReinstalls(ctx, f.Private, f.Diags).saved.Copies {
 			resp.State.RemoveResource(ctx)
 			return
 		}

@@ -54,6 +54,7 @@ func (a *vmApply) unstage(ctx context.Context) error {
 // goBack handles a VM that did not become ready with its new disks. It rolls the VM back if that is
 // configured, and otherwise tells that the old disks are kept. It returns the apply's error.
 func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error) error {
+	a.keepsOldDisks = true
 	switch {
 	case a.Decided.RestoresOldDisks, swap.From == "": // The record of an earlier release does not name the old disks' slots.
 		a.Diags.AddWarning("The VM's replaced disks are kept as unused disks",

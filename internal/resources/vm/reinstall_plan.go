@@ -205,6 +205,8 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		effect, detail := d.effectOn(slot)
 		if effect == diskReplaced {
 			d.planReplacedDisk(slot)
+		} else if d.vm.Wanted(slot) == "" {
+			continue // Its removal is pending.
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}

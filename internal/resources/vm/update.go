@@ -54,6 +54,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		a.saveSeedPrivate(ctx)
 		return
 	}
+	if a.keepsOldDisks && a.Latest != nil { // The next plan may have no refresh.
+		saveReinstallPrivate(ctx, a.Private, a.Latest, a.State, a.Diags)
+	}
 	a.save(ctx, finished)
 }
 
