@@ -68,6 +68,7 @@ func (w *world) converge(kind string) (ended outcome) {
 
 var (
 	stagedInTheWay = regexp.MustCompile(`remove the new disk in slot (\w+)`)
+	unmanagedJob   = regexp.MustCompile(`It is replicated \(job (\d+-\d+)`)
 	digits         = regexp.MustCompile(`\d+`)
 	volumeName     = regexp.MustCompile(`\w+-\d+-(disk-\d+|cloudinit|state-\w+)`)
 )
@@ -203,6 +204,9 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 		if id := strconv.Itoa(g.vmid) + byOperator; strings.Contains(errors, id) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+id, nil) })
+		} else if m := unmanagedJob.FindStringSubmatch(errors); m != nil && w.killedReplicating[g.vmid] {
+			w.counts[abandonedJob]++
+			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+m[1], nil) })
 		}
 	}
 	return followed

@@ -34,6 +34,9 @@ func (r *run) judge() {
 		if !isGuest(address) || before == nil || r.plan.destroys(address) {
 			continue
 		}
+		if s.changes("replication") && get(s.After, "replication") != nil && r.network.isKilled() {
+			r.killedReplicating[before.vmid] = true
+		}
 		r.checkService(s, before)
 		if after := r.now.guestOf(s.Before); after != nil && after.config["lock"] == "" {
 			r.checkDevices(s, before, after)

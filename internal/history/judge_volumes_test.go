@@ -18,7 +18,7 @@ func (r *run) checkContents() {
 		s := r.plan.said(address)
 		for disk, word := range s.approvals() {
 			word.wayBack = typeOf(address) == vmType && s.reinstalls() && !word.removed
-			if g := r.before.guestOf(s.Before); g != nil && g.kind == "lxc" && g.running {
+			if g := r.before.guestOf(s.Before); g != nil && g.kind == "lxc" && (g.running || text(s.Before, "status") == "running") {
 				word.removed = false // As on_removal says, a running container's volume may only be detached.
 			}
 			approved[disk] = word
@@ -112,6 +112,7 @@ const (
 	killedInMove    = "excuses: a deletion failed in a move or creation that was killed"
 	migrationSource = "excuses: a migration could not delete its source"
 	abandonedSeed   = "excuses: a seed was uploaded by a killed run, and then no longer wanted"
+	abandonedJob    = "excuses: a replication job was created by a killed run, and then no longer wanted"
 )
 
 // restoredTwin is a limit of saved plans that the manual lists.

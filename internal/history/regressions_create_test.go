@@ -156,3 +156,10 @@ func TestUnfinishedVMThatWasStartedIsStopped(t *testing.T) {
 		{Before: []act{{Do: "start", On: "proxmox_vm.a"}}},
 	}})
 }
+
+func TestUnfinishedVMIsStartedAfterThePlan(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Between: []act{{Do: "start", On: "proxmox_vm.a"}}},
+	}})
+}

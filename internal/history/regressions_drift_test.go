@@ -244,3 +244,20 @@ func TestReplicationEndsBeforeDiskOutsideZFS(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "replication"}, {Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`}}, Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-btrfs"}}},
 	}})
 }
+
+func TestJobIsFollowedThroughThreeMigrations(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve2":{}}`}, {Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve2"`}}},
+		{NoRefresh: true, Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve1"}}},
+		{Before: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}}, Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}},
+	}})
+}
+
+func TestNewDiskTakesTheNameOfAnUnusedOne(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "on_destroy.unknown_disks", Value: `"destroy"`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"size_gib":2}`}, {Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`}, {Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}}},
+		{Edits: []edit{{Of: "proxmox_template.t", Path: "disks.scsi0.size_gib", Value: "9"}}, Between: []act{{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused0"}, {Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}},
+	}})
+}

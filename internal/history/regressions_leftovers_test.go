@@ -115,3 +115,25 @@ func TestLeftoverIsNamedOnceItsVMIDIsTaken(t *testing.T) {
 		{Before: []act{{Do: "restore", On: "proxmox_vm.a"}}},
 	}})
 }
+
+func TestLeftoverOfLinkedCloneDoesNotBlockThePlan(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}, {Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`}, {Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`}, {Of: "proxmox_vm.a", Path: "linked_clone", Value: "true"}}},
+		{Edits: []edit{{Of: "proxmox_template.t", Path: "disks.scsi0.size_gib", Value: "6"}}, Troubles: []trouble{{Is: "killed before a call", After: 1}, {Is: "a storage's lock times out"}}},
+	}})
+}
+
+func TestSeedReplacesSnapshottedCloudInitDrive(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_snapshot.a", Value: `{"name":"before","vmid":"${proxmox_vm.a.vmid}"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "protection", Value: "true"}, {Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v4\n"}`}}},
+	}})
+}
+
+func TestTemporaryCloneGoesAfterItsVMWasDeleted(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}, {Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v3"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock", After: 1}}},
+		{Between: []act{{Do: "delete", On: "proxmox_vm.a"}}},
+	}})
+}

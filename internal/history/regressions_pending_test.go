@@ -103,3 +103,18 @@ func TestRemovalOfPendingMountPoint(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Between: []act{{Do: "attach unused", On: "proxmox_container.c", Slot: "unused0", To: "mp1"}}},
 	}})
 }
+
+func TestContainerStopsAfterItsDetachWasPlanned(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "on_destroy.unknown_disks", Value: `"destroy"`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Between: []act{{Do: "stop", On: "proxmox_container.c"}}},
+	}})
+}
+
+func TestReinstallFinishesPendingDeletionOfStoppedVM(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}, {Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1"}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`}, {Of: "proxmox_vm.a", Path: "reinstall.keep", Value: `["scsi1"]`}, {Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}}},
+	}})
+}

@@ -136,3 +136,36 @@ func TestRevertRemovesJobOfFailedUpdate(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "replication"}}},
 	}})
 }
+
+func TestStagingIsRetriedAfterSomeDisks(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":1}`}, {Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"qcow2","size_gib":2}`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}}, Troubles: []trouble{{Is: "a storage's lock times out", After: 2}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2.size_gib", Value: "5"}}, NoRefresh: true},
+	}})
+}
+
+func TestKeptOldDisksAreKnownWithoutRefresh(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`}, {Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v3"`}}, SilentAgent: true},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "protection", Value: "true"}}, NoRefresh: true},
+	}})
+}
+
+func TestContainerIsDeletedAfterItsUndoWasPlanned(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "ha", Value: "{}"}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v4"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"first"`}}, Between: []act{{Do: "take the VMID", On: "proxmox_container.c"}}},
+	}})
+}
+
+func TestJobOfKilledUpdateOutlivesRevert(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`}}},
+		{Replace: "proxmox_container.c", Troubles: []trouble{{Is: "killed after a call", After: 1}}},
+		{Troubles: []trouble{{Is: "killed after a call"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "replication"}}},
+	}})
+}

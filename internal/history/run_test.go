@@ -36,7 +36,7 @@ func TestHistories(t *testing.T) {
 	if testing.Short() {
 		count /= 10
 	}
-	counted, kinds := counts{killedInMove: 0, migrationSource: 0, abandonedSeed: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
+	counted, kinds := counts{killedInMove: 0, migrationSource: 0, abandonedSeed: 0, abandonedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
 	for seed := first; *duration == 0 && counted["histories"] < count || time.Since(begun) < *duration; seed++ {
 		h, next := generate(seed, versionOf(seed))
 		r := play(t, h, counted, next)

@@ -77,6 +77,8 @@ type memory struct {
 	snapshots map[snapshotKey][]pvelab.Volume
 	// outlived has, by name, the contents that snapshots saved inside volumes before operators deleted their VM.
 	outlived map[string][]pvelab.Volume
+	// killedReplicating has the VMIDs of the guests whose change of replication was killed.
+	killedReplicating map[int]bool
 	// ranIn has the system disks in which each command was sent.
 	ranIn map[string][]int
 	// hooks has the before_command and after_command of members, as they were sent.
@@ -146,7 +148,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		memory: memory{
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
 			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
-			outlived:  map[string][]pvelab.Volume{},
+			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{},
 			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{},
 		},
 	}

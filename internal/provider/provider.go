@@ -140,7 +140,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
-		RangeIgnored: overlap,
+		CloneRange: options.VMIDRange, RangeIgnored: overlap,
 	}
 }
 

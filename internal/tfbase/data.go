@@ -27,6 +27,8 @@ type ProviderData struct {
 	// ForTemplates set.
 	Templates    *ProviderData
 	ForTemplates bool
+	// CloneRange is vmid_range, in the provider data for the template resource.
+	CloneRange proxmox.VMIDRange
 	// RangeIgnored says why a template range that was given is not in effect, or is "".
 	RangeIgnored string
 	// Defaults apply to attributes that a resource omits.

@@ -53,7 +53,10 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 			a.Decided.Deletes[i].Size = guestconfig.SizeIn(after.Wanted(deletion.Slot))
 		}
 	}
-	return nil
+	if a.Guest.Jobs == "" {
+		return nil
+	}
+	return a.recordJobs(ctx, replicas(a.State)) // PVE may have reversed one.
 }
 
 // VolumeNow returns the ID of a volume of the plan after the apply's migration.

@@ -113,6 +113,9 @@ func (a *Apply) Prepare(ctx context.Context) error {
 		return err
 	}
 	if stops(a.Plan, a.State) {
+		if err := a.checkStopShown(ctx); err != nil {
+			return err
+		}
 		return a.powerWith(ctx, a.TakePermission(), lifecycle.PowerStopped)
 	}
 	if a.State.Status() == PowerStopped {

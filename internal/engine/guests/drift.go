@@ -149,6 +149,19 @@ func (a *Apply) neededPower() string {
 	return ""
 }
 
+// checkStopShown returns a [*ChangedError] if an unfinished guest that is to stay stopped was started
+// after the plan.
+func (a *Apply) checkStopShown(ctx context.Context) error {
+	if changesPower(a.Plan, a.State) || wasSeenUp(a.State) {
+		return nil
+	}
+	power, err := lifecycle.SteadyPower(ctx, a.Client, a.Guest, progress(ctx))
+	if err == nil && power != lifecycle.PowerStopped {
+		return changedError([]string{fmt.Sprintf("it was stopped, and is %s now", power)})
+	}
+	return err
+}
+
 // movesVolume reports whether the plan puts an existing volume on another storage.
 func (a *Apply) movesVolume() bool {
 	prior := devicesIn(a.State)
@@ -256,9 +269,10 @@ func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) e
 	if prior == nil {
 		return nil // It was never read: a refresh skips a guest while PVE creates it.
 	}
-	sizes := map[string]codec.Size{}
-	for _, device := range prior {
-		sizes[codec.VolumeIn(device)] = guestconfig.SizeIn(device)
+	sizes, attached := map[string]codec.Size{}, map[string]bool{}
+	for slot, device := range prior {
+		volid := codec.VolumeIn(device)
+		sizes[volid], attached[volid] = max(sizes[volid], guestconfig.SizeIn(device)), attached[volid] || !isDetached(slot)
 	}
 	var changes []string
 	actual := EffectiveValues(config)
@@ -269,7 +283,8 @@ func (k *Kind) CheckShown(state settings.Document, config *guestconfig.Config) e
 		}
 		was, shown := sizes[volid]
 		isResized := was != 0 && size != 0 && was != size
-		if !shown || isResized {
+		// The state has no size of an unused volume, so nothing tells it from a new disk with its name.
+		if !shown || isResized || !attached[volid] && !isDetached(slot) {
 			changes = append(changes, changeIn(slot, prior[slot], actual[slot]))
 		}
 	}

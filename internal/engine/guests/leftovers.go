@@ -123,6 +123,9 @@ func (d *Draft) IsLost() bool {
 	return d.State.Exists() && (d.ownership == proxmox.Gone.String() || d.ownership == proxmox.Unmanaged.String())
 }
 
+// IsTaken reports whether the last refresh found another guest under the state's VMID.
+func (d *Draft) IsTaken() bool { return d.ownership == proxmox.Unmanaged.String() }
+
 // holdsLeftovers reports whether a listed guest is the temporary owner of another's leftovers.
 func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)

@@ -45,6 +45,8 @@ func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.
 		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
 		case marked:
 			managed = append(managed, name)
+		case clone.Node == "" && r.Data.CloneRange.Contains(clone.VMID): // The run may finish its destroy.
+			managed = append(managed, "a volume of "+name+", which no longer exists or which the token cannot see")
 		default:
 			unmanaged = append(unmanaged, name)
 		}

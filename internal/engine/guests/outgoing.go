@@ -73,8 +73,10 @@ func (d *Draft) warnRefilledSlots() {
 	switch {
 	case d.Kind.Kind == guestconfig.KindContainer: // Its pending removals never delete.
 		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " + revert
-	case d.State.Status() == PowerStopped: // A deletion that failed stays pending.
+	case d.State.Status() == PowerStopped && !d.RunsReinstall && len(d.Decided.Deletes) == 0: // A deletion that failed stays pending.
 		detail = kept + "start the guest once before you apply."
+	case d.State.Status() == PowerStopped: // Another write comes first.
+		detail = `Updating %s may finish the removal, which deletes %s (%s) if its on_removal was "destroy". ` + revert
 	case !d.KeepsRunning() || d.RunsReinstall:
 		detail = `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". ` + revert
 	}

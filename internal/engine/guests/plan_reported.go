@@ -53,10 +53,15 @@ func (d *Draft) PlanUnfinished() {
 
 // warnStopOfUnfinished announces a stop that the plan cannot show, because the state has that power already.
 func (d *Draft) warnStopOfUnfinished() {
-	if stops(d.Plan, d.State) && !d.Differs("power") && d.State.Status() == PowerRunning {
+	if stops(d.Plan, d.State) && !d.Differs("power") && wasSeenUp(d.State) {
 		d.Diags.AddAttributeWarning(settings.At("power"), "The guest is stopped when this plan is applied",
 			d.Kind.Describe(d.State)+` was started before it was fully provisioned. To keep it running, set power = "running".`)
 	}
+}
+
+// wasSeenUp reports whether a state shows a guest that is not stopped. One that was never read has no status.
+func wasSeenUp(state settings.Document) bool {
+	return !slices.Contains([]string{"", PowerStopped, StatusGone}, state.Status())
 }
 
 // planReinstalled marks what a reinstall changes besides the addresses as unknown.

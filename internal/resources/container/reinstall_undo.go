@@ -31,6 +31,12 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.planReturn(ctx)
 	}
 	d.checkStillKept(holders)
+	if d.HasHolder && d.IsTaken() {
+		d.Diags.AddWarning("Another guest has the VMID of an unfinished reinstall",
+			fmt.Sprintf("The apply fails unless you free VMID %d. The kept volumes are safe in %s: back them up before you replace or destroy this container.",
+				guest.VMID, holders[0].Guest))
+		return
+	}
 	if len(holders) != 1 || !d.isReverted(holders[0]) {
 		return
 	}
@@ -44,11 +50,19 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be undone",
 			fmt.Sprintf("The configuration no longer asks for the reinstall of container %d, which keeps all of its data. "+
 				"The apply removes the temporary container, and starts the container if it was running before.", guest.VMID))
+	case d.isLostSinceRefresh(ctx, guest):
+		d.Diags.AddAttributeError(here, "Cannot undo the reinstall of "+kind.Describe(d.State)+": it has changed since the plan",
+			"The old container no longer exists. Plan again, without -refresh=false, and check that the new plan does what you want.")
 	default:
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be finished",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
 				"The container is created from the configured template, with its kept volumes.", guest.VMID))
 	}
+}
+
+func (d *containerDraft) isLostSinceRefresh(ctx context.Context, guest proxmox.Guest) bool {
+	inspection, err := d.Client.Inspect(ctx, guest)
+	return err == nil && inspection.Ownership.Lost() && !d.IsLost()
 }
 
 // checkStillKept rejects a slot that was added to reinstall.keep while the reinstall was unfinished,
