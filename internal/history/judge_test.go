@@ -221,7 +221,8 @@ func (r *run) checkSettings(s said, before, after *guest) {
 func (r *run) checkGuests() {
 	for address, change := range r.plan.changes {
 		was, is := r.before.guestOf(change.Before), r.now.guestOf(change.Before)
-		rebuilding := typeOf(address) == containerType && r.plan.failed[address] && r.plan.said(address).touchesReinstall()
+		isHalfway := r.plan.failed[address] || change.Applying.Contains("not fully provisioned: timed out")
+		rebuilding := typeOf(address) == containerType && isHalfway && r.plan.said(address).touchesReinstall()
 		if isGuest(address) && was != nil && is == nil && !r.plan.destroys(address) && !rebuilding {
 			r.fail("a "+typeOf(address)+" is destroyed unannounced", "%s", address)
 		}

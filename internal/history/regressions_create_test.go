@@ -163,3 +163,12 @@ func TestUnfinishedVMIsStartedAfterThePlan(t *testing.T) {
 		{Between: []act{{Do: "start", On: "proxmox_vm.a"}}},
 	}})
 }
+
+func TestReinstallOfUnfinishedContainerTimesOut(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "vmid", Value: "20100"}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}, Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}}},
+		{Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}},
+	}})
+}

@@ -169,3 +169,11 @@ func TestJobOfKilledUpdateOutlivesRevert(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "replication"}}},
 	}})
 }
+
+func TestMemberIsReadyAfterItsReinstallIsUndone(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.d", Value: `{"hostname":"d","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.d", Path: "rolling_update", Value: `{"group":"web","ready_url":"http://members.test/{name}"}`}, {Of: "proxmox_container.d", Path: "reinstall.trigger", Value: `"v0"`}}},
+		{Edits: []edit{{Of: "proxmox_container.d", Path: "reinstall.trigger", Value: `"v1"`}}, Troubles: []trouble{{Is: "deletions time out on the storage's lock"}}},
+		{Edits: []edit{{Of: "proxmox_container.d", Path: "reinstall.trigger", Value: `"v0"`}}},
+	}})
+}

@@ -71,7 +71,7 @@ func (a *Apply) writtenValues(values map[string]string) map[string]string {
 }
 
 // forgetNewlyListed returns the slots of the devices that the guest had, and that the update is the first
-// to configure. They stay unmanaged, because a revert of the configuration would otherwise remove them.
+// to list, without changing them. They stay unmanaged, because a revert would otherwise remove them.
 func (a *Apply) forgetNewlyListed(state settings.Document) (slots []string) {
 	applied, known := settings.AppliedIn(state)
 	_, knownBefore := settings.AppliedIn(a.State)
@@ -81,7 +81,7 @@ func (a *Apply) forgetNewlyListed(state settings.Document) (slots []string) {
 			if g.Slots != nil {
 				at = at.AtMapKey(slot)
 			}
-			if g.Has(slot) && !g.NeverRemoved && a.Decided.Applied.Has(at) && !a.Applied.Has(at) {
+			if g.Has(slot) && !g.NeverRemoved && a.Decided.Applied.Has(at) && !a.Applied.Has(at) && a.written.update.Set[slot] == "" {
 				slots = append(slots, slot)
 				applied.Forget(at)
 			}

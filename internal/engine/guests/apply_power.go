@@ -90,6 +90,9 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 	if err := a.TakeTurn(ctx); err != nil {
 		return err
 	}
+	if err := a.endReplication(ctx); err != nil { // That takes up to a minute.
+		return err
+	}
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return lifecycle.Reopen(a.Guest, config)
 	})

@@ -110,7 +110,7 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 	}
 	a.saveApplied(state)
 	a.saveAdditions(ctx, state)
-	maps.Copy(state.Values, a.writtenServices)
+	a.saveServices(state)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx)
 }
@@ -154,6 +154,9 @@ func (a *Apply) saveApplied(state settings.Document) {
 		state.Values[settings.AppliedName] = a.State.Values[settings.AppliedName]
 	}
 	a.saveLeftovers(state)
+	if a.volumesKnown && len(a.writtenSlots) > 0 {
+		state.Values[settings.AppliedName] = a.Applied.Value(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, a.writtenSlots)))))
+	}
 }
 
 // AppliedPaths returns the paths to record as applied: those of the plan, and secrets that it did

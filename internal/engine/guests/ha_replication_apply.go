@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // applyServices applies the planned replication and HA settings. It runs once the guest has its volumes
@@ -42,7 +43,7 @@ func (a *Apply) applyServices(ctx context.Context) error {
 // volume that it cannot replicate until the last job is gone. It follows a migration, which may need the replicas.
 func (a *Apply) endReplication(ctx context.Context) error {
 	removed := a.Decided.Removed.Slots(settings.At(guestschema.Replication.Name))
-	if len(removed) == 0 || len(replicas(a.Plan)) > 0 || a.released || a.hasEndedReplication() {
+	if len(removed) == 0 || len(replicas(a.Plan)) > 0 || a.released || a.Moves() || a.hasEndedReplication() {
 		return nil
 	}
 	a.permission = nil // The wait outdates what the gate has read.
@@ -68,11 +69,28 @@ func (a *Apply) serviceChanged(g *settings.Group) bool {
 }
 
 // recordService records that g was written, so that the state has it if the apply fails later.
-func (a *Apply) recordService(g *settings.Group) {
+func (a *Apply) recordService(g *settings.Group) { a.recordServiceAs(g, a.Plan.Values[g.Name]) }
+
+func (a *Apply) recordServiceAs(g *settings.Group, value attr.Value) {
 	if a.writtenServices == nil {
 		a.writtenServices = map[string]attr.Value{}
 	}
-	a.writtenServices[g.Name] = a.Plan.Values[g.Name]
+	a.writtenServices[g.Name] = value
+}
+
+// saveServices puts what a failed update has written into its state. What it has yet to remove stays applied.
+func (a *Apply) saveServices(state settings.Document) {
+	maps.Copy(state.Values, a.writtenServices)
+	if !a.Configured || !hasServices(state) {
+		return
+	}
+	applied, known := settings.AppliedIn(state)
+	for at := range guestschema.Services.ConfiguredPaths(state) {
+		if a.Applied[at] {
+			applied[at] = true
+		}
+	}
+	state.Values[settings.AppliedName] = applied.Value(known)
 }
 
 // setHA puts the guest under HA and waits until it reaches the requested power state. If no state
@@ -85,7 +103,7 @@ func (a *Apply) setHA(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("configure HA: %w", err)
 		}
-		a.recordPower(own)
+		a.RecordPower(own)
 	}
 	power, err := lifecycle.SetHA(ctx, a.Client, a.Guest, func(has map[string]string) (proxmox.ConfigUpdate, error) {
 		update, err := a.diffService(guestschema.HA, settings.At(guestschema.HA.Name), has, a.Managed.Values[guestschema.HA.Name], a.Plan.Values[guestschema.HA.Name])
@@ -95,18 +113,21 @@ func (a *Apply) setHA(ctx context.Context) error {
 				update.Set["state"] = proxmox.HAStopped
 			}
 		}
-		a.recordService(guestschema.HA)
+		if len(update.Delete) == 0 { // No refresh would find an option that the state has lost.
+			a.recordService(guestschema.HA)
+		}
 		return update, err
 	}, a.PowerOptions(ctx))
 	if err != nil {
 		return fmt.Errorf("configure HA: %w", err)
 	}
-	a.recordPower(power)
+	a.recordService(guestschema.HA)
+	a.RecordPower(power)
 	return nil
 }
 
-// recordPower records that the guest is running or stopped, if that differs from its last known state.
-func (a *Apply) recordPower(power lifecycle.PowerState) {
+// RecordPower records that the guest is running or stopped, if that differs from its last known state.
+func (a *Apply) RecordPower(power lifecycle.PowerState) {
 	if power != "" && (power == lifecycle.PowerStopped) != (a.Status() == PowerStopped) {
 		a.reached, a.Started = string(power), power == lifecycle.PowerRunning
 	}
@@ -126,11 +147,16 @@ func (a *Apply) replicate(ctx context.Context) error {
 			return err
 		}
 	}
+	written := map[string]attr.Value{}
+	maps.Copy(written, settings.Entries(a.State.Values[guestschema.Replication.Name]))
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
-			a.recordService(guestschema.Replication) // A refresh drops the jobs that were not created.
 			return a.diffService(guestschema.Replication, here.AtMapKey(target), has, config[target], planned[target])
 		})
+		if err == nil || apierrors.IsLostResponse(err) && written[target] == nil { // A refresh drops a job that was not created.
+			written[target] = planned[target]
+			a.recordServiceAs(guestschema.Replication, guestschema.Replication.Mapping(maps.Clone(written)))
+		}
 		if err != nil {
 			return err
 		}

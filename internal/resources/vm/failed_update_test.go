@@ -61,3 +61,28 @@ func TestRevertRemovesWhatAPartlyFailedWriteAdded(t *testing.T) {
 	d.apply(t, before)
 	d.wantChanged(t, had)
 }
+
+func TestOptionThatAFailedUpdateGaveAnInheritedDeviceCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, config(block{"power": "stopped"}))
+	had := d.real(t)
+	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: ".*/status/start", Status: http.StatusBadRequest})
+	d.Apply(t, config(block{"power": "running", "network": block{"net0": block{"mtu": 9000}}})).Errors().Single(t, "Cannot update")
+	d.run(t, protocol.Step{Config: config(block{"power": "stopped", "network": block{"net0": block{}}})})
+	d.wantChanged(t, had)
+}
+
+func TestDiskThatAFailedUpdateGaveAnUnfinishedVMIsKnown(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: ".*/status/start", Status: http.StatusBadRequest})
+	d.Apply(t, config(block{"power": "running"})).Errors().Single(t, "Cannot create")
+	d.refreshed(t)
+	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: ".*/resize", Status: http.StatusBadRequest})
+	disk := block{"import_from": "local:import/debian-13-genericcloud-amd64.qcow2", "size_gib": 30}
+	d.Apply(t, config(block{"power": "running", "disks": block{"scsi1": disk}})).Errors().Single(t, "Cannot update", "scsi1")
+	if refused := d.Save(t, protocol.Step{}).Planning.Errors(); len(refused) > 0 {
+		t.Error(refused)
+	}
+}
