@@ -217,7 +217,7 @@ func TestUnforeseenPendingChangeIsRevertedInAHaltedGroup(t *testing.T) {
 
 	// Without the VM's configuration, the repeated plan cannot tell what will be pending.
 	saved := f.plan(t, moreCores)[0]
-	f.lab.InjectFault(t, pvelab.Fault{Method: "GET", Path: ".*/20000/config", Status: 400, Text: "unreadable"})
+	f.lab.InjectFault(t, pvelab.Fault{Method: "GET", Path: ".*/20000/pending", Status: 400, Text: "unreadable"})
 	f.lab.Restart(t)
 	saved.Apply(t).WantContains(t, halted)
 	f.members[0].Refresh(t)
