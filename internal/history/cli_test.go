@@ -278,7 +278,7 @@ func (a *walk) visit(n node, delay time.Duration) {
 	keepsNode := same(get(saved.State, "node"), get(change.Before, "node"))
 	isRead := ok || !keepsNode || !same(get(saved.State, "devices"), get(change.Before, "devices"))
 	was := a.now.guestOf(change.Before)
-	hadMoved := was != nil && isGuest(n.address) && was.node != text(change.Before, "node") && keepsNode
+	hadMoved := was != nil && isGuest(n.address) && was.uid() == text(saved.State, "uid") && was.node != text(change.Before, "node") && keepsNode
 	switch {
 	case isRead && hadMoved:
 		saved.seen = slices.Concat(a.newVolumes(change.Before, saved.State, was.node), saved.seen)

@@ -170,6 +170,9 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if strings.Contains(errors, "reassign the disk to a new, stopped VM") && w.config[address] == nil {
 			do(g, "take scsi3 from", func(o operator) error { return o.deleteDisk("scsi3") })
 		}
+		if strings.Contains(errors, "qm cloudinit update") {
+			do(g, "regenerate the cloud-init drive of", func(o operator) error { return o.do("PUT", "/cloudinit", nil) })
+		}
 		if strings.Contains(errors, "is still being removed") {
 			do(g, "wait for", func(operator) error { return nil })
 		}

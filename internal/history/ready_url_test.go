@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,7 +79,8 @@ func (r *run) membersWithURL() map[int]object {
 	for address, change := range r.plan.changes {
 		hasURL := get(change.Before, "rolling_update.ready_url") != nil && get(change.After, "rolling_update.ready_url") != nil
 		g := r.before.guestOf(change.Before)
-		if hasURL && g != nil && g.running && !r.plan.destroys(address) && r.plan.said(address).isMeantToRun() {
+		hasLeft := g != nil && r.drifted && !strings.Contains(g.config["tags"], "tf-rolling.")
+		if hasURL && !hasLeft && g != nil && g.running && !r.plan.destroys(address) && r.plan.said(address).isMeantToRun() {
 			all[g.vmid] = members(change.After, "rolling_update")
 		}
 	}

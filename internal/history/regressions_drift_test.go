@@ -261,3 +261,11 @@ func TestNewDiskTakesTheNameOfAnUnusedOne(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_template.t", Path: "disks.scsi0.size_gib", Value: "9"}}, Between: []act{{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused0"}, {Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}},
 	}})
 }
+
+func TestMigrationAfterRollbackToDeletedCloudInitDrive(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}, {Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}, {Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`}, {Of: "proxmox_snapshot.a", Value: `{"name":"other","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}}},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}, RollBack: "proxmox_vm.a"},
+	}})
+}

@@ -118,3 +118,12 @@ func TestReinstallFinishesPendingDeletionOfStoppedVM(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`}, {Of: "proxmox_vm.a", Path: "reinstall.keep", Value: `["scsi1"]`}, {Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}}},
 	}})
 }
+
+func TestPendingVolumeWithoutSize(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve2"`}, {Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`}}},
+		{Before: []act{{Do: "attach unused", On: "proxmox_container.c", Slot: "unused0", To: "mp0"}}},
+	}})
+}

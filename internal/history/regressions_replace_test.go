@@ -100,3 +100,14 @@ func TestReinstallAndMigrationFromReplicationTarget(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve1"`}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`}}},
 	}})
 }
+
+func TestReplacementWithoutRefreshAfterADriftedOne(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "vmid", Value: "20100"}, {Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}, {Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`}, {Of: "proxmox_snapshot.c", Value: `{"name":"before","uid":"${proxmox_container.c.uid}","vmid":"${proxmox_container.c.vmid}"}`}}},
+		{Before: []act{{Do: "back up", On: "proxmox_container.c"}}},
+		{Replace: "proxmox_container.c", Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve2"}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-lxc-20100-2000_01_01-00_02_57.tar"`}}, NoRefresh: true},
+	}})
+}

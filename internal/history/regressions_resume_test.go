@@ -177,3 +177,11 @@ func TestMemberIsReadyAfterItsReinstallIsUndone(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.d", Path: "reinstall.trigger", Value: `"v0"`}}},
 	}})
 }
+
+func TestMemberThatAKilledApplyTookOutIsNotAsked(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "rolling_update", Value: `{"group":"web","ready_timeout":"3m","ready_url":"http://members.test/{name}"}`}, {Of: "proxmox_container.d", Value: `{"hostname":"d","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.d", Path: "rolling_update", Value: `{"group":"web","ready_timeout":"3m","ready_url":"http://members.test/{name}"}`}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "reboot", Value: `"auto"`}, {Of: "proxmox_container.c", Path: "console.tty_count", Value: "1"}, {Of: "proxmox_container.d", Path: "reboot", Value: `"auto"`}, {Of: "proxmox_container.d", Path: "console.tty_count", Value: "1"}, {Of: "proxmox_container.c", Path: "rolling_update"}}, Troubles: []trouble{{Is: "killed after a call", After: 1}}},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}, {Of: "proxmox_container.c", Path: "rolling_update", Value: `{"group":"web","ready_timeout":"3m","ready_url":"http://members.test/{name}"}`}}, NoRefresh: true},
+	}})
+}

@@ -64,7 +64,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("cannot migrate to %s%s: %w", target, snapshotsInTheWay(ctx, c, own.Config(), err), err)
+			return fmt.Errorf("cannot migrate to %s%s: %w", target, migrationAdvice(ctx, c, own.Config(), err), err)
 		}
 		return nil
 	})
@@ -84,9 +84,9 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	return before, err
 }
 
-// snapshotsInTheWay returns advice if a migration has failed on a volume that only snapshots refer to, such as
-// a deleted cloud-init drive or an ejected ISO image, or else "". The task's log names only the volume.
-func snapshotsInTheWay(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, cause error) string {
+// migrationAdvice returns the way out if a migration has failed on a cloud-init drive, whose volume a rollback
+// does not restore, or on a volume that only snapshots refer to, or else "". The log names only the volume.
+func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, cause error) string {
 	var failed *apierrors.TaskError
 	if !errors.As(cause, &failed) {
 		return ""
@@ -95,9 +95,15 @@ func snapshotsInTheWay(ctx context.Context, c *proxmox.Client, config *guestconf
 	if len(refusals) == 0 {
 		return ""
 	}
+	isRefused := func(volid string) bool { return strings.Contains(strings.Join(refusals, "\n"), "'"+volid+"'") }
+	for _, drive := range config.CDROMs() {
+		if drive.IsCloudInit() && isRefused(drive.Volume) {
+			return fmt.Sprintf(" (if its cloud-init drive's volume is missing, create it with `qm cloudinit update %d`)", config.VMID)
+		}
+	}
 	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID) // The cause is reported anyway.
 	for _, volid := range slices.Sorted(maps.Keys(snapshots)) {
-		if !referencesVolume(config, volid) && strings.Contains(strings.Join(refusals, "\n"), "'"+volid+"'") {
+		if !referencesVolume(config, volid) && isRefused(volid) {
 			return fmt.Sprintf(" until you delete the snapshots that refer to %s (%s)", volid, strings.Join(snapshots[volid], ", "))
 		}
 	}

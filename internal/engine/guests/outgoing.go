@@ -115,6 +115,8 @@ func (c *Checker) rejectChangeOfIncoming(ctx context.Context) {
 		switch converts := format != "" && volume.Storage() != "" && format != volume.VolumeFormat(); {
 		case converts && c.willBeIncoming(ctx, slot):
 			d.Diags.AddError("Cannot convert "+which, `Reboot the guest first, or set power = "stopped" for this apply.`)
+		case size == 0 && codec.VolumeOwner(volume.Volume) != 0 && settings.IsKnown(planned["size_gib"]) && d.outgoing()[slot] != "":
+			d.Diags.AddError("Cannot resize "+which, "Its size is not known until then. Reboot the guest first, or omit size_gib.")
 		case !d.Decided.Restarts && mustGrow(size, planned["size_gib"]) && c.willBeIncoming(ctx, slot):
 			d.Diags.AddError("Cannot resize "+which,
 				fmt.Sprintf("Proxmox VE cannot grow a volume that is not hotplugged, so it would stay at %v GiB. %s.", settings.InGiB(size), incomingRemedy))
