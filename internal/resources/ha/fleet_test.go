@@ -114,10 +114,19 @@ func (f *fleet) nodes(t *testing.T) string {
 	return strings.Join(nodes, " ")
 }
 
+// hasQueued reports whether the HA manager has yet to pick up a resource. Rules ignore it until then.
+func (f *fleet) hasQueued(t *testing.T) bool {
+	t.Helper()
+	type entry struct{ State string }
+	var entries []entry
+	protocol.Must(t, f.lab.Hand.Call(t.Context(), "GET", "/cluster/ha/status/current", nil, &entries))
+	return slices.Contains(entries, entry{"queued"})
+}
+
 func (f *fleet) await(t *testing.T, want string) {
 	t.Helper()
 	for range 3000 {
-		if f.nodes(t) == want {
+		if f.nodes(t) == want && !f.hasQueued(t) {
 			return
 		}
 		time.Sleep(20 * time.Millisecond)
