@@ -173,23 +173,11 @@ func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 		if !pending || !guestconfig.DiskSlots.Has(key) || before.Get(key) != "" {
 			continue
 		}
-		if disk, err := codec.ParseDisk(value); err == nil && !disk.IsCDROM() && disk.Storage() != "" && !referencesVolume(before, disk.Volume) {
+		if disk, err := codec.ParseDisk(value); err == nil && !disk.IsCDROM() && disk.Storage() != "" && !before.RefersTo(disk.Volume) {
 			volumes = append(volumes, disk.Volume)
 		}
 	}
 	return volumes
-}
-
-// referencesVolume reports whether any current or pending value of a configuration references the volume.
-func referencesVolume(c *guestconfig.Config, volume string) bool {
-	for _, values := range []map[string]string{c.Current, c.Pending} {
-		for _, value := range values {
-			if disk, err := codec.ParseDisk(value); err == nil && disk.Volume == volume {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // deleteRevertedVolumes deletes the volumes of reverted disks, which PVE keeps as unused volumes.

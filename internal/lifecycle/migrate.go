@@ -103,7 +103,7 @@ func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig
 	}
 	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID) // The cause is reported anyway.
 	for _, volid := range slices.Sorted(maps.Keys(snapshots)) {
-		if !referencesVolume(config, volid) && isRefused(volid) {
+		if !config.RefersTo(volid) && isRefused(volid) {
 			return fmt.Sprintf(" until you delete the snapshots that refer to %s (%s)", volid, strings.Join(snapshots[volid], ", "))
 		}
 	}

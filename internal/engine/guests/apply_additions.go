@@ -77,10 +77,7 @@ func (a *Apply) forgetNewlyListed(state settings.Document) (slots []string) {
 	_, knownBefore := settings.AppliedIn(a.State)
 	for slot := range a.State.Devices() {
 		for _, g := range a.Kind.Table.Groups {
-			at := settings.At(g.Name)
-			if g.Slots != nil {
-				at = at.AtMapKey(slot)
-			}
+			at := g.PathOf(slot)
 			if g.Has(slot) && !g.NeverRemoved && a.Decided.Applied.Has(at) && !a.Applied.Has(at) && a.written.update.Set[slot] == "" {
 				slots = append(slots, slot)
 				applied.Forget(at)

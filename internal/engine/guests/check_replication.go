@@ -223,10 +223,7 @@ func (d *Draft) willBeExcluded(slot, device string) bool {
 		return settings.IsFalse(wanted)
 	}
 	wasApplied := func(g *settings.Group) bool {
-		at := settings.At(g.Name)
-		if g.Slots != nil {
-			at = at.AtMapKey(slot)
-		}
+		at := g.PathOf(slot)
 		return g.Has(slot) && d.Applied.Has(at.AtName("replicate"))
 	}
 	return isExcluded(device) && (d.Creates() || !slices.ContainsFunc(d.Kind.Table.Groups, wasApplied))

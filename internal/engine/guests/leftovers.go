@@ -64,12 +64,7 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 // leftoversUnderTakenVMID returns the state's leftovers that still exist, and that the guest which now has
 // the VMID does not refer to.
 func (f *Refresh) leftoversUnderTakenVMID(ctx context.Context) []string {
-	left := LeftoversOf(f.State)
-	for _, values := range []map[string]string{f.Inspection.Config.Current, f.Inspection.Config.Pending} {
-		for _, value := range values {
-			left = slices.DeleteFunc(left, func(volid string) bool { return volid == codec.VolumeIn(value) })
-		}
-	}
+	left := slices.DeleteFunc(LeftoversOf(f.State), f.Inspection.Config.RefersTo)
 	listed := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults))
 	return slices.DeleteFunc(listed, func(volid string) bool { return !slices.Contains(left, volid) })
 }

@@ -93,3 +93,11 @@ func (g *Group) ConfiguredPaths(config Document) Applied {
 	g.Walk(path.Empty(), config.Object(), func(at path.Path) { given[at.String()] = true })
 	return given
 }
+
+// PathOf returns the path of the device in a slot of a top-level group.
+func (g *Group) PathOf(slot string) path.Path {
+	if g.Slots == nil {
+		return At(g.Name)
+	}
+	return At(g.Name).AtMapKey(slot)
+}

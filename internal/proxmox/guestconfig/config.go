@@ -307,6 +307,18 @@ func (c *Config) ForeignSlots() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), func(slot string) bool { return !codec.IsForeign(volumes[slot], c.VMID) })
 }
 
+// RefersTo reports whether any current or pending value has a volume, attached or not.
+func (c *Config) RefersTo(volid string) bool {
+	for _, values := range []map[string]string{c.Current, c.Pending} {
+		for _, value := range values {
+			if codec.VolumeIn(value) == volid {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // SlotOf returns the slot of the current or pending drive that uses a volume, or "" if there is
 // none.
 func (c *Config) SlotOf(volid string) string {

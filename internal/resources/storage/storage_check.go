@@ -20,7 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -339,11 +338,7 @@ func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volu
 		return true
 	}
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
-	if err != nil {
-		return true
-	}
-	values := slices.AppendSeq(slices.Collect(maps.Values(config.Current)), maps.Values(config.Pending))
-	return slices.ContainsFunc(values, func(value string) bool { return codec.VolumeIn(value) == volume.VolID })
+	return err != nil || config.RefersTo(volume.VolID)
 }
 
 // guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by

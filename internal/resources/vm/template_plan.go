@@ -165,10 +165,7 @@ func (d *vmDraft) keepUndecidedVolumes() {
 			d.WarnUndecided(settings.At(g.Name))
 		}
 		for slot, element := range elementsOf(g, d.Config.Values[g.Name]) {
-			at := settings.At(g.Name)
-			if g.Slots != nil {
-				at = at.AtMapKey(slot)
-			}
+			at := g.PathOf(slot)
 			for _, s := range g.Settings {
 				if isUnknown(settings.Fields(element)[s.Name]) && d.isFixed(&s) {
 					d.Plan.KeepPrior(at.AtName(s.Name), d.State)
