@@ -40,7 +40,7 @@ linters:
     - wastedassign
 
   settings:
-    # The rules of the layers are in internal/arch_test.go.
+    # The rules of the layers are in internal/suites/tree/arch_test.go.
     depguard:
       rules:
         everywhere:

@@ -32,14 +32,14 @@ install: build ## Install them into Go's bin directory and print how to use them
 
 .PHONY: demo
 demo: build ## Create VMs on the embedded lab, correct drift, and destroy them
-	scripts/with-cli.sh go run ./internal/live -demo
+	scripts/with-cli.sh go run ./internal/suites/live -demo
 
 # go vet runs by itself, in .ci/run.
 GO_TEST  := go test -vet=off -timeout $(TIMEOUT)
 ACC_TEST := TF_ACC=1 scripts/with-cli.sh scripts/with-provider.sh $(GO_TEST) -count=1
 
 # The packages that take longest start first, so that none runs alone at the end.
-LONGEST := $(addprefix ./internal/,resources/vm rolling history resources/container acctest/contract resources/firewall) ./internal ./pvelab
+LONGEST := $(addprefix ./internal/,resources/vm rolling suites/history resources/container suites/contract resources/firewall suites/manual) ./pvelab
 
 # Tests wait much for the lab, so there is one package more than there are cores. A real node gets
 # fewer tests at once.
@@ -94,7 +94,7 @@ CHAOS_SECONDS ?= 90
 chaos: ## Run all fault and kill tests, then histories from fresh seeds
 	TF_ACC=1 scripts/with-cli.sh go test -count=1 -timeout 20m -parallel 4 -run '(?i:kill|lost|interrupt|crash|broken)|Fault|_faults' $(TESTFLAGS) $(PKG)
 	failed=0; for pve in 9.2 8.4; do \
-		go test -count=1 -timeout 60m -v ./internal/history -run TestHistories -pve=$$pve -seed=$(CHAOS_SEED) -duration=$(CHAOS_SECONDS)s || failed=1; \
+		go test -count=1 -timeout 60m -v ./internal/suites/history -run TestHistories -pve=$$pve -seed=$(CHAOS_SEED) -duration=$(CHAOS_SECONDS)s || failed=1; \
 	done; exit $$failed
 
 .PHONY: qemu-test
@@ -113,15 +113,15 @@ REAL_NODES ?= 1
 
 .PHONY: storm
 storm: ## Run the fault tests that can run on a real node, there or on the lab
-	TF_ACC=1 CHAOS_SECONDS=$(REAL_CHAOS) REAL_NODES=$(REAL_NODES) scripts/with-cli.sh go test -count=1 -timeout $(TIMEOUT) -v -run TestAccStorm ./internal/chaos
+	TF_ACC=1 CHAOS_SECONDS=$(REAL_CHAOS) REAL_NODES=$(REAL_NODES) scripts/with-cli.sh go test -count=1 -timeout $(TIMEOUT) -v -run TestAccStorm ./internal/suites/storm
 
 .PHONY: live-test
 live-test: build ## Check whether the node of PROXMOX_ENDPOINT has what the provider needs; change nothing
-	scripts/with-cli.sh go run ./internal/live
+	scripts/with-cli.sh go run ./internal/suites/live
 
 .PHONY: lifecycle-test
 lifecycle-test: build ## The same, then create, change and destroy a VM there, and check that an unmanaged VM of the same name is untouched
-	scripts/with-cli.sh go run ./internal/live -lifecycle
+	scripts/with-cli.sh go run ./internal/suites/live -lifecycle
 
 # The longest are first.
 RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewall lifecycle/...) ./pvelab/... \
@@ -164,7 +164,7 @@ BENCH ?= .
 
 .PHONY: bench
 bench: ## Measure calls, bytes and times against a bare loop (VMS=100 for one size, BESIDE=revision to compare)
-	scripts/with-cli.sh go test -timeout $(TIMEOUT) -bench '$(BENCH)' -benchtime 1x ./internal/bench
+	scripts/with-cli.sh go test -timeout $(TIMEOUT) -bench '$(BENCH)' -benchtime 1x ./internal/suites/bench
 
 .PHONY: release-snapshot
 release-snapshot: ## Build a complete release in dist/, signed with a throwaway key, and publish nothing

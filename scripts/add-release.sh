@@ -1,5 +1,5 @@
 #!/bin/sh
-# Records a released tag or commit in internal/releases/testdata: builds its provider, and
+# Records a released tag or commit in internal/suites/releases/testdata: builds its provider, and
 # applies its examples to the lab of this tree. Recording a release again replaces it.
 set -eu
 cd "$(dirname -- "$0")/.."
@@ -15,6 +15,6 @@ trap 'rm -rf "$source"' EXIT
 git archive "$rev" | tar -x -C "$source"
 (cd "$source" && go build -buildvcs=false -o bin/ .)
 
-TF_ACC=1 PROXMOX_ENDPOINT='' scripts/with-cli.sh go test -count=1 -timeout 30m -parallel 4 ./internal/releases \
+TF_ACC=1 PROXMOX_ENDPOINT='' scripts/with-cli.sh go test -count=1 -timeout 30m -parallel 4 ./internal/suites/releases \
 	-run '^TestRecordRelease$' -release "$rev" -source "$source"
-echo "Recorded in internal/releases/testdata/$rev."
+echo "Recorded in internal/suites/releases/testdata/$rev."

@@ -37,7 +37,7 @@ jobs:
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version-file: go.mod
-      - run: go test ./internal/acctest/contract -all -timeout 50m
+      - run: go test ./internal/suites/contract -all -timeout 50m
 
   suites:
     runs-on: ubuntu-latest

@@ -1,0 +1,27 @@
+package manual_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/checkout"
+)
+
+// TestAccReadmePlanIsShort limits the number of plan lines for the README's first VM.
+func TestAccReadmePlanIsShort(t *testing.T) {
+	t.Parallel()
+	const most = 30
+
+	target := acctest.OnlyLab(t, "the README's VM is a clone of the lab's template")
+	workspace := target.Workspace(t)
+	vm := regexp.MustCompile(`(?ms)^resource "proxmox_vm" "first" .*?^}`).FindString(string(checkout.Read(t, "README.md")))
+	acctest.Must(t, workspace.Write(target.Provider()+vm))
+	output := acctest.MustRun(t, workspace, "plan")
+
+	planned := regexp.MustCompile(`(?ms)^  \+ resource "proxmox_vm" "first" .*?^    }`).FindString(output)
+	if lines := strings.Count(planned, "\n") + 1; planned == "" || lines > most {
+		t.Errorf("the VM takes %d lines of the plan, want at most %d:\n%s", lines, most, output)
+	}
+}

@@ -1,0 +1,80 @@
+package tree_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/checkout"
+)
+
+// fixedWords matches the expressions that may be part of a warning's summary: they have only a few
+// values, such as the kind of a guest.
+var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|verb|summary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
+
+// TestWarningsOfGuestsNameNoObject checks that the CLI can fold a warning that a thousand guests have,
+// which it does only if their summaries are the same.
+func TestWarningsOfGuestsNameNoObject(t *testing.T) {
+	t.Parallel()
+	checked, positions := 0, token.NewFileSet()
+	for _, directory := range []string{"engine/guests", "resources/vm", "resources/container", "resources/volume", "seedconfig"} {
+		names, _ := filepath.Glob(filepath.Join(checkout.Root, "internal", directory, "*.go")) // The pattern is valid.
+		for _, name := range names {
+			if strings.HasSuffix(name, "_test.go") {
+				continue
+			}
+			file, err := parser.ParseFile(positions, name, nil, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for node := range ast.Preorder(file) {
+				summary := summaryOfWarning(node)
+				if summary == nil {
+					continue
+				}
+				if checked++; !isFixedText(summary) {
+					t.Errorf("%s: the summary %s may name an object; name it in the detail", positions.Position(node.Pos()), types.ExprString(summary))
+				}
+			}
+		}
+	}
+	if checked == 0 {
+		t.Error("no warning was found")
+	}
+}
+
+// summaryOfWarning returns the summary of a call that adds a warning, or nil for any other node.
+func summaryOfWarning(node ast.Node) ast.Expr {
+	call, ok := node.(*ast.CallExpr)
+	if !ok {
+		return nil
+	}
+	switch function := types.ExprString(call.Fun); {
+	case function == "warn", strings.HasPrefix(function, "explain.AddWarning"), strings.HasSuffix(function, ".AddAttributeWarning"):
+		return call.Args[1]
+	case strings.HasSuffix(function, ".AddWarning"):
+		return call.Args[0]
+	}
+	return nil
+}
+
+// isFixedText reports whether a text consists of literals and [fixedWords].
+func isFixedText(text ast.Expr) bool {
+	switch text := text.(type) {
+	case *ast.BasicLit:
+		return true
+	case *ast.BinaryExpr:
+		return isFixedText(text.X) && isFixedText(text.Y)
+	case *ast.CallExpr:
+		if types.ExprString(text.Fun) == "fmt.Sprintf" {
+			return !slices.ContainsFunc(text.Args, func(argument ast.Expr) bool { return !isFixedText(argument) })
+		}
+	}
+	return fixedWords.MatchString(types.ExprString(text))
+}
