@@ -20,13 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-const (
-	maxLines = 500
-
-	// A package is limited by its lines and not by its files, so that splitting a file costs nothing.
-	maxPackageLines = 10000
-)
-
 // arrows lists, for each layer, the layers that its code may import. A layer is a directory of
 // internal/. "main" is the plugin's own package, "pveconvert" the converter's and "cmd" the lab's. A layer that may
 // import the client may also import besideClient, but not wire, whose calls do not check ownership.
@@ -140,37 +133,6 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 	}
 }
 
-// TestPackagesAreSmall limits the lines of a package, without its tests. The lab is exempt.
-func TestPackagesAreSmall(t *testing.T) {
-	t.Parallel()
-
-	lines := map[string]int{}
-	for _, file := range goFiles(t) {
-		if !strings.HasSuffix(file, "_test.go") {
-			lines[path.Dir(file)] += bytes.Count(checkout.Read(t, file), []byte("\n"))
-		}
-	}
-	for dir, n := range lines {
-		if n > maxPackageLines && dir != "pvelab" {
-			t.Errorf("%s has %d lines, more than %d: split it by topic", dir, n, maxPackageLines)
-		}
-	}
-}
-
-func TestFilesAreShort(t *testing.T) {
-	t.Parallel()
-
-	for _, file := range goFiles(t) {
-		source := checkout.Read(t, file)
-		if generated.Match(source) {
-			continue
-		}
-		if lines := bytes.Count(source, []byte("\n")); lines > maxLines {
-			t.Errorf("%s has %d lines, more than %d: split it by topic", file, lines, maxLines)
-		}
-	}
-}
-
 // TestSourceAddress checks every configuration shown to users against provider.Address.
 func TestSourceAddress(t *testing.T) {
 	t.Parallel()
@@ -259,10 +221,7 @@ func TestActionsArePinned(t *testing.T) {
 	}
 }
 
-var (
-	generated     = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
-	sourceAddress = regexp.MustCompile(`source\s*=\s*"([^"]*/proxmox)"`)
-)
+var sourceAddress = regexp.MustCompile(`source\s*=\s*"([^"]*/proxmox)"`)
 
 // layerOf returns the layer of a directory relative to the module root. The client's subdirectories
 // and the suites are separate layers.

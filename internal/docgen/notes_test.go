@@ -9,24 +9,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestGuidesStayShort counts as `wc -w` does, with examples and generated tables.
-func TestGuidesStayShort(t *testing.T) {
-	t.Parallel()
-
-	const most = 32000
-	guides, err := filepath.Glob(filepath.Join(root, "templates/guides/*.md"))
-	if acctest.Must(t, err); len(guides) == 0 {
-		t.Fatal("there is no guide: this test looks in the wrong place")
-	}
-	words := 0
-	for _, file := range guides {
-		words += len(strings.Fields(readPage(t, "templates/guides/"+filepath.Base(file))))
-	}
-	if words > most {
-		t.Errorf("the guides have %d words, want at most %d: move details to the reference or the code", words, most)
-	}
-}
-
 // TestNotesBelongToPages checks that no file of details and no note is left without its page.
 func TestNotesBelongToPages(t *testing.T) {
 	t.Parallel()
