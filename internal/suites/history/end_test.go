@@ -55,6 +55,10 @@ func (w *world) converge(kind string) (ended outcome) {
 	var p *plan
 	for range attempts {
 		p, ended = w.take(step{})
+		if ended != succeeded {
+			w.history.Obstacles = append(w.history.Obstacles, ended)
+		}
+		ended = ended.kind()
 		if ended == succeeded || w.t.Failed() || ended == refused && !w.followAdvice(p) {
 			return ended
 		}

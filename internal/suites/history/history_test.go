@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"go/format"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,6 +17,9 @@ type history struct {
 	// Log is TF_LOG=trace.
 	Log   bool
 	Steps []step
+	// Obstacles are the outcomes of the runs that do not succeed while the history converges and is
+	// destroyed, after its steps.
+	Obstacles []outcome
 }
 
 // step is one run of the CLI. Its fields take effect in this order.
@@ -39,14 +43,23 @@ type step struct {
 	Troubles []trouble
 	// RollBack is the address of a guest that proxmox_rollback then takes back to its last snapshot.
 	RollBack string
+	// Want is how the run ends. In a [result] it is how it has ended.
+	Want outcome
 }
 
 // edit sets an attribute, such as disks.scsi1.size_gib, or without a Path a whole resource. Value is
 // JSON, in which "${proxmox_vm.a.vmid}" is a reference. An empty Value removes it.
 type edit struct{ Of, Path, Value string }
 
+// lastBackup is the Value of an edit that stands for the last backup of its guest.
+const lastBackup = "the last backup"
+
 // act is something that an operator does to the guest of a resource. Do is a key of [operations].
-type act struct{ Do, On, Slot, To string }
+type act struct {
+	Do, On, Slot, To string
+	// Fails is set if the history is about an act that PVE does not finish.
+	Fails bool
+}
 
 // trouble is a fault of the kind Is. It lets After of the changing calls, tasks or storage
 // operations pass first.
@@ -57,39 +70,49 @@ type trouble struct {
 
 // source returns the history as a test.
 func (h history) source(name string) string {
-	steps := h.Steps
-	h.Steps = nil
-	var text strings.Builder
-	fmt.Fprintf(&text, "func %s(t *testing.T) {\n\treplay(t, history%s, Steps: []step{\n", name, strings.TrimSuffix(literal(reflect.ValueOf(h)), "}"))
-	for _, each := range steps {
-		fmt.Fprintf(&text, "\t\t%s,\n", literal(reflect.ValueOf(each)))
+	text := fmt.Sprintf("func %s(t *testing.T) {\nreplay(t, history%s)\n}\n", name, literal(reflect.ValueOf(h)))
+	formatted, err := format.Source([]byte(text))
+	if err != nil {
+		panic(err)
 	}
-	return text.String() + "\t}})\n}\n"
+	return string(formatted)
 }
 
-// literal returns a value as Go source, without zero fields and the names of element types.
+// literal returns a value as Go source, without zero fields and the names of element types. Each
+// element of a longer list has a line of its own, and so has each field of a longer step.
 func literal(v reflect.Value) string {
 	var parts []string
-	switch v.Kind() {
-	case reflect.Struct:
+	switch {
+	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
 			if !v.Field(i).IsZero() {
 				parts = append(parts, v.Type().Field(i).Name+": "+literal(v.Field(i)))
 			}
 		}
-		return "{" + strings.Join(parts, ", ") + "}"
-	case reflect.Slice:
+		return braced(parts, v.Type() == reflect.TypeFor[step]() && len(parts) > 2)
+	case v.Kind() == reflect.Slice:
 		for i := range v.Len() {
 			parts = append(parts, literal(v.Index(i)))
 		}
-		return "[]" + v.Type().Elem().Name() + "{" + strings.Join(parts, ", ") + "}"
-	case reflect.String:
-		if strings.Contains(v.String(), `"`) {
-			return "`" + v.String() + "`"
-		}
-	default:
+		return "[]" + v.Type().Elem().Name() + braced(parts, len(parts) > 1)
+	case v.Type() == reflect.TypeFor[string]():
+		return quoted(v.String())
 	}
 	return fmt.Sprintf("%#v", v.Interface())
+}
+
+func braced(parts []string, onLines bool) string {
+	if onLines {
+		return "{\n" + strings.Join(parts, ",\n") + ",\n}"
+	}
+	return "{" + strings.Join(parts, ", ") + "}"
+}
+
+func quoted(text string) string {
+	if strings.Contains(text, `"`) {
+		return "`" + text + "`"
+	}
+	return fmt.Sprintf("%q", text)
 }
 
 // shrink returns a history from which nothing can be left out without ending the failure.

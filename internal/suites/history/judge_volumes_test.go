@@ -270,6 +270,7 @@ const outlivedSnapshot = "excuses: a snapshot's name was reused after its VM was
 func (w *world) rollBack(s step) {
 	g := w.now.guestOf(w.state.values(s.RollBack))
 	if g == nil || g.snapshots[g.config["parent"]] == nil {
+		w.miss("%s has no snapshot to roll back to", s.RollBack)
 		return
 	}
 	name, before := g.config["parent"], w.now

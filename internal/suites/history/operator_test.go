@@ -17,7 +17,7 @@ type operator struct {
 	guest *guest
 }
 
-// operations are what operators do. One that PVE rejects is no failure of the test.
+// operations are what operators do. PVE may reject those of a generated history.
 var operations = map[string]func(operator) error{
 	"detach":        func(o operator) error { return o.configure(params{"delete": o.Slot}) },
 	"delete unused": func(o operator) error { return o.configure(params{"delete": o.Slot}) },
@@ -49,10 +49,17 @@ func (w *world) operate(acts []act) (acted bool) {
 	for _, a := range acts {
 		g := w.now.guestOf(w.state.values(a.On))
 		if g == nil {
+			w.miss("%v finds no guest", a)
 			continue
 		}
 		acted = true
-		w.byHand(func() { w.note("operator: %v on %d: %v", a, g.vmid, operations[a.Do](operator{w, a, g})) })
+		w.byHand(func() {
+			err := operations[a.Do](operator{w, a, g})
+			w.note("operator: %v on %d: %v", a, g.vmid, err)
+			if (err != nil) != a.Fails {
+				w.miss("%+v ends with the error %v", a, err)
+			}
+		})
 	}
 	return acted
 }
@@ -107,7 +114,11 @@ func (o operator) addDisk() error {
 	if err := o.attach(o.Slot, o.history.Storage+":"+strconv.Itoa(20+o.added)); err != nil {
 		return err
 	}
-	return o.lab.WriteVolume(o.guest.node, volumeIn(o.read(o.guest.path()+"/config", nil)[o.Slot]))
+	volid := volumeIn(o.read(o.guest.path()+"/config", nil)[o.Slot])
+	if newVolume.MatchString("=" + volid) {
+		return nil // A running container gets the volume at its next start.
+	}
+	return o.lab.WriteVolume(o.guest.node, volid)
 }
 
 func (o operator) swap() error {

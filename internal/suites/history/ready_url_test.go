@@ -139,7 +139,7 @@ func TestKillsInAGroupWithAReadyURL(t *testing.T) {
 		if counted[turnsWithURL] < len(change) {
 			t.Fatalf("killed after call %d: %d turns were judged, want %d", call, counted[turnsWithURL], len(change))
 		}
-		if counted[string(failed)] == 0 {
+		if counted[killed.counter()] == 0 {
 			return // The rollout has fewer calls.
 		}
 	}

@@ -46,17 +46,16 @@ func hookIn(form url.Values) string {
 	return ""
 }
 
-// troubleOfHook returns the kill that hits a call because it starts a hook, or "".
-func (n *network) troubleOfHook(req *http.Request) troubleKind {
+// troubleOfHook returns the kill that hits a call because it starts a hook, or the zero trouble.
+func (n *network) troubleOfHook(req *http.Request) trouble {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	kills := map[troubleKind]troubleKind{killedBeforeHook: killedBefore, killedInHook: killedAfter}
 	for _, each := range n.troubles {
-		if kills[each.Is] != "" && each.After == len(n.hooks) && hookIn(formOf(req)) != "" {
-			return kills[each.Is]
+		if (each.Is == killedBeforeHook || each.Is == killedInHook) && each.After == len(n.hooks) && hookIn(formOf(req)) != "" {
+			return each
 		}
 	}
-	return ""
+	return trouble{}
 }
 
 // isDrained reports whether a member's last hook up to a time is its before_command.

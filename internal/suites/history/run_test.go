@@ -85,10 +85,14 @@ func (r result) String() string {
 	return fmt.Sprintf("%s\n%s\n\n%s\n%s\n", r.failure.kind, r.failure.detail, r.history.source("TestName"), strings.Join(r.diary, "\n"))
 }
 
-// replay fails the test if a history breaks a rule.
-func replay(t *testing.T, h history) {
+// replay fails the test if a history breaks a rule, or does not go as it says.
+func replay(t *testing.T, h history) result {
 	t.Helper()
-	if r := playAgain(t, h); r.failure != nil {
+	r := playAgain(t, h)
+	if r.failure != nil {
 		t.Error(r)
+	} else if surprises := r.surprises(h); len(surprises) > 0 {
+		t.Errorf("%s\n\n%s", strings.Join(surprises, "\n"), strings.Join(r.diary, "\n"))
 	}
+	return r
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,10 +50,10 @@ type network struct {
 	kill  context.CancelFunc
 	// watchdog ends an apply that would wait forever.
 	watchdog *time.Timer
-	// locks and holds are the lab's faults on storages and tasks.
-	locks, holds []int
 
 	mu sync.Mutex
+	// faults has the ids of the lab's faults that bring each trouble about.
+	faults map[trouble][]int
 	// changes counts the calls that are not reads.
 	changes int
 	// making has the VMIDs in which each resource moved or created something, and interrupted those
@@ -71,30 +72,27 @@ type network struct {
 
 func (w *world) newNetwork(troubles []trouble) *network {
 	n := &network{
-		world: w, troubles: troubles,
+		world: w, troubles: troubles, faults: map[trouble][]int{},
 		making: map[string][]int{}, interrupted: map[int]bool{}, migrated: map[int]bool{}, commands: map[string]int{},
 	}
 	n.alive, n.kill = context.WithCancel(w.t.Context())
 	faults := w.lab.Faults()
-	id := func(id int, err error) int {
-		protocol.Must(w.t, err)
-		return id
-	}
 	n.watchdog = time.AfterFunc(time.Hour, func() {
 		w.fail("an apply outlasts its timeouts", "it still runs after an hour")
 		faults.Clear()
 		n.kill()
 	})
 	for _, each := range troubles {
+		add := n.adderFor(each)
 		switch each.Is {
 		case taskFails:
-			id(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Exit: "No space left on device"}))
+			add(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Exit: "No space left on device"}))
 		case taskHangs:
-			n.holds = append(n.holds, id(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Hold: true})))
+			add(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Hold: true}))
 		case storageLocked:
-			n.locks = append(n.locks, id(faults.AddStorageLock(pvelab.StorageLockFault{Skip: each.After, Times: 2})))
+			add(faults.AddStorageLock(pvelab.StorageLockFault{Skip: each.After, Times: 2}))
 		case freeLocked:
-			n.locks = append(n.locks, id(faults.AddStorageLock(pvelab.StorageLockFault{Op: pvelab.StorageFree, Skip: each.After, Times: -1})))
+			add(faults.AddStorageLock(pvelab.StorageLockFault{Op: pvelab.StorageFree, Skip: each.After, Times: -1}))
 		default:
 		}
 	}
@@ -107,12 +105,30 @@ const guestTasks = "qm.*|vz.*|move_volume|resize|img.*"
 func (n *network) end() {
 	n.watchdog.Stop()
 	faults := n.lab.Faults()
-	for _, id := range n.holds {
-		faults.Remove(id)
+	occurred := map[trouble]bool{}
+	count := func() {
+		for each, ids := range n.faults {
+			occurred[each] = occurred[each] || slices.ContainsFunc(ids, func(id int) bool { return faults.Hits(id) > 0 })
+		}
+	}
+	count()
+	for each, ids := range n.faults {
+		for _, id := range ids {
+			if each.Is == taskHangs {
+				faults.Remove(id)
+			}
+		}
 	}
 	n.settle()
-	for _, id := range n.locks {
-		n.lockTimedOut = n.lockTimedOut || faults.Hits(id) > 0
+	count()
+	for _, each := range n.troubles {
+		switch {
+		case each.Is.kills() && n.isKilled():
+		case !occurred[each]:
+			n.miss("%v does not occur", each)
+		case each.Is == storageLocked, each.Is == freeLocked:
+			n.lockTimedOut = true
+		}
 	}
 	faults.Clear()
 }
@@ -139,11 +155,12 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 		return n.transport.RoundTrip(req)
 	}
 	fault := pvelab.Fault{Method: req.Method, Path: regexp.QuoteMeta(strings.TrimPrefix(strings.TrimPrefix(req.URL.Path, "/api2/json"), "/api2/extjs"))}
-	switch cmp.Or(n.troubleOfHook(req), n.troubleOfNextChange()) {
-	case killedBefore:
+	hit := cmp.Or(n.troubleOfHook(req), n.troubleOfNextChange())
+	switch hit.Is {
+	case killedBefore, killedBeforeHook:
 		n.die()
 		return nil, context.Canceled
-	case killedAfter:
+	case killedAfter, killedInHook:
 		defer n.die()
 	case lostRequest:
 		fault.Drop = pvelab.DropBefore
@@ -154,11 +171,11 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	case guestLocked:
 		fault = pvelab.LockTimeout(fault.Method, fault.Path, vmidIn(req.URL.Path))
 	case readsFail:
-		defer n.inject(pvelab.Fault{Method: http.MethodGet, Path: ".*", Status: http.StatusInternalServerError, Text: "unable to open file", Times: 3})
+		defer n.inject(hit, pvelab.Fault{Method: http.MethodGet, Path: ".*", Status: http.StatusInternalServerError, Text: "unable to open file", Times: 3})
 	default:
 	}
 	if fault.Drop != pvelab.DropNone || fault.Status != 0 {
-		n.inject(fault)
+		n.inject(hit, fault)
 	}
 	n.record(req, fault.Drop != pvelab.DropBefore && (fault.Status == 0 || fault.After))
 	return n.transport.RoundTrip(req)
@@ -170,22 +187,33 @@ func (n *network) die() {
 	setTempDir(n.directory)
 }
 
-func (n *network) inject(fault pvelab.Fault) {
-	_, err := n.lab.Faults().Add(fault)
-	protocol.Must(n.t, err)
+func (n *network) inject(cause trouble, fault pvelab.Fault) {
+	n.adderFor(cause)(n.lab.Faults().Add(fault))
 }
 
-func (n *network) troubleOfNextChange() troubleKind {
+// adderFor returns a function that notes a new fault of the lab as that of a trouble.
+func (n *network) adderFor(cause trouble) func(id int, err error) {
+	return func(id int, err error) {
+		protocol.Must(n.t, err)
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.faults[cause] = append(n.faults[cause], id)
+	}
+}
+
+func (n *network) troubleOfNextChange() trouble {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.changes++
 	for _, each := range n.troubles {
 		if each.Is.hitsCalls() && each.After == n.changes-1 {
-			return each.Is
+			return each
 		}
 	}
-	return ""
+	return trouble{}
 }
+
+func (k troubleKind) kills() bool { return strings.HasPrefix(string(k), "killed") }
 
 func (k troubleKind) hitsCalls() bool {
 	return k != taskFails && k != taskHangs && k != storageLocked && k != freeLocked && k != killedBeforeHook && k != killedInHook

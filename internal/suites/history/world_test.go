@@ -54,6 +54,8 @@ type world struct {
 	added int
 	// isEnding is set once the steps are over.
 	isEnding bool
+	// missed has the acts that failed and the troubles that did not occur.
+	missed []string
 	memory
 }
 
@@ -96,6 +98,7 @@ type result struct {
 	// history has the steps up to the failure.
 	history history
 	failure *failure
+	missed  []string
 	diary   []string
 }
 
@@ -110,7 +113,7 @@ func play(t *testing.T, h history, counted counts, next func(*world) (step, bool
 		protocol.Must(t, os.RemoveAll(directory))
 	}()
 	synctest.Test(t, func(t *testing.T) {
-		h.Steps = nil
+		h.Steps, h.Obstacles = nil, nil
 		w := newWorld(t, h, directory, counted)
 		for !w.t.Failed() {
 			s, more := next(w)
@@ -119,11 +122,11 @@ func play(t *testing.T, h history, counted counts, next func(*world) (step, bool
 				break
 			}
 			w.history.Steps = append(w.history.Steps, s)
-			w.take(s)
+			_, w.history.Steps[len(w.history.Steps)-1].Want = w.take(s)
 		}
 		protocol.Must(t, w.lab.Close())
 		time.Sleep(time.Hour) // Reads that outlive their callers end.
-		r = result{w.history, w.t.first, w.t.diary}
+		r = result{w.history, w.t.first, w.missed, w.t.diary}
 	})
 	return r
 }
@@ -179,30 +182,24 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 	return w
 }
 
-// outcome is how a run ended.
-type outcome string
-
-const (
-	refused   outcome = "plans refused"
-	failed    outcome = "applies failed"
-	succeeded outcome = "applies succeeded"
-)
-
 // take runs one step and judges it. It returns the plan, unless the configuration is invalid.
 func (w *world) take(s step) (*plan, outcome) {
 	w.note("== step %d", len(w.history.Steps))
 	w.stale = w.operate(s.Before) || w.stale
-	config := w.config.edited(s.Edits)
+	config := w.config.edited(w.withBackups(s.Edits))
 	if !config.isComplete() {
-		return nil, refused
+		return nil, refused + "Reference to undeclared resource"
 	}
 	defer w.silenceAgents(s.SilentAgent)()
 	p := w.plan(config, s)
 	if p.isRefused() {
-		w.counts[string(refused)]++
+		w.counts[refused.counter()]++
 		w.notePlan(p)
 		w.checkSecrets(p)
-		return p, refused
+		if len(s.Between)+len(s.Troubles) > 0 || s.RollBack != "" {
+			w.miss("nothing happens after the refused plan")
+		}
+		return p, refused + p.summaries()
 	}
 	w.config, w.stale = config, w.stale && s.NoRefresh
 	w.stale = w.operate(s.Between) || w.stale
@@ -222,14 +219,32 @@ func (w *world) take(s step) (*plan, outcome) {
 
 	ended := succeeded
 	if !p.succeeded() {
-		ended, w.stale = failed, true
+		ended, w.stale = failed+p.summaries(), true
+		if r.network.isKilled() {
+			ended = killed
+		}
 		w.followAdvice(p)
 	}
-	w.counts[string(ended)]++
+	w.counts[ended.counter()]++
 	if s.RollBack != "" && !w.t.Failed() {
 		w.rollBack(s)
 	}
 	return p, ended
+}
+
+// withBackups returns the edits with a volume id in place of each [lastBackup].
+func (w *world) withBackups(edits []edit) (all []edit) {
+	for _, e := range edits {
+		switch g := w.now.guestOf(w.state.values(e.Of)); {
+		case e.Value != lastBackup:
+			all = append(all, e)
+		case g != nil && w.now.lastBackup(g) != "":
+			all = append(all, set(e.Of, e.Path, w.now.lastBackup(g)))
+		default:
+			w.miss("%s has no backup", e.Of)
+		}
+	}
+	return all
 }
 
 // silenceAgents mutes the agents of all guests, present and future, until undo is called.

@@ -1,0 +1,188 @@
+package history
+
+import "testing"
+
+func TestReplicatedVMThatRunsDespitePowerIsNotMigrated(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
+			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"running"`}},
+			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`},
+			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
+		}, Want: refused + "Cannot migrate the VM from pve1 to pve3"},
+	}})
+}
+
+func TestFailedHAMigrationCanBeRepeated(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "ha", Value: "{}"},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}},
+			Troubles: []trouble{{Is: "a task fails"}},
+			Want:     failed + "Cannot update VM",
+		},
+	}})
+}
+
+func TestReplicatedVMIsNotReinstalledOntoAStorageWithoutReplication(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`},
+		}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}},
+			Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-dir"}},
+			Want:    failed + "Cannot update VM: it has changed since the plan",
+		},
+	}, Obstacles: []outcome{refused + "Volumes on local-dir cannot be replicated"}})
+}
+
+func TestVolumeAddedAfterAMigrationIsShown(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"detach"}`}},
+			Between: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve3"}},
+			Want:    succeeded,
+		},
+		{
+			Edits:     []edit{{Of: "proxmox_vm.a", Path: "tpm"}},
+			NoRefresh: true,
+			Want:      succeeded,
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}
+
+func TestLentDiskIsOnAnotherNode(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: container("c")},
+			{Of: "proxmox_container.c", Path: "reboot", Value: `"auto"`},
+			{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`},
+		}, Want: succeeded},
+		{Before: []act{{Do: "lend a disk", On: "proxmox_container.c", Slot: "mp1"}}, Want: succeeded},
+		{
+			Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-lvm"`}},
+			Want:  failed + "Cannot update container: volume 'local-btrfs:20000/vm-20000-disk-0.raw' does not exist",
+		},
+	}})
+}
+
+func TestSnapshotOfDeletedCloudInitDriveBlocksMigration(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
+			{Of: "proxmox_snapshot.a", Value: `{"name":"other","vmid":"${proxmox_vm.a.vmid}"}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v1\n"}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}, Want: failed + "Cannot update VM"},
+	}, Obstacles: []outcome{failed + "Cannot update VM"}})
+}
+
+func TestReinstallKeepsTrackOfReversedJob(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: container("c")},
+			{Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`},
+		}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve1"`}},
+			Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve2"}},
+			Want:    succeeded,
+		},
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`},
+				{Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`},
+			},
+			Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}},
+			Want:    failed + "Cannot migrate container: it has changed since the plan",
+		},
+	}})
+}
+
+func TestReinstallUnderBrokenReplicationJob(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+		}, Want: succeeded},
+		{Between: []act{
+			{Do: "replicate", On: "proxmox_vm.a", To: "pve3"},
+			{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-lvm"},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v3"`}}, Want: refused + "Volumes on local-lvm cannot be replicated"},
+	}, Obstacles: []outcome{
+		refused + "Cannot destroy VM: it is under HA or replicated",
+		refused + "Cannot destroy VM: its replication job is still being removed",
+	}})
+}
+
+func TestReplicationEndsBeforeDiskOutsideZFS(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "replication"},
+				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
+			},
+			Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-btrfs"}},
+			Want:    succeeded,
+		},
+	}})
+}
+
+func TestJobIsFollowedThroughThreeMigrations(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: container("c")},
+			{Of: "proxmox_container.c", Path: "replication", Value: `{"pve2":{}}`},
+			{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve2"`}}, Want: succeeded},
+		{
+			NoRefresh: true,
+			Between:   []act{{Do: "migrate", On: "proxmox_container.c", To: "pve1"}},
+			Want:      succeeded,
+		},
+		{
+			Before: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}},
+			Edits:  []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}},
+			Want:   succeeded,
+		},
+	}})
+}
+
+func TestMigrationAfterRollbackToDeletedCloudInitDrive(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`},
+			{Of: "proxmox_snapshot.a", Value: `{"name":"other","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}},
+			RollBack: "proxmox_vm.a",
+			Want:     failed + "Cannot update VM",
+		},
+	}, Obstacles: []outcome{failed + "Cannot update VM"}})
+}
