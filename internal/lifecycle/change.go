@@ -102,6 +102,7 @@ func IsEmptyUpdate(u proxmox.ConfigUpdate) bool {
 
 // RevertPending drops the pending values that a change has added to the configuration before it.
 func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
+	ctx = proxmox.Recovering(ctx)
 	var left, made []string
 	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		left = nil

@@ -37,6 +37,7 @@ func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 // CleanUp deletes what the tasks of an operation on a guest left, and adds any failure to the
 // operation's error.
 func (t *Traces) CleanUp(ctx context.Context, cause error) error {
+	ctx = proxmox.Recovering(ctx)
 	found := t.find(ctx, nil)
 	if suspects := t.suspects(); found.partial && ctx.Err() != nil && len(suspects) > 0 {
 		return errors.Join(cause, &LeftoverError{VMID: t.guest.VMID, Volumes: suspects, Unchecked: true, Err: ctx.Err()})

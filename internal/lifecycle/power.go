@@ -83,6 +83,7 @@ func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 // start starts a guest, or resumes it if it is paused. PVE rejects a start of a running guest,
 // paused or not.
 func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.Owned, error) {
+	ctx = proxmox.Recovering(ctx) // What somebody has changed while the guest was down must not keep it down.
 	used, err := command(ctx, c, guest, own, o, c.Guests(guest.GuestKind()).Start)
 	if !apierrors.IsRunning(err) {
 		return used, err

@@ -47,7 +47,7 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 	if s.Ownership().Owned() && s.Config().Lock() != "" {
 		return left, &proxmox.LockedError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), Lock: s.Config().Lock()}
 	}
-	own, err := c.Gate.Grant(guest, s)
+	own, err := c.Gate.Grant(ctx, guest, s)
 	if err != nil {
 		return left, err
 	}

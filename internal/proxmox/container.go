@@ -52,7 +52,9 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 		setNonEmpty(params, name, value)
 	}
 	defer s.c.View.Drop(r.Node)
-	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindContainer)), params)
+	upid, err := s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindContainer)), params)
+	grant{kind: s.kind, node: r.Node, vmid: r.VMID}.record(ctx, Write{Op: OpCreate, Update: ConfigUpdate{Set: r.Settings}}, err)
+	return upid, err
 }
 
 // Reassign moves a volume of a stopped container to a free slot of another container on the same
@@ -73,7 +75,10 @@ func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to
 		"volume": {slot}, "target-vmid": {strconv.Itoa(into.vmid)}, "target-volume": {target},
 		"digest": {source.digest}, "target-digest": {into.digest},
 	}
-	return s.c.startTask(wire.Guarded(ctx), http.MethodPost, s.path(source.node, source.vmid, "move_volume"), params)
+	upid, err := s.c.startTask(wire.Guarded(ctx), http.MethodPost, s.path(source.node, source.vmid, "move_volume"), params)
+	source.record(ctx, Write{Op: OpReassign, Slot: slot}, err)
+	into.record(ctx, Write{Op: OpReassign, Slot: target}, err)
+	return upid, err
 }
 
 // MoveMount copies a volume of a stopped container to another storage and deletes the source. PVE
@@ -81,7 +86,7 @@ func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to
 func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, storage string) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"volume": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
-	return s.task(ctx, own, http.MethodPost, []string{"move_volume"}, params, withDigest)
+	return s.task(ctx, own, Write{Op: OpMove, Slot: slot}, http.MethodPost, []string{"move_volume"}, params, withDigest)
 }
 
 // DeleteUnused removes unused volumes from a container and deletes them.
@@ -102,7 +107,9 @@ func (s *ContainerService) ConvertToTemplate(ctx context.Context, volumes *Owned
 		return err
 	}
 	defer s.c.View.Drop(granted.node)
-	return s.c.call(granted.guard(ctx, nil), http.MethodPost, s.path(granted.node, granted.vmid, "template"), url.Values{}, nil)
+	err = s.c.call(granted.guard(ctx, nil), http.MethodPost, s.path(granted.node, granted.vmid, "template"), url.Values{}, nil)
+	granted.record(ctx, Write{Op: OpRename}, err)
+	return err
 }
 
 // Interfaces lists the network interfaces of a running container, including loopback. It returns

@@ -156,7 +156,7 @@ func (g *Gate) Own(ctx context.Context, guest Guest) (*Owned, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g.Grant(guest, s)
+	return g.Grant(ctx, guest, s)
 }
 
 // CheckRange rejects a guest whose VMID is outside the client's range.
@@ -171,8 +171,9 @@ func (g *Gate) CheckRange(guest Guest) error {
 	return g.Refusal(guest, Observation{ownership: OutOfRange, detail: "the VMID range is " + bounds.String()})
 }
 
-// Grant turns an observation of a guest into a permission, or returns why it cannot.
-func (g *Gate) Grant(guest Guest, s Observation) (*Owned, error) {
+// Grant turns an observation of a guest into a permission, or returns why it cannot. In an apply,
+// that includes a difference from the plan: see [Journal.Compare].
+func (g *Gate) Grant(ctx context.Context, guest Guest, s Observation) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
 	}
@@ -184,6 +185,9 @@ func (g *Gate) Grant(guest Guest, s Observation) (*Owned, error) {
 	}
 	if !s.used.CompareAndSwap(false, true) {
 		return nil, ErrPermissionSpent
+	}
+	if err := compareWithPlan(ctx, s.config); err != nil {
+		return nil, err
 	}
 	seen := s.seen
 	seen.read = s.read

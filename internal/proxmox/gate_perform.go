@@ -71,7 +71,7 @@ func (g *Gate) ownMarked(ctx context.Context, guest Guest) (*Owned, error) {
 		s = classify(guest, s.config)
 		s.read = read
 	}
-	return g.Grant(guest, s)
+	return g.Grant(ctx, guest, s)
 }
 
 func markerOf(config *guestconfig.Config) (records.Marker, bool) {

@@ -271,14 +271,14 @@ func TestObservationPermitsOneChange(t *testing.T) {
 	s.Config().VMID = 10001
 	other := guest
 	other.VMID = 10001
-	if _, err := c.Gate.Grant(other, s); !errors.Is(err, ErrNoPermission) {
+	if _, err := c.Gate.Grant(t.Context(), other, s); !errors.Is(err, ErrNoPermission) {
 		t.Errorf("guest that was not observed: got %v, want ErrNoPermission", err)
 	}
-	own, err := c.Gate.Grant(guest, s)
+	own, err := c.Gate.Grant(t.Context(), guest, s)
 	if err != nil || own.VMID() != 10000 {
 		t.Errorf("observed guest: got %v, want a permission for VMID 10000", err)
 	}
-	if _, err := c.Gate.Grant(guest, s); !errors.Is(err, ErrPermissionSpent) {
+	if _, err := c.Gate.Grant(t.Context(), guest, s); !errors.Is(err, ErrPermissionSpent) {
 		t.Errorf("second permission: got %v, want ErrPermissionSpent", err)
 	}
 }

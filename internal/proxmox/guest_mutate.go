@@ -41,7 +41,9 @@ func (s *GuestService) update(ctx context.Context, own *Owned, u ConfigUpdate) e
 	defer s.c.View.dropGuest(granted.node, granted.vmid)
 	path := s.path(granted.node, granted.vmid, "config")
 	params = granted.params(params, withDigest)
-	return s.c.call(granted.guard(ctx, params), http.MethodPut, path, params, nil)
+	err = s.c.call(granted.guard(ctx, params), http.MethodPut, path, params, nil)
+	granted.record(ctx, Write{Op: OpConfigure, Update: u}, err)
+	return err
 }
 
 // Resize grows a volume to a size. If the volume is already larger, the task fails for a VM, and
@@ -49,7 +51,7 @@ func (s *GuestService) update(ctx context.Context, own *Owned, u ConfigUpdate) e
 func (s *GuestService) Resize(ctx context.Context, volume *OwnedVolume, size codec.Size) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "size": {size.String()}}
-	return s.task(ctx, own, http.MethodPut, []string{"resize"}, params, withDigest)
+	return s.task(ctx, own, Write{Op: OpResize, Slot: slot}, http.MethodPut, []string{"resize"}, params, withDigest)
 }
 
 // Delete destroys a stopped guest and its volumes.
@@ -61,19 +63,19 @@ func (s *GuestService) Delete(ctx context.Context, own *Owned, o DeleteOptions) 
 	if o.DestroyUnreferencedDisks {
 		params.Set("destroy-unreferenced-disks", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodDelete, nil, params, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpDestroy}, http.MethodDelete, nil, params, withoutDigest)
 }
 
 // Start starts a guest. If it is already running, the task fails for a VM, and the call itself for
 // a container ([IsRunning]).
 func (s *GuestService) Start(ctx context.Context, p PowerPermission) (codec.UPID, error) {
-	return s.power(ctx, p, "start", nil)
+	return s.power(ctx, p, OpStart, "start", nil)
 }
 
 // Stop stops a guest immediately. If it is already stopped, this succeeds for a VM and fails for a
 // container ([IsStopped]).
 func (s *GuestService) Stop(ctx context.Context, p PowerPermission) (codec.UPID, error) {
-	return s.power(ctx, p, "stop", nil)
+	return s.power(ctx, p, OpStop, "stop", nil)
 }
 
 // Shutdown asks a guest's OS to shut down. Without ForceStop, the task fails if it does not do so
@@ -83,24 +85,24 @@ func (s *GuestService) Shutdown(ctx context.Context, p PowerPermission, o Shutdo
 	if o.ForceStop {
 		params.Set("forceStop", codec.FormatBool(true))
 	}
-	return s.power(ctx, p, "shutdown", params)
+	return s.power(ctx, p, OpStop, "shutdown", params)
 }
 
 // Suspend pauses a running VM. PVE would checkpoint a container, which fails.
 func (s *GuestService) Suspend(ctx context.Context, p PowerPermission) (codec.UPID, error) {
-	return s.power(ctx, p, "suspend", nil)
+	return s.power(ctx, p, OpOther, "suspend", nil)
 }
 
 // Resume resumes a paused guest.
 func (s *GuestService) Resume(ctx context.Context, p PowerPermission) (codec.UPID, error) {
-	return s.power(ctx, p, "resume", nil)
+	return s.power(ctx, p, OpOther, "resume", nil)
 }
 
 // Reboot shuts a guest down and starts it, which applies pending changes. A timeout of 0 means
 // PVE's default of one minute. If the guest does not shut down in time, the task fails for a VM
 // ([IsStillRunning]), and a container is stopped forcibly.
 func (s *GuestService) Reboot(ctx context.Context, p PowerPermission, timeout time.Duration) (codec.UPID, error) {
-	return s.power(ctx, p, "reboot", timeoutParams(timeout))
+	return s.power(ctx, p, OpStop, "reboot", timeoutParams(timeout))
 }
 
 // timeoutParams returns the parameters for a shutdown timeout, rounded up to whole seconds.
@@ -112,8 +114,8 @@ func timeoutParams(timeout time.Duration) url.Values {
 	return params
 }
 
-func (s *GuestService) power(ctx context.Context, p PowerPermission, verb string, params url.Values) (codec.UPID, error) {
-	return s.task(ctx, p, http.MethodPost, []string{"status", verb}, params, withoutDigest)
+func (s *GuestService) power(ctx context.Context, p PowerPermission, op WriteOp, verb string, params url.Values) (codec.UPID, error) {
+	return s.task(ctx, p, Write{Op: op}, http.MethodPost, []string{"status", verb}, params, withoutDigest)
 }
 
 // SnapshotRequest describes a snapshot to create.
@@ -131,7 +133,7 @@ func (s *GuestService) Snapshot(ctx context.Context, own *Owned, r SnapshotReque
 	if r.Memory {
 		params.Set("vmstate", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"snapshot"}, params, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpOther}, http.MethodPost, []string{"snapshot"}, params, withoutDigest)
 }
 
 // SetSnapshotDescription changes a snapshot's description.
@@ -146,14 +148,14 @@ func (s *GuestService) SetSnapshotDescription(ctx context.Context, own *Owned, n
 
 // DeleteSnapshot removes a snapshot. The task fails if it does not exist.
 func (s *GuestService) DeleteSnapshot(ctx context.Context, own *Owned, name string) (codec.UPID, error) {
-	return s.task(ctx, own, http.MethodDelete, []string{"snapshot", name}, nil, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpOther}, http.MethodDelete, []string{"snapshot", name}, nil, withoutDigest)
 }
 
 // Rollback rolls a guest back to a snapshot. PVE stops the guest, and everything written since the
 // snapshot is lost. A VM resumes if the snapshot includes its memory. The notes are not rolled
 // back.
 func (s *GuestService) Rollback(ctx context.Context, own *Owned, name string) (codec.UPID, error) {
-	return s.task(ctx, own, http.MethodPost, []string{"snapshot", name, "rollback"}, nil, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpOther}, http.MethodPost, []string{"snapshot", name, "rollback"}, nil, withoutDigest)
 }
 
 // BackupRequest describes a backup of one guest. Empty fields use PVE's defaults.
@@ -202,7 +204,8 @@ const (
 	withoutDigest digestUse = false
 )
 
-func (s *GuestService) task(ctx context.Context, p PowerPermission, method string, rest []string, params url.Values, use digestUse) (codec.UPID, error) {
+// task spends a permission on a call that starts a task. w describes the call for the journal.
+func (s *GuestService) task(ctx context.Context, p PowerPermission, w Write, method string, rest []string, params url.Values, use digestUse) (codec.UPID, error) {
 	granted, err := s.grantOf(p)
 	if err != nil {
 		return codec.UPID{}, err
@@ -212,7 +215,9 @@ func (s *GuestService) task(ctx context.Context, p PowerPermission, method strin
 	}
 	defer s.c.View.dropGuest(granted.node, granted.vmid)
 	params = granted.params(params, use)
-	return s.c.startTask(granted.guard(ctx, params), method, s.path(granted.node, granted.vmid, rest...), params)
+	upid, err := s.c.startTask(granted.guard(ctx, params), method, s.path(granted.node, granted.vmid, rest...), params)
+	granted.record(ctx, w, err)
+	return upid, err
 }
 
 // grantOf spends a permission. It fails if the permission is nil or for the other kind of guest.

@@ -193,7 +193,9 @@ func (s *HAService) RemoveKeepingRules(ctx context.Context, own *Owned) error {
 
 func (s *HAService) mutate(ctx context.Context, granted grant, method string, path wire.Route, params url.Values) error {
 	defer s.c.View.Drop(granted.node)
-	return s.c.call(granted.guard(ctx, params), method, path, params, nil)
+	err := s.c.call(granted.guard(ctx, params), method, path, params, nil)
+	granted.record(ctx, Write{Op: OpHA}, err)
+	return err
 }
 
 // WantsUp reports whether the requested state is running.

@@ -55,6 +55,9 @@ func (g *Gate) unmarked(ctx context.Context, guest Guest) (*Owned, error) {
 	case s.config.Template() && !g.c.managesTemplates:
 		return nil, errTemplate
 	}
+	if err := compareWithPlan(ctx, s.config); err != nil {
+		return nil, err
+	}
 	return permit(s.seen, s.config), nil
 }
 
@@ -104,7 +107,7 @@ func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completi
 	if completion != nil {
 		own = completion.own
 	}
-	used, err := c.Gate.Perform(ctx, guest, own, func(own *Owned) error {
+	used, err := c.Gate.Perform(Recovering(ctx), guest, own, func(own *Owned) error {
 		config := own.Config()
 		if marker, _ := config.Marker(); !marker.Creating {
 			return nil // The response to an earlier attempt was lost.

@@ -138,7 +138,7 @@ func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage str
 	if running {
 		params.Set("online", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"migrate"}, params, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpRename}, http.MethodPost, []string{"migrate"}, params, withoutDigest)
 }
 
 // Migrate starts migrating a container to another node. PVE cannot migrate containers live, so a
@@ -151,5 +151,5 @@ func (s *ContainerService) Migrate(ctx context.Context, own *Owned, target, stor
 		params.Set("restart", codec.FormatBool(true))
 		params.Set("timeout", strconv.Itoa(max(1, int(timeout.Seconds()))))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"migrate"}, params, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpRename}, http.MethodPost, []string{"migrate"}, params, withoutDigest)
 }

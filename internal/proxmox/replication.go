@@ -227,7 +227,9 @@ func (s *ReplicationService) mutate(ctx context.Context, own *Owned, method stri
 		path = at("cluster", "replication", id)
 	}
 	defer s.c.View.Drop(granted.node)
-	return s.c.call(granted.guard(ctx, params), method, path, params, nil)
+	err = s.c.call(granted.guard(ctx, params), method, path, params, nil)
+	granted.record(ctx, Write{Op: OpReplication}, err)
+	return err
 }
 
 // Number returns the job's number among its guest's jobs.

@@ -26,14 +26,14 @@ func (s *VMService) ConvertToTemplate(ctx context.Context, volumes *OwnedVolumes
 	if own == nil || len(slots) != len(own.Config().Volumes()) {
 		return codec.UPID{}, ErrNoPermission
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{}, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpRename}, http.MethodPost, []string{"template"}, url.Values{}, withoutDigest)
 }
 
 // ConvertToBase converts one volume of a template to a base image, which finishes a conversion that
 // failed halfway. It does nothing on a storage that has no base images.
 func (s *VMService) ConvertToBase(ctx context.Context, volume *OwnedVolume) (codec.UPID, error) {
 	own, slot := volume.open()
-	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{"disk": {slot}}, withoutDigest)
+	return s.task(ctx, own, Write{Op: OpRename}, http.MethodPost, []string{"template"}, url.Values{"disk": {slot}}, withoutDigest)
 }
 
 // CreateVMRequest describes a new VM that is not a clone.
@@ -72,7 +72,7 @@ func (s *VMService) UpdateAsync(ctx context.Context, own *Owned, u ConfigUpdate)
 	if err != nil {
 		return codec.UPID{}, err
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, withDigest)
+	return s.task(ctx, own, Write{Op: OpConfigure, Update: u}, http.MethodPost, []string{"config"}, params, withDigest)
 }
 
 // RegenerateCloudInit rebuilds the image in a VM's cloud-init drive from the current configuration,
@@ -94,19 +94,20 @@ func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, 
 	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
 	setNonEmpty(params, "format", format)
-	return s.task(ctx, own, http.MethodPost, []string{"move_disk"}, params, withDigest)
+	return s.task(ctx, own, Write{Op: OpMove, Slot: slot}, http.MethodPost, []string{"move_disk"}, params, withDigest)
 }
 
 // DeleteVolumes removes disks, attached or unused, and deletes their volumes. The same call sets
 // the keys of set, which may be nil.
 func (s *VMService) DeleteVolumes(ctx context.Context, volumes *DeletableVolumes, set map[string]string) (codec.UPID, error) {
 	own, slots := volumes.open()
-	params, err := ConfigUpdate{Delete: slots, Set: set}.params()
+	u := ConfigUpdate{Delete: slots, Set: set}
+	params, err := u.params()
 	if err != nil {
 		return codec.UPID{}, err
 	}
 	if len(slots) > 0 {
 		params.Set("force", codec.FormatBool(true))
 	}
-	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, withDigest)
+	return s.task(ctx, own, Write{Op: OpConfigure, Update: u}, http.MethodPost, []string{"config"}, params, withDigest)
 }

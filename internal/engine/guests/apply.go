@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
@@ -82,7 +81,7 @@ type Outcome struct {
 	Latest *guestconfig.Config
 	// Started is set once the apply has started or restarted the guest.
 	Started bool
-	// Configured is set once the configuration has been written.
+	// Configured is set once all planned settings have been written.
 	Configured bool
 
 	// task is the creation task, which may still be running. created is set once the guest exists.
@@ -114,18 +113,11 @@ type Outcome struct {
 	marked bool
 	// released is set if the guest was removed from HA and replication in order to be recreated.
 	released bool
-	// writtenSlots has the devices that were added before the main write.
-	writtenSlots []string
-	// writtenServices contains the HA and replication attributes that were written.
-	writtenServices map[string]attr.Value
 	// cloudInit contains the cloud-init changes that wait for the next boot.
 	cloudInit pendingCloudInit
-	// written is the update of the settings, and the configuration before it.
-	written struct {
-		before *guestconfig.Config
-		update proxmox.ConfigUpdate
-	}
-	turn turn
+	// journal has the calls with which the apply has changed the guest.
+	journal proxmox.Journal
+	turn    turn
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
 }
@@ -241,9 +233,12 @@ func (e *lastWriteError) Unwrap() error { return e.err }
 // So a cancellation or timeout after creation has started, and a failed wait, produce a warning
 // instead: the guest is saved in the state, and the next apply finishes it.
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
-	bounded, cancel := a.withDeadline(ctx)
+	bounded, cancel := a.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
 	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
+	if err != nil {
+		a.warnIfLeftStopped(bounded)
+	}
 	haltCause, haltDetail := rolling.Explain(err)
 	var rolledBack *RolledBackError
 	var waited *WaitError
@@ -434,6 +429,12 @@ func (a *Apply) TakePermission() *proxmox.Owned {
 	a.permission = nil
 	return permission
 }
+
+// writes returns the calls with which the apply has changed the guest, or may have.
+func (a *Apply) writes() proxmox.Writes { return a.journal.WritesTo(a.Guest.VMID) }
+
+// LastRead returns the guest's configuration at the apply's latest permission, or nil if there was none.
+func (a *Apply) LastRead() *guestconfig.Config { return a.journal.LastRead(a.Guest.VMID) }
 
 // recordIdentity records the guest's node and fallback identity.
 func (a *Apply) recordIdentity(config *guestconfig.Config) {

@@ -79,8 +79,8 @@ func (a *Apply) RunsAfterReinstall() bool {
 	return starts || mayBeInterrupted
 }
 
-// ChangeStopped stops a running guest, calls change, and starts the guest again even if change
-// fails. The guest is marked as unfinished in the meantime, so that the next run starts it if this
+// ChangeStopped stops a running guest, calls change, and starts the guest again even if change fails
+// or times out. The guest is marked as unfinished in the meantime, so that the next run starts it if this
 // one is killed.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
 	return a.whileStopped(ctx, change, a.startWithServices)
@@ -101,11 +101,39 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 	}
 	if err = a.Power(ctx, lifecycle.PowerStopped); err == nil {
 		err = change(ctx)
+	} else if ctx.Err() != nil {
+		return err // The shutdown may still succeed, so the marker has to stay.
+	}
+	if err != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = a.Afterwards(ctx)
+		defer cancel()
 	}
 	if again := start(ctx); again != nil {
 		return errors.Join(err, again)
 	}
-	return errors.Join(err, a.Complete(ctx))
+	return cmp.Or(err, a.Complete(ctx))
+}
+
+// warnIfLeftStopped warns if a failed update has stopped a guest that should run, and has not started it again.
+func (a *Apply) warnIfLeftStopped(expired context.Context) {
+	writes := slices.DeleteFunc(a.writes(), func(w proxmox.Write) bool { return w.Op != proxmox.OpStop && w.Op != proxmox.OpStart })
+	if !writes.Has(proxmox.OpStop) || !wasSeenUp(a.State) || !shouldRun(a.Plan) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
+	defer cancel()
+	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
+	mayStillStop := expired.Err() != nil && !a.Started && writes[len(writes)-1].Op == proxmox.OpStop
+	const remedy = "Fix the cause and apply again. If the guest is still stopped after that, start it in Proxmox VE."
+	switch {
+	case err == nil && !status.Running():
+		a.Diags.AddWarning("The guest is left stopped",
+			fmt.Sprintf("%s was shut down for the update, which ended before the guest was started again. %s", a.Kind.Describe(a.State), remedy))
+	case err != nil && !a.Started, mayStillStop:
+		a.Diags.AddWarning("The guest may be left stopped",
+			fmt.Sprintf("%s was asked to shut down for the update, which ended before the guest was seen running again. %s", a.Kind.Describe(a.State), remedy))
+	}
 }
 
 // Prepare readies an existing guest for an update. It writes a missing marker. If the plan stops

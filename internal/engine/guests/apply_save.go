@@ -98,23 +98,6 @@ func (a *Apply) findAddresses(ctx context.Context) guestnet.FoundAddresses {
 	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
 }
 
-// SaveFailed keeps the prior state after a failed update, except for what has certainly changed,
-// such as the guest's node and marker.
-func (a *Apply) SaveFailed(ctx context.Context) {
-	state := a.State.Clone()
-	if a.Guest.Node != "" {
-		state.SetNode(a.Guest.Node)
-	}
-	if a.marked {
-		state.Values["uid"], state.Values["marked"] = types.StringValue(a.Guest.UID), types.BoolValue(true)
-	}
-	a.saveApplied(state)
-	a.saveAdditions(ctx, state)
-	a.saveServices(state)
-	state.Save(ctx, &a.result.Raw, a.Diags)
-	a.SavePrivate(ctx)
-}
-
 // SetIfUnknown sets a string attribute if it is unknown and value is not empty.
 func SetIfUnknown(d settings.Document, name, value string) {
 	if d.Values[name].IsUnknown() && value != "" {
@@ -154,8 +137,8 @@ func (a *Apply) saveApplied(state settings.Document) {
 		state.Values[settings.AppliedName] = a.State.Values[settings.AppliedName]
 	}
 	a.saveLeftovers(state)
-	if a.volumesKnown && len(a.writtenSlots) > 0 {
-		state.Values[settings.AppliedName] = a.Applied.Value(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, a.writtenSlots)))))
+	if created := a.writtenVolumes(); a.volumesKnown && len(created) > 0 && !a.Diags.HasError() {
+		state.Values[settings.AppliedName] = a.Applied.Value(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, created)))))
 	}
 }
 
@@ -170,16 +153,24 @@ func (a *Apply) AppliedPaths() settings.Applied {
 
 // recordCreatedVolumes makes the volumes of a new guest known before its first start. Later ones may be an operator's.
 func (a *Apply) recordCreatedVolumes() {
-	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.written.before != nil {
-		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(a.written.before))...), true
+	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.LastRead() != nil {
+		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(a.LastRead()))...), true
 	}
+}
+
+// writtenVolumes returns the configured slots into which the apply has written a volume.
+func (a *Apply) writtenVolumes() (slots []string) {
+	for _, w := range a.writes() {
+		slots = append(slots, a.Kind.volumeSlots(w.Update.Set)...)
+	}
+	return slices.DeleteFunc(slots, func(slot string) bool { return a.Kind.deviceIn(a.Managed, slot) == nil })
 }
 
 // knownDisks returns the slots of the volumes that are destroyed with the guest. Until
 // [Apply.recordCreatedVolumes], that is all of a new guest.
 func (a *Apply) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours.
-	known := slices.DeleteFunc(slices.Clone(a.Known), func(slot string) bool {
+	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
 		return slices.Contains(a.Decided.Touches, slot) && a.Latest != nil && AllValues(a.Latest)[slot] == ""
 	})
 	for _, g := range a.Kind.Table.Groups {

@@ -164,3 +164,13 @@ func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
 	}
 	return nil
 }
+
+// CheckDeletions returns an error if destroying the guest would delete a volume that the plan did not name.
+func (a *Apply) CheckDeletions(config *guestconfig.Config) error {
+	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
+		if device := config.Get(slot); a.Kind.isOwnVolume(config.VMID, slot, device) && !a.Decided.Deletes.Has(codec.VolumeIn(device)) {
+			return &proxmox.UnplannedDeletionError{Slot: slot, Device: device}
+		}
+	}
+	return nil
+}

@@ -112,8 +112,8 @@ func (a *Apply) applied() settings.Applied {
 	return applied
 }
 
-// ConfigUpdate turns the result of a comparison into one update, keeps the marker in the
-// description, and records the volumes that the update creates.
+// ConfigUpdate turns the result of a comparison into one update, and keeps the marker in the
+// description.
 func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker records.Marker) (proxmox.ConfigUpdate, error) {
 	description, err := records.JoinDescription(w.Desired["description"], marker.Succeeding(config.Description()))
 	if err != nil {
@@ -124,15 +124,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
 	a.writeGroupTags(w, config)
-	update := w.Update()
-	if err := a.checkDisplaced(w.Actual, update); err != nil {
-		return proxmox.ConfigUpdate{}, err
-	}
-	if a.written.before == nil {
-		a.written.before, a.written.update = config, update
-	}
-	a.Known = append(a.Known, a.Kind.volumeSlots(update.Set)...)
-	return update, nil
+	return w.Update(), nil
 }
 
 // Removed returns the slots of a map attribute that were applied and are no longer configured.

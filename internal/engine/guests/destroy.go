@@ -78,7 +78,7 @@ func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
 func (d *Deletion) Destroy(ctx context.Context) bool {
 	defer leaving(d.groups, d.kind, d.State)()
 	who, guest := d.kind.Describe(d.State), d.kind.managed(ctx, d.State, d.private, d.Diags)
-	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest.Guest, d.options(ctx, guest))
+	destroyed, err := lifecycle.Destroy(d.asPlanned(ctx), d.Client, guest.Guest, d.options(ctx, guest))
 	if err == nil && destroyed.Unmanaged != nil && !guest.HasFallbackIdentity() {
 		err = d.checkGone(ctx)
 	}
@@ -104,6 +104,15 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	return err == nil
 }
 
+// asPlanned returns a context in which the gate denies any change of a guest that owns a volume which
+// the plan did not show.
+func (d *Deletion) asPlanned(ctx context.Context) context.Context {
+	shown := d.kind.expect(d.State)
+	shown.destroys = true
+	compare := shown.comparing(func(config *guestconfig.Config, _ proxmox.Writes) []string { return shown.differences(config, nil) })
+	return proxmox.WithJournal(ctx, &proxmox.Journal{Compare: compare})
+}
+
 // options returns how the guest is destroyed, and what is checked right before each step.
 func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifecycle.DestroyOptions {
 	o := lifecycle.DestroyOptions{
@@ -113,15 +122,10 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 	o.ShutdownTimeout, o.ForceStop = StopOptions(d.State)
 	// PVE checks the destroy request itself, which is too late if other changes come first.
 	checked := false
-	shown := d.State
 	o.Check = func(config *guestconfig.Config) error {
-		if err := d.kind.checkVolumes(guest, config); err != nil {
+		if err := d.kind.checkVolumes(guest, config); err != nil || checked {
 			return err
 		}
-		if err := d.kind.CheckShown(shown, config); err != nil || checked {
-			return err
-		}
-		shown = settings.Document{} // Stopping the guest applies pending changes, which may add unused volumes.
 		prepares := func() bool { return o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config) }
 		if changesFirst := o.HA || len(o.Replicas) > 0 || prepares(); !changesFirst {
 			return nil

@@ -92,7 +92,7 @@ func (d *Draft) announceToHARules() {
 // its configuration allows that node or an HA rule keeps it there.
 func (a *Apply) returnToNode(ctx context.Context) error {
 	allowed, target := a.Plan.AllowedNodes(), a.Plan.Node()
-	involvedHA := a.Started || a.writtenServices[guestschema.HA.Name] != nil
+	involvedHA := a.Started || a.writes().Has(proxmox.OpHA)
 	movedByHA := a.isElsewhere() && !a.hadMoved && involvedHA
 	anyNode := len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"])
 	if !movedByHA || anyNode || slices.Contains(allowed, a.Guest.Node) {

@@ -14,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // applyServices applies the planned replication and HA settings. It runs once the guest has its volumes
@@ -24,17 +23,12 @@ func (a *Apply) applyServices(ctx context.Context) error {
 		if err := a.replicate(ctx); err != nil {
 			return err
 		}
-		a.recordService(guestschema.Replication)
 	}
 	if !a.serviceChanged(guestschema.HA) {
 		return nil
 	}
 	if settings.IsNull(a.Managed.Values[guestschema.HA.Name]) {
-		if err := lifecycle.ReleaseHA(ctx, a.Client, a.Guest); err != nil {
-			return err
-		}
-		a.recordService(guestschema.HA)
-		return nil
+		return lifecycle.ReleaseHA(ctx, a.Client, a.Guest)
 	}
 	return a.setHA(ctx)
 }
@@ -47,15 +41,11 @@ func (a *Apply) endReplication(ctx context.Context) error {
 		return nil
 	}
 	a.permission = nil // The wait outdates what the gate has read.
-	if err := a.replicate(ctx); err != nil {
-		return err
-	}
-	a.recordService(guestschema.Replication)
-	return nil
+	return a.replicate(ctx)
 }
 
 func (a *Apply) hasEndedReplication() bool {
-	return a.writtenServices[guestschema.Replication.Name] != nil && len(replicas(a.Plan)) == 0
+	return !a.released && a.writes().Has(proxmox.OpReplication) && len(replicas(a.Plan)) == 0
 }
 
 // serviceChanged reports whether g must be written. For a guest that is being created it is always
@@ -66,31 +56,6 @@ func (a *Apply) serviceChanged(g *settings.Group) bool {
 		return !settings.IsNull(config) || !settings.IsNull(prior)
 	}
 	return !settings.IsSame(a.Plan.Values[g.Name], prior)
-}
-
-// recordService records that g was written, so that the state has it if the apply fails later.
-func (a *Apply) recordService(g *settings.Group) { a.recordServiceAs(g, a.Plan.Values[g.Name]) }
-
-func (a *Apply) recordServiceAs(g *settings.Group, value attr.Value) {
-	if a.writtenServices == nil {
-		a.writtenServices = map[string]attr.Value{}
-	}
-	a.writtenServices[g.Name] = value
-}
-
-// saveServices puts what a failed update has written into its state. What it has yet to remove stays applied.
-func (a *Apply) saveServices(state settings.Document) {
-	maps.Copy(state.Values, a.writtenServices)
-	if !a.Configured || !hasServices(state) {
-		return
-	}
-	applied, known := settings.AppliedIn(state)
-	for at := range guestschema.Services.ConfiguredPaths(state) {
-		if a.Applied[at] {
-			applied[at] = true
-		}
-	}
-	state.Values[settings.AppliedName] = applied.Value(known)
 }
 
 // setHA puts the guest under HA and waits until it reaches the requested power state. If no state
@@ -113,15 +78,11 @@ func (a *Apply) setHA(ctx context.Context) error {
 				update.Set["state"] = proxmox.HAStopped
 			}
 		}
-		if len(update.Delete) == 0 { // No refresh would find an option that the state has lost.
-			a.recordService(guestschema.HA)
-		}
 		return update, err
 	}, a.PowerOptions(ctx))
 	if err != nil {
 		return fmt.Errorf("configure HA: %w", err)
 	}
-	a.recordService(guestschema.HA)
 	a.RecordPower(power)
 	return nil
 }
@@ -147,16 +108,10 @@ func (a *Apply) replicate(ctx context.Context) error {
 			return err
 		}
 	}
-	written := map[string]attr.Value{}
-	maps.Copy(written, settings.Entries(a.State.Values[guestschema.Replication.Name]))
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
 			return a.diffService(guestschema.Replication, here.AtMapKey(target), has, config[target], planned[target])
 		})
-		if err == nil || apierrors.IsLostResponse(err) && written[target] == nil { // A refresh drops a job that was not created.
-			written[target] = planned[target]
-			a.recordServiceAs(guestschema.Replication, guestschema.Replication.Mapping(maps.Clone(written)))
-		}
 		if err != nil {
 			return err
 		}

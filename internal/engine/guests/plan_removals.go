@@ -182,7 +182,7 @@ func (c *Checker) rejectSnapshottedRemovals(ctx context.Context) {
 }
 
 // touchedSlots returns the slots whose devices the update adds, changes or removes. One that finishes a
-// guest writes them all.
+// guest writes them all, and a reinstall all its volumes.
 func (d *Draft) touchedSlots() []string {
 	slots := slices.Concat(d.Decided.Touches, d.Decided.DeletedSlots)
 	for _, deletion := range d.Decided.Deletes {
@@ -196,8 +196,9 @@ func (d *Draft) touchedSlots() []string {
 		case !g.InDevices:
 		case g.Slots != nil:
 			slots = append(slots, d.Decided.Removed.Slots(settings.At(g.Name))...)
+			writesAll := d.Unfinished() || d.Decided.ReplacesVolumes && g.Volume != nil
 			after, before := settings.Entries(planned), settings.Entries(prior)
-			maps.DeleteFunc(after, func(slot string, device attr.Value) bool { return !d.Unfinished() && device.Equal(before[slot]) })
+			maps.DeleteFunc(after, func(slot string, device attr.Value) bool { return !writesAll && device.Equal(before[slot]) })
 			slots = slices.AppendSeq(slots, maps.Keys(after))
 		case g.Device != "" && (d.Differs(g.Name) || d.Decided.Removed.Has(settings.At(g.Name))):
 			slots = append(slots, g.Device)

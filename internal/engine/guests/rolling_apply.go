@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -47,7 +48,7 @@ func (a *Apply) withDeadline(ctx context.Context) (context.Context, context.Canc
 // ends if the run is interrupted, or a member's node dies during its turn.
 func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
 	const least = 5 * time.Minute
-	again, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(a.RollbackTimeout(), least))
+	again, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), max(a.RollbackTimeout(), least))
 	var nodeDown <-chan struct{}
 	if a.turn.member != nil {
 		nodeDown = a.turn.member.NodeDown()
@@ -189,7 +190,10 @@ func (a *Apply) TakeTurn(ctx context.Context) error {
 	}
 	taken, err := m.TakeTurn(ctx)
 	a.turn.taken = err == nil
-	if !taken {
+	if err == nil && a.Decided.StopsToMove && a.reached == "" {
+		err = a.checkPower(ctx) // It may have been stopped during the wait.
+	}
+	if !taken || err != nil {
 		return err
 	}
 	before, err := a.tagTurn(ctx)
@@ -204,7 +208,7 @@ func (a *Apply) TakeTurn(ctx context.Context) error {
 	if hook := new(rolling.HookError); err == nil || errors.As(err, &hook) {
 		return err
 	}
-	restored := a.retag(ctx, func(tags *records.GroupTags) { tags.NotReady, tags.InTurn = before.NotReady, before.InTurn })
+	restored := a.retag(proxmox.Recovering(ctx), func(tags *records.GroupTags) { tags.NotReady, tags.InTurn = before.NotReady, before.InTurn })
 	a.turn.notReady = before.NotReady || restored != nil
 	return errors.Join(err, restored)
 }
@@ -245,11 +249,16 @@ func (a *Apply) BeforeWrite(ctx context.Context) error {
 // halted, it reverts them.
 func (a *Apply) takeTurnToReboot(ctx context.Context) error {
 	err := a.TakeTurn(ctx)
-	if err != nil && ctx.Err() == nil && a.written.before != nil {
-		a.Configured = false // What was applied before still is.
-		err = errors.Join(err, lifecycle.RevertPending(ctx, a.Client, a.Guest, a.written.before, a.written.update))
+	writes := a.writes()
+	if err == nil || ctx.Err() != nil || len(writes) == 0 {
+		return err
 	}
-	return err
+	sent := proxmox.ConfigUpdate{Set: map[string]string{}}
+	for _, w := range writes {
+		maps.Copy(sent.Set, w.Update.Set)
+		sent.Delete = append(sent.Delete, w.Update.Delete...)
+	}
+	return errors.Join(err, lifecycle.RevertPending(ctx, a.Client, a.Guest, writes[0].Before, sent))
 }
 
 // AwaitReady waits until a running member that is tagged as not ready is ready, runs its

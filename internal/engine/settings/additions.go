@@ -6,28 +6,28 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
 
-// Additions returns the attributes of the object prior that gain a setting or device from actual, with
-// those added. isWritten selects them by their configuration key, and with "" selects a new object as a whole.
-func (g *Group) Additions(prior, actual attr.Value, isWritten func(key string) bool) map[string]attr.Value {
-	before, now, added := Fields(prior), Fields(actual), map[string]attr.Value{}
+// Additions returns the attributes of the object prior that gain a setting or device, with those added.
+// They are what prior lacks, and what differs between the objects before and after.
+func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value {
+	has, was, is, added := Fields(prior), Fields(before), Fields(after), map[string]attr.Value{}
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		isStored := s.Source != Local && !s.IsDerived()
-		if isStored && IsNull(before[s.Name]) && IsKnown(now[s.Name]) && isWritten(s.Key) {
-			added[s.Name] = now[s.Name]
+		isWritten := s.Source == Configured || s.Source == Required
+		if isWritten && IsNull(has[s.Name]) && IsKnown(is[s.Name]) && !IsSame(is[s.Name], was[s.Name]) {
+			added[s.Name] = is[s.Name]
 		}
 	}
 	for _, sub := range g.Groups {
 		if sub.Slots == nil {
-			if object := sub.extended(sub.Device, before[sub.Name], now[sub.Name], isWritten); object != nil {
+			if object := sub.extended(has[sub.Name], was[sub.Name], is[sub.Name]); object != nil {
 				added[sub.Name] = object
 			}
 			continue
 		}
-		entries, gains := map[string]attr.Value{}, false
-		maps.Copy(entries, Entries(before[sub.Name]))
-		for slot, entry := range Entries(now[sub.Name]) {
-			if object := sub.extended(sub.Slots.KeyOf(slot), entries[slot], entry, isWritten); object != nil {
+		entries, earlier, gains := map[string]attr.Value{}, Entries(was[sub.Name]), false
+		maps.Copy(entries, Entries(has[sub.Name]))
+		for slot, entry := range Entries(is[sub.Name]) {
+			if object := sub.extended(entries[slot], earlier[slot], entry); object != nil {
 				entries[slot], gains = object, true
 			}
 		}
@@ -39,23 +39,32 @@ func (g *Group) Additions(prior, actual attr.Value, isWritten func(key string) b
 }
 
 // extended returns one object with its [Group.Additions], or nil if it has none.
-func (g *Group) extended(key string, prior, actual attr.Value, isWritten func(key string) bool) attr.Value {
+func (g *Group) extended(prior, before, after attr.Value) attr.Value {
 	switch {
-	case !IsKnown(actual), key != "" && !isWritten(key):
+	case !IsKnown(after):
 		return nil
-	case IsNull(prior) && isWritten(key):
-		return actual
-	case key != "":
-		isWritten = func(string) bool { return true } // A device's options are written together.
+	case IsNull(prior) && IsNull(before):
+		return after
 	}
-	added := g.Additions(prior, actual, isWritten)
+	added := g.Additions(prior, before, after)
 	if len(added) == 0 {
 		return nil
 	}
-	fields := Fields(prior)
-	if fields == nil {
-		fields = Document{Types: g.ObjectType().AttrTypes}.Nulls()
+	fields := Document{Types: g.ObjectType().AttrTypes}.Nulls()
+	for i := range g.Settings {
+		if s := &g.Settings[i]; s.Source == Required {
+			fields[s.Name] = Fields(after)[s.Name]
+		}
 	}
+	maps.Copy(fields, Fields(prior))
 	maps.Copy(fields, added)
 	return g.Object(fields)
+}
+
+// ChangedPaths returns the paths of the settings and devices of the object after that differ from before.
+func (g *Group) ChangedPaths(before, after attr.Value) Applied {
+	changed := Document{Types: g.ObjectType().AttrTypes}
+	changed.Values = changed.Nulls()
+	maps.Copy(changed.Values, g.Additions(nil, before, after))
+	return g.ConfiguredPaths(changed)
 }

@@ -25,6 +25,16 @@ type Applied map[string]bool
 // Has reports whether the path was applied.
 func (a Applied) Has(at path.Path) bool { return a[at.String()] }
 
+// Take makes a path applied if it is in from, and otherwise removes it.
+func (a Applied) Take(from Applied, at string) {
+	for _, each := range []string{at, at + emptyMark} {
+		delete(a, each)
+		if from[each] {
+			a[each] = true
+		}
+	}
+}
+
 // Forget removes a path and those below it.
 func (a Applied) Forget(at path.Path) {
 	maps.DeleteFunc(a, func(each string, _ bool) bool {

@@ -72,7 +72,6 @@ func (a *containerApply) addMountPoints(ctx context.Context, config *guestconfig
 		if err != nil {
 			return err
 		}
-		a.RecordDevice(slot)
 	}
 	return nil
 }

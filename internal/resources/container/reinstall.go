@@ -40,23 +40,21 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	made, err := a.containerSpec(ctx, had)
+	made, err := a.successor(ctx, had)
 	if err != nil {
 		return err
 	}
-	if err := a.keepLateChanges(&made, had); err != nil {
-		return err
-	}
-	if listed, exists, err := a.Client.View.Guest(ctx, a.Guest.VMID); err == nil && exists {
-		made.Pool = listed.Pool
-	}
-	kept := keptSlots(a.Plan)
-	for _, slot := range kept {
-		delete(made.Settings, slot)
-	}
+	beforeTurn := a.LastRead()
 	if err := a.TakeTurn(ctx); err != nil {
 		return err
 	}
+	if config := a.LastRead(); config != beforeTurn { // Somebody may have changed it while it waited.
+		had = guests.EffectiveValues(config)
+		if made, err = a.successor(ctx, had); err != nil {
+			return err
+		}
+	}
+	kept := keptSlots(a.Plan)
 	if err := a.Release(ctx); err != nil {
 		return err
 	}
@@ -80,6 +78,24 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	a.Rewrite(settings.At("environment"))
 	a.Rewrite(settings.At("console").AtName("mode"))
 	return a.finish(ctx)
+}
+
+// successor returns the container that replaces one with the configuration had.
+func (a *containerApply) successor(ctx context.Context, had map[string]string) (lifecycle.ContainerSpec, error) {
+	made, err := a.containerSpec(ctx, had)
+	if err != nil {
+		return made, err
+	}
+	if err := a.keepLateChanges(&made, had); err != nil {
+		return made, err
+	}
+	if listed, exists, err := a.Client.View.Guest(ctx, a.Guest.VMID); err == nil && exists {
+		made.Pool = listed.Pool
+	}
+	for _, slot := range keptSlots(a.Plan) {
+		delete(made.Settings, slot)
+	}
+	return made, nil
 }
 
 // keepLateChanges gives the new container the old one's values for the configured settings that the

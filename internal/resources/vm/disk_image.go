@@ -232,9 +232,6 @@ func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (
 	if err != nil {
 		return nil, fmt.Errorf("import disks: %w", err)
 	}
-	for _, slot := range a.missingImports(config) {
-		a.RecordDevice(slot)
-	}
 	return a.Relocate(ctx, "")
 }
 

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/rolling"
 )
@@ -16,12 +17,20 @@ func rollsBack(d settings.Document) bool {
 	return settings.IsTrue(d.Reinstall()["rollback"])
 }
 
-// unstageIfHalted deletes the new disks of a VM that gets no turn, so that it is as it was. It returns
-// err. swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
+// unstageIfHalted deletes the new disks of a VM that gets no turn, or has changed since the plan, so
+// that it is as it was. It returns err.
+// swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
 func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) error {
-	if !rolling.Halts(err) || swapped {
+	changed := new(guests.ChangedError)
+	isRefused := rolling.Halts(err) || errors.As(err, &changed) && a.Status() == a.State.Status()
+	if !isRefused || swapped {
 		return err
 	}
+	ctx = proxmox.Recovering(ctx)
+	if _, unread := a.ReadStaged(ctx); unread != nil {
+		return errors.Join(err, unread)
+	}
+	a.TakePermission()
 	return errors.Join(err, a.unstage(ctx))
 }
 

@@ -158,6 +158,8 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	})
 	if finished {
 		a.saveTemplate(ctx, &resp.State.Raw, resp.Identity, finished)
+	} else if !a.Unprovisioned {
+		a.SaveFailed(ctx)
 	}
 }
 

@@ -1,0 +1,214 @@
+package guests
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// A refresh reads only the settings and slots that the state has. So the state of a failed update needs
+// those that it has written, or the plan of the earlier configuration would be empty, and they would
+// stay. The journal has all writes, whichever step has sent them.
+
+// readBackTimeout limits the reads after a failure, whose cause may be that the node is down.
+const readBackTimeout = 5 * time.Second
+
+// failedState is the state of a failed update, with its record of what is applied.
+type failedState struct {
+	settings.Document
+	applied settings.Applied
+	known   []string
+}
+
+// SaveFailed keeps the prior state after a failed update, and adds what the update has changed.
+func (a *Apply) SaveFailed(ctx context.Context) {
+	state := a.State.Clone()
+	if a.Guest.Node != "" {
+		state.SetNode(a.Guest.Node)
+	}
+	if a.marked {
+		state.Values["uid"] = types.StringValue(a.Guest.UID)
+	}
+	if a.marked && !a.Kind.OnlyTemplates {
+		state.Values["marked"] = types.BoolValue(true)
+	}
+	// Only a guest that is being created gets all its settings, and has them applied from then on.
+	a.Configured = a.Configured && a.isNew()
+	a.saveApplied(state)
+	if len(a.writes()) > 0 {
+		a.saveWrites(ctx, state)
+	}
+	state.Save(ctx, &a.result.Raw, a.Diags)
+	a.SavePrivate(ctx)
+}
+
+// isNew reports whether no earlier apply has configured the guest.
+func (a *Apply) isNew() bool { return !a.State.Provisioned() && len(a.Applied) == 0 }
+
+// saveWrites puts the settings and devices that the update has written into its state.
+func (a *Apply) saveWrites(ctx context.Context, state settings.Document) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
+	defer cancel()
+	failed := &failedState{Document: state}
+	failed.applied, failed.known = settings.AppliedIn(state)
+	before, after := a.readBack(ctx)
+	a.saveSettings(failed, EffectiveValues(before), EffectiveValues(after))
+	a.saveVolumes(failed, before, after)
+	a.savePassword(failed, after)
+	a.saveGroups(failed, before, after)
+	a.saveServices(ctx, failed)
+	if a.isNew() && !a.Configured {
+		clear(failed.applied) // The next apply still has to drop what the guest has inherited.
+	}
+	if len(failed.applied) > 0 || len(failed.known) > 0 {
+		state.Values[settings.AppliedName] = failed.applied.Value(slices.Compact(slices.Sorted(slices.Values(failed.known))))
+	}
+}
+
+// readBack returns the guest's configuration without and with the update's writes. If the guest cannot
+// be read, the values whose result the gate has not seen count as written: a refresh drops what is not there.
+func (a *Apply) readBack(ctx context.Context) (before, after *guestconfig.Config) {
+	writes := a.writes()
+	latest, isRead := a.journal.LastRead(a.Guest.VMID), a.read(ctx) == nil
+	if isRead {
+		latest = a.Latest
+	} else if latest == nil {
+		latest = writes[0].Before
+	}
+	before, after = withPendingApplied(latest), withPendingApplied(latest)
+	for _, w := range slices.Backward(writes) {
+		if !isRead && w.Before == latest {
+			maps.Copy(after.Current, w.Update.Set)
+		}
+		for _, key := range slices.AppendSeq(slices.Clone(w.Update.Delete), maps.Keys(w.Update.Set)) {
+			before.Current[key] = w.Before.Wanted(key)
+		}
+	}
+	maps.DeleteFunc(before.Current, func(_, value string) bool { return value == "" })
+	return before, after
+}
+
+// withPendingApplied returns a copy of a configuration as it will be after the next start.
+func withPendingApplied(config *guestconfig.Config) *guestconfig.Config {
+	next := guestconfig.New(config.Kind, config.Node, config.VMID)
+	for key := range AllValues(config) {
+		if value := config.Wanted(key); value != "" {
+			next.Current[key] = value
+		}
+	}
+	return next
+}
+
+// saveSettings adds the configured settings and devices that differ between two configurations, and forgets
+// the removed ones. A device that the update only lists stays unmanaged, so that a revert does not remove it.
+func (a *Apply) saveSettings(state *failedState, before, after map[string]string) {
+	table := a.Kind.Table
+	read := func(values map[string]string, shape attr.Value) attr.Value {
+		return (&settings.Reader{Values: values, Purpose: settings.Refreshing}).Object(table, "", shape)
+	}
+	planned := (&settings.Reader{Values: after, Purpose: settings.Settling}).Object(table, "", a.Plan.Object())
+	a.saveChanges(state, table, read(before, planned), read(after, planned))
+	a.forgetRemoved(state, table, read(before, a.State.Object()), read(after, a.State.Object()))
+	if !a.Kind.OnlyTemplates {
+		a.Kind.reportDeprecated(state.Document, state.Values["network"])
+	}
+}
+
+// saveChanges records the configured settings that differ between two objects of a table as applied.
+func (a *Apply) saveChanges(state *failedState, table *settings.Group, before, after attr.Value) {
+	maps.Copy(state.Values, table.Additions(state.Object(), before, after))
+	for at := range table.ChangedPaths(before, after) {
+		state.applied.Take(a.Decided.Applied, at)
+	}
+}
+
+// forgetRemoved forgets the removed settings that differ between two objects of a table.
+func (a *Apply) forgetRemoved(state *failedState, table *settings.Group, before, after attr.Value) {
+	for at := range table.ChangedPaths(after, before) {
+		if a.Decided.Removed[at] {
+			state.applied.Take(a.Decided.Applied, at)
+		}
+	}
+}
+
+// saveVolumes records which volumes are destroyed with the guest, and completes the devices attribute for
+// a plan without a refresh.
+func (a *Apply) saveVolumes(state *failedState, before, after *guestconfig.Config) {
+	devices := state.Devices()
+	for _, slot := range a.Decided.Touches {
+		switch device := after.Get(slot); {
+		case device == before.Get(slot):
+		case device == "" && (a.Latest == nil || a.Latest.Get(slot) == ""): // A later disk in this slot is not ours.
+			state.known = slices.DeleteFunc(state.known, func(known string) bool { return known == slot })
+		case device != "" && a.Kind.deviceIn(state.Document, slot) != nil:
+			if a.Kind.isVolume(slot, device) {
+				state.known = append(state.known, slot)
+			}
+			if devices != nil && before.Get(slot) == "" {
+				devices[slot] = types.StringValue(device)
+			}
+		}
+	}
+	if devices != nil {
+		state.Values["devices"] = types.MapValueMust(types.StringType, devices)
+	}
+}
+
+// savePassword records an added or removed password of cloud-init. No refresh can, because PVE masks it.
+func (a *Apply) savePassword(state *failedState, after *guestconfig.Config) {
+	const key, object, version = "cipassword", "cloud_init", "password_wo_version"
+	at := settings.At(object).AtName("password_wo")
+	switch {
+	case after.Get(key) == "" && a.Decided.Removed.Has(at):
+		state.applied.Forget(at)
+	case after.Get(key) != "" && a.writes().Sets(key) && a.writes()[0].Before.Wanted(key) == "":
+		state.applied.Take(a.Decided.Applied, at.String())
+		shape := state.Types[object].(types.ObjectType).AttrTypes
+		fields := settings.Document{Types: shape}.Nulls()
+		maps.Copy(fields, settings.Fields(state.Values[object]))
+		fields[version] = settings.Fields(a.Plan.Values[object])[version]
+		state.Values[object] = types.ObjectValueMust(shape, fields)
+	}
+}
+
+// saveGroups adds the groups that the update has tagged the guest with.
+func (a *Apply) saveGroups(state *failedState, before, after *guestconfig.Config) {
+	_, had := records.SplitTags(before.Get(tagsName))
+	_, has := records.SplitTags(after.Get(tagsName))
+	if has.AntiAffinity != had.AntiAffinity && has.AntiAffinity != "" {
+		state.Values[guestschema.AntiAffinityName] = types.StringValue(has.AntiAffinity)
+	}
+	if has.Group != had.Group && has.Group != "" && rollingFields(state.Document) == nil {
+		state.Values[guestschema.RollingName] = a.Plan.Values[guestschema.RollingName]
+		setRolling(state.Document, "ready", types.BoolValue(!has.NotReady))
+	}
+}
+
+// saveServices adds the HA and replication settings that the update has sent, read back if possible.
+func (a *Apply) saveServices(ctx context.Context, state *failedState) {
+	sent := a.State.Clone()
+	for op, g := range map[proxmox.WriteOp]*settings.Group{proxmox.OpHA: guestschema.HA, proxmox.OpReplication: guestschema.Replication} {
+		if a.writes().Has(op) && !settings.IsNull(a.Plan.Values[g.Name]) {
+			sent.Values[g.Name] = a.Plan.Values[g.Name]
+		}
+	}
+	if !hasServices(sent) || !a.writes().Has(proxmox.OpHA) && !a.writes().Has(proxmox.OpReplication) {
+		return
+	}
+	_ = readServices(ctx, a.Client, sent, a.Guest, false) // What cannot be read counts as written.
+	a.saveChanges(state, guestschema.Services, a.State.Object(), sent.Object())
+	if !a.released { // Otherwise the next apply restores them from the state.
+		_ = readServices(ctx, a.Client, state.Document, a.Guest, false)
+		a.forgetRemoved(state, guestschema.Services, a.State.Object(), state.Object())
+	}
+}
