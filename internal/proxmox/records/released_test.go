@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The strings of this file are what the code of the releases 7bb6825, 0bfcfaf, 31ca24fe and 41e721be
-// writes. They are in users' clusters: add to them, and never change one.
+// The strings of this file are what the code of the releases 7bb6825, 0bfcfaf, 31ca24fe, 41e721be and
+// 2d28bcfb writes. They are in users' clusters: add to them, and never change one.
 
 const (
 	uid      = "3f2a91c0-5b7e-4d11-9c3a-0e8f6d2b7a45"
@@ -119,7 +119,7 @@ func TestReleasedSwaps(t *testing.T) {
 			Source: source, Old: old, Again: true, Copies: true, From: "fedcba9876543210", Originals: map[string]string{"scsi0": lvmDisk},
 		},
 
-		// Written by later code.
+		// Written since 2d28bcfb.
 		"reinstall:0123456789abcdef-staging-0:":       {Source: source, Phase: SwapStaging},
 		"reinstall:0123456789abcdef-swapped-2-again:": {Source: source, Phase: SwapSwapped, Swaps: 2, Again: true},
 		"reinstall:0123456789abcdef-kept-1:":          {Source: source, Phase: SwapKept, Swaps: 1},
@@ -138,7 +138,7 @@ func TestReleasedCustomizations(t *testing.T) {
 		"customize:done:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0":    at(Customized),
 		"customize:failed:ide2:local:0a1b2c3d4e5f:f5e4d3c2b1a0":  at(CustomizeFailed),
 
-		// Written by later code.
+		// Written since 2d28bcfb.
 		"customize:started:ide2:local:0a:f5+state": {Stage: Customizing, Slot: "ide2", Storage: "local", Recipe: "0a", Build: "f5", InState: true},
 	})
 	for _, each := range []string{uid, SuccessorUID(uid)} {
@@ -177,7 +177,7 @@ func TestReleasedVolumeHolders(t *testing.T) {
 		"terraform-proxmox-volume=scsi0/data/20002": {Slot: "scsi0", Name: "data", User: "20002"},
 	})
 
-	// Written by later code.
+	// Written since 2d28bcfb.
 	checkBothWays(t, single(func(text string) []Snapshots { return SnapshotsIn(text, fileDisk) }), Snapshots.String, map[string]Snapshots{
 		"terraform-proxmox-snapshots=" + fileDisk + " " + uid + " a,b": {Volume: fileDisk, UID: uid, Names: []string{"a", "b"}},
 	})
@@ -203,7 +203,7 @@ func TestReleasedTags(t *testing.T) {
 			own: GroupTags{Group: "web", Checks: "0a1b", RolledBack: "2c3d", NotReady: true},
 		},
 
-		// Written by later code.
+		// Written since 2d28bcfb.
 		"tf-rolling-not-ready;tf-rolling-in-turn": {own: GroupTags{NotReady: true, InTurn: true}},
 	})
 }

@@ -15,7 +15,9 @@ var exceptions = map[string]string{
 	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",
 	// The outputs have SSH host keys, which each lab generates at random.
 	"41e721be first-fleet/main.tf":                            "without changing any real infrastructure",
+	"2d28bcfb first-fleet/main.tf":                            "without changing any real infrastructure",
 	"41e721be data-sources/proxmox_guest_file/data-source.tf": "without changing any real infrastructure",
+	"2d28bcfb data-sources/proxmox_guest_file/data-source.tf": "without changing any real infrastructure",
 }
 
 // migrated matches the values that a refresh changes so that the plan shows a migration.
