@@ -62,8 +62,8 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 
 // removeFailedRestore removes the empty, unmarked VM that PVE leaves behind after a failed restore. Our own task
 // created it, so it is marked first and then destroyed like any managed guest. If the token cannot
-// access it, because privileges granted through a pool do not cover it, clear adds a warning. It
-// returns the resulting observation.
+// access it, because privileges granted through a pool do not cover it, a warning is added. The
+// function returns the resulting observation.
 func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation, cause error) proxmox.Observation {
 	var failed *apierrors.TaskError
 	isLeft := s.Ownership() == proxmox.Unreadable || s.Ownership() == proxmox.Stub && s.Config().IsBlank()

@@ -71,7 +71,7 @@ func hasPower(want PowerState) func(proxmox.Activity) bool {
 	}
 }
 
-// await returns the guest's activity once no operation is running, or enough accepts it.
+// await returns the guest's activity once no operation is running, or stopEarly accepts it.
 func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	var busy proxmox.Activity
 	var busyAt time.Time

@@ -33,7 +33,7 @@ type Course struct {
 	// Config is the initial configuration. Each of changes is applied to it as an in-place update.
 	Config  protocol.Object
 	changes []protocol.Object
-	// drift is a manual change, and shows the attribute in which it appears.
+	// drift is a manual change, and driftAttribute is the attribute in which it appears.
 	drift          Call
 	driftAttribute string
 	// activateDrift is the call that activates the manual change, if one is needed.
