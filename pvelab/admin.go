@@ -34,6 +34,9 @@ func newAdmin(l *Lab) *admin {
 	mux.HandleFunc("DELETE /faults/{id}", a.removeFault)
 	mux.HandleFunc("DELETE /faults", a.clearFaults)
 	mux.HandleFunc("PUT /nodes/{node}", a.setNode)
+	mux.HandleFunc("DELETE /nodes/{node}", a.onNode((*Faults).RemoveNode))
+	mux.HandleFunc("DELETE /nodes/{node}/directory", a.onNode((*Faults).DeleteNodeDirectory))
+	mux.HandleFunc("PUT /nodes/{node}/directory/{id}", a.moveGuestConfig)
 	mux.HandleFunc("PUT /storages/{storage}", a.setStorage)
 	mux.HandleFunc("PUT /guests/{id}", a.setGuest)
 	mux.HandleFunc("PUT /replication/{id}", a.setReplication)
@@ -217,6 +220,19 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 		err = f.RestartDaemons(node)
 	}
 	reply(w, body, err)
+}
+
+// onNode returns a handler that calls act with the node in the request path.
+func (a *admin) onNode(act func(f *Faults, node string) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		reply(w, map[string]string{"node": r.PathValue("node")}, act(a.lab.faults, r.PathValue("node")))
+	}
+}
+
+func (a *admin) moveGuestConfig(w http.ResponseWriter, r *http.Request) {
+	withPathID(w, r, func(vmid int) {
+		reply(w, map[string]int{"vmid": vmid}, a.lab.faults.MoveGuestConfig(vmid, r.PathValue("node")))
+	})
 }
 
 func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {

@@ -65,7 +65,7 @@ func clusterStatus(c *call) (any, error) {
 	if clustered {
 		out = append(out, map[string]any{
 			"type": "cluster", "id": "cluster", "name": l.clusterName,
-			"version": len(l.nodes), "nodes": len(l.nodes), "quorate": boolInt(l.seesMajority()),
+			"version": len(l.nodes), "nodes": len(l.configuredNodes()), "quorate": boolInt(l.seesMajority()),
 		})
 	}
 	for _, name := range l.members() {

@@ -299,6 +299,8 @@ func (f *Faults) setOnline(name string, online bool) error {
 		switch {
 		case !online:
 			l.dropNode(name)
+		case n.removed:
+			return fmt.Errorf("node %q was removed from the cluster, and cannot return", name)
 		case l.cutOff[name] != nil:
 			return fmt.Errorf("node %q is cut off, not offline: use NodeJoin to reconnect it", name)
 		case !n.online:

@@ -77,7 +77,7 @@ func setFirewallOptions(c *call, s *firewallScope, scope string) error {
 func (l *Lab) FirewallLog(node string, vmid int, chain, text string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.nodes[node] == nil {
+	if !l.isMember(node) {
 		return fmt.Errorf("no node %q", node)
 	}
 	stamp := l.clock.Now().Format("02/Jan/2006:15:04:05 -0700")

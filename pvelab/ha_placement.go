@@ -212,7 +212,7 @@ func (c *call) checkRule() error {
 	}
 	var absent []string
 	for node := range harules.Priorities(c.params.str("nodes")) {
-		if c.lab.nodes[node] == nil {
+		if !c.lab.isMember(node) {
 			absent = append(absent, node)
 		}
 	}

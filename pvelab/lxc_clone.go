@@ -52,7 +52,7 @@ func (cl *ctCloning) begin() (*guest, error) {
 	if cl.pool != "" && l.pools[cl.pool] == nil {
 		return nil, deniedText(fmt.Sprintf("pool '%s' does not exist", cl.pool))
 	}
-	if cl.target != "" && l.nodes[cl.target] == nil {
+	if cl.target != "" && !l.isMember(cl.target) {
 		return nil, fail("no such cluster node '%s'", cl.target)
 	}
 	if cl.storage != "" {

@@ -17,7 +17,7 @@ func migrateCT(c *call) (any, error) {
 	if target == c.node {
 		return nil, badParams(map[string]string{"target": "target is local node."})
 	}
-	if c.lab.nodes[target] == nil {
+	if !c.lab.isMember(target) {
 		return nil, fail("no such cluster node '%s'", target)
 	}
 	g, err := c.ct()
@@ -191,6 +191,6 @@ func migrateCTPreconditions(c *call) (any, error) {
 	if err := g.checkLock(); err != nil {
 		return nil, err
 	}
-	others := slices.DeleteFunc(sortedKeys(c.lab.nodes), func(name string) bool { return name == c.node })
+	others := slices.DeleteFunc(c.lab.configuredNodes(), func(name string) bool { return name == c.node })
 	return map[string]any{"running": boolInt(g.run != nil), "allowed-nodes": others, "not-allowed-nodes": map[string]any{}}, nil
 }

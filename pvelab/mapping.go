@@ -59,7 +59,7 @@ func checkMap(c *call, _ string, conf params) error {
 	if conf["type"] != "dir" {
 		return nil
 	}
-	for _, node := range sortedKeys(c.lab.nodes) {
+	for _, node := range c.lab.configuredNodes() {
 		if n := len(mappedTo(conf["map"], node)); n > 1 {
 			return fail("Node '%s' is specified %d times.", node, n)
 		}

@@ -25,6 +25,8 @@ type node struct {
 	previousNetwork interfaces
 	// active are the interfaces that are up.
 	active map[string]bool
+	// removed is set once the node has left the cluster. It is then offline for good.
+	removed bool
 	// lacksOVS is set if Open vSwitch is not installed.
 	lacksOVS bool
 	// links are the addresses of the node's additional corosync links. The first link uses ip.

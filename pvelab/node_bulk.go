@@ -147,7 +147,7 @@ func bulkMigrate(c *call) (any, error) {
 	switch target := c.params.str("target"); {
 	case target == c.node:
 		return nil, badParams(map[string]string{"target": "target is local node."})
-	case c.lab.nodes[target] == nil:
+	case !c.lab.isMember(target):
 		return nil, fail("no such cluster node '%s'", target)
 	case !c.params.has("max-workers") && !c.params.has("maxworkers") && c.lab.clusterState.options["max_workers"] == "":
 		return nil, fail("either 'max-workers' parameter or max_workers in datacenter.cfg must be set!")

@@ -46,7 +46,7 @@ func (l *Lab) members() []string {
 	if l.corosync == corosyncNeverRan {
 		return []string{l.isolatedNode}
 	}
-	return sortedKeys(l.nodes)
+	return l.configuredNodes()
 }
 
 // isConnected reports whether a node is connected to the network, with or without corosync.
@@ -60,7 +60,7 @@ func corosyncNodes(c *call) (any, error) {
 	if c.lab.clusterName == "" {
 		return out, nil
 	}
-	for _, name := range sortedKeys(c.lab.nodes) {
+	for _, name := range c.lab.configuredNodes() {
 		n := c.lab.nodes[name]
 		entry := map[string]any{"node": name, "name": name, "nodeid": strconv.Itoa(n.id), "quorum_votes": "1", "ring0_addr": n.ip}
 		for i, address := range n.links {

@@ -11,11 +11,12 @@ func (l *Lab) quorate() bool { return l.seesMajority() && l.corosync == corosync
 
 // seesMajority reports whether a majority of the nodes was online at the last membership change.
 func (l *Lab) seesMajority() bool {
-	online := 0
+	online, members := 0, 0
 	for _, n := range l.nodes {
 		online += boolInt(n.online)
+		members += boolInt(!n.removed)
 	}
-	return 2*online > len(l.nodes)
+	return 2*online > members
 }
 
 // canWrite reports whether the cluster's files are writable. On a cut-off node they are not, even

@@ -104,7 +104,7 @@ func (cl *cloning) checkTargets() error {
 	if cl.pool != "" && l.pools[cl.pool] == nil {
 		return deniedText(fmt.Sprintf("pool '%s' does not exist", cl.pool))
 	}
-	if cl.target != "" && l.nodes[cl.target] == nil {
+	if cl.target != "" && !l.isMember(cl.target) {
 		return fail("no such cluster node '%s'", cl.target)
 	}
 	if cl.storage == "" {

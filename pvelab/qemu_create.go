@@ -21,6 +21,8 @@ type creation struct {
 	// archive is the backup to restore, or nil for a new VM.
 	archive *volume
 	unique  bool
+	// overwrites is set if the backup is restored over a VM of the node.
+	overwrites bool
 }
 
 // createControl are the parameters that control a creation and are not config options.
@@ -35,6 +37,9 @@ func createVM(c *call) (any, error) {
 		storage: c.params.str("storage"), start: c.params.boolean("start"), unique: c.params.boolean("unique"),
 	}
 	archive := c.params.str("archive")
+	if old := c.lab.guests[cr.vmid]; old != nil && archive != "" && c.params.boolean("force") {
+		cr.overwrites = old.kind == kindQemu && old.node == c.node
+	}
 	for _, name := range createControl {
 		delete(c.params, name)
 	}
@@ -71,7 +76,8 @@ func (cr *creation) check(archive string) error {
 			return err
 		}
 	}
-	if !c.can(guestPath(cr.vmid), "VM.Allocate") && (cr.pool == "" || !c.can("/pool/"+cr.pool, "VM.Allocate")) {
+	mayOverwrite := cr.overwrites && c.can(guestPath(cr.vmid), "VM.Backup")
+	if !mayOverwrite && !c.can(guestPath(cr.vmid), "VM.Allocate") && (cr.pool == "" || !c.can("/pool/"+cr.pool, "VM.Allocate")) {
 		return deniedText("")
 	}
 	if archive != "" {
@@ -128,6 +134,13 @@ func (cr *creation) checkDevices() error {
 // reserve claims the VMID so that no other request can use it.
 func (cr *creation) reserve() error {
 	l := cr.c.lab
+	if cr.overwrites {
+		if err := l.guests[cr.vmid].checkLock(); err != nil {
+			return fail("unable to restore VM %d - %s", cr.vmid, err)
+		}
+		l.guests[cr.vmid].conf["lock"] = "create"
+		return nil
+	}
 	if old := l.guests[cr.vmid]; old != nil {
 		verb := "create"
 		if cr.archive != nil {

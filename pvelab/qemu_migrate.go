@@ -43,7 +43,7 @@ func migratePreconditions(c *call) (any, error) {
 		return nil, err
 	}
 	allowed, refused := []string{}, map[string]any{}
-	for _, name := range sortedKeys(c.lab.nodes) {
+	for _, name := range c.lab.configuredNodes() {
 		if name == c.node {
 			continue
 		}
@@ -85,7 +85,7 @@ func migrateVM(c *call) (any, error) {
 	if target == c.node {
 		return nil, badParams(map[string]string{"target": "target is local node."})
 	}
-	if c.lab.nodes[target] == nil {
+	if !c.lab.isMember(target) {
 		return nil, fail("no such cluster node '%s'", target)
 	}
 	if err := c.requireRootFor("force"); err != nil {

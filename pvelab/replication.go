@@ -132,7 +132,7 @@ func replicationCreate(c *call) (any, error) {
 	switch {
 	case g == nil:
 		return nil, fail("Guest '%d' does not exist.", vmid)
-	case l.clusterName == "" || l.nodes[target] == nil: // A standalone node has no cluster members.
+	case l.clusterName == "" || !l.isMember(target): // A standalone node has no cluster members.
 		return nil, fail("Target '%s' does not exist.", target)
 	case c.params.has("source") && c.params.str("source") != g.node:
 		return nil, fail("Source '%s' does not match current node of guest '%d' (%s)", c.params.str("source"), vmid, g.node)

@@ -260,7 +260,7 @@ func sdnApply(c *call) (any, error) {
 	}
 	asRoot := &call{lab: l, auth: principal{user: rootUser}, instant: c.instant}
 	return l.startTask(c, c.node, "reloadnetworkall", "", func(t *task) error {
-		for _, name := range sortedKeys(l.nodes) {
+		for _, name := range l.configuredNodes() {
 			t.logf("%s: reloading network config", name)
 			var upid string
 			l.locked(func() {

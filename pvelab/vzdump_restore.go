@@ -44,7 +44,7 @@ func (cr *creation) unpack(t *task) error {
 	}
 	merged := maps.Clone(held.conf)
 	maps.Copy(merged, cr.set)
-	if err := t.step(func() error { return cr.c.checkBridges(merged) }); err != nil {
+	if err := t.step(func() error { return cr.checkRestore(merged) }); err != nil {
 		return err
 	}
 	if cr.archive.storage.kind == kindPBS {
@@ -54,7 +54,7 @@ func (cr *creation) unpack(t *task) error {
 	}
 	made := map[string]*volume{}
 	err := t.step(func() error {
-		cr.c.lab.guests[cr.vmid].conf = guestConfig{"memory": "128"}
+		cr.discardOld(t, held)
 		return cr.allocate(t, held, made)
 	})
 	for _, v := range made {
@@ -83,6 +83,79 @@ func (cr *creation) unpack(t *task) error {
 		cr.rescan(t)
 		return nil
 	})
+}
+
+// checkRestore rejects a restore over a protected or running VM, and of a configuration with bridges or
+// devices that the caller may not use.
+func (cr *creation) checkRestore(conf guestConfig) error {
+	g := cr.c.lab.guests[cr.vmid]
+	if err := g.checkProtection("unable to restore VM " + strconv.Itoa(cr.vmid) + " -"); err != nil {
+		return err
+	}
+	if g.run != nil {
+		return fail("unable to restore VM %d - vm is running", cr.vmid)
+	}
+	if err := cr.c.checkBridges(conf); err != nil || cr.c.isRootPassword() {
+		return err
+	}
+	for _, key := range sortedKeys(conf) {
+		if err := cr.c.checkRestoredDevice(key, conf[key]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkRestoredDevice checks the access to a device of the host. Unlike a change of the device, a
+// restore needs no privilege on the VM for it.
+func (c *call) checkRestoredDevice(key, value string) error {
+	device := guestconf.ParseProps(value, "host")
+	switch bus := strings.TrimRight(key, "0123456789"); {
+	case bus == "usb" && device["host"] == "":
+		return c.require("/mapping/usb/"+device["mapping"], "Mapping.Use")
+	case bus == "usb" && !strings.EqualFold(device["host"], "spice"):
+		return fail("only root can set '%s' config for real devices", key)
+	case bus == "hostpci" && device["host"] == "":
+		return c.require("/mapping/pci/"+device["mapping"], "Mapping.Use")
+	case bus == "hostpci":
+		return fail("only root can set '%s' config for non-mapped devices", key)
+	case bus == "rng" && guestconf.ParseProps(value, "source")["source"] == "/dev/hwrng":
+		return c.require("/mapping/hwrng", "Mapping.Use")
+	case bus == "virtiofs":
+		return c.require("/mapping/dir/"+guestconf.ParseProps(value, "dirid")["dirid"], "Mapping.Use")
+	}
+	return nil
+}
+
+// discardOld empties the configuration of the VM. It deletes the saved memory of its snapshots, and its
+// own volumes in the slots that the backup restores.
+func (cr *creation) discardOld(t *task, held *backupContent) {
+	g := t.lab.guests[cr.vmid]
+	var discarded []string
+	for _, key := range g.conf.drives() {
+		if _, restored := held.volumes[key]; restored || guestconf.ParseDrive(held.conf[key]).IsCloudInit() {
+			discarded = append(discarded, guestconf.ParseDrive(g.conf[key]).File())
+		}
+	}
+	for _, name := range sortedKeys(g.snapshots) {
+		discarded = append(discarded, g.snapshots[name]["vmstate"])
+		for _, v := range t.lab.snapshotVolumes(g, g.conf) {
+			if v.vmid == g.vmid {
+				v.deleteSnapshot(name)
+			}
+		}
+	}
+	for _, volid := range discarded {
+		if name, err := t.lab.parseVolume(volid); err != nil || name.vmid != g.vmid {
+			continue
+		}
+		if err := t.lab.freeVolume(g.node, volid); err != nil {
+			t.logf("%s", err)
+		}
+	}
+	g.conf = guestConfig{"memory": "128"}
+	clear(g.pending)
+	clear(g.snapshots)
 }
 
 // rescan adds every disk with the VMID that the restored VM does not refer to as an unused one, also

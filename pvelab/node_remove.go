@@ -1,0 +1,59 @@
+package pvelab
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// RemoveNode powers a node off for good and removes it from the cluster, like `pvecm delnode`. Its
+// directory in /etc/pve/nodes stays, so its guests are still listed and their VMIDs stay taken.
+func (f *Faults) RemoveNode(name string) error {
+	return f.withNode(name, func(l *Lab, n *node) error {
+		if !n.removed && len(l.members()) == 1 {
+			return fmt.Errorf("node %q is the last node of the cluster", name)
+		}
+		l.dropNode(name)
+		n.removed = true
+		return nil
+	})
+}
+
+// DeleteNodeDirectory deletes the directory of a removed node in /etc/pve/nodes, and with it the
+// configurations of its guests. Their volumes, firewalls, ACL entries and places in pools stay.
+func (f *Faults) DeleteNodeDirectory(name string) error {
+	return f.withNode(name, func(l *Lab, n *node) error {
+		if !n.removed {
+			return fmt.Errorf("node %q is a member of the cluster: remove it first", name)
+		}
+		maps.DeleteFunc(l.guests, func(_ int, g *guest) bool { return g.node == name })
+		return nil
+	})
+}
+
+// MoveGuestConfig moves the configuration file of a guest from the directory of an offline or removed
+// node to that of another node, as an operator does to recover the guest. No volume is moved.
+func (f *Faults) MoveGuestConfig(vmid int, target string) error {
+	return f.withNode(target, func(l *Lab, n *node) error {
+		g := l.guests[vmid]
+		switch {
+		case g == nil:
+			return fmt.Errorf("no guest %d", vmid)
+		case l.nodes[g.node].online:
+			return fmt.Errorf("guest %d is on node %q, which is online: migrate it", vmid, g.node)
+		case n.removed:
+			return fmt.Errorf("node %q was removed from the cluster", target)
+		}
+		l.setNode(g, target)
+		l.setRun(g, nil)
+		return nil
+	})
+}
+
+// isMember reports whether the cluster has a node of that name.
+func (l *Lab) isMember(name string) bool { return l.nodes[name] != nil && !l.nodes[name].removed }
+
+// configuredNodes returns the nodes in corosync.conf, sorted.
+func (l *Lab) configuredNodes() []string {
+	return slices.DeleteFunc(sortedKeys(l.nodes), func(name string) bool { return !l.isMember(name) })
+}
