@@ -119,17 +119,18 @@ func at(segments ...string) wire.Route { return wire.At(segments...) }
 
 // get reads path into out.
 func (c *Client) get(ctx context.Context, path wire.Route, query url.Values, out any) error {
-	return c.wire.Get(ctx, path, query, out)
+	return c.markRemoved(ctx, path, c.wire.Get(ctx, path, query, out))
 }
 
 // call sends a request and decodes the response's data into out, unless out is nil.
 func (c *Client) call(ctx context.Context, method string, path wire.Route, params url.Values, out any) error {
-	return c.wire.Call(ctx, method, path, params, out)
+	return c.markRemoved(ctx, path, c.wire.Call(ctx, method, path, params, out))
 }
 
 // startTask sends a request to which PVE responds with a task ID.
 func (c *Client) startTask(ctx context.Context, method string, path wire.Route, params url.Values) (codec.UPID, error) {
-	return c.wire.StartTask(ctx, method, path, params)
+	upid, err := c.wire.StartTask(ctx, method, path, params)
+	return upid, c.markRemoved(ctx, path, err)
 }
 
 // Retry calls try, with growing delays, until it returns false, and returns its last error. If the

@@ -80,7 +80,7 @@ func (g *Gate) locate(ctx context.Context, guest Guest, node string, missed erro
 	if listed && (resource.Node != node || missed == nil) {
 		return Observation{}, resource.Node, nil
 	}
-	silent := Observation{ownership: Unreachable, node: node, detail: textOf(missed)}
+	silent := Observation{ownership: Unreachable, node: node, detail: textOf(missed), nodeRemoved: apierrors.IsNodeRemoved(missed)}
 	if listed && apierrors.IsUnavailable(missed) {
 		return silent, "", nil
 	}

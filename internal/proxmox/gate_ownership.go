@@ -69,6 +69,8 @@ type OwnershipError struct {
 	UID string
 	// Detail describes what was found.
 	Detail string
+	// NodeRemoved is set if the guest is [Unreachable] because its node has left the cluster.
+	NodeRemoved bool
 	// Found is the configuration of the guest that has the VMID, if it was read.
 	Found *guestconfig.Config
 }
@@ -139,6 +141,8 @@ type Observation struct {
 	node      string
 	config    *guestconfig.Config
 	detail    string
+	// nodeRemoved is [OwnershipError.NodeRemoved].
+	nodeRemoved bool
 	// seen is the guest that was read. used is set once a permission has been granted: each
 	// observation yields at most one.
 	seen grant

@@ -24,11 +24,13 @@ type Inspection struct {
 	Status GuestStatus
 	// Detail describes what was found, for use in messages.
 	Detail string
+	// NodeRemoved is [OwnershipError.NodeRemoved].
+	NodeRemoved bool
 }
 
 // Err returns the error that the gate would return for this ownership state, for use in messages.
 func (l Inspection) Err(guest Guest) *OwnershipError {
-	return &OwnershipError{Ownership: l.Ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail}
+	return &OwnershipError{Ownership: l.Ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail, NodeRemoved: l.NodeRemoved}
 }
 
 // Inspect reads a guest for a refresh. It makes one call in addition to the view's cached lists. A
@@ -46,7 +48,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 		guest.Node = resource.Node
 	}
 	if listed && c.isUnresponsive(guest.Node) {
-		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not respond to a recent request"}, nil
+		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not respond to a recent request", NodeRemoved: c.View.IsRemoved(ctx, guest.Node)}, nil
 	}
 	s, err := c.Gate.Observe(ctx, guest)
 	if err != nil {
@@ -55,7 +57,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	if s.config != nil {
 		cacheValue(c.View, configKey(s.config.Kind, s.config.Node, s.config.VMID), s.config)
 	}
-	inspection := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail}
+	inspection := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail, NodeRemoved: s.nodeRemoved}
 	if s.ownership.Owned() || s.ownership == Damaged {
 		inspection.Status, err = c.liveStatus(ctx, s.node, guest)
 	}

@@ -18,6 +18,8 @@ type Inventory struct {
 	Guests []Resource
 	// OfflineNodes are the nodes that the cluster has lost, sorted.
 	OfflineNodes []string
+	// nodes are the members of the cluster.
+	nodes nodeStatuses
 	// indexes maps VMIDs to indexes in Guests.
 	indexes map[int]int
 	inUse   vmids.InUse
@@ -81,6 +83,8 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	slices.Sort(found.OfflineNodes)
 	slices.Sort(found.inUse.Reserved)
 	slices.Sort(found.inUse.Guests)
+	found.nodes = maps.Clone(nodes)
+	c.View.members.Store(new(found.nodes))
 	nodes.addUnlisted(found.Guests)
 	if !wire.RequiresQuorum(ctx) && !nodes.majorityOnline() {
 		// The responding node may be cut off from the cluster, so repeat the read on a quorate

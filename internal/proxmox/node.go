@@ -157,7 +157,9 @@ func (c NetworkConfig) Interface(name string) Object {
 // NetworkConfig reads a node's network configuration.
 func (s *NodeService) NetworkConfig(ctx context.Context, node string) (NetworkConfig, error) {
 	var response json.RawMessage
-	waiting, err := s.c.wire.GetChanges(ctx, at("nodes", node, "network"), &response)
+	route := at("nodes", node, "network")
+	waiting, err := s.c.wire.GetChanges(ctx, route, &response)
+	err = s.c.markRemoved(ctx, route, err)
 	if err != nil {
 		return NetworkConfig{}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // StorageService reads storages.
@@ -135,11 +136,14 @@ func (s *StorageService) Content(ctx context.Context, node, storage, content str
 	query := url.Values{}
 	setNonEmpty(query, "content", content)
 	var volumes []Volume
-	path := at("nodes", node, "storage", storage, "content")
-	err := s.c.get(ctx, path, query, &volumes)
-	if apierrors.IsNoStorage(err) {
-		err = s.c.get(s.c.RequireQuorum(ctx), path, query, &volumes)
-	}
+	err := s.onContent(ctx, node, storage, func(node string) error {
+		path := at("nodes", node, "storage", storage, "content")
+		err := s.c.get(ctx, path, query, &volumes)
+		if apierrors.IsNoStorage(err) {
+			err = s.c.get(s.c.RequireQuorum(ctx), path, query, &volumes)
+		}
+		return err
+	})
 	return volumes, err
 }
 
@@ -286,12 +290,14 @@ func (s *StorageService) DeleteFile(ctx context.Context, node string, file Volum
 }
 
 func (s *StorageService) remove(ctx context.Context, node, storage, volid string) error {
-	upid, err := s.c.startTask(ctx, http.MethodDelete, at("nodes", node, "storage", storage, "content", volid), nil)
-	if err != nil {
+	return s.onContent(ctx, node, storage, func(node string) error {
+		upid, err := s.c.startTask(ctx, http.MethodDelete, at("nodes", node, "storage", storage, "content", volid), nil)
+		if err != nil {
+			return err
+		}
+		_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{})
 		return err
-	}
-	_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{})
-	return err
+	})
 }
 
 // Files lists a storage's files of one content type, such as "iso", as a node sees them.
@@ -306,6 +312,9 @@ func (v *View) Files(ctx context.Context, node, storage, content string) ([]Volu
 // unlisted storage.
 func (v *View) IsShared(ctx context.Context, node, storage string) (bool, error) {
 	storages, err := v.Storages(ctx, node)
+	if wire.IsNodeLost(err) {
+		storages, err = v.configuredStorages(ctx, node)
+	}
 	if err != nil {
 		return false, err
 	}

@@ -101,7 +101,9 @@ func (s *StorageService) listResults(ctx context.Context, key resultKey, vmids .
 	if len(vmids) == 1 {
 		query.Set("vmid", strconv.Itoa(vmids[0]))
 	}
-	err := s.c.get(ctx, at("nodes", key.node, "storage", key.storage, "content"), query, &volumes)
+	err := s.onContent(ctx, key.node, key.storage, func(node string) error {
+		return s.c.get(ctx, at("nodes", node, "storage", key.storage, "content"), query, &volumes)
+	})
 	return volumes, err
 }
 

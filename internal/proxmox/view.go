@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -31,6 +32,8 @@ type View struct {
 	swept time.Time
 	// slowStorages is when a node's list of storages last timed out.
 	slowStorages map[string]time.Time
+	// members are the nodes in the latest resource list, or nil before the first.
+	members atomic.Pointer[nodeStatuses]
 }
 
 // viewKey is the key of a cached T. The type parameter prevents collisions with values of other

@@ -55,7 +55,10 @@ func (v *View) Disk(ctx context.Context, node, volid string) (DiskListing, error
 	if size, listed := sizes[volid]; err != nil || listed || !v.ShowsVolumes(ctx, storage, codec.VolumeOwner(volid), false) {
 		return DiskListing{Size: size}, err
 	}
-	status, err := v.c.Storage.Status(ctx, node, storage)
+	if v.IsGoneWith(ctx, node, storage) {
+		return DiskListing{Missing: true}, nil
+	}
+	status, err := v.c.Storage.Status(ctx, v.NodeWith(ctx, node, storage), storage)
 	switch {
 	case err != nil:
 		return DiskListing{}, err

@@ -101,6 +101,11 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
+		if inspection.NodeRemoved {
+			diags.AddWarning("The node of a guest was removed from the cluster",
+				who+" is on node "+inspection.Node+", which has left the cluster. Its last known state is kept.\n\n"+explain.RemovedNodeRemedy(inspection.Node))
+			break
+		}
 		diags.AddWarning("A guest cannot be reached",
 			who+" cannot be reached. "+
 				problem.Error()+"\n\nIts last known state is kept.")

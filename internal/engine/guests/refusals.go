@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -72,6 +73,11 @@ func lastKnown(state settings.Document, guest tfbase.ManagedGuest) *guestconfig.
 func (r *Resource) checkLoss(ctx context.Context, l losses.Loss, diags *diag.Diagnostics) bool {
 	client, guest := r.Data.Client, l.Guest
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
+	if apierrors.IsNodeRemoved(err) {
+		if listed, _, _ := client.View.Guest(ctx, guest.VMID); listed.Node == guest.Node { // Otherwise its file was moved or deleted.
+			explain.AddError(diags, "destroy "+l.Who(), err)
+		}
+	}
 	if err != nil {
 		return false // It is gone or unreachable, which the refresh reports.
 	}

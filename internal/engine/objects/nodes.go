@@ -2,8 +2,14 @@ package objects
 
 import (
 	"context"
+	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // OfNodes lists the objects of the node in names or, if names is nil, of all online nodes.
@@ -33,4 +39,19 @@ func OfNodes(ctx context.Context, client *proxmox.Client, names map[string]strin
 		}
 	}
 	return found, nil
+}
+
+// isGoneWithNode reports whether an object could not be read because it belongs to a removed node.
+func (k *Kind) isGoneWithNode(ctx context.Context, client *proxmox.Client, state settings.Document, err error) bool {
+	return apierrors.IsUnavailable(err) && slices.Contains(k.IDNames(), "node") && client.View.IsRemoved(ctx, state.Text("node"))
+}
+
+// checkMember rejects a planned object of a node that the cluster does not have, and reports whether it
+// passed. Kinds whose objects can be missing find that out when they look for the object.
+func (k *Kind) checkMember(ctx context.Context, c *Change) bool {
+	if !c.Plan.Exists() || !k.AlwaysExists() || !slices.Contains(k.IDNames(), "node") {
+		return true
+	}
+	node := c.Plan.Text("node")
+	return !c.Client.View.IsRemoved(ctx, node) || tfbase.CheckNode(ctx, c.Client, node, path.Root("node"), c.Diags)
 }

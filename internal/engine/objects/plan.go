@@ -95,6 +95,9 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 	if r.Kind.Versions.Since+r.Kind.Versions.Until > 0 && !r.isSupported(ctx, change) {
 		return
 	}
+	if !r.Kind.checkMember(ctx, change) {
+		return
+	}
 	object := change.Plan
 	if !object.Exists() {
 		object = change.State

@@ -124,6 +124,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return there, err
 	})
 	switch {
+	case r.Kind.isGoneWithNode(ctx, client, state, err) && !imported:
+		resp.Diagnostics.AddWarning("The node of a resource was removed from the cluster",
+			"Node "+state.Text("node")+" has left the cluster, and with it the "+r.Kind.describe(state)+". Remove the resource from the configuration, or choose another node.")
+		resp.State.RemoveResource(ctx)
 	case apierrors.IsUnavailable(err) && !imported:
 		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read "+r.Kind.describe(state)+"; its last known state is kept", err)
 	case err != nil:
@@ -201,6 +205,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 
 	action := "delete " + r.Kind.describe(state)
 	found, there, err := r.Kind.findToDelete(ctx, client, state)
+	if r.Kind.isGoneWithNode(ctx, client, state, err) {
+		return
+	}
 	if err == nil && !there {
 		err = r.Kind.after(ctx, client, state)
 	}

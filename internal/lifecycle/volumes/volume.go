@@ -35,7 +35,7 @@ func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	if err != nil || v.Secured {
 		return v, warnings, err
 	}
-	v, more, err := createHolder(ctx, c, s)
+	v, more, err := createEmptyVolume(ctx, c, s)
 	var unfinished *lifecycle.UnfinishedError
 	if errors.As(err, &unfinished) { // PVE was still creating it during the first check.
 		c.View.Drop(unfinished.Node)
@@ -46,7 +46,7 @@ func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	return v, append(warnings, more...), err
 }
 
-func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVolume, []string, error) {
+func createEmptyVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVolume, []string, error) {
 	const gib = 1 << 30
 	disk, err := codec.NewVolume(s.Storage, strconv.FormatFloat(float64(s.Size)/gib, 'f', -1, 64))
 	if err != nil {
@@ -55,14 +55,41 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	if s.Format != "" {
 		disk = withProperty(disk, "format", s.Format)
 	}
+	return createHolder(ctx, c, s, proxmox.Guest{UID: records.NewUID()}, disk, records.NeverAttached)
+}
+
+// RestoreHolder gives an existing volume its holder again, under the VMID in the volume's name. The
+// holder is created on the node of s, unless it exists and only lacks the volume.
+func RestoreHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder proxmox.Guest, volid string) error {
+	_, err := lifecycle.Configure(ctx, c, holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if config.RefersTo(volid) {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		note := HeldVolume{Slot: volumeSlot, Name: s.Name}
+		for i := 1; config.Wanted(note.Slot) != ""; i++ {
+			note.Slot = "scsi" + strconv.Itoa(i)
+		}
+		update, err := recordUpdate(config, holder.UID, note.Slot, note.line())
+		update.Set[note.Slot] = withProperty(volid, "backup", "0")
+		return update, err
+	})
+	if proxmox.HasOwnership(err, proxmox.Gone) {
+		_, _, err = createHolder(ctx, c, s, holder, volid, "")
+	}
+	return err
+}
+
+// createHolder creates the holder of a disk. holder has its UID, and its VMID unless one is to be
+// allocated. user is the last field of the volume's line.
+func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder proxmox.Guest, disk, user string) (HeldVolume, []string, error) {
 	settings, _, err := NewGuards(ctx, c, s)
 	if err != nil {
 		return HeldVolume{}, nil, err
 	}
 	maps.Copy(settings, map[string]string{volumeSlot: withProperty(disk, "backup", "0"), "protection": "1", "boot": bootNetwork})
-	note := HeldVolume{Slot: volumeSlot, Name: s.Name, user: records.NeverAttached}
+	note := HeldVolume{Slot: volumeSlot, Name: s.Name, user: user}
 	created, err := lifecycle.CreateVM(ctx, c, lifecycle.VMSpec{
-		Node: s.Node, Pool: s.Pool, Name: records.VolumeHolderName(s.Name), UID: records.NewUID(), Settings: settings,
+		Node: s.Node, Pool: s.Pool, Name: records.VolumeHolderName(s.Name), UID: holder.UID, VMID: holder.VMID, Settings: settings,
 		Description: "This VM owns a data volume that another VM uses. Do not start it. Destroying it destroys the data. " +
 			"Its machine type and its USB device, if any, prevent a start and a migration.\n\n" + note.line(),
 	})

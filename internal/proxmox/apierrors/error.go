@@ -206,3 +206,19 @@ func (e *LoginError) Error() string {
 }
 
 func (e *LoginError) Unwrap() error { return e.Err }
+
+// NodeRemovedError reports that a call failed because its node is not a member of the cluster, as a
+// node with quorum has confirmed.
+type NodeRemovedError struct {
+	Node string
+	Err  error
+}
+
+func (e *NodeRemovedError) Error() string {
+	return fmt.Sprintf("node %s is not a member of the cluster: %v", e.Node, e.Err)
+}
+
+func (e *NodeRemovedError) Unwrap() error { return e.Err }
+
+// IsNodeRemoved reports whether the error is a [*NodeRemovedError].
+func IsNodeRemoved(err error) bool { return errors.As(err, new(*NodeRemovedError)) }

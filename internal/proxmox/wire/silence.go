@@ -213,15 +213,24 @@ func unresponsiveTarget(req *http.Request, err error) (place string, silent bool
 	}
 }
 
-// isOffline reports whether the cluster lists a node as offline.
+// isOffline reports whether the cluster lists a node as offline, or no longer lists it.
 func (c *Client) isOffline(ctx context.Context, chain http.RoundTripper, node string) bool {
 	var nodes []struct{ Node, Status string }
 	err := Endpoint{Host: c.host, c: c, chain: chain}.Get(ctx, At("nodes"), &nodes)
-	return err == nil && slices.ContainsFunc(nodes, func(n struct{ Node, Status string }) bool { return n.Node == node && n.Status == "offline" })
+	return err == nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n struct{ Node, Status string }) bool { return n.Node == node && n.Status != "offline" })
 }
 
 // IsUnresponsive reports whether a path's node recently failed to respond.
 func (c *Client) IsUnresponsive(path Route) bool {
 	place, silent := c.outages.findDown(path.String(), c.options.Clock.Now())
 	return silent && nodeOf(place) != ""
+}
+
+// IsNodeLost reports whether a call failed because its node cannot be reached, although an endpoint can.
+func IsNodeLost(err error) bool {
+	var skipped *apierrors.ConnectionError
+	if errors.As(err, &skipped) && errors.Is(err, errUnresponsive) {
+		return skipped.Endpoint == nodeOf(skipped.Path)
+	}
+	return apierrors.HasStatus(err, apierrors.StatusNoConnection) || apierrors.HasStatus(err, http.StatusInternalServerError) && apierrors.IsUnavailable(err)
 }

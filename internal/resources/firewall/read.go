@@ -46,7 +46,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.Diagnostics.AddWarning("A firewall is gone: another guest has its VMID",
 			"The firewall of "+j.scope.String()+" is gone: another guest has its VMID.\n\n"+err.Error())
 		fallthrough
-	case gone:
+	case gone, j.isGoneWithNode(ctx, err):
 		resp.State.RemoveResource(ctx)
 		return
 	case err != nil:
@@ -85,6 +85,11 @@ func classifyGone(err error) (gone, unmanaged bool) {
 		return refusal.Ownership.Lost(), refusal.Ownership == proxmox.Unmanaged
 	}
 	return false, false
+}
+
+// isGoneWithNode reports whether a node's firewall could not be reached because the node is removed.
+func (j *job) isGoneWithNode(ctx context.Context, err error) bool {
+	return err != nil && !j.scope.IsGuest() && j.client.View.IsRemoved(ctx, j.scope.Node)
 }
 
 func isGone(err error) bool {

@@ -134,7 +134,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if err == nil {
 		err = j.clear(ctx)
 	}
-	if gone, unmanaged := classifyGone(err); gone {
+	if gone, unmanaged := classifyGone(err); gone || j.isGoneWithNode(ctx, err) {
 		if unmanaged {
 			resp.Diagnostics.AddWarning("A firewall was not reset: another guest has its VMID", "The firewall of "+j.scope.String()+" was not reset: "+err.Error())
 		}

@@ -31,6 +31,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planNode(r.Data)
 	d.planImage(ctx)
 	if d.uploads() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
+		if d.config.Node.IsNull() && r.Data.Client.View.IsRemoved(ctx, d.state.Node.ValueString()) {
+			d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
+		}
 		r.check(ctx, &d)
 	}
 	tfbase.RecordDecision(ctx, resp.Private, decision{InstanceIDConfigured: !d.config.InstanceID.IsNull()}, d.diags)

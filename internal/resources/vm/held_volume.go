@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -145,7 +146,8 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData, slot, volid string) {
 	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
-		if !errors.Is(err, volumes.ErrNotHeld) || !data.IsManaged(volid) { // Otherwise this run adopts it first.
+		lacksHolder := errors.Is(err, volumes.ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone)
+		if !lacksHolder || !data.IsManaged(volid) { // Otherwise this run gives it a holder first.
 			explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		}
 		return

@@ -29,7 +29,7 @@ const privateAttaches = "attaches"
 // volume has usually read the storage's list already, and reports any error.
 func (d *vmDraft) lacksVolume(ctx context.Context, volid string) bool {
 	listed, _ := d.Client.View.Disk(ctx, d.State.Text("node"), volid)
-	return listed.Missing
+	return listed.Missing && !d.Client.View.IsRemoved(ctx, d.State.Text("node")) // The VM's refresh reports a removed node.
 }
 
 // checkAttachedHeld rejects keeping a volume that the VM's node no longer has.

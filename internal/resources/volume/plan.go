@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -246,7 +247,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 		r.checkDelete(ctx, state, ref, diags)
 		return plan
 	}
-	r.planInPlace(ctx, &plan, state, ref, resp)
+	r.planInPlace(ctx, &plan, state, ref, !config.Node.IsNull(), resp)
 	return plan
 }
 
@@ -275,9 +276,13 @@ func holderMigration(state *model) tfbase.Use {
 
 // planInPlace reads the volume. It plans the replacement of one that is missing or has only
 // leftovers, and otherwise checks the update.
-func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref reference, resp *resource.ModifyPlanResponse) {
+func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref reference, isPlaced bool, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	v, err := locate(ctx, r.Data.Client, state, ref)
+	if errors.Is(err, errNoHolder) {
+		r.planHolder(ctx, plan, state, isPlaced, diags)
+		return
+	}
 	if errors.Is(err, errGone) {
 		if left, _ := leftovers(ctx, r.Data.Client, ref.holder); len(left) > 0 { // Otherwise err is reported.
 			plan.VolumeID = types.StringUnknown()
@@ -360,6 +365,8 @@ func (r *Resource) checkDelete(ctx context.Context, state *model, ref reference,
 	switch {
 	case errors.Is(err, errGone):
 		return
+	case errors.Is(err, errNoHolder):
+		err = r.checkUsers(ctx, volumes.HeldVolume{Holder: ref.holder, Disk: codec.Disk{Volume: state.VolumeID.ValueString()}}, diags)
 	case err == nil && v.Holder.UID == "":
 		err = errUnmarked
 	case err == nil:

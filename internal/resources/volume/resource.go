@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -73,7 +74,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference
 		return volumes.HeldVolume{}, client.Gate.Refusal(holder, s)
 	}
 	if config == nil {
-		return volumes.HeldVolume{}, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
+		return volumes.HeldVolume{}, confirmGone(ctx, client, m, holder, s, client.Gate.Refusal(holder, s))
 	}
 	v, found := volumes.FindVolume(config, m.VolumeID.ValueString(), m.Name.ValueString())
 	v.Former = ref.former
@@ -86,7 +87,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference
 	unproven := !holder.HasFallbackIdentity() && v.Holder.UID == ""
 	switch {
 	case s.Ownership() == proxmox.Unmanaged && (!found || !adopted && !unproven):
-		return v, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
+		return v, confirmGone(ctx, client, m, holder, s, client.Gate.Refusal(holder, s))
 	case found && unproven && holder.UID != "":
 		return v, fmt.Errorf("%s has %s but no marker. If the provider created this VM to own the volume, add this line to its notes: %s", holder, v.ID(), records.Marker{UID: holder.UID, VMID: holder.VMID})
 	case found:
@@ -94,7 +95,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference
 	case len(lifecycle.UnusedSlotsOf(m.VolumeID.ValueString())(config)) > 0:
 		return v, fmt.Errorf("%s was detached from %s, the stopped helper VM that owns it: in Proxmox VE, reattach that VM's unused disk", m.VolumeID.ValueString(), holder)
 	}
-	return v, fmt.Errorf("%w: %s does not have it", errGone, holder)
+	return v, confirmGone(ctx, client, m, holder, s, fmt.Errorf("%s does not have it", holder))
 }
 
 // Read refreshes the state. A volume whose holder is unreachable keeps its previous state.
@@ -114,6 +115,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	ref := state.reference(ctx, resp.Private, diags)
 	v, err := locate(ctx, client, &state, ref)
 	switch {
+	case errors.Is(err, errNoHolder):
+		warnOfLostHolder(&state, diags)
+		fallthrough
 	case errors.Is(err, errGone) && hasLeftovers(ctx, client, &state, ref.holder, diags):
 		state.Protected = types.BoolValue(false) // So the plan reads the holder.
 		diags.Append(resp.State.Set(ctx, &state)...)
@@ -121,7 +125,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.AddWarning("A volume was deleted outside Terraform", "The "+state.String()+" was deleted outside Terraform: "+err.Error())
 		warnOfOrphans(ctx, client, &state, ref.holder, err, diags)
 		resp.State.RemoveResource(ctx)
-	case proxmox.HasOwnership(err, proxmox.Unreachable), proxmox.HasOwnership(err, proxmox.Stub):
+	case proxmox.HasOwnership(err, proxmox.Unreachable), proxmox.HasOwnership(err, proxmox.Stub), apierrors.IsUnavailable(err):
 		explain.AddWarningAs(diags, explain.NotRefreshed, "read "+state.String()+"; its last known state is kept", err)
 	case err != nil:
 		explain.AddError(diags, "read "+state.String(), err)
@@ -176,7 +180,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)
 	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
-	v, err := locate(bounded, client, &state, ref)
+	v, err := r.locateWithHolder(bounded, &state, ref, plan.Node.ValueString())
 	if err == nil {
 		plan.UID, err = change(bounded, client, v, &plan, &state)
 	}
@@ -218,7 +222,7 @@ func change(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, p
 			return uid, fmt.Errorf("grow it: %w", err)
 		}
 	}
-	if !plan.Node.Equal(state.Node) {
+	if !plan.Node.Equal(state.Node) && plan.Node.ValueString() != v.Holder.Node {
 		if _, err := lifecycle.Migrate(ctx, client, v.Holder, nil, plan.Node.ValueString(), "", lifecycle.PowerOptions{}); err != nil {
 			return uid, err
 		}
@@ -239,7 +243,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
 	wasMissing, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMissing, diags)
 	tfbase.DropPrivate(ctx, resp.Private, privateMissing, diags) // After an error, the CLI saves the private state.
-	v, err := locate(ctx, client, &state, ref)
+	v, err := r.locateWithHolder(ctx, &state, ref, ref.holder.Node)
 	switch {
 	case errors.Is(err, errGone):
 		addDeleteError(diags, &state, finishDeletion(ctx, client, ref.holder))

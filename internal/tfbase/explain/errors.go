@@ -30,7 +30,7 @@ type explanation struct {
 // to least specific.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
-		guestAgent, leftovers, fence, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, contextEnded,
+		guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, contextEnded,
 	} {
 		if e, ok := find(err); ok {
 			e.message = withLog(err, e.message)
