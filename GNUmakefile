@@ -70,8 +70,8 @@ unit: ## Run the tests that need no CLI
 	TF_ACC= $(GO_TEST) -parallel 8 $(TESTFLAGS) $(PKG)
 
 .PHONY: cover
-cover: ## Measure test coverage without a CLI, and fail below the thresholds
-	scripts/cover.sh
+cover: ## Print each package's coverage by the tests that need no CLI
+	scripts/cover.sh $(if $(filter ./...,$(PKG)),./internal/...,$(PKG))
 
 # Only packages with acceptance tests are built.
 ACC_PKG = $(if $(filter ./...,$(PKG)),$(sort $(dir $(shell find . -name '*_test.go' -exec grep -l '^func TestAcc' {} +))),$(PKG))
@@ -124,8 +124,9 @@ lifecycle-test: build ## The same, then create, change and destroy a VM there, a
 	scripts/with-cli.sh go run ./internal/suites/live -lifecycle
 
 # The longest are first.
-RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewall lifecycle/...) ./pvelab/... \
-	$(addprefix ./internal/,proxmox/... provider actions/... server/... tfbase/... seedconfig datasources/guests resources/guestcommand resources/image/imagefile)
+RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewall resources/ha lifecycle/...) ./pvelab/... \
+	$(addprefix ./internal/,proxmox/... provider actions/... server/... tfbase/... seedconfig datasources/guests resources/guestcommand resources/image/imagefile) \
+	$(addprefix ./internal/,resources/network keycheck runfacts/...)
 
 # The skipped tests measure costs in one goroutine.
 .PHONY: race

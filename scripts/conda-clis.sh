@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs pinned Terraform and OpenTofu from conda-forge with micromamba, once per user, and
-# prints their directory. The matrix in .github/workflows/test.yml has the same versions.
+# prints their directory. The workflows in .github/workflows have the same versions.
 set -eu
 
 terraform=1.15.5

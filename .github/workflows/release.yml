@@ -31,23 +31,9 @@ jobs:
 
   test:
     needs: check
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
     permissions:
       contents: read
-    steps:
-      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
-        with:
-          persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version-file: go.mod
-      # With OpenTofu or an older Terraform, the tests of actions and queries would be skipped.
-      - uses: hashicorp/setup-terraform@b9cd54a3c349d3f38e8881555d616ced269862dd # v3.1.2
-        with:
-          terraform_version: 1.15.5 # as in scripts/conda-clis.sh
-          terraform_wrapper: false
-      - run: make test test-all lint docs-check
+    uses: ./.github/workflows/test.yml
 
   build:
     needs: check

@@ -1,9 +1,11 @@
 name: test
 
+# All checks are in .ci/run, so that they are the same here, before a release and on your machine.
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -14,13 +16,9 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  suites:
+  ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        targets: [test race demo, test-all]
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
@@ -32,66 +30,8 @@ jobs:
         with:
           terraform_version: 1.15.5 # as in scripts/conda-clis.sh
           terraform_wrapper: false
-      - run: scripts/seed-readers.sh
-      - run: make ${{ matrix.targets }}
-
-  coverage:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+      - uses: opentofu/setup-opentofu@9d84900f3238fab8cd84ce47d658d25dd008be2f # v1.0.8
         with:
-          persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version-file: go.mod
-      - run: make cover
-
-  # The acceptance tests of both suites, with the other CLIs.
-  acceptance:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - { cli: terraform, version: 1.11.4 }
-          # From 1.14 on it has actions and queries, which the others skip.
-          - { cli: terraform, version: latest }
-          - { cli: tofu, version: 1.11.5 } # as in scripts/conda-clis.sh
-          - { cli: tofu, version: latest }
-    steps:
-      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
-        with:
-          persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version-file: go.mod
-      - if: matrix.cli == 'terraform'
-        uses: hashicorp/setup-terraform@b9cd54a3c349d3f38e8881555d616ced269862dd # v3.1.2
-        with:
-          terraform_version: ${{ matrix.version }}
-          terraform_wrapper: false
-      - if: matrix.cli == 'tofu'
-        uses: opentofu/setup-opentofu@9d84900f3238fab8cd84ce47d658d25dd008be2f # v1.0.8
-        with:
-          tofu_version: ${{ matrix.version }}
+          tofu_version: 1.11.5 # as in scripts/conda-clis.sh
           tofu_wrapper: false
-      - run: make acc demo
-        env:
-          TF_CLI: ${{ matrix.cli }}
-
-  lint:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
-        with:
-          persist-credentials: false
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with:
-          go-version-file: go.mod
-      - uses: hashicorp/setup-terraform@b9cd54a3c349d3f38e8881555d616ced269862dd # v3.1.2
-        with:
-          terraform_wrapper: false
-      - run: make lint docs-check
+      - run: .ci/run

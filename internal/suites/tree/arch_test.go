@@ -204,6 +204,7 @@ func TestOnlyNotesUseTheTemporaryDirectory(t *testing.T) {
 }
 
 // TestActionsArePinned checks that workflows pin actions to commits, because a tag can be moved.
+// A path in this repository needs no pin.
 func TestActionsArePinned(t *testing.T) {
 	t.Parallel()
 
@@ -211,7 +212,7 @@ func TestActionsArePinned(t *testing.T) {
 	if err != nil || len(workflows) == 0 {
 		t.Fatalf("there are no workflows (%v): this test looks in the wrong place", err)
 	}
-	used, pinned := regexp.MustCompile(`uses: \S+`), regexp.MustCompile(`@[0-9a-f]{40}$`)
+	used, pinned := regexp.MustCompile(`uses: [^.\s]\S*`), regexp.MustCompile(`@[0-9a-f]{40}$`)
 	for _, file := range workflows {
 		for _, action := range used.FindAll(checkout.Read(t, file), -1) {
 			if !pinned.Match(action) {
