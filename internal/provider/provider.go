@@ -62,6 +62,10 @@ func NewOver(version string, transport http.RoundTripper) provider.Provider {
 	return &proxmoxProvider{version: version, env: func(string) (string, bool) { return "", false }, transport: transport}
 }
 
+// SetTransport makes a provider under test send its requests through transport, from the next time
+// that it is configured.
+func (p *proxmoxProvider) SetTransport(transport http.RoundTripper) { p.transport = transport }
+
 // Serve returns the provider's protocol server.
 func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 	return server.Serve(ctx, New(version)())

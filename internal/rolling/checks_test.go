@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-log/tflogtest"
 
@@ -155,38 +156,44 @@ func TestReadyTimeoutNamesTheCheck(t *testing.T) {
 	} {
 		t.Run(result, func(t *testing.T) {
 			t.Parallel()
-			f := newVMs(t, 1, object{"reinstall": object{"trigger": "0"}, "rolling_update": object{"group": "etcd", "ready_timeout": "5s"}})
-			f.breakTemplate()
-			plan, log := f.plan(t, checks)[0], &logged{TB: t}
-			f.lab.Restart(t)
-			plan.Apply(log).Errors().WantContains(t, "timed out", result, "raise rolling_update.ready_timeout")
-			log.wantInfo(result)
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				f := newVMs(t, 1, object{"reinstall": object{"trigger": "0"}, "rolling_update": object{"group": "etcd", "ready_timeout": "5s"}})
+				f.breakTemplate()
+				plan, log := f.plan(t, checks)[0], &logged{TB: t}
+				f.lab.Restart(t)
+				plan.Apply(log).Errors().WantContains(t, "timed out", result, "raise rolling_update.ready_timeout")
+				log.wantInfo(result)
+			})
 		})
 	}
 }
 
 func TestRollbackHasItsOwnTime(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 1, object{"reinstall": object{"rollback": true}, "rolling_update": object{"group": "etcd", "ready_timeout": "1ms", "after_command": uncordon}})
-	f.breakTemplate()
-	plan := f.apply(t, 1, object{"template": 9001})[0]
-	plan.Planning.WantContains(t, "it is rolled back to its old disks")
-	plan.Applying.WantContains(t, "was rolled back", "Fix the image")
-	if !f.hasFile(firstVMID, "/run/uncordoned") || strings.Contains(f.config(t, 0)["tags"], "in-turn") {
-		t.Errorf("the turn has not ended with after_command: %s", f.config(t, 0)["tags"])
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 1, object{"reinstall": object{"rollback": true}, "rolling_update": object{"group": "etcd", "ready_timeout": "1ms", "after_command": uncordon}})
+		f.breakTemplate()
+		plan := f.apply(t, 1, object{"template": 9001})[0]
+		plan.Planning.WantContains(t, "it is rolled back to its old disks")
+		plan.Applying.WantContains(t, "was rolled back", "Fix the image")
+		if !f.hasFile(firstVMID, "/run/uncordoned") || strings.Contains(f.config(t, 0)["tags"], "in-turn") {
+			t.Errorf("the turn has not ended with after_command: %s", f.config(t, 0)["tags"])
+		}
+	})
 }
 
 func TestSlowOldSystemIsNoFailedRollback(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 1, object{"reinstall": object{"trigger": "1", "rollback": true}})
-	old := f.config(t, 0)["scsi0"]
-	f.lab.Faults().MuteAgent(firstVMID, true)
-	problems := f.apply(t, 1, object{"reinstall": object{"trigger": "2", "rollback": true}, "timeouts": briefly})[0].Applying
-	problems.WantContains(t, "the old system is not ready", "runs with its old disks again", "the guest agent does not respond")
-	if problems.Contains("so did its rollback") || f.config(t, 0)["scsi0"] != old {
-		t.Errorf("the VM has %s, want %s: %s", f.config(t, 0)["scsi0"], old, problems)
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 1, object{"reinstall": object{"trigger": "1", "rollback": true}})
+		old := f.config(t, 0)["scsi0"]
+		f.lab.Faults().MuteAgent(firstVMID, true)
+		problems := f.apply(t, 1, object{"reinstall": object{"trigger": "2", "rollback": true}, "timeouts": briefly})[0].Applying
+		problems.WantContains(t, "the old system is not ready", "runs with its old disks again", "the guest agent does not respond")
+		if problems.Contains("so did its rollback") || f.config(t, 0)["scsi0"] != old {
+			t.Errorf("the VM has %s, want %s: %s", f.config(t, 0)["scsi0"], old, problems)
+		}
+	})
 }
 
 func TestNewDisksOfAKilledApply(t *testing.T) {
@@ -211,15 +218,18 @@ func TestNewDisksOfAKilledApply(t *testing.T) {
 	}{"are deleted in a halted group": {firstVMID + 1, "stop"}, "are used after a restart": {firstVMID, "reboot"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f, volumes := staged(t)
-			old := f.config(t, 0)["scsi0"]
-			protocol.Must(t, f.lab.Hand.Power(t.Context(), step.vmid, step.command))
-			f.members = f.members[:1]
-			plan, isHalted := f.apply(t, 1, next)[0], step.command == "stop"
-			now := f.config(t, 0)
-			if plan.Applying.Contains(halted) != isHalted || (now["scsi0"] == old) != isHalted || now["sata5"] != "" || len(f.lab.Volumes()) != volumes {
-				t.Errorf("the VM had %s and is %v, with %d volumes instead of %d: %s", old, now, len(f.lab.Volumes()), volumes, plan.Applying)
-			}
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				f, volumes := staged(t)
+				old := f.config(t, 0)["scsi0"]
+				protocol.Must(t, f.lab.Hand.Power(t.Context(), step.vmid, step.command))
+				time.Sleep(time.Second) // A reboot's task ends before the VM starts again.
+				f.members = f.members[:1]
+				plan, isHalted := f.apply(t, 1, next)[0], step.command == "stop"
+				now := f.config(t, 0)
+				if plan.Applying.Contains(halted) != isHalted || (now["scsi0"] == old) != isHalted || now["sata5"] != "" || len(f.lab.Volumes()) != volumes {
+					t.Errorf("the VM had %s and is %v, with %d volumes instead of %d: %s", old, now, len(f.lab.Volumes()), volumes, plan.Applying)
+				}
+			})
 		})
 	}
 }

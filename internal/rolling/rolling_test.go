@@ -53,175 +53,195 @@ func (f *fleet) breakTemplate() { f.lab.Faults().BreakSystem(f.lab.Contents(9001
 //make:test
 func TestBrokenImageAffectsOneMember(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 3, nil)
-	f.breakTemplate()
-	var configs, contents []map[string]string
-	for i := range f.members {
-		configs, contents = append(configs, f.config(t, i)), append(contents, f.lab.Contents(firstVMID+i))
-	}
-	downtime := f.watch()
-	for range 2 {
-		plans := f.apply(t, 10, object{"template": 9001, "timeouts": briefly})
-		if failures(plans, halted) != 2 || failures(plans, "timed out") != 1 || strings.Contains(said(plans), "was lost") {
-			t.Fatalf("want one timeout and two members that are halted, got:\n%s", said(plans))
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 3, nil)
+		f.breakTemplate()
+		var configs, contents []map[string]string
+		for i := range f.members {
+			configs, contents = append(configs, f.config(t, i)), append(contents, f.lab.Contents(firstVMID+i))
 		}
-	}
-	downtime().want(t, 1, 1)
-	broken := downtime().stopped[0] - firstVMID
-	for i := range f.members {
-		if i != broken && !maps.Equal(f.config(t, i), configs[i]) {
-			t.Errorf("member %d was %v and is %v, want it untouched", i, configs[i], f.config(t, i))
+		downtime := f.watch()
+		for range 2 {
+			plans := f.apply(t, 10, object{"template": 9001, "timeouts": briefly})
+			if failures(plans, halted) != 2 || failures(plans, "timed out") != 1 || strings.Contains(said(plans), "was lost") {
+				t.Fatalf("want one timeout and two members that are halted, got:\n%s", said(plans))
+			}
 		}
-	}
+		downtime().want(t, 1, 1)
+		broken := downtime().stopped[0] - firstVMID
+		for i := range f.members {
+			if i != broken && !maps.Equal(f.config(t, i), configs[i]) {
+				t.Errorf("member %d was %v and is %v, want it untouched", i, configs[i], f.config(t, i))
+			}
+		}
 
-	plans := f.plan(t, nil)
-	plans[broken].Planning.WantContains(t, "scsi0: replaced by its old disk")
-	f.mustApply(t, nil)
-	downtime().want(t, 1, 1)
-	if now := f.config(t, broken); now["scsi0"] != configs[broken]["scsi0"] || !maps.Equal(f.lab.Contents(firstVMID+broken), contents[broken]) || now["tags"] != configs[broken]["tags"] {
-		t.Errorf("after the revert the member is %v, want its old disk and tags and nothing else: %v", now, configs[broken])
-	}
+		plans := f.plan(t, nil)
+		plans[broken].Planning.WantContains(t, "scsi0: replaced by its old disk")
+		f.mustApply(t, nil)
+		downtime().want(t, 1, 1)
+		if now := f.config(t, broken); now["scsi0"] != configs[broken]["scsi0"] || !maps.Equal(f.lab.Contents(firstVMID+broken), contents[broken]) || now["tags"] != configs[broken]["tags"] {
+			t.Errorf("after the revert the member is %v, want its old disk and tags and nothing else: %v", now, configs[broken])
+		}
+	})
 }
 
 //make:test
 func TestSeveralMembersGoDownTogether(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 4, object{"rolling_update": object{"group": "etcd", "max_unavailable": 3}})
-	f.breakTemplate()
-	downtime := f.watch()
-	if plans := f.apply(t, 10, object{"template": 9001, "timeouts": object{"update": "25s"}}); failures(plans, halted) != 1 {
-		t.Errorf("want three members with a turn and one that is halted, got:\n%s", said(plans))
-	}
-	downtime().want(t, 3, 3)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 4, object{"rolling_update": object{"group": "etcd", "max_unavailable": 3}})
+		f.breakTemplate()
+		downtime := f.watch()
+		if plans := f.apply(t, 10, object{"template": 9001, "timeouts": object{"update": "25s"}}); failures(plans, halted) != 1 {
+			t.Errorf("want three members with a turn and one that is halted, got:\n%s", said(plans))
+		}
+		downtime().want(t, 3, 3)
+	})
 }
 
 //make:test
 func TestRollback(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 3, object{"reinstall": object{"rollback": true}})
-	f.breakTemplate()
-	downtime := f.watch()
-	for range 2 {
-		if plans := f.apply(t, 10, object{"template": 9001, "timeouts": briefly}); failures(plans, "was rolled back") != 3 || failures(plans, halted) != 2 {
-			t.Fatalf("want one rollback and two members that are halted, got:\n%s", said(plans))
-		}
-		for i := range f.members {
-			config := f.config(t, i)
-			_, err := f.lab.Do("POST", fmt.Sprintf("/nodes/pve1/qemu/%d/agent/ping", firstVMID+i), nil)
-			if err != nil || config["unused0"] != "" || strings.Contains(config["description"], "creating") || strings.Contains(config["tags"], "not-ready") {
-				t.Errorf("member %d does not serve as before: %v %v", i, err, config)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 3, object{"reinstall": object{"rollback": true}})
+		f.breakTemplate()
+		downtime := f.watch()
+		for range 2 {
+			if plans := f.apply(t, 10, object{"template": 9001, "timeouts": briefly}); failures(plans, "was rolled back") != 3 || failures(plans, halted) != 2 {
+				t.Fatalf("want one rollback and two members that are halted, got:\n%s", said(plans))
+			}
+			for i := range f.members {
+				config := f.config(t, i)
+				_, err := f.lab.Do("POST", fmt.Sprintf("/nodes/pve1/qemu/%d/agent/ping", firstVMID+i), nil)
+				if err != nil || config["unused0"] != "" || strings.Contains(config["description"], "creating") || strings.Contains(config["tags"], "not-ready") {
+					t.Errorf("member %d does not serve as before: %v %v", i, err, config)
+				}
 			}
 		}
-	}
-	downtime().want(t, 1, 1)
-	f.lab.Faults().BreakSystem(f.lab.Contents(9001)["virtio0"], false)
-	f.mustApply(t, object{"template": 9001})
-	downtime().want(t, 3, 1)
+		downtime().want(t, 1, 1)
+		f.lab.Faults().BreakSystem(f.lab.Contents(9001)["virtio0"], false)
+		f.mustApply(t, object{"template": 9001})
+		downtime().want(t, 3, 1)
+	})
 }
 
 func TestLeftoversOfAReinstallDoNotBlockADestroy(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 1, object{"rolling_update": nil, "on_wait_timeout": "fail"})
-	f.breakTemplate()
-	f.apply(t, 1, object{"template": 9001, "timeouts": briefly})[0].Applying.WantContains(t, "timed out", "the guest agent")
-	if saved := f.members[0].Run(t, protocol.Step{}); len(saved.Diagnostics().Errors()) != 0 || f.members[0].State != nil {
-		t.Errorf("the destroy failed: %s", saved.Diagnostics())
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 1, object{"rolling_update": nil, "on_wait_timeout": "fail"})
+		f.breakTemplate()
+		f.apply(t, 1, object{"template": 9001, "timeouts": briefly})[0].Applying.WantContains(t, "timed out", "the guest agent")
+		if saved := f.members[0].Run(t, protocol.Step{}); len(saved.Diagnostics().Errors()) != 0 || f.members[0].State != nil {
+			t.Errorf("the destroy failed: %s", saved.Diagnostics())
+		}
+	})
 }
 
 func TestMembersThatAreDownCount(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 3, nil)
-	protocol.Must(t, f.lab.Hand.Power(t.Context(), firstVMID+2, "stop"))
-	// A copy has the group's tag, but is no member.
-	protocol.Must(t, f.lab.Hand.Clone(t.Context(), firstVMID+2, firstVMID+50, "copy", byhand.Params{"full": 1}))
-	before, downtime := f.config(t, 0), f.watch()
-	plans := f.apply(t, 1, moreCores)
-	if failures(plans, `20002`) != 2 || failures(plans, "it is stopped") != 2 || strings.Contains(said(plans), "20050") || !maps.Equal(f.config(t, 0), before) {
-		t.Fatalf("want two untouched members that name the stopped one, got:\n%s", said(plans))
-	}
-	downtime().want(t, 0, 0)
-
-	base := f.base
-	f.base = func(i int) object {
-		if i == 2 {
-			return merged(base(i), object{"power": "stopped"})
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 3, nil)
+		protocol.Must(t, f.lab.Hand.Power(t.Context(), firstVMID+2, "stop"))
+		// A copy has the group's tag, but is no member.
+		protocol.Must(t, f.lab.Hand.Clone(t.Context(), firstVMID+2, firstVMID+50, "copy", byhand.Params{"full": 1}))
+		before, downtime := f.config(t, 0), f.watch()
+		plans := f.apply(t, 1, moreCores)
+		if failures(plans, `20002`) != 2 || failures(plans, "it is stopped") != 2 || strings.Contains(said(plans), "20050") || !maps.Equal(f.config(t, 0), before) {
+			t.Fatalf("want two untouched members that name the stopped one, got:\n%s", said(plans))
 		}
-		return base(i)
-	}
-	f.mustApply(t, moreCores)
-	downtime().want(t, 2, 1)
+		downtime().want(t, 0, 0)
+
+		base := f.base
+		f.base = func(i int) object {
+			if i == 2 {
+				return merged(base(i), object{"power": "stopped"})
+			}
+			return base(i)
+		}
+		f.mustApply(t, moreCores)
+		downtime().want(t, 2, 1)
+	})
 }
 
 func TestMemberOnANodeThatIsDownCounts(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, newLab(t), "proxmox_vm", 2, func(i int) object {
-		return object{"name": fmt.Sprint("a", i), "vmid": firstVMID + i, "template": 9000, "node": fmt.Sprint("pve", i+1), "reboot": "auto", "rolling_update": object{"group": "a"}}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newFleet(t, newLab(t), "proxmox_vm", 2, func(i int) object {
+			return object{"name": fmt.Sprint("a", i), "vmid": firstVMID + i, "template": 9000, "node": fmt.Sprint("pve", i+1), "reboot": "auto", "rolling_update": object{"group": "a"}}
+		})
+		protocol.Must(t, f.lab.Faults().NodeOffline("pve2"))
+		f.members = f.members[:1]
+		f.apply(t, 1, moreCores)[0].Applying.WantContains(t, halted, "20001", "cannot be read")
 	})
-	protocol.Must(t, f.lab.Faults().NodeOffline("pve2"))
-	f.members = f.members[:1]
-	f.apply(t, 1, moreCores)[0].Applying.WantContains(t, halted, "20001", "cannot be read")
 }
 
 //make:test
 func TestReadyCommand(t *testing.T) {
 	t.Parallel()
-	checked := object{"group": "etcd", "ready_command": []any{"systemctl", "is-active", "etcd"}, "pause": "1s"}
-	f := newVMs(t, 3, object{"rolling_update": checked})
-	f.lab.Faults().SetService(firstVMID, "etcd", "active")
-	f.lab.Faults().SetService(firstVMID+1, "etcd", "active")
-	downtime := f.watch()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		checked := object{"group": "etcd", "ready_command": []any{"systemctl", "is-active", "etcd"}, "pause": "1s"}
+		f := newVMs(t, 3, object{"rolling_update": checked})
+		f.lab.Faults().SetService(firstVMID, "etcd", "active")
+		f.lab.Faults().SetService(firstVMID+1, "etcd", "active")
+		downtime := f.watch()
 
-	// The member whose service is down may go, and the others may not.
-	plans := f.apply(t, 1, merged(moreCores, object{"timeouts": briefly}))
-	if failures(plans, "ready_command exited with 3") != 3 || failures(plans, halted) != 2 || !slices.Equal(downtime().stopped, []int{firstVMID + 2}) {
-		t.Fatalf("%v were stopped, want only the last:\n%s", downtime().stopped, said(plans))
-	}
-	f.members[2].Refresh(t)
-	f.members[2].State.At(t, "rolling_update").Want(t, object{"ready": false})
+		// The member whose service is down may go, and the others may not.
+		plans := f.apply(t, 1, merged(moreCores, object{"timeouts": briefly}))
+		if failures(plans, "ready_command exited with 3") != 3 || failures(plans, halted) != 2 || !slices.Equal(downtime().stopped, []int{firstVMID + 2}) {
+			t.Fatalf("%v were stopped, want only the last:\n%s", downtime().stopped, said(plans))
+		}
+		f.members[2].Refresh(t)
+		f.members[2].State.At(t, "rolling_update").Want(t, object{"ready": false})
 
-	// The others find out for themselves that it has recovered, before its own update starts.
-	f.lab.Faults().SetService(firstVMID+2, "etcd", "active")
-	if plans = f.apply(t, 1, moreCores); strings.Contains(said(plans), "ERROR") {
-		t.Fatal(said(plans))
-	}
-	f.mustApply(t, moreCores)
-	downtime().want(t, 3, 1)
+		// The others find out for themselves that it has recovered, before its own update starts.
+		f.lab.Faults().SetService(firstVMID+2, "etcd", "active")
+		if plans = f.apply(t, 1, moreCores); strings.Contains(said(plans), "ERROR") {
+			t.Fatal(said(plans))
+		}
+		f.mustApply(t, moreCores)
+		downtime().want(t, 3, 1)
+	})
 }
 
 // A mistake in the checks makes every member look unavailable.
 func TestWrongCheckTakesOnlyOneMemberDown(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 3, object{"rolling_update": object{"group": "etcd", "ready_command": []any{"systemctl", "is-active", "typo"}}})
-	downtime := f.watch()
-	for range 2 {
-		f.apply(t, 10, merged(moreCores, object{"timeouts": briefly}))
-	}
-	downtime().want(t, 1, 1)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 3, object{"rolling_update": object{"group": "etcd", "ready_command": []any{"systemctl", "is-active", "typo"}}})
+		downtime := f.watch()
+		for range 2 {
+			f.apply(t, 10, merged(moreCores, object{"timeouts": briefly}))
+		}
+		downtime().want(t, 1, 1)
+	})
 }
 
 func TestWaitingDoesNotCountAgainstTheTimeout(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 3, object{"rolling_update": object{"group": "etcd", "pause": "7s"}})
-	downtime := f.watch()
-	f.mustApply(t, merged(moreCores, object{"timeouts": briefly}))
-	downtime().want(t, 3, 1)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 3, object{"rolling_update": object{"group": "etcd", "pause": "7s"}})
+		downtime := f.watch()
+		f.mustApply(t, merged(moreCores, object{"timeouts": briefly}))
+		downtime().want(t, 3, 1)
+	})
 }
 
 func TestUnforeseenPendingChangeIsRevertedInAHaltedGroup(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 2, object{"network": object{"net0": object{"bridge": "vmbr0"}}})
-	protocol.Must(t, f.lab.Hand.Power(t.Context(), firstVMID+1, "stop"))
-	f.members = f.members[:1]
-	f.mustApply(t, object{"description": "needs no turn", "network": object{"net0": object{"bridge": "vmbr1"}}})
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 2, object{"network": object{"net0": object{"bridge": "vmbr0"}}})
+		protocol.Must(t, f.lab.Hand.Power(t.Context(), firstVMID+1, "stop"))
+		f.members = f.members[:1]
+		f.mustApply(t, object{"description": "needs no turn", "network": object{"net0": object{"bridge": "vmbr1"}}})
 
-	// Without the VM's configuration, the repeated plan cannot tell what will be pending.
-	saved := f.plan(t, moreCores)[0]
-	f.lab.InjectFault(t, pvelab.Fault{Method: "GET", Path: ".*/20000/pending", Status: 400, Text: "unreadable"})
-	f.lab.Restart(t)
-	saved.Apply(t).WantContains(t, halted)
-	f.members[0].Refresh(t)
-	f.members[0].State.Want(t, object{"reboot_required": []any{}})
+		// Without the VM's configuration, the repeated plan cannot tell what will be pending.
+		saved := f.plan(t, moreCores)[0]
+		f.lab.InjectFault(t, pvelab.Fault{Method: "GET", Path: ".*/20000/pending", Status: 400, Text: "unreadable"})
+		f.lab.Restart(t)
+		saved.Apply(t).WantContains(t, halted)
+		f.members[0].Refresh(t)
+		f.members[0].State.Want(t, object{"reboot_required": []any{}})
+	})
 }
 
 func TestContainersWithAReadyURL(t *testing.T) {

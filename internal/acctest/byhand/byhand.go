@@ -79,6 +79,9 @@ func anonymous(endpoint string, caPEM []byte) (*Hand, error) {
 	}, nil
 }
 
+// SetTransport makes the client send its requests through transport instead of the network.
+func (h *Hand) SetTransport(transport http.RoundTripper) { h.client.Transport = transport }
+
 // Params are the parameters of one call, by PVE's names. Booleans are 0 and 1.
 type Params map[string]any
 

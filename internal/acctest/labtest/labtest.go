@@ -5,6 +5,7 @@ package labtest
 import (
 	"cmp"
 	"crypto/tls"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -22,11 +23,26 @@ func Start(t testing.TB, options pvelab.Options) *pvelab.Lab {
 	t.Helper()
 
 	options.MaxTLSVersion = cmp.Or(options.MaxTLSVersion, tls.VersionTLS12)
-	lab, err := pvelab.New(options)
-	if err != nil {
+	lab := newLab(t, options)
+	if err := lab.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if err := lab.Start(); err != nil {
+	return lab
+}
+
+// StartInProcess is [Start] without sockets. It also returns the transport that reaches the lab.
+func StartInProcess(t testing.TB, options pvelab.Options) (*pvelab.Lab, http.RoundTripper) {
+	t.Helper()
+
+	lab := newLab(t, options)
+	return lab, lab.StartInProcess()
+}
+
+func newLab(t testing.TB, options pvelab.Options) *pvelab.Lab {
+	t.Helper()
+
+	lab, err := pvelab.New(options)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -28,6 +28,8 @@ type Lab struct {
 
 	config Object
 	users  int
+	// network is nil unless the lab runs on the fake clock.
+	network *fakeNetwork
 }
 
 // NewLab starts a lab and configures a provider with one of its tokens and the attributes in block.
@@ -49,18 +51,57 @@ func NewLabOf(t testing.TB, options pvelab.Options, p provider.Provider, token s
 func (s *Server) StartLab(t testing.TB, options pvelab.Options, token string, block Object) *Lab {
 	t.Helper()
 
-	lab := labtest.Start(t, options)
-	id, secret := lab.Token("full")
-	hand, err := byhand.New(lab.URL(), id, secret, lab.CAPEM())
-	Must(t, err)
+	l := &Lab{Server: s}
+	if _, isFake := onFakeClock.Load(t); isFake {
+		l.network = &fakeNetwork{}
+		l.Lab, l.network.nodes = labtest.StartInProcess(t, options)
+		s.useNewNotes(t) // Notes are kept by endpoint, which is the same for all such labs.
+	} else {
+		l.Lab = labtest.Start(t, options)
+	}
+	endpoint := l.NodeURL("pve1")
+	if len(options.Nodes) != 0 {
+		endpoint = l.NodeURL(options.Nodes[0])
+	}
 
-	id, secret = lab.Token(token)
-	config := Object{"endpoint": lab.URL(), "ca_pem": string(lab.CAPEM()), "token_id": id, "token_secret": secret}
-	maps.Copy(config, block)
-	if diagnostics := s.Configure(t, config); len(diagnostics) != 0 {
+	id, secret := l.Token("full")
+	hand, err := byhand.New(endpoint, id, secret, l.CAPEM())
+	Must(t, err)
+	if l.network != nil {
+		hand.SetTransport(l.network)
+	}
+	l.Hand = hand
+
+	id, secret = l.Token(token)
+	l.config = Object{"endpoint": endpoint, "ca_pem": string(l.CAPEM()), "token_id": id, "token_secret": secret}
+	maps.Copy(l.config, block)
+	l.connect(t, s)
+	return l
+}
+
+// Another serves one more provider on the same machine, with the configuration of the lab's own.
+func (l *Lab) Another(t testing.TB, p provider.Provider) *Server {
+	t.Helper()
+
+	s := New(t, p)
+	s.Notes = l.Notes
+	l.connect(t, s)
+	return s
+}
+
+func (l *Lab) connect(t testing.TB, s *Server) {
+	t.Helper()
+
+	if l.network != nil {
+		p, ok := s.provider.(interface{ SetTransport(http.RoundTripper) })
+		if !ok {
+			t.Fatalf("%T cannot run on the fake clock, because it has no method SetTransport", s.provider)
+		}
+		p.SetTransport(l.network)
+	}
+	if diagnostics := s.Configure(t, l.config); len(diagnostics) != 0 {
 		t.Fatalf("the provider is not configured: %s", diagnostics)
 	}
-	return &Lab{Server: s, Lab: lab, Hand: hand, config: config}
 }
 
 // NextRun reconfigures the provider, as the CLI does for each plan and apply, so that it forgets
@@ -68,9 +109,7 @@ func (s *Server) StartLab(t testing.TB, options pvelab.Options, token string, bl
 func (l *Lab) NextRun(t testing.TB) {
 	t.Helper()
 
-	if diagnostics := l.Configure(t, l.config); len(diagnostics) != 0 {
-		t.Fatalf("the provider is not configured: %s", diagnostics)
-	}
+	l.connect(t, l.Server)
 }
 
 // Block returns the provider's configuration.

@@ -26,7 +26,8 @@ type Server struct {
 	// Notes is where the provider keeps its notes, from the next time that it is configured.
 	Notes notes.Store
 
-	server tfprotov6.ProviderServer
+	provider provider.Provider
+	server   tfprotov6.ProviderServer
 	// block is the provider's last valid configuration.
 	block *tfprotov6.DynamicValue
 }
@@ -39,7 +40,7 @@ func New(t testing.TB, p provider.Provider) *Server {
 	t.Helper()
 
 	server := server.ServeWithoutDecoys(t.Context(), p)
-	return &Server{Schemas: schemasOf(t, reflect.TypeOf(p), server), Version: "1.15.5", server: server}
+	return &Server{Schemas: schemasOf(t, reflect.TypeOf(p), server), Version: "1.15.5", provider: p, server: server}
 }
 
 // known has the schemas by the provider's Go type. Like the CLI, tests ask only the first server.

@@ -75,9 +75,13 @@ func (s *Server) Restart(t testing.TB) {
 func (s *Server) Elsewhere(t testing.TB) {
 	t.Helper()
 
+	s.useNewNotes(t)
+	s.Restart(t)
+}
+
+func (s *Server) useNewNotes(t testing.TB) {
 	s.Notes.TempDir = t.TempDir()
 	s.Notes.DataDir = s.Notes.TempDir + "/none"
-	s.Restart(t)
 }
 
 // Run does what `terraform plan -out` and `terraform apply` do, each in a fresh provider. What the

@@ -23,21 +23,6 @@ func EachLab(t *testing.T, newLab func(t *testing.T, version string) *Lab, test 
 	labtest.EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
 }
 
-// Outlast tests a timeout that must expire during a particular wait. No fixed timeout is sure to
-// let a busy machine reach that wait, so each attempt gets a longer one, until one reports that it
-// got there. Each attempt needs its own lab.
-func Outlast(t testing.TB, attempt func(timeout string) (waited bool)) {
-	t.Helper()
-
-	for _, timeout := range []string{"2s", "4s", "8s", "12s", "16s", "24s", "32s", "48s"} {
-		if attempt(timeout) {
-			return
-		}
-		t.Logf("the timeout of %s did not expire during the wait", timeout)
-	}
-	t.Error("no timeout expired during the wait")
-}
-
 // Contains reports whether a diagnostic contains words.
 func (d Diagnostics) Contains(words string) bool { return strings.Contains(d.String(), words) }
 

@@ -113,14 +113,17 @@ func has(t *testing.T, progress []string, wanted ...string) {
 func TestFenceActionReportsHAStateChange(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
-		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
-		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
-		has(t, progress, "VM 101 has the requested HA state started", "fence state: fenced")
-		diagnostics.Warnings().WantContains(t, "The fence changed the requested HA state of these guests", "VM 101")
-		if got := status(t, lab, 101); got != "stopped" {
-			t.Errorf("the VM is %s, want stopped", got)
-		}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := newLab(t, version)
+			protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
+			progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
+			has(t, progress, "VM 101 has the requested HA state started", "fence state: fenced")
+			diagnostics.Warnings().WantContains(t, "The fence changed the requested HA state of these guests", "VM 101")
+			if got := status(t, lab, 101); got != "stopped" {
+				t.Errorf("the VM is %s, want stopped", got)
+			}
+		})
 	})
 }
 
@@ -143,25 +146,24 @@ func TestFenceActionReportsFailedStop(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		lab := newLab(t, version)
-		_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Exit: "unable to read PID file", Log: []string{"trying to stop"}})
-		protocol.Must(t, err)
-		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
-		has(t, progress, "stopping VM 101 on pve2")
-		diagnostics.Errors().WantContains(t, "unable to read PID file", "trying to stop", "Nothing has been stopped so far")
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := newLab(t, version)
+			_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Exit: "unable to read PID file", Log: []string{"trying to stop"}})
+			protocol.Must(t, err)
+			progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
+			has(t, progress, "stopping VM 101 on pve2")
+			diagnostics.Errors().WantContains(t, "unable to read PID file", "trying to stop", "Nothing has been stopped so far")
 
-		protocol.Outlast(t, func(timeout string) bool {
 			lab = newLab(t, version)
 			lab.Hold(t, pvelab.TaskFault{Type: "qmstop"})
 			late := maps.Clone(stop)
-			late["timeout"] = timeout
+			late["timeout"] = protocol.ShortTimeout
 			_, diagnostics = lab.InvokeAction(t, "proxmox_fence", late)
-			return diagnostics.Contains("may still be running")
+			diagnostics.Errors().WantContains(t, "may still be running", "deadline", "Nothing has been stopped so far")
+			if got := status(t, lab, 101); got != "running" {
+				t.Errorf("the VM is %s, want running", got)
+			}
 		})
-		diagnostics.Errors().WantContains(t, "may still be running", "deadline", "Nothing has been stopped so far")
-		if got := status(t, lab, 101); got != "running" {
-			t.Errorf("the VM is %s, want running", got)
-		}
 	})
 }
 

@@ -57,65 +57,71 @@ func manageVM(t *testing.T, lab *protocol.Lab, state string) (*protocol.Resource
 
 func TestAffinityTakesOnlyManagedGuestsAlong(t *testing.T) {
 	t.Parallel()
-	lab := newLab(t, "9.2")
-	web, config := manageVM(t, lab, "stopped")
-	moved := protocol.Step{Config: config.With(t, "node", "pve2")}
-	underHA(t, lab, "ct:20001", "/nodes/pve1/lxc/20001", "stopped")
-	underHA(t, lab, "vm:20002", "/nodes/pve1/qemu/20002", "stopped")
-	post(t, lab, "/cluster/ha/rules", params{"rule": "pair", "type": "resource-affinity", "affinity": "positive", "resources": "vm:20003,ct:20001"})
-	lab.NextRun(t)
-	saved := web.Save(t, moved)
-	saved.Planning.Warnings().WantContains(t, "migrate these guests too: container 20001")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := newLab(t, "9.2")
+		web, config := manageVM(t, lab, "stopped")
+		moved := protocol.Step{Config: config.With(t, "node", "pve2")}
+		underHA(t, lab, "ct:20001", "/nodes/pve1/lxc/20001", "stopped")
+		underHA(t, lab, "vm:20002", "/nodes/pve1/qemu/20002", "stopped")
+		post(t, lab, "/cluster/ha/rules", params{"rule": "pair", "type": "resource-affinity", "affinity": "positive", "resources": "vm:20003,ct:20001"})
+		lab.NextRun(t)
+		saved := web.Save(t, moved)
+		saved.Planning.Warnings().WantContains(t, "migrate these guests too: container 20001")
 
-	post(t, lab, "/cluster/ha/rules", params{"rule": "third", "type": "resource-affinity", "affinity": "positive", "resources": "ct:20001,vm:20002"})
-	lab.NextRun(t)
-	saved.Apply(t).Errors().WantContains(t, "unmanaged", "VM 20002")
-	web.Run(t, moved).Planning.Errors().WantContains(t, "unmanaged", "VM 20002")
-	lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve2"}).Errors().WantContains(t, "unmanaged", "VM 20002")
+		post(t, lab, "/cluster/ha/rules", params{"rule": "third", "type": "resource-affinity", "affinity": "positive", "resources": "ct:20001,vm:20002"})
+		lab.NextRun(t)
+		saved.Apply(t).Errors().WantContains(t, "unmanaged", "VM 20002")
+		web.Run(t, moved).Planning.Errors().WantContains(t, "unmanaged", "VM 20002")
+		lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve2"}).Errors().WantContains(t, "unmanaged", "VM 20002")
 
-	_, err := lab.Do("DELETE", "/cluster/ha/rules/third", nil)
-	protocol.Must(t, err)
-	if errs := web.Run(t, moved).Diagnostics().Errors(); len(errs) != 0 {
-		t.Fatal(errs)
-	}
-	wantNode(t, lab, container, "pve2")
-	wantNode(t, lab, 20002, "pve1")
+		_, err := lab.Do("DELETE", "/cluster/ha/rules/third", nil)
+		protocol.Must(t, err)
+		if errs := web.Run(t, moved).Diagnostics().Errors(); len(errs) != 0 {
+			t.Fatal(errs)
+		}
+		wantNode(t, lab, container, "pve2")
+		wantNode(t, lab, 20002, "pve1")
 
-	post(t, lab, "/cluster/ha/rules", params{"rule": "apart", "type": "resource-affinity", "affinity": "negative", "resources": "ct:20001,vm:20002"})
-	lab.NextRun(t)
-	lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve1"}).Errors().WantContains(t, "keeps it apart from vm:20002")
+		post(t, lab, "/cluster/ha/rules", params{"rule": "apart", "type": "resource-affinity", "affinity": "negative", "resources": "ct:20001,vm:20002"})
+		lab.NextRun(t)
+		lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve1"}).Errors().WantContains(t, "keeps it apart from vm:20002")
+	})
 }
 
 func TestFailbackRefusesAMigration(t *testing.T) {
 	t.Parallel()
-	lab := newLab(t, "9.2")
-	web, config := manageVM(t, lab, "started")
-	post(t, lab, "/cluster/ha/rules", params{"rule": "home", "type": "node-affinity", "nodes": "pve1:2,pve2:1", "strict": "1", "resources": "vm:20003"})
-	web.Run(t, protocol.Step{Config: config.With(t, "node", "pve2")}).Planning.Errors().WantContains(t, "HA prefers pve1 (home)")
-	config = config.With(t, "ha.failback", false)
-	for _, step := range []protocol.Step{{Config: config}, {Config: config.With(t, "node", "pve2")}} {
-		if errs := web.Run(t, step).Diagnostics().Errors(); len(errs) != 0 {
-			t.Fatal(errs)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := newLab(t, "9.2")
+		web, config := manageVM(t, lab, "started")
+		post(t, lab, "/cluster/ha/rules", params{"rule": "home", "type": "node-affinity", "nodes": "pve1:2,pve2:1", "strict": "1", "resources": "vm:20003"})
+		web.Run(t, protocol.Step{Config: config.With(t, "node", "pve2")}).Planning.Errors().WantContains(t, "HA prefers pve1 (home)")
+		config = config.With(t, "ha.failback", false)
+		for _, step := range []protocol.Step{{Config: config}, {Config: config.With(t, "node", "pve2")}} {
+			if errs := web.Run(t, step).Diagnostics().Errors(); len(errs) != 0 {
+				t.Fatal(errs)
+			}
+			web.WantSettled(t, step)
 		}
-		web.WantSettled(t, step)
-	}
+	})
 }
 
 func TestStartOnAnotherNodeByHA(t *testing.T) {
 	t.Parallel()
-	for want, allowed := range map[string]any{"pve1": nil, "pve2": []any{"pve1", "pve2"}} {
-		lab := newLab(t, "9.2")
-		underHA(t, lab, "vm:20002", "/nodes/pve1/qemu/20002", "started")
-		web, config := manageVM(t, lab, "stopped")
-		_, err := lab.Do("PUT", "/cluster/options", params{"crs": "ha-rebalance-on-start=1"})
-		protocol.Must(t, err)
-		step := protocol.Step{Config: config.With(t, "ha.state", "started").With(t, "allowed_nodes", allowed)}
-		if errs := web.Run(t, step).Diagnostics().Errors(); len(errs) != 0 {
-			t.Fatal(errs)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		for want, allowed := range map[string]any{"pve1": nil, "pve2": []any{"pve1", "pve2"}} {
+			lab := newLab(t, "9.2")
+			underHA(t, lab, "vm:20002", "/nodes/pve1/qemu/20002", "started")
+			web, config := manageVM(t, lab, "stopped")
+			_, err := lab.Do("PUT", "/cluster/options", params{"crs": "ha-rebalance-on-start=1"})
+			protocol.Must(t, err)
+			step := protocol.Step{Config: config.With(t, "ha.state", "started").With(t, "allowed_nodes", allowed)}
+			if errs := web.Run(t, step).Diagnostics().Errors(); len(errs) != 0 {
+				t.Fatal(errs)
+			}
+			web.WantSettled(t, step)
+			wantNode(t, lab, 20003, want)
 		}
-		web.WantSettled(t, step)
-		wantNode(t, lab, 20003, want)
-	}
+	})
 }
 
 func TestSnapshotsInVolumeChainsPreventAMigration(t *testing.T) {

@@ -109,15 +109,17 @@ func TestRollbackToOlderSnapshot(t *testing.T) {
 func TestMigrateHAGuestToStorage(t *testing.T) {
 	t.Parallel()
 
-	lab := newLab(t, "9.2")
-	for _, sid := range []string{"vm:20000", "ct:20001"} {
-		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "stopped"}, nil))
-	}
-	lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve2", "storage": "local-zfs"}).Errors().
-		Single(t, "ignores the storage attribute for a guest that HA manages", "local-lvm:vm-20001-disk-0")
-	if d := lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": vm, "node": "pve2", "storage": "local-zfs"}); len(d) != 0 {
-		t.Errorf("with shared volumes only: want no diagnostics, got: %s", d)
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := newLab(t, "9.2")
+		for _, sid := range []string{"vm:20000", "ct:20001"} {
+			protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "stopped"}, nil))
+		}
+		lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": container, "node": "pve2", "storage": "local-zfs"}).Errors().
+			Single(t, "ignores the storage attribute for a guest that HA manages", "local-lvm:vm-20001-disk-0")
+		if d := lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": vm, "node": "pve2", "storage": "local-zfs"}); len(d) != 0 {
+			t.Errorf("with shared volumes only: want no diagnostics, got: %s", d)
+		}
+	})
 }
 
 // TestStopDuringRestartMigration stops a container while it is off for a migration, which then

@@ -57,16 +57,18 @@ func TestContainerPower(t *testing.T) {
 func TestContainerPowerUnderHA(t *testing.T) {
 	t.Parallel()
 
-	lab := newContainerLab(t)
-	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "ct:20000", "state": "stopped"}, nil))
-	for _, step := range []struct{ command, want string }{{"start", "running"}, {"stop", "stopped"}} {
-		if _, diagnostics := lab.InvokeAction(t, "proxmox_container_power", protocol.Object{"command": step.command, "vmid": 20000}); len(diagnostics) != 0 {
-			t.Fatal(diagnostics)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := newContainerLab(t)
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "ct:20000", "state": "stopped"}, nil))
+		for _, step := range []struct{ command, want string }{{"start", "running"}, {"stop", "stopped"}} {
+			if _, diagnostics := lab.InvokeAction(t, "proxmox_container_power", protocol.Object{"command": step.command, "vmid": 20000}); len(diagnostics) != 0 {
+				t.Fatal(diagnostics)
+			}
+			if got := containerStatus(t, lab); got != step.want {
+				t.Errorf("after %s the container is %s, want %s", step.command, got, step.want)
+			}
 		}
-		if got := containerStatus(t, lab); got != step.want {
-			t.Errorf("after %s the container is %s, want %s", step.command, got, step.want)
-		}
-	}
+	})
 }
 
 func TestContainerPowerRejectsInvalidCommands(t *testing.T) {

@@ -75,19 +75,22 @@ func TestPower(t *testing.T) {
 func TestPowerUnderHA(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
-		err := lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "stopped"}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, step := range []struct{ command, want string }{{"start", "running"}, {"stop", "stopped"}} {
-			if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", protocol.Object{"command": step.command, "vmid": 20000}); len(diagnostics) != 0 {
-				t.Fatal(diagnostics)
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := newLab(t, version)
+			err := lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "stopped"}, nil)
+			if err != nil {
+				t.Fatal(err)
 			}
-			if got := qmpStatus(t, lab, "20000"); got != step.want {
-				t.Errorf("after %s the VM is %s, want %s", step.command, got, step.want)
+			for _, step := range []struct{ command, want string }{{"start", "running"}, {"stop", "stopped"}} {
+				if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", protocol.Object{"command": step.command, "vmid": 20000}); len(diagnostics) != 0 {
+					t.Fatal(diagnostics)
+				}
+				if got := qmpStatus(t, lab, "20000"); got != step.want {
+					t.Errorf("after %s the VM is %s, want %s", step.command, got, step.want)
+				}
 			}
-		}
+		})
 	})
 }
 
@@ -147,28 +150,27 @@ func TestPowerReportsFailures(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		var progress []string
-		var diagnostics protocol.Diagnostics
-		start := func(fault pvelab.TaskFault, timeout string) {
-			lab := newLab(t, version)
-			_, err := lab.Faults().AddTask(fault)
-			protocol.Must(t, err)
-			progress, diagnostics = lab.InvokeAction(t, "proxmox_vm_power", protocol.Object{"command": "start", "vmid": 20000, "timeout": timeout})
-		}
-		failed := func(wanted ...string) {
-			t.Helper()
-			if !slices.Contains(progress, "start VM 20000 on pve2") {
-				t.Errorf("progress is %q, want a line for the start", progress)
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			var progress []string
+			var diagnostics protocol.Diagnostics
+			start := func(fault pvelab.TaskFault, timeout string) {
+				lab := newLab(t, version)
+				_, err := lab.Faults().AddTask(fault)
+				protocol.Must(t, err)
+				progress, diagnostics = lab.InvokeAction(t, "proxmox_vm_power", protocol.Object{"command": "start", "vmid": 20000, "timeout": timeout})
 			}
-			diagnostics.Errors().WantContains(t, wanted...)
-		}
-		start(pvelab.TaskFault{Type: "qmstart", Exit: "start failed: QEMU exited with code 1", Log: []string{"kvm: no such bridge"}}, "5m")
-		failed("QEMU exited", "no such bridge")
-		protocol.Outlast(t, func(timeout string) bool {
-			start(pvelab.TaskFault{Type: "qmstart", Hold: true}, timeout)
-			return diagnostics.Contains("may still be running")
+			failed := func(wanted ...string) {
+				t.Helper()
+				if !slices.Contains(progress, "start VM 20000 on pve2") {
+					t.Errorf("progress is %q, want a line for the start", progress)
+				}
+				diagnostics.Errors().WantContains(t, wanted...)
+			}
+			start(pvelab.TaskFault{Type: "qmstart", Exit: "start failed: QEMU exited with code 1", Log: []string{"kvm: no such bridge"}}, "5m")
+			failed("QEMU exited", "no such bridge")
+			start(pvelab.TaskFault{Type: "qmstart", Hold: true}, protocol.ShortTimeout)
+			failed("may still be running", "deadline")
 		})
-		failed("may still be running", "deadline")
 	})
 	lab := newLab(t, "9.2")
 	// The interrupt may come before the task starts. If it comes later, the task must still be

@@ -90,27 +90,27 @@ func TestContent(t *testing.T) {
 func TestWaits(t *testing.T) {
 	t.Parallel()
 
-	lab, _ := newLab(t, "")
-	read(t, lab, object{"path": "/etc/hostname"})
-	late := object{"vmid": 20000, "path": "/etc/late"}
-	lab.WantDataSourceError(t, kind, late, "the file does not exist", "wait = true")
-	read(t, lab, late.With(t, "optional", true)).Want(t, object{"content": nil, "content_base64": nil})
-	protocol.Outlast(t, func(timeout string) bool {
-		_, said := lab.ReadDataSource(t, kind, late.With(t, "wait", true).With(t, "timeout", timeout))
-		return said.Contains("timed out waiting for the file")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab, _ := newLab(t, "")
+		read(t, lab, object{"path": "/etc/hostname"})
+		late := object{"vmid": 20000, "path": "/etc/late"}
+		lab.WantDataSourceError(t, kind, late, "the file does not exist", "wait = true")
+		read(t, lab, late.With(t, "optional", true)).Want(t, object{"content": nil, "content_base64": nil})
+		_, said := lab.ReadDataSource(t, kind, late.With(t, "wait", true).With(t, "timeout", protocol.ShortTimeout))
+		said.Errors().WantContains(t, "timed out waiting for the file")
+		after(t, lab, fileRead, 2, func() { _ = write(t, lab, "/etc/late", "here") })
+		read(t, lab, late.With(t, "wait", true)).Want(t, object{"content": "here"})
+
+		// A frozen guest is rejected in the words of a disabled command.
+		lab.Faults().FreezeGuest(20000, true)
+		after(t, lab, fileRead, 4, func() { lab.Faults().FreezeGuest(20000, false) })
+		read(t, lab, late).Want(t, object{"content": "here"})
+
+		// A VM is stopped for a moment while it reboots.
+		protocol.Must(t, lab.Hand.Power(t.Context(), 20000, "stop"))
+		after(t, lab, fileRead, 2, func() { _ = lab.Hand.Power(t.Context(), 20000, "start") })
+		read(t, lab, late).Want(t, object{"content": "here"})
 	})
-	after(t, lab, fileRead, 2, func() { _ = write(t, lab, "/etc/late", "here") })
-	read(t, lab, late.With(t, "wait", true)).Want(t, object{"content": "here"})
-
-	// A frozen guest is rejected in the words of a disabled command.
-	lab.Faults().FreezeGuest(20000, true)
-	after(t, lab, fileRead, 4, func() { lab.Faults().FreezeGuest(20000, false) })
-	read(t, lab, late).Want(t, object{"content": "here"})
-
-	// A VM is stopped for a moment while it reboots.
-	protocol.Must(t, lab.Hand.Power(t.Context(), 20000, "stop"))
-	after(t, lab, fileRead, 2, func() { _ = lab.Hand.Power(t.Context(), 20000, "start") })
-	read(t, lab, late).Want(t, object{"content": "here"})
 }
 
 func TestErrors(t *testing.T) {

@@ -133,17 +133,17 @@ func TestPowerStoppedDuringStopModeBackup(t *testing.T) {
 func TestPowerChangeTimesOutDuringBackup(t *testing.T) {
 	t.Parallel()
 
-	protocol.Outlast(t, func(timeout string) bool {
+	protocol.OnFakeClock(t, func(t *testing.T) {
 		g := newBackedUpGuest(t, "proxmox_container", "running")
 		g.lab.Restrict(t, map[string]string{"/vms": "VM.Audit VM.PowerMgmt VM.Config.Options"})
 		labtest.Backup{VMID: backedUp, Mode: "stop", Phase: pvelab.BackupCopying}.Hold(t, g.lab.Lab)
 		g.Refresh(t)
-		d := g.Apply(t, g.config(protocol.Object{"power": "stopped", "timeouts": protocol.Object{"update": timeout}})).Errors()
+		d := g.Apply(t, g.config(protocol.Object{"power": "stopped", "timeouts": protocol.Object{"update": protocol.ShortTimeout}})).Errors()
 		if len(d) == 0 {
 			t.Fatal("the apply succeeded, want a timeout")
 		}
 		g.State.Want(t, protocol.Object{"power": "running", "status": "running"})
-		return d.Contains("waiting for the backup to end") && d.Contains("Sys.Audit on /nodes/pve1")
+		d.WantContains(t, "waiting for the backup to end", "Sys.Audit on /nodes/pve1")
 	})
 }
 

@@ -34,42 +34,39 @@ func TestDetachedSourceOfAMoveThatFailsLaterIsKept(t *testing.T) {
 		for name, noRefresh := range map[string]bool{"refreshed": false, "not refreshed": true} {
 			t.Run(resource+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				const source = "local-lvm:vm-20000-disk-1"
-				var (
-					lab  *protocol.Lab
-					r    *protocol.Resource
-					upid string
-				)
-				protocol.Outlast(t, func(timeout string) bool {
-					lab = leftoversLab(t, resource)
-					r = lab.Manage(t, resource)
+				protocol.OnFakeClock(t, func(t *testing.T) {
+					const source = "local-lvm:vm-20000-disk-1"
+					lab := leftoversLab(t, resource)
+					r := lab.Manage(t, resource)
 					applyAnew(t, lab, r, withDataVolume(t, resource, "local-lvm"))
 					lab.Hold(t, pvelab.TaskFault{Type: guest.task})
-					said := r.Apply(t, withDataVolume(t, resource, "local-zfs").With(t, "timeouts", protocol.Object{"update": timeout}))
-					upid = regexp.MustCompile(`UPID:\S+?!\w+:`).FindString(said.String())
-					return upid != ""
-				})
-				protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/nodes/pve1/tasks/"+upid, nil, nil))
-				if lab.Hand.Wait(t.Context(), upid) == nil {
-					t.Fatal("the move did not fail")
-				}
-				lab.Faults().Unlock(20000)
-				protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, guest.config, byhand.Params{"delete": guest.slot}, nil))
+					said := r.Apply(t, withDataVolume(t, resource, "local-zfs").With(t, "timeouts", protocol.Object{"update": protocol.ShortTimeout}))
+					upid := regexp.MustCompile(`UPID:\S+?!\w+:`).FindString(said.String())
+					if upid == "" {
+						t.Fatalf("no diagnostic names the task: %s", said)
+					}
+					protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/nodes/pve1/tasks/"+upid, nil, nil))
+					if lab.Hand.Wait(t.Context(), upid) == nil {
+						t.Fatal("the move did not fail")
+					}
+					lab.Faults().Unlock(20000)
+					protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, guest.config, byhand.Params{"delete": guest.slot}, nil))
 
-				lab.NextRun(t)
-				step := protocol.Step{Config: withDataVolume(t, resource, ""), NoRefresh: noRefresh}
-				if noRefresh {
-					step.Config = withDataVolume(t, resource, "local-lvm").With(t, "description", "new")
-				}
-				run := r.Run(t, step)
-				run.Diagnostics().Warnings().WantContains(t, "The source of a move is kept", source)
-				if len(run.Diagnostics().Errors()) != 0 || !noRefresh && run.Planning.Contains("deletes volumes") {
-					t.Error(run.Diagnostics())
-				}
-				applyAnew(t, lab, r, withDataVolume(t, resource, ""))
-				if kept := volumesIn(t, lab, "local-lvm"); !slices.Contains(kept, source) {
-					t.Errorf("the storage has %v, want the only copy, %s", kept, source)
-				}
+					lab.NextRun(t)
+					step := protocol.Step{Config: withDataVolume(t, resource, ""), NoRefresh: noRefresh}
+					if noRefresh {
+						step.Config = withDataVolume(t, resource, "local-lvm").With(t, "description", "new")
+					}
+					run := r.Run(t, step)
+					run.Diagnostics().Warnings().WantContains(t, "The source of a move is kept", source)
+					if len(run.Diagnostics().Errors()) != 0 || !noRefresh && run.Planning.Contains("deletes volumes") {
+						t.Error(run.Diagnostics())
+					}
+					applyAnew(t, lab, r, withDataVolume(t, resource, ""))
+					if kept := volumesIn(t, lab, "local-lvm"); !slices.Contains(kept, source) {
+						t.Errorf("the storage has %v, want the only copy, %s", kept, source)
+					}
+				})
 			})
 		}
 	}

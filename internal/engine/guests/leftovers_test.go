@@ -73,118 +73,99 @@ func TestMoveThatOutlastsTheUpdateLeavesNoSource(t *testing.T) {
 	for resource, task := range map[string]string{"proxmox_vm": "qmmove", "proxmox_container": "move_volume"} {
 		t.Run(resource, func(t *testing.T) {
 			t.Parallel()
-			const source = "local-lvm:vm-20000-disk-0"
-			var (
-				lab  *protocol.Lab
-				r    *protocol.Resource
-				held int
-				said protocol.Diagnostics
-			)
-			moved := withVolume(resource, "local-zfs")
-			protocol.Outlast(t, func(timeout string) bool {
-				lab = leftoversLab(t, resource)
-				r = lab.Manage(t, resource)
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				const source = "local-lvm:vm-20000-disk-0"
+				moved := withVolume(resource, "local-zfs")
+				lab := leftoversLab(t, resource)
+				r := lab.Manage(t, resource)
 				applyAnew(t, lab, r, withVolume(resource, "local-lvm"))
 				failDeletions(t, lab, task)
-				held = lab.Hold(t, pvelab.TaskFault{Type: task})
-				said = r.Apply(t, moved.With(t, "timeouts", protocol.Object{"update": timeout})).Errors()
-				return said.Contains("UPID:")
-			})
-			said.Single(t, source, "timed out", "the next apply")
+				held := lab.Hold(t, pvelab.TaskFault{Type: task})
+				said := r.Apply(t, moved.With(t, "timeouts", protocol.Object{"update": protocol.ShortTimeout})).Errors()
+				said.Single(t, source, "timed out", "UPID:", "the next apply")
 
-			lab.NextRun(t)
-			r.Refresh(t)
-			lab.Faults().Release(held)
-			// A move that ended between the next plan and its apply would outdate that plan.
-			protocol.Must(t, lab.Hand.Wait(t.Context(), regexp.MustCompile(`UPID:\S+:`).FindString(said.String())))
-			applyAnew(t, lab, r, moved)
-			if left, copies := volumesIn(t, lab, "local-lvm"), volumesIn(t, lab, "local-zfs"); len(left) != 0 || len(copies) != 1 {
-				t.Errorf("the source's storage has %v and the target %v, want only one copy", left, copies)
-			}
-			lab.NextRun(t)
-			r.WantEmpty(t, moved)
+				lab.NextRun(t)
+				r.Refresh(t)
+				lab.Faults().Release(held)
+				// A move that ended between the next plan and its apply would outdate that plan.
+				protocol.Must(t, lab.Hand.Wait(t.Context(), regexp.MustCompile(`UPID:\S+:`).FindString(said.String())))
+				applyAnew(t, lab, r, moved)
+				if left, copies := volumesIn(t, lab, "local-lvm"), volumesIn(t, lab, "local-zfs"); len(left) != 0 || len(copies) != 1 {
+					t.Errorf("the source's storage has %v and the target %v, want only one copy", left, copies)
+				}
+				lab.NextRun(t)
+				r.WantEmpty(t, moved)
+			})
 		})
 	}
 }
 
 func TestSourceOfAMoveThatFailsLaterIsKept(t *testing.T) {
 	t.Parallel()
-	var (
-		lab  *protocol.Lab
-		r    *protocol.Resource
-		upid string
-	)
-	unmoved := withVolume("proxmox_vm", "local-lvm")
-	protocol.Outlast(t, func(timeout string) bool {
-		lab = leftoversLab(t, "proxmox_vm")
-		r = lab.Manage(t, "proxmox_vm")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		unmoved := withVolume("proxmox_vm", "local-lvm")
+		lab := leftoversLab(t, "proxmox_vm")
+		r := lab.Manage(t, "proxmox_vm")
 		applyAnew(t, lab, r, unmoved)
 		lab.Hold(t, pvelab.TaskFault{Type: "qmmove"})
-		said := r.Apply(t, withVolume("proxmox_vm", "local-zfs").With(t, "timeouts", protocol.Object{"update": timeout}))
-		upid = regexp.MustCompile(`UPID:\S+?!\w+:`).FindString(said.String())
-		return upid != ""
+		said := r.Apply(t, withVolume("proxmox_vm", "local-zfs").With(t, "timeouts", protocol.Object{"update": protocol.ShortTimeout}))
+		upid := regexp.MustCompile(`UPID:\S+?!\w+:`).FindString(said.String())
+		if upid == "" {
+			t.Fatalf("no diagnostic names the task: %s", said)
+		}
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/nodes/pve1/tasks/"+upid, nil, nil))
+		applyAnew(t, lab, r, unmoved)
+		if kept := volumesIn(t, lab, "local-lvm"); len(kept) != 1 {
+			t.Errorf("the source's storage has %v, want the disk", kept)
+		}
+		lab.NextRun(t)
+		r.WantEmpty(t, unmoved)
 	})
-	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/nodes/pve1/tasks/"+upid, nil, nil))
-	applyAnew(t, lab, r, unmoved)
-	if kept := volumesIn(t, lab, "local-lvm"); len(kept) != 1 {
-		t.Errorf("the source's storage has %v, want the disk", kept)
-	}
-	lab.NextRun(t)
-	r.WantEmpty(t, unmoved)
 }
 
 // A container deletes a volume within the request, which the update's timeout cuts off.
 func TestMountPointWhoseDeletionTimesOutIsDeletedLater(t *testing.T) {
 	t.Parallel()
-	const volid = "local-zfs:subvol-20000-disk-0"
-	var (
-		lab  *protocol.Lab
-		r    *protocol.Resource
-		said protocol.Diagnostics
-	)
-	without := withVolume("proxmox_container", "local-lvm")
-	mount := protocol.Object{"path": "/a", "storage": "local-zfs", "size_gib": 1, "backup": true, "on_removal": "destroy"}
-	protocol.Outlast(t, func(timeout string) bool {
-		lab = leftoversLab(t, "proxmox_container")
-		r = lab.Manage(t, "proxmox_container")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		const volid = "local-zfs:subvol-20000-disk-0"
+		without := withVolume("proxmox_container", "local-lvm")
+		mount := protocol.Object{"path": "/a", "storage": "local-zfs", "size_gib": 1, "backup": true, "on_removal": "destroy"}
+		lab := leftoversLab(t, "proxmox_container")
+		r := lab.Manage(t, "proxmox_container")
 		applyAnew(t, lab, r, without.With(t, "mount_points", protocol.Object{"mp0": mount}))
 		failDeletions(t, lab, "")
-		held, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPut, Path: ".*/lxc/20000/config", Skip: 1, Hold: true})
-		protocol.Must(t, err)
-		said = r.Apply(t, without.With(t, "timeouts", protocol.Object{"update": timeout})).Errors()
-		return lab.Faults().Hits(held) > 0
-	})
-	said.Single(t, volid, "the next apply")
-	if !strings.HasSuffix(said[0].Summary, "timed out") {
-		t.Errorf("the error's summary is %q, want the timeout", said[0].Summary)
-	}
-	if left := volumesIn(t, lab, "local-zfs"); len(left) != 1 {
-		t.Fatalf("the storage has %v, want the volume", left)
-	}
+		removeHold := lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: ".*/lxc/20000/config", Skip: 1, Hold: true})
+		said := r.Apply(t, without.With(t, "timeouts", protocol.Object{"update": protocol.ShortTimeout})).Errors()
+		said.Single(t, volid, "the next apply")
+		if !strings.HasSuffix(said[0].Summary, "timed out") {
+			t.Errorf("the error's summary is %q, want the timeout", said[0].Summary)
+		}
+		if left := volumesIn(t, lab, "local-zfs"); len(left) != 1 {
+			t.Fatalf("the storage has %v, want the volume", left)
+		}
 
-	lab.Faults().Clear()
-	applyAnew(t, lab, r, without)
-	if left := volumesIn(t, lab, "local-zfs"); len(left) != 0 {
-		t.Errorf("the storage still has %v", left)
-	}
-	lab.NextRun(t)
-	r.WantEmpty(t, without)
+		removeHold()
+		lab.Faults().Clear()
+		applyAnew(t, lab, r, without)
+		if left := volumesIn(t, lab, "local-zfs"); len(left) != 0 {
+			t.Errorf("the storage still has %v", left)
+		}
+		lab.NextRun(t)
+		r.WantEmpty(t, without)
+	})
 }
 
 func TestTimeoutDuringARequestIsNoLostResponse(t *testing.T) {
 	t.Parallel()
-	var said protocol.Diagnostics
-	config := withVolume("proxmox_container", "local-lvm")
-	protocol.Outlast(t, func(timeout string) bool {
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		config := withVolume("proxmox_container", "local-lvm")
 		lab := leftoversLab(t, "proxmox_container")
 		r := lab.Manage(t, "proxmox_container")
 		applyAnew(t, lab, r, config)
-		held, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPut, Path: ".*/lxc/20000/config", Hold: true})
-		protocol.Must(t, err)
-		said = r.Apply(t, config.With(t, "hostname", "two").With(t, "timeouts", protocol.Object{"update": timeout})).Errors()
-		return lab.Faults().Hits(held) > 0
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: ".*/lxc/20000/config", Hold: true})
+		said := r.Apply(t, config.With(t, "hostname", "two").With(t, "timeouts", protocol.Object{"update": protocol.ShortTimeout})).Errors()
+		said.Single(t, ": timed out", "had not responded yet", "Increase timeouts")
 	})
-	said.Single(t, ": timed out", "had not responded yet", "Increase timeouts")
 }
 
 // Only the log of another token's task tells that the destroy failed to delete the volume.

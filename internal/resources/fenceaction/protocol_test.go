@@ -2,9 +2,7 @@ package fenceaction_test
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,14 +32,7 @@ func newBench(t *testing.T, version string) *bench {
 func (b *bench) next(t *testing.T) *protocol.Server {
 	t.Helper()
 
-	server := protocol.New(t, provider.New("test")())
-	id, secret := b.Token("full")
-	config := protocol.Object{"endpoint": b.URL(), "ca_pem": string(b.CAPEM()), "token_id": id, "token_secret": secret}
-	maps.Copy(config, scope)
-	if diagnostics := server.Configure(t, config); len(diagnostics) != 0 {
-		t.Fatal(diagnostics)
-	}
-	return server
+	return b.Another(t, provider.New("test")())
 }
 
 func (b *bench) make(t *testing.T, vmid int) {
@@ -123,20 +114,15 @@ func TestFenceLapseIsReported(t *testing.T) {
 }
 
 // timedOutFence returns a fence that timed out with diagnostics containing words. prepare makes it
-// block at that point.
+// block at that point. The test must run on the fake clock.
 func timedOutFence(t *testing.T, version string, config protocol.Object, prepare func(*bench, *protocol.Resource), words ...string) (b *bench, fence *protocol.Resource) {
 	t.Helper()
 
-	var diagnostics protocol.Diagnostics
-	protocol.Outlast(t, func(timeout string) bool {
-		b = newBench(t, version)
-		fence = b.Manage(t, "proxmox_fence_action")
-		prepare(b, fence)
-		config["timeout"] = timeout
-		diagnostics = fence.Apply(t, config)
-		return !slices.ContainsFunc(words, func(each string) bool { return !diagnostics.Contains(each) })
-	})
-	diagnostics.WantContains(t, words...)
+	b = newBench(t, version)
+	fence = b.Manage(t, "proxmox_fence_action")
+	prepare(b, fence)
+	config["timeout"] = protocol.ShortTimeout
+	fence.Apply(t, config).WantContains(t, words...)
 	return b, fence
 }
 
@@ -166,36 +152,38 @@ func TestPartialFenceIsResumed(t *testing.T) {
 	for createFirst, remembered := range map[bool]string{false: "vm 101 , vm 102", true: ""} {
 		t.Run(fmt.Sprintf("create first %t", createFirst), func(t *testing.T) {
 			t.Parallel()
-			config := protocol.Object{"action": "node.stop-guests", "node": "pve2", "foreign": true, "unfence_on_destroy": true, "guest_timeout": "30s"}
-			b, fence := timedOutFence(t, "9.2", config, func(b *bench, _ *protocol.Resource) {
-				b.make(t, 102)
-				b.Hold(t, pvelab.TaskFault{Type: "qmshutdown", ID: "102"})
-			}, "the result could not be verified", "Already stopped or disconnected, and not restored: VM 101")
-			fence.State.Want(t, protocol.Object{"state": "unknown", "fenced_at": nil})
-			if got := beforeOf(fence.State); got != "vm 101 , vm 102" {
-				t.Errorf("unexpected guests in before: %q", got)
-			}
-			b.release(t)
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				config := protocol.Object{"action": "node.stop-guests", "node": "pve2", "foreign": true, "unfence_on_destroy": true, "guest_timeout": "30s"}
+				b, fence := timedOutFence(t, "9.2", config, func(b *bench, _ *protocol.Resource) {
+					b.make(t, 102)
+					b.Hold(t, pvelab.TaskFault{Type: "qmshutdown", ID: "102"})
+				}, "the result could not be verified", "Already stopped or disconnected, and not restored: VM 101")
+				fence.State.Want(t, protocol.Object{"state": "unknown", "fenced_at": nil})
+				if got := beforeOf(fence.State); got != "vm 101 , vm 102" {
+					t.Errorf("unexpected guests in before: %q", got)
+				}
+				b.release(t)
 
-			config["timeout"] = "1m"
-			fence.HandTo(b.next(t))
-			ok(t, fence.Refresh(t))
-			diagnostics := fence.Replace(t, config, createFirst, b.next(t))
-			ok(t, diagnostics)
-			fence.State.Want(t, protocol.Object{"state": "fenced"})
-			if got := beforeOf(fence.State); got != remembered {
-				t.Errorf("unexpected guests in the replacement's before: %q", got)
-			}
-			b.wantStarts(t, 2)
-			if createFirst {
-				diagnostics.Warnings().WantContains(t, "will not be restored", "VM 101, VM 102")
-				return
-			}
-			diagnostics.Warnings().WantContains(t, "The old fence is not undone", "VM 101, VM 102", "If the apply ends before")
-			fence.HandTo(b.next(t))
-			ok(t, fence.Apply(t, nil))
-			b.wantPower(t, "restored", 101, "running")
-			b.wantPower(t, "restored", 102, "running")
+				config["timeout"] = "1m"
+				fence.HandTo(b.next(t))
+				ok(t, fence.Refresh(t))
+				diagnostics := fence.Replace(t, config, createFirst, b.next(t))
+				ok(t, diagnostics)
+				fence.State.Want(t, protocol.Object{"state": "fenced"})
+				if got := beforeOf(fence.State); got != remembered {
+					t.Errorf("unexpected guests in the replacement's before: %q", got)
+				}
+				b.wantStarts(t, 2)
+				if createFirst {
+					diagnostics.Warnings().WantContains(t, "will not be restored", "VM 101, VM 102")
+					return
+				}
+				diagnostics.Warnings().WantContains(t, "The old fence is not undone", "VM 101, VM 102", "If the apply ends before")
+				fence.HandTo(b.next(t))
+				ok(t, fence.Apply(t, nil))
+				b.wantPower(t, "restored", 101, "running")
+				b.wantPower(t, "restored", 102, "running")
+			})
 		})
 	}
 }
@@ -205,20 +193,22 @@ func TestPartialFenceIsUndoneOnDestroy(t *testing.T) {
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		b, fence := timedOutFence(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
-			protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
-			b.Faults().HangHA(true)
-		}, "The fence changed the requested HA state of these guests", "VM 101 is running on pve2", "Nothing has been stopped so far")
-		if got := beforeOf(fence.State); got != "vm 101 started" {
-			t.Errorf("unexpected guests in before: %q", got)
-		}
-		b.Faults().HangHA(false)
-		power(t, b.Hand, unmanagedVMID, "stopped")
-		fence.HandTo(b.next(t))
-		fence.State["timeout"] = "2m" // HA may stop the VM once more, and the start is then repeated.
-		fence.Forget(t)               // The only change is the timeout in the state.
-		ok(t, fence.Apply(t, nil))
-		power(t, b.Hand, unmanagedVMID, "running")
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			b, fence := timedOutFence(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
+				protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
+				b.Faults().HangHA(true)
+			}, "The fence changed the requested HA state of these guests", "VM 101 is running on pve2", "Nothing has been stopped so far")
+			if got := beforeOf(fence.State); got != "vm 101 started" {
+				t.Errorf("unexpected guests in before: %q", got)
+			}
+			b.Faults().HangHA(false)
+			power(t, b.Hand, unmanagedVMID, "stopped")
+			fence.HandTo(b.next(t))
+			fence.State["timeout"] = "2m" // HA may stop the VM once more, and the start is then repeated.
+			fence.Forget(t)               // The only change is the timeout in the state.
+			ok(t, fence.Apply(t, nil))
+			power(t, b.Hand, unmanagedVMID, "running")
+		})
 	})
 }
 
@@ -227,20 +217,22 @@ func TestPartialFenceIsUndoneOnDestroy(t *testing.T) {
 func TestRejectedFenceLeavesNoState(t *testing.T) {
 	t.Parallel()
 
-	refused := protocol.Object{"precondition": protocol.Object{"replication": protocol.Object{"job": "101-0"}}}
-	b, fence := timedOutFence(t, "9.2", stopOf(nil), func(b *bench, fence *protocol.Resource) {
-		fence.Apply(t, stopOf(refused)).WantContains(t, "no replication job 101-0")
-		if fence.State != nil {
-			t.Errorf("got the state %v for a rejected fence, want none", fence.State)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		refused := protocol.Object{"precondition": protocol.Object{"replication": protocol.Object{"job": "101-0"}}}
+		b, fence := timedOutFence(t, "9.2", stopOf(nil), func(b *bench, fence *protocol.Resource) {
+			fence.Apply(t, stopOf(refused)).WantContains(t, "no replication job 101-0")
+			if fence.State != nil {
+				t.Errorf("got the state %v for a rejected fence, want none", fence.State)
+			}
+			b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
+		}, "may still be running")
+		b.release(t)
+		ok(t, fence.Refresh(t))
+		fence.Replace(t, stopOf(refused), false, b.next(t)).WantContains(t, "no replication job 101-0")
+		if got := beforeOf(fence.State); got != "vm 101" {
+			t.Errorf("unexpected guests in before: %q", got)
 		}
-		b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
-	}, "may still be running")
-	b.release(t)
-	ok(t, fence.Refresh(t))
-	fence.Replace(t, stopOf(refused), false, b.next(t)).WantContains(t, "no replication job 101-0")
-	if got := beforeOf(fence.State); got != "vm 101" {
-		t.Errorf("unexpected guests in before: %q", got)
-	}
+	})
 }
 
 // TestFailedFenceUpdateIsRetried checks that a failed repeat keeps the record of what the fence stopped, and
@@ -248,19 +240,21 @@ func TestRejectedFenceLeavesNoState(t *testing.T) {
 func TestFailedFenceUpdateIsRetried(t *testing.T) {
 	t.Parallel()
 
-	again := protocol.Object{"triggers": protocol.Object{"reason": "second"}}
-	b, fence := timedOutFence(t, "9.2", stopOf(again), func(b *bench, fence *protocol.Resource) {
-		ok(t, fence.Apply(t, stopOf(nil)))
-		protocol.Must(t, b.Hand.Power(t.Context(), 101, "start"))
-		b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
-	}, "may still be running")
-	if got := beforeOf(fence.State); got != "vm 101" || fence.State["triggers"] != nil {
-		t.Errorf("got %q in before and the triggers %v, want vm 101 and none", got, fence.State["triggers"])
-	}
-	b.release(t)
-	again["timeout"] = "1m"
-	ok(t, fence.Apply(t, stopOf(again)))
-	fence.State.Want(t, protocol.Object{"state": "fenced"})
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		again := protocol.Object{"triggers": protocol.Object{"reason": "second"}}
+		b, fence := timedOutFence(t, "9.2", stopOf(again), func(b *bench, fence *protocol.Resource) {
+			ok(t, fence.Apply(t, stopOf(nil)))
+			protocol.Must(t, b.Hand.Power(t.Context(), 101, "start"))
+			b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
+		}, "may still be running")
+		if got := beforeOf(fence.State); got != "vm 101" || fence.State["triggers"] != nil {
+			t.Errorf("got %q in before and the triggers %v, want vm 101 and none", got, fence.State["triggers"])
+		}
+		b.release(t)
+		again["timeout"] = "1m"
+		ok(t, fence.Apply(t, stopOf(again)))
+		fence.State.Want(t, protocol.Object{"state": "fenced"})
+	})
 }
 
 // TestFenceMovesToAnotherTarget checks that a fence is undone when its target changes, even if the

@@ -289,41 +289,43 @@ func TestGuestsOfTheSamePlanAreCheckedAgainstTheirPool(t *testing.T) {
 func TestLongCommand(t *testing.T) {
 	t.Parallel()
 
-	f := newFixture(t, "")
-	endless := object{"vmid": 20000, "command": []any{"sleep", "9999999"}}
-	protocol.Outlast(t, func(timeout string) bool {
-		_, said := f.InvokeAction(t, kind, endless.With(t, "timeout", timeout))
-		return said.Contains("timed out, and the result is unknown") && said.Contains("qm guest exec-status 20000 ")
-	})
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newFixture(t, "")
+		endless := object{"vmid": 20000, "command": []any{"sleep", "9999999"}}
+		_, said := f.InvokeAction(t, kind, endless.With(t, "timeout", protocol.ShortTimeout))
+		said.Errors().WantContains(t, "timed out, and the result is unknown", "qm guest exec-status 20000 ")
 
-	// It is followed through a migration, until the VM stops.
-	f.after(t, execStatus, 1, func() {
-		_ = f.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/migrate", byhand.Params{"target": "pve2", "online": 1})
-		f.after(t, execStatus, 2, func() { _ = f.Hand.Power(t.Context(), 20000, "stop") })
+		// It is followed through a migration, until the VM stops.
+		f.after(t, execStatus, 1, func() {
+			_ = f.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/migrate", byhand.Params{"target": "pve2", "online": 1})
+			f.after(t, execStatus, 2, func() { _ = f.Hand.Power(t.Context(), 20000, "stop") })
+		})
+		f.command.Run(t, step{Config: endless}).Applying.Single(t, "the result is unknown", "/nodes/pve2/", "is not running")
 	})
-	f.command.Run(t, step{Config: endless}).Applying.Single(t, "the result is unknown", "/nodes/pve2/", "is not running")
 }
 
 func TestWaitsForTheAgent(t *testing.T) {
 	t.Parallel()
 
-	f := newFixture(t, "")
-	f.InjectFault(t, pvelab.Fault{Path: ".*/agent/ping", Drop: pvelab.DropAfter})
-	f.InjectFault(t, pvelab.Fault{Path: ".*/agent/exec", Status: 500, Text: "QEMU guest agent is not running"})
-	f.InjectFault(t, pvelab.Fault{Path: ".*/agent/exec-status", Status: 500, Text: "Agent error: Command guest-exec-status has been disabled: the agent is in frozen state"})
-	succeeds(t, f.command.Run(t, step{Config: counted}), protocol.Create)
-	f.wantRuns(t, 1)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newFixture(t, "")
+		f.InjectFault(t, pvelab.Fault{Path: ".*/agent/ping", Drop: pvelab.DropAfter})
+		f.InjectFault(t, pvelab.Fault{Path: ".*/agent/exec", Status: 500, Text: "QEMU guest agent is not running"})
+		f.InjectFault(t, pvelab.Fault{Path: ".*/agent/exec-status", Status: 500, Text: "Agent error: Command guest-exec-status has been disabled: the agent is in frozen state"})
+		succeeds(t, f.command.Run(t, step{Config: counted}), protocol.Create)
+		f.wantRuns(t, 1)
 
-	// A command that has not started is still due.
-	triggered := counted.With(t, "triggers", object{"n": "1"})
-	f.Faults().BlockRPCs(20000, "guest-exec")
-	f.command.Run(t, step{Config: triggered}).Applying.Single(t, "guest-exec is disabled", "/etc/sysconfig/qemu-ga", "was not started")
-	f.Faults().BlockRPCs(20000)
-	f.Faults().MuteAgent(20000, true)
-	f.command.Run(t, step{Config: triggered.With(t, "timeout", "1s")}).Applying.Single(t, "timed out", "was not started")
-	f.Faults().MuteAgent(20000, false)
-	succeeds(t, f.command.Run(t, step{Config: triggered}), protocol.Update)
-	f.wantRuns(t, 2)
+		// A command that has not started is still due.
+		triggered := counted.With(t, "triggers", object{"n": "1"})
+		f.Faults().BlockRPCs(20000, "guest-exec")
+		f.command.Run(t, step{Config: triggered}).Applying.Single(t, "guest-exec is disabled", "/etc/sysconfig/qemu-ga", "was not started")
+		f.Faults().BlockRPCs(20000)
+		f.Faults().MuteAgent(20000, true)
+		f.command.Run(t, step{Config: triggered.With(t, "timeout", "1s")}).Applying.Single(t, "timed out", "was not started")
+		f.Faults().MuteAgent(20000, false)
+		succeeds(t, f.command.Run(t, step{Config: triggered}), protocol.Update)
+		f.wantRuns(t, 2)
+	})
 }
 
 func TestRunsAgainInANewSystem(t *testing.T) {

@@ -162,123 +162,128 @@ func TestRulePlanNamesTheGuestsThatMove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := running(t, test.resource, test.from, test.more)
-			plans := f.plan(t)
-			saved := f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(test.rule))
-			from, to := strings.Fields(test.from), strings.Fields(test.to)
-			for i := range from {
-				_, line, named := strings.Cut(saved.Planning.String(), fmt.Sprint(" ", 20000+i))
-				line, _, _ = strings.Cut(line, "\n")
-				if _, nodes, _ := strings.Cut(line, " to "); named != (from[i] != to[i]) || named && !strings.Contains(nodes, to[i]) {
-					t.Errorf("member %d goes from %s to %s, and the plan has: %s", i, from[i], to[i], saved.Planning)
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				f := running(t, test.resource, test.from, test.more)
+				plans := f.plan(t)
+				saved := f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(test.rule))
+				from, to := strings.Fields(test.from), strings.Fields(test.to)
+				for i := range from {
+					_, line, named := strings.Cut(saved.Planning.String(), fmt.Sprint(" ", 20000+i))
+					line, _, _ = strings.Cut(line, "\n")
+					if _, nodes, _ := strings.Cut(line, " to "); named != (from[i] != to[i]) || named && !strings.Contains(nodes, to[i]) {
+						t.Errorf("member %d goes from %s to %s, and the plan has: %s", i, from[i], to[i], saved.Planning)
+					}
 				}
-			}
-			f.apply(t, plans, saved)
-			f.await(t, test.to)
+				f.apply(t, plans, saved)
+				f.await(t, test.to)
+			})
 		})
 	}
 }
 
 func TestRuleDoesNotTakeAGroupDown(t *testing.T) {
 	t.Parallel()
-	f := running(t, "proxmox_container", "pve1 pve1 pve1", inTurns)
-	resource, prefer := f.lab.Manage(t, "proxmox_ha_rule"), rule(object{"nodes": object{"pve3": 2, "pve1": 1}})
-	for _, step := range []protocol.Step{prefer, rule(object{"affinity": "negative"})} {
-		resource.Run(t, step).Planning.Errors().Single(t, `group "web" down`, "20000", "20001", "node or allowed_nodes")
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := running(t, "proxmox_container", "pve1 pve1 pve1", inTurns)
+		resource, prefer := f.lab.Manage(t, "proxmox_ha_rule"), rule(object{"nodes": object{"pve3": 2, "pve1": 1}})
+		for _, step := range []protocol.Step{prefer, rule(object{"affinity": "negative"})} {
+			resource.Run(t, step).Planning.Errors().Single(t, `group "web" down`, "20000", "20001", "node or allowed_nodes")
+		}
 
-	// The plan expects the members to move first. A rule that does not depend on them may not wait.
-	f.set(object{"node": "pve3", "allowed_nodes": nil})
-	f.plan(t)
-	early := resource.Save(t, prefer)
-	f.lab.Elsewhere(t)
-	early.Apply(t).Errors().Single(t, "without taking turns")
+		// The plan expects the members to move first. A rule that does not depend on them may not wait.
+		f.set(object{"node": "pve3", "allowed_nodes": nil})
+		f.plan(t)
+		early := resource.Save(t, prefer)
+		f.lab.Elsewhere(t)
+		early.Apply(t).Errors().Single(t, "without taking turns")
 
-	plans := f.plan(t)
-	saved := resource.Save(t, prefer)
-	if len(saved.Planning) != 0 {
-		t.Errorf("for members that move in turns, the rule's plan has: %s", saved.Planning)
-	}
-	f.apply(t, plans, saved)
-	resource.Run(t, rule(object{"nodes": object{"pve3": 1, "pve1": 2}})).Planning.Errors().Single(t, `group "web" down`, "enabled = false")
-	f.await(t, "pve3 pve3 pve3")
+		plans := f.plan(t)
+		saved := resource.Save(t, prefer)
+		if len(saved.Planning) != 0 {
+			t.Errorf("for members that move in turns, the rule's plan has: %s", saved.Planning)
+		}
+		f.apply(t, plans, saved)
+		resource.Run(t, rule(object{"nodes": object{"pve3": 1, "pve1": 2}})).Planning.Errors().Single(t, `group "web" down`, "enabled = false")
+		f.await(t, "pve3 pve3 pve3")
+	})
 }
 
 func TestGroupChangeDoesNotTakeAGroupDown(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, "8.4", "proxmox_container", []string{"pve1", "pve1"}, inTurns)
-	group, config := f.lab.Manage(t, "proxmox_ha_group"), object{"name": "home", "nodes": object{"pve1": 1}}
-	f.apply(t, nil, group.Save(t, protocol.Step{Config: config}))
-	f.set(object{"ha": object{"group": "home"}})
-	f.apply(t, f.plan(t))
-	config = config.With(t, "nodes", object{"pve2": 1})
-	group.Run(t, protocol.Step{Config: config}).Planning.Errors().Single(t, `group "web" down`)
-	if said := group.Run(t, protocol.Step{Config: config.With(t, "failback", false)}).Diagnostics(); len(said) != 0 {
-		t.Errorf("without failback: %s", said)
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newFleet(t, "8.4", "proxmox_container", []string{"pve1", "pve1"}, inTurns)
+		group, config := f.lab.Manage(t, "proxmox_ha_group"), object{"name": "home", "nodes": object{"pve1": 1}}
+		f.apply(t, nil, group.Save(t, protocol.Step{Config: config}))
+		f.set(object{"ha": object{"group": "home"}})
+		f.apply(t, f.plan(t))
+		config = config.With(t, "nodes", object{"pve2": 1})
+		group.Run(t, protocol.Step{Config: config}).Planning.Errors().Single(t, `group "web" down`)
+		if said := group.Run(t, protocol.Step{Config: config.With(t, "failback", false)}).Diagnostics(); len(said) != 0 {
+			t.Errorf("without failback: %s", said)
+		}
+	})
 }
 
 func TestRuleMayMoveGuestsOfTheSameApply(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, "9.2", "proxmox_container", []string{"pve1", "pve1", "pve1"}, inTurns)
-	plans := f.plan(t)
-	f.apply(t, plans, f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"nodes": object{"pve3": 1}})))
-	f.await(t, "pve3 pve3 pve3")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newFleet(t, "9.2", "proxmox_container", []string{"pve1", "pve1", "pve1"}, inTurns)
+		plans := f.plan(t)
+		f.apply(t, plans, f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"nodes": object{"pve3": 1}})))
+		f.await(t, "pve3 pve3 pve3")
+	})
 }
 
 func TestPositiveRuleDoesNotTakeAGroupDown(t *testing.T) {
 	t.Parallel()
-	f := running(t, "proxmox_container", "pve1 pve1 pve1", inTurns)
-	f.apply(t, nil, f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"affinity": "positive"})))
-	f.set(object{"node": "pve2", "allowed_nodes": []any{"pve2"}})
-	for _, plan := range f.plan(t) {
-		plan.Planning.Errors().Single(t, `members of the rolling update group "web", out of turn`, "enabled = false")
-	}
-	f.set(object{"rolling_update": object{"group": "web", "max_unavailable": 3}})
-	f.apply(t, f.plan(t)[:1])
-	if got := f.nodes(t); got != "pve2 pve2 pve2" {
-		t.Errorf("if all may be down, the members end as %s", got)
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := running(t, "proxmox_container", "pve1 pve1 pve1", inTurns)
+		f.apply(t, nil, f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"affinity": "positive"})))
+		f.set(object{"node": "pve2", "allowed_nodes": []any{"pve2"}})
+		for _, plan := range f.plan(t) {
+			plan.Planning.Errors().Single(t, `members of the rolling update group "web", out of turn`, "enabled = false")
+		}
+		f.set(object{"rolling_update": object{"group": "web", "max_unavailable": 3}})
+		f.apply(t, f.plan(t)[:1])
+		if got := f.nodes(t); got != "pve2 pve2 pve2" {
+			t.Errorf("if all may be down, the members end as %s", got)
+		}
+	})
 }
 
 func TestFirstNegativeRuleWaitsForTheManager(t *testing.T) {
 	t.Parallel()
-	f := running(t, "proxmox_vm", "pve1 pve2 pve3", object{"ha": nil})
-	f.lab.Faults().HangHA(true)
-	for _, vmid := range members {
-		f.send(t, "POST", "/cluster/ha/resources", map[string]string{"sid": fmt.Sprint("vm:", vmid)})
-	}
-	saved := f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"affinity": "negative"}))
-	polls := func() int { return f.lab.Counters().Snapshot().Requests["GET /cluster/ha/status/current"] }
-	before, done := polls(), make(chan struct{})
-	go func() {
-		defer f.lab.Faults().HangHA(false)
-		for polls() < before+3 {
-			select {
-			case <-done:
-				return
-			case <-time.After(time.Millisecond):
-			}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := running(t, "proxmox_vm", "pve1 pve2 pve3", object{"ha": nil})
+		f.lab.Faults().HangHA(true)
+		for _, vmid := range members {
+			f.send(t, "POST", "/cluster/ha/resources", map[string]string{"sid": fmt.Sprint("vm:", vmid)})
 		}
-	}()
-	defer close(done)
-	f.apply(t, nil, saved)
+		saved := f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"affinity": "negative"}))
+		release := time.AfterFunc(5*time.Second, func() { f.lab.Faults().HangHA(false) })
+		f.apply(t, nil, saved)
+		if release.Stop() {
+			t.Error("the apply did not wait for the manager")
+		}
+	})
 }
 
 func TestHAContainerRunsWhenItsMigrationEnds(t *testing.T) {
 	t.Parallel()
-	f := running(t, "proxmox_container", "pve1 pve1 pve1", nil)
-	f.send(t, "PUT", "/cluster/options", map[string]string{"max_workers": "1"})
-	f.set(object{"node": nil, "allowed_nodes": []any{"pve2"}, "placement": "spread"})
-	f.apply(t, f.plan(t))
-	for i, member := range f.members {
-		if status := member.State["status"]; status != "running" {
-			t.Errorf("the state of member %d has the status %v", i, status)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := running(t, "proxmox_container", "pve1 pve1 pve1", nil)
+		f.send(t, "PUT", "/cluster/options", map[string]string{"max_workers": "1"})
+		f.set(object{"node": nil, "allowed_nodes": []any{"pve2"}, "placement": "spread"})
+		f.apply(t, f.plan(t))
+		for i, member := range f.members {
+			if status := member.State["status"]; status != "running" {
+				t.Errorf("the state of member %d has the status %v", i, status)
+			}
 		}
-	}
-	if got := f.nodes(t); got != "pve2 pve2 pve2" {
-		t.Errorf("after the apply the members are %s", got)
-	}
+		if got := f.nodes(t); got != "pve2 pve2 pve2" {
+			t.Errorf("after the apply the members are %s", got)
+		}
+	})
 }
 
 func TestMembersThatLeaveANodeAreSpread(t *testing.T) {
@@ -289,35 +294,39 @@ func TestMembersThatLeaveANodeAreSpread(t *testing.T) {
 	} {
 		t.Run(resource, func(t *testing.T) {
 			t.Parallel()
-			f := newFleet(t, "9.2", resource, []string{"pve3", "pve3", "pve3", "pve1"}, more)
-			f.set(object{"ha": nil, "anti_affinity": "web"})
-			f.apply(t, f.plan(t))
-			f.set(object{"node": nil, "placement": "spread", "allowed_nodes": []any{"pve1", "pve2"}})
-			plans := f.plan(t)
-			for _, plan := range plans[:3] {
-				if said := plan.Planning.String(); strings.Count(said, "from pve3 to pve1 or pve2 when") != 1 || strings.Contains(said, "share a node") {
-					t.Errorf("the plan has: %s", said)
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				f := newFleet(t, "9.2", resource, []string{"pve3", "pve3", "pve3", "pve1"}, more)
+				f.set(object{"ha": nil, "anti_affinity": "web"})
+				f.apply(t, f.plan(t))
+				f.set(object{"node": nil, "placement": "spread", "allowed_nodes": []any{"pve1", "pve2"}})
+				plans := f.plan(t)
+				for _, plan := range plans[:3] {
+					if said := plan.Planning.String(); strings.Count(said, "from pve3 to pve1 or pve2 when") != 1 || strings.Contains(said, "share a node") {
+						t.Errorf("the plan has: %s", said)
+					}
 				}
-			}
-			f.apply(t, plans)
-			if got := f.nodes(t); strings.Count(got, "pve1") != 2 || strings.Count(got, "pve2") != 2 {
-				t.Errorf("the members end on %s, want two on each node", got)
-			}
-			for i, member := range f.members {
-				member.WantSettled(t, protocol.Step{Config: f.configs[i]})
-			}
+				f.apply(t, plans)
+				if got := f.nodes(t); strings.Count(got, "pve1") != 2 || strings.Count(got, "pve2") != 2 {
+					t.Errorf("the members end on %s, want two on each node", got)
+				}
+				for i, member := range f.members {
+					member.WantSettled(t, protocol.Step{Config: f.configs[i]})
+				}
+			})
 		})
 	}
 }
 
 func TestTiedGuestsLeaveForTheSameNode(t *testing.T) {
 	t.Parallel()
-	f := running(t, "proxmox_vm", "pve3 pve3 pve3", nil)
-	f.apply(t, nil, f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"affinity": "positive"})))
-	f.set(object{"node": nil, "placement": "spread", "allowed_nodes": []any{"pve1", "pve2"}})
-	for _, plan := range f.plan(t) {
-		if said := plan.Planning.String(); !strings.Contains(said, "from pve3 to pve1 when") {
-			t.Errorf("the plan has: %s", said)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := running(t, "proxmox_vm", "pve3 pve3 pve3", nil)
+		f.apply(t, nil, f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"affinity": "positive"})))
+		f.set(object{"node": nil, "placement": "spread", "allowed_nodes": []any{"pve1", "pve2"}})
+		for _, plan := range f.plan(t) {
+			if said := plan.Planning.String(); !strings.Contains(said, "from pve3 to pve1 when") {
+				t.Errorf("the plan has: %s", said)
+			}
 		}
-	}
+	})
 }

@@ -36,18 +36,20 @@ func TestTakenOverBuildIsInNoState(t *testing.T) {
 
 func TestTimeOutNamesWhatMayKeepAnImageFromBooting(t *testing.T) {
 	t.Parallel()
-	for model, advice := range map[string]string{"": "CPU type kvm64", "x86-64-v2-AES": "set cpu.type to x86-64-v3 for them", "host": ""} {
-		d, config := newTemplate(t, "9.2"), customized(installAgent).With(t, "customize.timeout", "100ms")
-		if model != "" {
-			config["cpu"] = block{"type": model}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		for model, advice := range map[string]string{"": "CPU type kvm64", "x86-64-v2-AES": "set cpu.type to x86-64-v3 for them", "host": ""} {
+			d, config := newTemplate(t, "9.2"), customized(installAgent).With(t, "customize.timeout", "100ms")
+			if model != "" {
+				config["cpu"] = block{"type": model}
+			}
+			d.lab.Faults().SkipCloudInit(9100, true)
+			failed := d.Run(t, protocol.Step{Config: config}).Applying
+			failed.Single(t, "never read the seed", "bios", "drive_slot", advice)
+			if failed.Contains("Press Enter") || failed.Contains("cpu.type") != (advice != "") {
+				t.Errorf("%s: got %s, want advice only where it applies", model, failed)
+			}
 		}
-		d.lab.Faults().SkipCloudInit(9100, true)
-		failed := d.Run(t, protocol.Step{Config: config}).Applying
-		failed.Single(t, "never read the seed", "bios", "drive_slot", advice)
-		if failed.Contains("Press Enter") || failed.Contains("cpu.type") != (advice != "") {
-			t.Errorf("%s: got %s, want advice only where it applies", model, failed)
-		}
-	}
+	})
 }
 
 // TestSeedIsOnABusThatCloudKernelsSee checks the drive of the build, which the clones' cloud-init drive follows.

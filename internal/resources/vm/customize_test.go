@@ -168,30 +168,32 @@ func TestCustomizeFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d := newTemplate(t, "9.2")
-			if c.fault != nil {
-				c.fault(d.lab.Faults(), true)
-			}
-			failed := d.Run(t, protocol.Step{Config: c.config}).Applying
-			failed.Single(t, c.words, "open Console", "qm terminal 9100", "next apply destroys")
-			status, err := d.lab.Hand.Status(t.Context(), 9100)
-			protocol.Must(t, err)
-			if status != "running" || d.configOf(t)["template"] != "" || d.State["provisioned"] != false || failed.Contains("untaint") {
-				t.Errorf("the VM is %s with %v and the state %v, want a running VM that is not provisioned", status, d.configOf(t), d.State)
-			}
-			d.wantSeeds(t, 0)
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				d := newTemplate(t, "9.2")
+				if c.fault != nil {
+					c.fault(d.lab.Faults(), true)
+				}
+				failed := d.Run(t, protocol.Step{Config: c.config}).Applying
+				failed.Single(t, c.words, "open Console", "qm terminal 9100", "next apply destroys")
+				status, err := d.lab.Hand.Status(t.Context(), 9100)
+				protocol.Must(t, err)
+				if status != "running" || d.configOf(t)["template"] != "" || d.State["provisioned"] != false || failed.Contains("untaint") {
+					t.Errorf("the VM is %s with %v and the state %v, want a running VM that is not provisioned", status, d.configOf(t), d.State)
+				}
+				d.wantSeeds(t, 0)
 
-			if c.fault != nil {
-				c.fault(d.lab.Faults(), false)
-			}
-			if d.Tainted = c.after == ""; c.after == "lose" {
-				d.Resource = d.lab.Manage(t, "proxmox_template")
-			}
-			c.next.Config = customized(installAgent)
-			if errors := d.Run(t, c.next).Diagnostics().Errors(); len(errors) > 0 {
-				t.Fatal(errors)
-			}
-			d.wantOnlyTemplate(t, c.next.Config)
+				if c.fault != nil {
+					c.fault(d.lab.Faults(), false)
+				}
+				if d.Tainted = c.after == ""; c.after == "lose" {
+					d.Resource = d.lab.Manage(t, "proxmox_template")
+				}
+				c.next.Config = customized(installAgent)
+				if errors := d.Run(t, c.next).Diagnostics().Errors(); len(errors) > 0 {
+					t.Fatal(errors)
+				}
+				d.wantOnlyTemplate(t, c.next.Config)
+			})
 		})
 	}
 }

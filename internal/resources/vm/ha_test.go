@@ -14,43 +14,45 @@ import (
 func TestHAAndReplication(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
-		d := newDevice(t, version)
-		with := func(ha, replication any) block {
-			return config(block{"node": "pve1", "storage": "local-zfs", "power": nil, "ha": ha, "replication": replication})
-		}
-		d.apply(t, with(block{"max_restart": 3}, block{"pve2": block{"schedule": "*/5"}}))
-		d.lab.NextRun(t)
-		read, said := d.lab.ReadDataSource(t, "proxmox_vm", block{"vmid": 20000})
-		if len(said) != 0 {
-			t.Fatal(said)
-		}
-		read.At(t, "ha").Want(t, protocol.Object{"state": "started", "max_restart": 3.0, "max_relocate": 1.0})
-		read.At(t, "replication", "pve2").Want(t, protocol.Object{"schedule": "*/5", "enabled": true, "comment": nil})
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			d := newDevice(t, version)
+			with := func(ha, replication any) block {
+				return config(block{"node": "pve1", "storage": "local-zfs", "power": nil, "ha": ha, "replication": replication})
+			}
+			d.apply(t, with(block{"max_restart": 3}, block{"pve2": block{"schedule": "*/5"}}))
+			d.lab.NextRun(t)
+			read, said := d.lab.ReadDataSource(t, "proxmox_vm", block{"vmid": 20000})
+			if len(said) != 0 {
+				t.Fatal(said)
+			}
+			read.At(t, "ha").Want(t, protocol.Object{"state": "started", "max_restart": 3.0, "max_relocate": 1.0})
+			read.At(t, "replication", "pve2").Want(t, protocol.Object{"schedule": "*/5", "enabled": true, "comment": nil})
 
-		protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/ha/resources/vm:20000", byhand.Params{"max_restart": 7}, nil))
-		protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/replication/20000-0", byhand.Params{"schedule": "*/30"}, nil))
-		d.lab.NextRun(t)
-		if said := d.Refresh(t); len(said) != 0 {
-			t.Fatal(said)
-		}
-		d.State.At(t, "ha").Want(t, protocol.Object{"max_restart": 7.0, "state": nil})
-		d.State.At(t, "replication", "pve2").Want(t, protocol.Object{"schedule": "*/30"})
-		stopped := with(block{"state": "stopped"}, block{"pve2": block{"enabled": false}, "pve3": block{}})
-		plan, said := d.Plan(t, stopped)
-		said.Warnings().WantContains(t, "The HA manager stops VM 20000")
-		if said := plan.Apply(t).Errors(); len(said) != 0 {
-			t.Fatal(said)
-		}
-		d.apply(t, stopped)
-		if d.State["status"] != "stopped" {
-			t.Errorf("status is %v, want stopped", d.State["status"])
-		}
-		d.wantPlanError(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "Cannot replicate the VM to its own node, pve1")
-		d.apply(t, with(nil, nil))
-		d.apply(t, with(block{}, block{"pve3": block{}}))
-		if said := destroy(t, d.Resource).Errors(); len(said) != 0 {
-			t.Error(said)
-		}
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/ha/resources/vm:20000", byhand.Params{"max_restart": 7}, nil))
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/replication/20000-0", byhand.Params{"schedule": "*/30"}, nil))
+			d.lab.NextRun(t)
+			if said := d.Refresh(t); len(said) != 0 {
+				t.Fatal(said)
+			}
+			d.State.At(t, "ha").Want(t, protocol.Object{"max_restart": 7.0, "state": nil})
+			d.State.At(t, "replication", "pve2").Want(t, protocol.Object{"schedule": "*/30"})
+			stopped := with(block{"state": "stopped"}, block{"pve2": block{"enabled": false}, "pve3": block{}})
+			plan, said := d.Plan(t, stopped)
+			said.Warnings().WantContains(t, "The HA manager stops VM 20000")
+			if said := plan.Apply(t).Errors(); len(said) != 0 {
+				t.Fatal(said)
+			}
+			d.apply(t, stopped)
+			if d.State["status"] != "stopped" {
+				t.Errorf("status is %v, want stopped", d.State["status"])
+			}
+			d.wantPlanError(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "Cannot replicate the VM to its own node, pve1")
+			d.apply(t, with(nil, nil))
+			d.apply(t, with(block{}, block{"pve3": block{}}))
+			if said := destroy(t, d.Resource).Errors(); len(said) != 0 {
+				t.Error(said)
+			}
+		})
 	})
 }
 

@@ -56,23 +56,34 @@ func TestSeedMovesWithVM(t *testing.T) {
 	wantImages(t, d.lab, "seeds:iso/other.iso")
 }
 
+// applyWhileHAHangs checks that an apply succeeds, and not before HA works again. The test must run
+// on the fake clock.
+func (d *device) applyWhileHAHangs(t *testing.T, config block) {
+	t.Helper()
+	d.lab.Faults().HangHA(true)
+	release := time.AfterFunc(5*time.Second, func() { d.lab.Faults().HangHA(false) })
+	if diagnostics := d.try(t, config).Errors(); len(diagnostics) != 0 {
+		t.Fatal(diagnostics)
+	}
+	if release.Stop() {
+		t.Fatal("the apply did not wait for HA")
+	}
+}
+
 // TestMoveByHA checks that the apply waits until HA, which treats a migration as a request, has
 // moved the VM.
 func TestMoveByHA(t *testing.T) {
 	t.Parallel()
-	d := newDevice(t, "9.2")
-	at := func(node string) block { return config(block{"power": nil, "node": node, "storage": "shared-nfs"}) }
-	d.apply(t, at("pve1"))
-	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
-	d.lab.Faults().HangHA(true)
-	release := time.AfterFunc(time.Second, func() { d.lab.Faults().HangHA(false) })
-	defer release.Stop()
-	if diagnostics := d.try(t, at("pve2")).Errors(); len(diagnostics) != 0 {
-		t.Fatal(diagnostics)
-	}
-	if node, err := d.lab.Hand.Node(t.Context(), 20000); err != nil || node != "pve2" || d.State["node"] != "pve2" || d.State["status"] != "running" {
-		t.Errorf("the VM is %v on %s (%v), in the state on %v, want running on pve2", d.State["status"], node, err, d.State["node"])
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		d := newDevice(t, "9.2")
+		at := func(node string) block { return config(block{"power": nil, "node": node, "storage": "shared-nfs"}) }
+		d.apply(t, at("pve1"))
+		protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
+		d.applyWhileHAHangs(t, at("pve2"))
+		if node, err := d.lab.Hand.Node(t.Context(), 20000); err != nil || node != "pve2" || d.State["node"] != "pve2" || d.State["status"] != "running" {
+			t.Errorf("the VM is %v on %s (%v), in the state on %v, want running on pve2", d.State["status"], node, err, d.State["node"])
+		}
+	})
 }
 
 // TestMoveAgainstHA checks that the plan rejects a node that HA's rules forbid, because PVE would
@@ -109,20 +120,17 @@ func TestMoveAgainstHA(t *testing.T) {
 // start as a request.
 func TestPowerByHA(t *testing.T) {
 	t.Parallel()
-	d := newDevice(t, "9.2")
-	d.apply(t, config(block{"power": "running"}))
-	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
-	for _, power := range []string{"stopped", "running"} {
-		d.lab.Faults().HangHA(true)
-		release := time.AfterFunc(time.Second, func() { d.lab.Faults().HangHA(false) })
-		defer release.Stop()
-		if diagnostics := d.try(t, config(block{"power": power})).Errors(); len(diagnostics) != 0 {
-			t.Fatal(diagnostics)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		d := newDevice(t, "9.2")
+		d.apply(t, config(block{"power": "running"}))
+		protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
+		for _, power := range []string{"stopped", "running"} {
+			d.applyWhileHAHangs(t, config(block{"power": power}))
+			if status, err := d.lab.Hand.Status(t.Context(), 20000); err != nil || status != power || d.State["status"] != power {
+				t.Errorf("the VM is %s (%v), in state %v, want %s", status, err, d.State["status"], power)
+			}
 		}
-		if status, err := d.lab.Hand.Status(t.Context(), 20000); err != nil || status != power || d.State["status"] != power {
-			t.Errorf("the VM is %s (%v), in state %v, want %s", status, err, d.State["status"], power)
-		}
-	}
+	})
 }
 
 // TestMoveOfALockedVM checks that a VM that is locked by someone else's migration does not fail the

@@ -212,15 +212,15 @@ func TestOldDisksStayUntilTheVMWasSeenReady(t *testing.T) {
 // A stopped member loses its tags, so only the reinstall knows that it was never ready.
 func TestRestartedMemberIsCheckedBeforeItsOldDisksAreDeleted(t *testing.T) {
 	t.Parallel()
-	d, old := newUnreadyVM(t)
-	d.converge(t, awaitedVM("2", block{"power": "stopped"}))
-	inactive := block{"group": "one", "ready_command": []any{"systemctl", "is-active", "etcd"}}
-	protocol.Outlast(t, func(timeout string) bool {
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		d, old := newUnreadyVM(t)
+		d.converge(t, awaitedVM("2", block{"power": "stopped"}))
+		inactive := block{"group": "one", "ready_command": []any{"systemctl", "is-active", "etcd"}}
 		d.Refresh(t)
-		failed := d.Apply(t, awaitedVM("2", block{"power": "running", "wait_for": nil, "rolling_update": inactive, "timeouts": block{"update": timeout}})).Errors()
-		return len(failed) == 0 || failed.Contains("to be ready")
+		failed := d.Apply(t, awaitedVM("2", block{"power": "running", "wait_for": nil, "rolling_update": inactive, "timeouts": block{"update": protocol.ShortTimeout}})).Errors()
+		failed.WantContains(t, "to be ready")
+		d.wantContents(t, d.unusedSlot(t), old)
 	})
-	d.wantContents(t, d.unusedSlot(t), old)
 }
 
 func TestLossOfTheWayBackIsNamedIfNothingChecksTheVM(t *testing.T) {

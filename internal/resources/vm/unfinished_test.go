@@ -15,26 +15,23 @@ import (
 // is tainted and the next apply finishes the VM.
 func TestCloneTimesOut(t *testing.T) {
 	t.Parallel()
-	var d *device
-	var diagnostics protocol.Diagnostics
-	var given string
-	protocol.Outlast(t, func(timeout string) bool {
-		d, given = newDevice(t, "9.2"), timeout
-		held := d.lab.Hold(t, pvelab.TaskFault{Type: "qmclone"})
-		diagnostics = d.try(t, config(block{"power": nil, "timeouts": block{"create": timeout}}))
-		return d.lab.Faults().Hits(held) > 0 && diagnostics.Contains("timed out after")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		const given = "10s"
+		d := newDevice(t, "9.2")
+		d.lab.Hold(t, pvelab.TaskFault{Type: "qmclone"})
+		diagnostics := d.try(t, config(block{"power": nil, "timeouts": block{"create": given}}))
+		if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "timed out after "+given) {
+			t.Errorf("got %s, want one warning that it timed out after %s", diagnostics, given)
+		}
+		if d.State["provisioned"] != false || d.State["vmid"] != 20000.0 {
+			t.Errorf("got vmid %v and provisioned %v, want 20000 and false", d.State["vmid"], d.State["provisioned"])
+		}
+		d.lab.Faults().Clear()
+		if plan, diagnostics := d.Plan(t, config(block{"power": nil, "timeouts": block{"create": given}})); plan == nil || plan.Empty() || len(plan.Replace) != 0 {
+			t.Errorf("the same configuration does not plan an update that finishes the VM: %s", diagnostics)
+		}
+		d.wantResumes(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
 	})
-	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "timed out after "+given) {
-		t.Errorf("got %s, want one warning that it timed out after %s", diagnostics, given)
-	}
-	if d.State["provisioned"] != false || d.State["vmid"] != 20000.0 {
-		t.Errorf("got vmid %v and provisioned %v, want 20000 and false", d.State["vmid"], d.State["provisioned"])
-	}
-	d.lab.Faults().Clear()
-	if plan, diagnostics := d.Plan(t, config(block{"power": nil, "timeouts": block{"create": given}})); plan == nil || plan.Empty() || len(plan.Replace) != 0 {
-		t.Errorf("the same configuration does not plan an update that finishes the VM: %s", diagnostics)
-	}
-	d.wantResumes(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
 }
 
 // TestErrorAfterCloneKeepsVM checks that a PVE error after the clone keeps the VM. The next apply

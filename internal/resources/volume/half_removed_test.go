@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
@@ -15,20 +14,9 @@ import (
 // the remedy, and finishes the destroy after it. The retries run on a fake clock.
 func TestHalfRemovedImageIsWaitedForOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		lab, err := pvelab.New(pvelab.Options{Speed: fast})
-		protocol.Must(t, err)
-		server := protocol.New(t, provider.NewOver("test", lab.StartInProcess()))
-		defer func() { protocol.Must(t, lab.Close()) }()
-		id, secret := lab.Token("full")
-		nextRun := func() {
-			block := object{"endpoint": "https://pve1:8006", "token_id": id, "token_secret": secret, "vmid_range": object{"first": 20000, "last": 20999}}
-			if diagnostics := server.Configure(t, block); len(diagnostics) != 0 {
-				t.Fatal(diagnostics)
-			}
-		}
-		ceph, volume := lab.DiskStorage("rbd"), server.Manage(t, "proxmox_volume")
-		nextRun()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "full", object{"vmid_range": object{"first": 20000, "last": 20999}})
+		ceph, volume := lab.DiskStorage("rbd"), lab.Manage(t, "proxmox_volume")
 		if errors := volume.Apply(t, volumeOn(ceph, nil)).Errors(); len(errors) != 0 {
 			t.Fatal(errors)
 		}
@@ -49,7 +37,7 @@ func TestHalfRemovedImageIsWaitedForOnce(t *testing.T) {
 		}
 
 		protocol.Must(t, lab.Faults().StopRemovals(ceph, false))
-		nextRun()
+		lab.NextRun(t)
 		if errors := append(volume.Refresh(t), volume.Apply(t, nil)...).Errors(); len(errors) != 0 || volume.State != nil {
 			t.Errorf("the destroy is not finished: %s", errors)
 		}

@@ -75,21 +75,18 @@ func TestNextApplyFinishesDestroy(t *testing.T) {
 // TestDestroyTimesOutOnLockedStorage holds the lock for longer than the destroy may take.
 func TestDestroyTimesOutOnLockedStorage(t *testing.T) {
 	t.Parallel()
-	protocol.Outlast(t, func(timeout string) (waited bool) {
+	protocol.OnFakeClock(t, func(t *testing.T) {
 		c := newCluster(t, setups[0], nil)
-		r := c.create(t, "proxmox_vm", c.newVM("vm").With(t, "timeouts", object{"delete": timeout}))
+		r := c.create(t, "proxmox_vm", c.newVM("vm").With(t, "timeouts", object{"delete": protocol.ShortTimeout}))
 		id, err := c.Faults().AddStorageLock(lock{Times: -1})
 		protocol.Must(t, err)
 		errs := r.Run(t, protocol.Step{}).Applying.Errors()
-		if !errs.Contains("temporary VM 20000") {
-			return false
-		}
+		errs.WantContains(t, "temporary VM 20000")
 		errs.Single(t, append(c.volumes(t), leftBehind)...)
 		c.Faults().Remove(id)
 		c.Restart(t)
 		r.Refresh(t).Single(t, "has left volumes behind")
 		r.State.Want(t, object{"status": "gone"})
-		return true
 	})
 }
 

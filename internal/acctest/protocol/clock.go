@@ -1,0 +1,78 @@
+package protocol
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// onFakeClock has the tests that [OnFakeClock] is running.
+var onFakeClock sync.Map
+
+// OnFakeClock runs a test on the clock of testing/synctest, which advances only while the test, the
+// provider and the lab all wait. Waiting then takes no real time, and a timeout expires at the same
+// point on every machine.
+//
+// The labs that the test starts with this package have no sockets, and the provider's notes do not
+// expire. The test must not call t.Run or t.Parallel, start a CLI or open a socket: see [Lab.Serve].
+func OnFakeClock(t *testing.T, test func(t *testing.T)) {
+	t.Helper()
+
+	synctest.Test(t, func(t *testing.T) {
+		onFakeClock.Store(t, true)
+		t.Cleanup(func() {
+			onFakeClock.Delete(t)
+			time.Sleep(time.Hour) // The labs are closed by now. Reads that outlive their callers end.
+		})
+		test(t)
+	})
+}
+
+// ShortTimeout is a timeout that a test lets expire on the fake clock. A round value would expire at
+// the instant of a poll, and either could come first.
+const ShortTimeout = "10007ms"
+
+// serviceHost is where [Lab.Serve] serves.
+const serviceHost = "service.test"
+
+// fakeNetwork hands requests to a lab's nodes, or to the test's service.
+type fakeNetwork struct {
+	nodes   http.RoundTripper
+	service http.Handler
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (n *fakeNetwork) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Host != serviceHost {
+		return n.nodes.RoundTrip(req)
+	}
+	recorder := httptest.NewRecorder()
+	n.service.ServeHTTP(recorder, req)
+	if err := req.Context().Err(); err != nil {
+		return nil, err
+	}
+	return recorder.Result(), nil
+}
+
+// Serve returns a URL at which the provider reaches a handler, such as a guest's health check. It
+// works on either clock. Call it once for a lab.
+func (l *Lab) Serve(t testing.TB, handler http.HandlerFunc) string {
+	if l.network != nil {
+		l.network.service = handler
+		return "http://" + serviceHost
+	}
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// NodeURL returns the API endpoint of a node, on either clock.
+func (l *Lab) NodeURL(node string) string {
+	if l.network != nil {
+		return "https://" + node + ":8006"
+	}
+	return l.Lab.NodeURL(node)
+}
