@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -12,11 +13,23 @@ import (
 
 // Move moves a guest's volume to another storage, converts it to another format, or both; "" keeps
 // the current value. It does nothing if the volume already matches. A container must be stopped,
-// and its volumes have no choice of format. It returns the configuration from before the move.
+// and its volumes have no choice of format. Pending options stay pending. It returns the
+// configuration from before the move.
 //
 // If the source, or the copy of a failed attempt, cannot be deleted, the error is a
 // [*LeftoverError].
 func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
+	before, err := move(ctx, c, guest, own, slot, storage, format, progress)
+	if errors.Is(err, errPendingOptions) {
+		err = withoutPendingOptions(ctx, c, guest, slot, func() error {
+			_, err := move(ctx, c, guest, nil, slot, storage, format, progress)
+			return err
+		})
+	}
+	return before, err
+}
+
+func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
 	t := NewTraces(c, guest)
 	t.replacedIn = slot
 	storages := func(config *guestconfig.Config) []string {
@@ -34,6 +47,9 @@ func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		volume, err := c.Gate.OwnVolume(ctx, own, slot)
 		if err != nil {
 			return err
+		}
+		if hasPendingOptions(own.Config(), slot) {
+			return errPendingOptions
 		}
 		t.writesTo(target)
 		return t.delete(ctx, own, []string{disk.Volume}, progress, func() (codec.UPID, error) {

@@ -72,7 +72,9 @@ func (c *Checker) CheckValues(ctx context.Context) {
 	c.checkRoot()
 	c.rejectSnapshottedRemovals(ctx)
 	c.rejectSnapshottedOutgoing(ctx)
-	c.rejectChangeOfIncoming(ctx)
+	if !c.rejectMissingIncoming(ctx) {
+		c.rejectChangeOfIncoming(ctx)
+	}
 	c.checkSince(ctx)
 }
 

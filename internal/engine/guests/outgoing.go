@@ -97,6 +97,40 @@ func isIncoming(config *guestconfig.Config, slot string) bool {
 // incomingRemedy is how to get an incoming volume grown.
 const incomingRemedy = `Set reboot = "auto" or power = "stopped" for this apply, or keep the volume's size until the guest has been rebooted`
 
+// rejectMissingIncoming rejects an update that may put a volume which does not exist in place of a VM's
+// disk, and reports whether it did. Any other update gets a warning. A move in PVE leaves such a pending
+// value if the disk has pending options.
+func (c *Checker) rejectMissingIncoming(ctx context.Context) (rejected bool) {
+	d := c.draft
+	if d.Kind.Kind != guestconfig.KindVM || !d.updatesInPlace() || !slices.ContainsFunc(d.State.RebootRequired(), guestconfig.VolumeSlots.Has) {
+		return false
+	}
+	config, err := c.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
+	if err != nil {
+		return false // The apply reports a guest that cannot be read.
+	}
+	for _, slot := range config.PendingKeys() {
+		if !isIncoming(config, slot) || config.Get(slot) == "" || !d.Kind.isOwnVolume(config.VMID, slot, config.Wanted(slot)) {
+			continue
+		}
+		volid := codec.VolumeIn(config.Wanted(slot))
+		if listed, _ := c.Client.View.Disk(ctx, config.Node, volid); !listed.Missing {
+			continue
+		}
+		cause := "the pending value of " + slot + " names a volume that does not exist"
+		detail := fmt.Sprintf("At its next start, VM %d would get %s in place of %s, and fail. That happens when a disk is moved while it has pending options. "+
+			"Do not reboot the VM. Revert the pending change under Hardware, or with `qm set %[1]d --revert %[4]s`, remove the unused disk %[2]s, and apply again.",
+			config.VMID, volid, codec.VolumeIn(config.Get(slot)), slot)
+		if d.KeepsRunning() && !d.Decided.Restarts && !d.RunsReinstall && !slices.Contains(d.touchedSlots(), slot) {
+			d.Diags.AddWarning("A VM cannot start again: "+cause, detail)
+			continue
+		}
+		d.Diags.AddError("Cannot update "+d.Kind.Describe(d.State)+": "+cause, detail)
+		rejected = true
+	}
+	return rejected
+}
+
 // rejectChangeOfIncoming rejects the conversion of an incoming volume, and its growth unless the update may
 // restart the guest. Each kind of guest checks its moves to another storage.
 func (c *Checker) rejectChangeOfIncoming(ctx context.Context) {

@@ -198,7 +198,11 @@ func (d *vmDraft) checkMovesOfPending(ctx context.Context, c *guests.Checker) {
 			return
 		}
 		config, err := c.Client.VMs.Pending(ctx, d.State.Node(), d.State.VMID())
-		if err == nil && codec.VolumeIn(config.Get(slot)) != planned.Volume { // On error, the check is left to PVE.
+		if err != nil || codec.VolumeIn(config.Get(slot)) == planned.Volume {
+			return // On error, the check is left to PVE.
+		}
+		// A volume that does not exist has an error of its own, because a reboot would be the wrong advice.
+		if listed, _ := c.Client.View.Disk(ctx, config.Node, planned.Volume); !listed.Missing {
 			d.Diags.AddAttributeError(at.AtName("storage"), "Cannot move "+slot+": its volume is pending until the VM is rebooted",
 				"Reboot the VM first, or set power = \"stopped\" for this apply.")
 		}
