@@ -168,8 +168,9 @@ func (d *vmDraft) addsReinstall() bool { return d.inPlace() && triggerOf(d.State
 func (d *vmDraft) planReinstall(ctx context.Context) {
 	r := &d.reinstalls
 	r.decide(d.Config, d.Plan, d.State)
+	d.warnTriggerOfUnfinished()
 	isDue := r.wanted || r.possible || r.unfinished
-	d.RunsReinstall = len(d.Replaces) == 0 && isDue
+	d.RunsReinstall = len(d.Replaces) == 0 && isDue && d.State.Status() != guests.StatusGone
 	d.Decided.ReplacesVolumes = d.RunsReinstall && r.wanted
 	if d.Decided.ReplacesVolumes {
 		d.Decided.SourceDigest = sourceDigest(d.Plan)
@@ -188,6 +189,17 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		d.planEffects(ctx)
 	}
 	d.planUnfinishedDeletions()
+}
+
+// warnTriggerOfUnfinished warns that a new trigger has no effect on a VM whose creation is not finished.
+func (d *vmDraft) warnTriggerOfUnfinished() {
+	had, want := triggerOf(d.State), triggerOf(d.Config)
+	if d.State.Provisioned() || len(d.Replaces) > 0 || had == nil || settings.IsNull(want) || want.Equal(had) {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("trigger"), "The VM is not reinstalled by this apply",
+		fmt.Sprintf("VM %d is not fully provisioned, so this apply finishes it with the disks that it has, and only records the new trigger. ", d.State.VMID())+
+			"To get a new system, change the trigger again afterwards. If the VM never becomes ready, remove wait_for for one apply first.")
 }
 
 // planEffects plans what a reinstall does to each disk.
