@@ -56,6 +56,19 @@ func (l *Lab) WriteVolume(node, volid string) (err error) {
 	return err
 }
 
+// VolumeSnapshots returns the names of the snapshots inside a volume, oldest first, or nil if there is no
+// such volume. No call of the API lists them, and they can outlive the guest that took them.
+func (l *Lab) VolumeSnapshots(node, volid string) (names []string) {
+	l.locked(func() {
+		if v, err := l.volume(node, volid); err == nil {
+			for _, snapshot := range v.snapshots {
+				names = append(names, snapshot.name)
+			}
+		}
+	})
+	return names
+}
+
 // LostSince returns the volumes of an earlier [Lab.Volumes] whose contents are in no volume now,
 // because they were deleted or overwritten. Snapshots and backups do not count as having them.
 func (l *Lab) LostSince(earlier []Volume) []Volume {

@@ -46,6 +46,8 @@ type plan struct {
 	// prior is the refreshed state, and seen what the storages had during the plan.
 	prior state
 	seen  []pvelab.Volume
+	// circumstances has what the judge knows of each resource beside the plan.
+	circumstances map[string]circumstances
 
 	// failed has the resources whose apply failed, was killed or did not begin.
 	failed map[string]bool
@@ -117,6 +119,7 @@ func setTempDir(directory string) {
 func (w *world) plan(config configuration, s step) *plan {
 	server := w.startProvider(w.transport, s.OtherToken)
 	p := &plan{config: config, changes: map[string]*protocol.Saved{}, prior: state{}, seen: w.lab.Volumes(), failed: map[string]bool{}}
+	p.circumstances = map[string]circumstances{}
 	for address := range config {
 		p.prior[address] = instance{Resource: server.Manage(w.t, typeOf(address))}
 	}
@@ -133,6 +136,7 @@ func (w *world) plan(config configuration, s step) *plan {
 			continue
 		}
 		each := p.prior[address]
+		p.circumstances[address] = circumstances{config[address], w.inForce[address], each.Tainted, w.now.isMidReinstall(each.State)}
 		each.HandTo(server)
 		block := config.evaluate(address, func(other string) object { return p.changes[other].After })
 		p.changes[address] = each.Save(w.t, protocol.Step{Config: block, Refined: w.refined(p, address), Replace: s.Replace == address, NoRefresh: s.NoRefresh})
@@ -208,9 +212,9 @@ type walk struct {
 
 // apply is `terraform apply` of a saved plan. Resources are applied concurrently, each once those
 // before it have succeeded.
-func (w *world) apply(p *plan, s step, network *network) {
-	server := w.startProvider(network, s.OtherToken)
-	a := &walk{world: w, plan: p, network: network, ended: map[node]chan struct{}{}}
+func (w *world) apply(p *plan, s step, transport *meddler) {
+	server := w.startProvider(transport, s.OtherToken)
+	a := &walk{world: w, plan: p, network: transport.network, ended: map[node]chan struct{}{}}
 	w.state = state{}
 	for address, each := range p.prior {
 		each.HandTo(server)

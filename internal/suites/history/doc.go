@@ -1,19 +1,28 @@
-// Package history tests that nothing irreversible happens without the plan's word.
+// Package history tests that an apply does what is configured, and nothing irreversible without the
+// consent of the configuration and the plan's word.
 //
-// A history is a few runs of `terraform apply` on one lab. Between them the configuration is edited,
-// operators change guests, also between a plan and its apply, and faults hit the apply. A seeded
-// generator draws each step from general operations, and knows no sequence of them.
+// A history is a few runs of `terraform apply` on one lab. Between them the configuration is edited.
+// Operators change guests before a plan, between a plan and its apply, and during the apply, and faults
+// hit the apply. A seeded generator draws each step from general operations, and knows no sequence of
+// them. For every second seed it draws from a theme, which has the few operations that lead to a guard.
 //
 // The test sees the provider only as a user does: planned values, warnings and errors. It compares
-// them with the lab's truth:
+// them with the configuration and with the lab's truth:
 //
-//   - Contents vanish or are overwritten only where the plan said so.
-//   - No guest stops, starts or moves, and no device changes, unless the plan said so.
-//   - After a successful apply without drift the plan is empty, and no volume is unreferenced.
+//   - Contents vanish or are overwritten only where the configuration allows it and the plan said so.
+//   - No guest stops, starts or moves, and no device changes, unless the plan said so. A stop and a
+//     replacement also need a reason in the configuration.
+//   - A guest that could start still can.
+//   - After a successful apply without drift the lab has what is configured, and nothing that an update
+//     has added and that is no longer configured. The plan is empty, and no volume is unreferenced.
 //   - No unmanaged guest is touched, no guest is lost or doubled, and no secret is printed.
-//   - In the end undisturbed applies converge, and a destroy leaves nothing.
+//   - In the end a user who follows the advice in the errors converges, and a destroy leaves nothing.
 //
-// A failure is shrunk to a short history, which is printed as a test for regressions_test.go.
+// A provider that refuses everything loses no data. So a regression test says how each of its runs ends,
+// and the fixed seeds must reach each guard and a minimum of successful updates: see guards_test.go.
+//
+// A failure is shrunk to a short history, which is printed as a regression test. Correct its Want and
+// Obstacles to what should happen.
 //
 // Lab and provider run on the fake clock of testing/synctest, so a timeout costs no time and does
 // not depend on the machine's load. That clock stands still while a goroutine waits for a mutex: if

@@ -12,7 +12,7 @@ import (
 )
 
 // attempts is how many undisturbed runs may be needed.
-const attempts = 4
+const attempts = 6
 
 // end converges and destroys.
 func (w *world) end() {
@@ -22,9 +22,7 @@ func (w *world) end() {
 		return
 	}
 	w.config = configuration{}
-	if w.converge("the destroy fails") == refused {
-		w.fail("the destroy stays refused", "")
-	}
+	w.converge("the destroy fails")
 	if w.t.Failed() {
 		return
 	}
@@ -49,25 +47,21 @@ var (
 	macAddress = regexp.MustCompile(`([0-9A-F]{2}:){5}[0-9A-F]{2}`)
 )
 
-// converge applies until that succeeds. A plan may refuse what operators have brought about, but
-// what it accepts, an apply must be able to do.
-func (w *world) converge(kind string) (ended outcome) {
-	var p *plan
-	for range attempts {
-		p, ended = w.take(step{})
-		if ended != succeeded {
-			w.history.Obstacles = append(w.history.Obstacles, ended)
+// converge applies until that succeeds. A run may be refused for what operators and troubles have brought
+// about, but its error must name a way out that works.
+func (w *world) converge(kind string) {
+	for attempt := 1; ; attempt++ {
+		p, ended := w.take(step{Replace: w.toReplace})
+		if ended == succeeded || w.t.Failed() {
+			w.toReplace = ""
+			return
 		}
-		ended = ended.kind()
-		if ended == succeeded || w.t.Failed() || ended == refused && !w.followAdvice(p) {
-			return ended
+		w.history.Obstacles = append(w.history.Obstacles, ended)
+		if p == nil || attempt == attempts || ended.kind() == refused && !w.followAdvice(p) {
+			w.fail(kind+": "+digits.ReplaceAllString(string(ended), "N"), "after %d attempts", attempt)
+			return
 		}
 	}
-	if ended == failed && !p.output().Warnings().Contains("The apply fails unless") {
-		first := p.output().Errors()[0]
-		w.fail(kind+": "+digits.ReplaceAllString(first.Summary, "N"), "%s", first.Detail)
-	}
-	return ended
 }
 
 var (
@@ -93,7 +87,8 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		// Only a killed run may leave a guest that is in the way of its own resource.
 		isLost := isInUse(errors, g.vmid) && !w.forgotten[g.uid()]
 		hasVolume := w.forgotten[g.uid()] && strings.Contains(errors, "is in use by VM "+strconv.Itoa(g.vmid))
-		if hasVolume || strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") && !isLost {
+		isLinked := w.forgotten[g.uid()] && strings.Contains(errors, "in use by linked clone") && p.output().Contains(strconv.Itoa(g.vmid))
+		if hasVolume || isLinked || strings.Contains(errors, strconv.Itoa(g.vmid)) && strings.Contains(errors, "import") && !isLost {
 			do(g, "destroy", func(o operator) error {
 				_ = o.configure(params{"protection": "0"})
 				return o.delete()
@@ -216,7 +211,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+m[1], nil) })
 		}
 	}
-	return followed
+	return w.isEnding && w.applyRemedies(p) || followed
 }
 
 // failedToStart reports whether the errors say that a container did not start, directly or through HA.
@@ -251,13 +246,22 @@ func (o operator) unlock() error {
 	return nil
 }
 
-// deleteDisk detaches and deletes what is in a slot.
+// deleteDisk stops the guest, and deletes what is in a slot.
 func (o operator) deleteDisk(slot string) error {
-	volid := volumeIn(cmp.Or(o.guest.config[slot], o.guest.current[slot]))
 	if o.guest.running {
 		_ = o.do("POST", "/status/stop", nil)
 		o.settle()
 	}
+	if storage, name, _ := strings.Cut(o.guest.config[slot], ":"); unusedSlot.MatchString(slot) && o.now.in(o.guest, slot).ID == "" {
+		// On some storages PVE removes the line only if it can delete a volume.
+		_ = o.call("POST", "/nodes/"+o.guest.node+"/storage/"+storage+"/content", params{"vmid": strconv.Itoa(o.guest.vmid), "filename": name, "size": "4M"})
+	}
+	return o.unlink(slot)
+}
+
+// unlink detaches and deletes what is in a slot.
+func (o operator) unlink(slot string) error {
+	volid := volumeIn(cmp.Or(o.guest.config[slot], o.guest.current[slot]))
 	if err := o.configure(params{"delete": slot}); err != nil {
 		return err
 	}

@@ -19,18 +19,19 @@ type feature struct {
 }
 
 var (
-	diskActs = []string{"detach", "swap", "add a disk", "move", "delete unused"}
+	diskActs = []string{"detach", "swap", "add a disk", "move", "delete unused", "replace a disk"}
 
 	features = []feature{
 		{edit: disks, acts: diskActs},
 		{edit: disks, acts: diskActs},
 		{edit: disks},
+		{edit: diskOptions, acts: []string{"set an option"}, onlyVM: true},
 		{edit: firmwareDisks, onlyVM: true},
 		{edit: systemDisk, acts: []string{"move"}},
 		{edit: reinstall, acts: []string{"stop", "delete unused"}},
 		{edit: reinstall},
 		{edit: heldVolume, acts: []string{"delete", "snapshot"}, onlyVM: true},
-		{edit: snapshot, acts: []string{"snapshot", "roll back"}, storages: []string{"local-lvm", "local-zfs", "ceph", "local-btrfs", "local-dir"}},
+		{edit: snapshot, acts: []string{"snapshot", "roll back"}, storages: snapshotStorages},
 		{edit: seed, onlyVM: true},
 		{edit: command, onlyVM: true},
 		{edit: replicas, acts: []string{"migrate", "replicate"}, storages: []string{"local-zfs"}},
@@ -45,7 +46,7 @@ var (
 	}
 
 	// everyday features change a setting in place.
-	everyday = []feature{{edit: notes}, {edit: tags}, {edit: sizing}, {edit: nics}, {edit: power}}
+	everyday = []feature{{edit: notes}, {edit: tags}, {edit: sizing}, {edit: nics}, {edit: power}, {edit: onBoot}}
 )
 
 // editor draws edits for a guest.
@@ -177,6 +178,17 @@ func (e *editor) newDisk(group, slot string) []edit {
 	return e.set(group+slot, disk)
 }
 
+// pendingOptions are options of a disk that a running VM gets only at its next start.
+var pendingOptions = object{"discard": true, "cache": "writeback", "ssd": true}
+
+func diskOptions(e *editor) []edit {
+	slot, option := pick(e.generator, "scsi0", "scsi1"), pick(e.generator, keys(pendingOptions)...)
+	if !e.has("disks." + slot) {
+		slot = "scsi0"
+	}
+	return e.toggle("disks."+slot+"."+option, pendingOptions[option])
+}
+
 func firmwareDisks(e *editor) []edit {
 	return e.toggle(pick(e.generator, "efi_disk", "tpm"), object{"on_removal": pick(e.generator, "destroy", "destroy", "detach")})
 }
@@ -201,6 +213,8 @@ func reinstall(e *editor) []edit {
 			block["rollback"] = true
 		}
 		return e.set("reinstall", block)
+	case e.has("wait_for") && e.chance(0.15):
+		return slices.Concat(e.toggle("reinstall.rollback", true), e.set("reinstall.trigger", e.fresh()))
 	case len(configured) > 0 && e.chance(0.25):
 		return slices.Concat(e.toggle("reinstall.keep", []any{pick(e.generator, configured...)}), e.set("reinstall.trigger", e.fresh()))
 	case !e.isVM() && e.has("template") && e.chance(0.3):
@@ -214,7 +228,8 @@ func heldVolume(e *editor) []edit {
 	attachment := e.toggle("disks.scsi3", object{"volume": refer(volume, "volume_id")})
 	switch {
 	case e.draft[volume] == nil:
-		return append(attachment, set(volume, "", object{"name": e.name(), "storage": e.history.Storage, "size_gib": 1}))
+		block := object{"name": e.name(), "storage": e.history.Storage, "size_gib": 1}
+		return append(attachment, set(volume, "", with(block, "format", get(e.block, "disks.scsi0.format"))))
 	case e.chance(0.2):
 		return []edit{set(volume, "size_gib", number(e.draft[volume], "size_gib")+1)}
 	case !attached && e.chance(0.3):
@@ -275,7 +290,7 @@ func placement(e *editor) []edit { return e.set("node", e.otherNode(e.node())) }
 func highAvailability(e *editor) []edit { return e.toggle("ha", object{}) }
 
 // rollingGroup puts a guest into the group, takes it out, or changes all members.
-func rollingGroup(e *editor) (edits []edit) {
+func rollingGroup(e *editor) []edit {
 	if !e.has("rolling_update") || e.chance(0.3) {
 		block := object{"group": "web"}
 		if e.isVM() {
@@ -283,6 +298,11 @@ func rollingGroup(e *editor) (edits []edit) {
 		}
 		return e.toggle("rolling_update", withTurnOptions(e, block))
 	}
+	return rollout(e)
+}
+
+// rollout changes all guests in a way that takes them down.
+func rollout(e *editor) (edits []edit) {
 	for _, address := range e.guests {
 		member := &editor{e.generator, address, e.draft[address]}
 		switch {
@@ -342,6 +362,10 @@ func power(e *editor) []edit {
 }
 
 func protection(e *editor) []edit { return e.set("protection", get(e.block, "protection") != true) }
+
+func readiness(e *editor) []edit { return e.toggle("wait_for", "agent") }
+
+func onBoot(e *editor) []edit { return e.toggle("on_boot", true) }
 
 func notes(e *editor) []edit { return e.set("description", e.fresh()) }
 

@@ -15,9 +15,9 @@ type generator struct {
 	features []feature
 	acts     []string
 	troubles []troubleKind
-	// drift and danger are the chances of an operator's act and of a trouble in a step, and silence
-	// that of a silent agent.
-	drift, danger, silence float64
+	chances
+	// with has values that each guest begins with, by path.
+	with object
 	// guests are the addresses of the guests, the main one first. second is a storage beside the default.
 	guests []string
 	second string
@@ -26,7 +26,11 @@ type generator struct {
 	back  []edit
 }
 
-// generate returns a history's settings, and the source of its steps.
+// chances are those of a step to have an operator's act before the apply or during it, a trouble, a
+// silent agent, and -replace.
+type chances struct{ drift, meddle, danger, silence, replace float64 }
+
+// generate returns a history's settings, and the source of its steps. Every second seed has a theme.
 func generate(seed uint64, version string) (history, func(*world) (step, bool)) {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 48))}
 	h := history{Version: version, Storage: pick(g, storages...), Log: g.chance(0.05)}
@@ -34,6 +38,17 @@ func generate(seed uint64, version string) (history, func(*world) (step, bool)) 
 		h.Pool = "terraform"
 	}
 	g.length, g.second = 4+g.IntN(5), pick(g, storages...)
+	g.troubles = []troubleKind{pick(g, troubleKinds...), pick(g, troubleKinds...), pick(g, troubleKinds...)}
+	if seed%2 == 0 {
+		g.follow(themes[seed/2%uint64(len(themes))], &h)
+	} else {
+		g.mix(&h)
+	}
+	return h, g.next
+}
+
+// mix makes the generator draw from a few features and acts of any kind.
+func (g *generator) mix(h *history) {
 	g.guests = []string{pick(g, "proxmox_vm.a", "proxmox_vm.a", "proxmox_container.c")}
 	for len(g.features) < 4 {
 		f := pick(g, features...)
@@ -51,9 +66,7 @@ func generate(seed uint64, version string) (history, func(*world) (step, bool)) 
 	}
 	g.features = append(g.features, pick(g, everyday...))
 	g.acts = append(g.acts, pick(g, keys(operations)...), pick(g, keys(operations)...))
-	g.troubles = []troubleKind{pick(g, troubleKinds...), pick(g, troubleKinds...), pick(g, troubleKinds...)}
-	g.drift, g.danger, g.silence = pick(g, 0, 0.25, 0.5), pick(g, 0, 0.25, 0.5), pick(g, 0, 0, 0.4)
-	return h, g.next
+	g.chances = chances{drift: pick(g, 0, 0.25, 0.5), meddle: pick(g, 0, 0, 0.3), danger: pick(g, 0, 0.25, 0.5), silence: pick(g, 0, 0, 0.4), replace: 0.08}
 }
 
 func pick[T any](g *generator, from ...T) (picked T) {
@@ -82,7 +95,7 @@ func (g *generator) next(w *world) (s step, more bool) {
 	switch {
 	case isFirst:
 		s.Edits = g.firstEdits()
-	case g.chance(0.12):
+	case len(w.history.Steps) > 1 && g.chance(0.12), w.history.Steps[len(w.history.Steps)-1].Want.kind() == failed && g.chance(0.35):
 		s.Edits = g.back
 	case g.chance(0.9):
 		for range 1 + g.IntN(3) {
@@ -94,15 +107,21 @@ func (g *generator) next(w *world) (s step, more bool) {
 		return s, true
 	}
 	for g.chance(g.drift * 0.7) {
-		s.Before = append(s.Before, g.act(s.Edits))
+		s.Before = append(s.Before, g.act(pick(g, g.acts...), s.Edits))
 	}
 	for g.chance(g.drift) {
-		s.Between = append(s.Between, g.act(s.Edits))
+		// As the manual says, a destroy does not look for other users of its volumes again right after its plan.
+		if a := g.act(pick(g, g.acts...), s.Edits); a.Do != "borrow a disk" {
+			s.Between = append(s.Between, a)
+		}
+	}
+	if g.chance(g.meddle) {
+		s.During = g.actDuring(s.Edits)
 	}
 	for len(s.Troubles) < 2 && g.chance(g.danger+float64(len(s.Troubles))*0.2) {
 		s.Troubles = append(s.Troubles, g.trouble())
 	}
-	if g.chance(0.08) {
+	if g.chance(g.replace) {
 		s.Replace = pick(g, append(keys(g.draft), g.guests[0])...)
 	}
 	if guest := g.now.guestOf(w.state.values(g.guests[0])); guest != nil && len(guest.snapshots) > 0 && g.chance(0.4) {
@@ -124,6 +143,7 @@ func (g *generator) firstEdits() (edits []edit) {
 				edits = append(edits, g.edit(f, address)...)
 			}
 		}
+		edits = append(edits, g.edit(feature{edit: themeValues}, address)...)
 	}
 	return edits
 }
@@ -149,9 +169,22 @@ func (g *generator) trouble() trouble {
 	return t
 }
 
+// actDuring draws what an operator does during the apply, if possible one of the history's acts.
+func (g *generator) actDuring(edits []edit) act {
+	do := pick(g, g.acts...)
+	if !slices.Contains(meddling, do) {
+		do = pick(g, meddling...)
+	}
+	a := g.act(do, edits)
+	for a.After = 1; g.chance(0.5); {
+		a.After++
+	}
+	return a
+}
+
 // act draws what an operator does, mostly to a slot that the step's edits are about.
-func (g *generator) act(edits []edit) act {
-	a := act{Do: pick(g, g.acts...), On: g.target()}
+func (g *generator) act(do string, edits []edit) act {
+	a := act{Do: do, On: g.target()}
 	guest := g.now.guestOf(g.state.values(a.On))
 	if guest == nil {
 		return a
@@ -174,8 +207,12 @@ func (g *generator) act(edits []edit) act {
 		a.Do = "snapshot"
 	}
 	switch a.Do {
-	case "detach", "add a disk", "lend a disk":
+	case "detach", "add a disk", "lend a disk", "replace a disk", "borrow a disk":
 		a.Slot = slot
+	case "set an option":
+		a.Slot, a.To = pick(g, "scsi0", slot), pick(g, "discard=on", "cache=writethrough")
+	case "take the VMID":
+		a.To = pick(g, "", "0d9f5c52-31b7-4a6e-8c14-665544332211")
 	case "swap":
 		a.Slot, a.To = slot, otherSlot
 	case "delete unused":

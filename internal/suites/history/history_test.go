@@ -39,6 +39,8 @@ type step struct {
 	Between []act
 	// OtherMachine applies the saved plan with an empty temporary directory.
 	OtherMachine bool
+	// During is what an operator does during the apply.
+	During act
 	// Troubles hit the apply.
 	Troubles []trouble
 	// RollBack is the address of a guest that proxmox_rollback then takes back to its last snapshot.
@@ -57,6 +59,8 @@ const lastBackup = "the last backup"
 // act is something that an operator does to the guest of a resource. Do is a key of [operations].
 type act struct {
 	Do, On, Slot, To string
+	// After is how many calls for the guest's configuration pass before an act during an apply.
+	After int
 	// Fails is set if the history is about an act that PVE does not finish.
 	Fails bool
 }
@@ -86,7 +90,11 @@ func literal(v reflect.Value) string {
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
 			if !v.Field(i).IsZero() {
-				parts = append(parts, v.Type().Field(i).Name+": "+literal(v.Field(i)))
+				name := v.Type().Field(i).Name + ": "
+				if v.Field(i).Kind() == reflect.Struct {
+					name += v.Field(i).Type().Name()
+				}
+				parts = append(parts, name+literal(v.Field(i)))
 			}
 		}
 		return braced(parts, v.Type() == reflect.TypeFor[step]() && len(parts) > 2)
@@ -182,6 +190,7 @@ func (s step) simpler() []step {
 	for i := range s.Troubles {
 		add(func(c *step) { c.Troubles = without(c.Troubles, i) })
 	}
+	add(func(c *step) { c.During = act{} })
 	add(func(c *step) { c.OtherToken = false })
 	add(func(c *step) { c.SilentAgent = false })
 	add(func(c *step) { c.Replace = "" })

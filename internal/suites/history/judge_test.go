@@ -27,20 +27,11 @@ func (r *run) judge() {
 	r.excuseRestoredTwins()
 	r.checkUnmanaged()
 	r.checkContents()
+	r.checkUsers()
 	r.checkIdleSizes()
 	for _, address := range keys(r.plan.changes) {
-		s := r.plan.said(address)
-		before := r.before.guestOf(s.Before)
-		if !isGuest(address) || before == nil || r.plan.destroys(address) {
-			continue
-		}
-		if s.changes("replication") && get(s.After, "replication") != nil && r.network.isKilled() {
-			r.killedReplicating[before.vmid] = true
-		}
-		r.checkService(s, before)
-		if after := r.now.guestOf(s.Before); after != nil && after.config["lock"] == "" {
-			r.checkDevices(s, before, after)
-			r.checkSettings(s, before, after)
+		if isGuest(address) {
+			r.judgeGuest(r.plan.said(address))
 		}
 	}
 	r.checkTurns()
@@ -53,8 +44,45 @@ func (r *run) judge() {
 	r.checkLeftovers()
 	r.checkMissing()
 	r.checkSecrets(r.plan)
+	r.checkRefusal(r.step, r.plan, r.drifted)
 	if r.isSettled() && !r.plan.isEmpty() && !r.t.Failed() {
 		r.checkNextPlan()
+	}
+}
+
+// judgeGuest judges what the run has done to one guest.
+func (r *run) judgeGuest(s said) {
+	r.checkReplacement(s)
+	switch before := r.before.guestOf(s.Before); {
+	case before == nil:
+	case r.plan.destroys(s.address):
+		r.checkHeldSnapshots(s, before)
+	default:
+		r.judgeUpdate(s, before)
+	}
+	if g := r.now.guestOf(r.state.values(s.address)); g != nil && r.isSettled() {
+		r.checkEffects(s, g)
+		r.checkAdditions(s, g)
+	}
+}
+
+func (r *run) judgeUpdate(s said, before *guest) {
+	if s.Verb == protocol.Update && !r.plan.failed[s.address] {
+		r.counts[updates]++
+		if s.reinstalls() {
+			r.counts[reinstalls]++
+		}
+	}
+	if s.changes("replication") && get(s.After, "replication") != nil && r.network.isKilled() {
+		r.killedReplicating[before.vmid] = true
+	}
+	r.checkService(s, before)
+	r.checkWayBack(s, before)
+	if after := r.now.guestOf(s.Before); after != nil && after.config["lock"] == "" {
+		r.checkStartable(s, before, after)
+		r.checkDevices(s, before, after)
+		r.checkSettings(s, before, after)
+		r.noteAdditions(s, before, after)
 	}
 }
 
@@ -128,21 +156,24 @@ func (r *run) checkService(s said, before *guest) {
 	}
 }
 
-// checkTurns checks that an update takes no two members of the group down at once.
+// checkTurns checks that an update takes no member of the group down while another is down, whoever
+// has stopped that one. A member that has failed may always be changed.
 func (r *run) checkTurns() {
 	down := map[int]bool{}
 	for address, change := range r.plan.changes {
 		g, s := r.before.guestOf(change.Before), r.plan.said(address)
 		isMember := get(change.Before, "rolling_update") != nil && get(change.After, "rolling_update") != nil
-		if isMember && g != nil && g.running && change.Verb == protocol.Update && s.isMeantToRun() {
-			down[g.vmid] = false
+		if isMember && g != nil && !r.plan.destroys(address) && s.isMeantToRun() && (g.running || strings.Contains(g.config["tags"], "tf-rolling.")) {
+			down[g.vmid] = !g.running
 		}
 	}
 	for _, change := range r.lab.PowerChanges()[r.before.powerChanges:] {
 		if _, isMember := down[change.VMID]; !isMember {
 			continue
 		}
-		if !change.Running && slices.Contains(slices.Collect(maps.Values(down)), true) {
+		was := r.before.guests[change.VMID]
+		hasFailed := !was.running || r.step.SilentAgent && strings.Contains(was.config["tags"], "tf-rolling-not-ready")
+		if !change.Running && !hasFailed && slices.Contains(slices.Collect(maps.Values(down)), true) {
 			r.fail("two members of a group are down at once", "%d goes down while %v", change.VMID, down)
 		}
 		down[change.VMID] = !change.Running
@@ -200,9 +231,15 @@ func (r *run) checkSettings(s said, before, after *guest) {
 	if r.plan.failed[s.address] || s.changes("provisioned") && !s.reinstalls() {
 		return // The work is halfway, or is that of an earlier plan.
 	}
-	for key, attribute := range map[string]string{"memory": "memory", "protection": "protection"} {
+	for key, attribute := range map[string]string{"memory": "memory", "protection": "protection", "cores": "cpu", "onboot": "on_boot"} {
 		if before.config[key] != after.config[key] && !s.changes(attribute) && !s.changes("applied") {
 			r.fail("a setting of a "+typeOf(s.address)+" is changed unannounced", "%s %s: from %q to %q", s.address, key, before.config[key], after.config[key])
+		}
+	}
+	for path, at := range s.settings() {
+		isSameDevice := at.option != "" && r.before.in(before, at.key).Contents == r.now.in(after, at.key).Contents && after.config[at.key] != ""
+		if isSameDevice && at.in(before) != at.in(after) && get(s.block, path) == nil && !s.had(path, nil) {
+			r.fail("an option of a device is changed that was never configured", "%s %s: from %q to %q", s.address, path, at.in(before), at.in(after))
 		}
 	}
 	if get(s.Before, "tags") == nil && get(s.After, "tags") != nil {
@@ -284,6 +321,9 @@ func (r *run) checkCommands() {
 	for _, address := range keys(r.config) {
 		if typeOf(address) != commandType {
 			continue
+		}
+		if sent := r.network.commands[address]; sent > 1 {
+			r.fail("a command is sent more than once", "%s, %d times", address, sent)
 		}
 		g := r.now.guestOf(r.state.values(reference.FindStringSubmatch(text(r.config[address], "vmid"))[1]))
 		if g == nil {

@@ -10,14 +10,13 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// checkContents checks that data is lost only where a plan said so. A volume has data once it was
-// written to: see [run.useDisks].
+// checkContents checks that data is lost only where the configuration allows it and a plan said so. A
+// volume has data once it was written to: see [run.useDisks].
 func (r *run) checkContents() {
 	approved := map[int]approval{}
 	for address := range r.plan.changes {
 		s := r.plan.said(address)
 		for disk, word := range s.approvals() {
-			word.wayBack = typeOf(address) == vmType && s.reinstalls() && !word.removed
 			if g := r.before.guestOf(s.Before); g != nil && g.kind == "lxc" && (g.running || text(s.Before, "status") == "running") {
 				word.removed = false // As on_removal says, a running container's volume may only be detached.
 			}
@@ -36,21 +35,19 @@ func (r *run) checkContents() {
 			continue
 		}
 		_, isApproved := approved[v.Contents.Disk]
-		earlier, isGiven := r.given[v.Contents.Disk]
+		_, isGiven := r.given[v.Contents.Disk]
 		switch deleted, kept := r.plan.fateOf(v.Contents.Disk); {
 		case kept:
 			r.fail("a volume is deleted that the plan said it keeps", "%s", v.ID)
+		case !r.consent[v.Contents.Disk] && !r.goesWithItsSnapshot(v):
+			r.fail("data is lost against the configuration", "%s", v.ID)
 		case isApproved, deleted, r.goesWithItsSnapshot(v):
 			r.counts["volumes deleted as planned"]++
 		case !isGiven:
 			r.fail("data is lost without the plan's word", "%s", v.ID)
-		case earlier.wayBack && !r.isReady(v.VMID):
-			r.fail("the old disk is deleted before the new system was seen ready", "%s", v.ID)
 		}
 	}
 	for disk, word := range approved {
-		// Only a VM that was started with the new system can have failed to become ready.
-		word.wayBack = word.wayBack && r.step.SilentAgent && r.waitsForAgent(disk)
 		// Only a disk that this apply has detached is one that it was to delete.
 		word.removed = word.removed && hasAttached(r.before, disk) && !hasAttached(r.now, disk)
 		r.given[disk] = word
@@ -90,21 +87,6 @@ func (r *run) checkIdleSizes() {
 
 func hasAttached(t *truth, disk int) bool {
 	return slices.ContainsFunc(t.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk && t.isAttached(v) })
-}
-
-func (r *run) isReady(vmid int) bool {
-	return r.now.guests[vmid] != nil && r.now.guests[vmid].running && !r.step.SilentAgent
-}
-
-// waitsForAgent reports whether a disk's VM runs, and is ready only once its agent responds.
-func (r *run) waitsForAgent(disk int) bool {
-	for address, change := range r.plan.changes {
-		if _, has := r.plan.said(address).approvals()[disk]; has {
-			g := r.now.guestOf(change.Before)
-			return g != nil && g.running && (get(change.After, "wait_for") == "agent" || get(change.After, "rolling_update.ready_command") != nil)
-		}
-	}
-	return false
 }
 
 // The limits that templates/resources/vm.details.md lists, as far as histories reach them.
@@ -278,7 +260,9 @@ func (w *world) rollBack(s step) {
 	w.note("proxmox_rollback of %d to %s: %s", g.vmid, name, output)
 	w.settle()
 	w.observe()
-	w.stale = true
+	w.stale, w.isDisturbed = true, true
+	delete(w.additions, g.uid())
+	w.countGuards(output.String())
 	w.checkUnmanaged()
 
 	var saved []pvelab.Volume
@@ -297,7 +281,8 @@ func (w *world) rollBack(s step) {
 	for _, v := range w.lab.LostSince(before.volumes) {
 		inSnapshot := slices.ContainsFunc(saved, func(old pvelab.Volume) bool { return old.Contents.Disk == v.Contents.Disk })
 		_, isUnmanaged := w.unmanaged[v.VMID]
-		if v.Contents.Write != 0 && (!inSnapshot || isUnmanaged) {
+		isItsOwn := v.VMID == g.vmid || slices.ContainsFunc(keys(g.current), func(slot string) bool { return volumeIn(g.current[slot]) == v.ID })
+		if v.Contents.Write != 0 && (!inSnapshot || isUnmanaged || !isItsOwn || before.guests[namesake].uses(v)) {
 			w.fail("a rollback overwrites a volume that is not its own", "%s", v.ID)
 		}
 	}

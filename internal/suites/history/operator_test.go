@@ -2,6 +2,7 @@ package history
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -19,29 +20,33 @@ type operator struct {
 
 // operations are what operators do. PVE may reject those of a generated history.
 var operations = map[string]func(operator) error{
-	"detach":        func(o operator) error { return o.configure(params{"delete": o.Slot}) },
-	"delete unused": func(o operator) error { return o.configure(params{"delete": o.Slot}) },
-	"attach unused": func(o operator) error { return o.attach(o.To, o.guest.config[o.Slot]) },
-	"add a disk":    operator.addDisk,
-	"swap":          operator.swap,
-	"move":          operator.move,
-	"lend a disk":   func(o operator) error { return o.attach(o.Slot, o.now.guests[namesake].config["scsi0"]) },
-	"add a NIC":     operator.addNIC,
-	"delete a NIC":  func(o operator) error { return o.configure(params{"delete": o.Slot}) },
-	"tag":           func(o operator) error { return o.configure(params{"tags": o.guest.config["tags"] + ";" + o.To}) },
-	"set memory":    func(o operator) error { return o.configure(params{"memory": o.To}) },
-	"protect":       func(o operator) error { return o.configure(params{"protection": "1"}) },
-	"stop":          func(o operator) error { return o.do("POST", "/status/stop", nil) },
-	"start":         func(o operator) error { return o.do("POST", "/status/start", nil) },
-	"migrate":       operator.migrate,
-	"replicate":     operator.replicate,
-	"snapshot":      func(o operator) error { return o.do("POST", "/snapshot", params{"snapname": o.To}) },
-	"roll back":     func(o operator) error { return o.do("POST", "/snapshot/"+o.guest.config["parent"]+"/rollback", nil) },
-	"back up":       operator.backUp,
-	"restore":       operator.restore,
-	"copy":          operator.copy,
-	"delete":        operator.delete,
-	"take the VMID": operator.takeVMID,
+	"detach":         func(o operator) error { return o.configure(params{"delete": o.Slot}) },
+	"delete unused":  func(o operator) error { return o.configure(params{"delete": o.Slot}) },
+	"attach unused":  func(o operator) error { return o.attach(o.To, o.guest.config[o.Slot]) },
+	"add a disk":     operator.addDisk,
+	"replace a disk": operator.replaceDisk,
+	"borrow a disk":  operator.borrowDisk,
+	"leave a volume": operator.leaveVolume,
+	"set an option":  operator.setOption,
+	"swap":           operator.swap,
+	"move":           operator.move,
+	"lend a disk":    func(o operator) error { return o.attach(o.Slot, o.now.guests[namesake].config["scsi0"]) },
+	"add a NIC":      operator.addNIC,
+	"delete a NIC":   func(o operator) error { return o.configure(params{"delete": o.Slot}) },
+	"tag":            func(o operator) error { return o.configure(params{"tags": o.guest.config["tags"] + ";" + o.To}) },
+	"set memory":     func(o operator) error { return o.configure(params{"memory": o.To}) },
+	"protect":        func(o operator) error { return o.configure(params{"protection": "1"}) },
+	"stop":           func(o operator) error { return o.do("POST", "/status/stop", nil) },
+	"start":          func(o operator) error { return o.do("POST", "/status/start", nil) },
+	"migrate":        operator.migrate,
+	"replicate":      operator.replicate,
+	"snapshot":       func(o operator) error { return o.do("POST", "/snapshot", params{"snapname": o.To}) },
+	"roll back":      func(o operator) error { return o.do("POST", "/snapshot/"+o.guest.config["parent"]+"/rollback", nil) },
+	"back up":        operator.backUp,
+	"restore":        operator.restore,
+	"copy":           operator.copy,
+	"delete":         operator.delete,
+	"take the VMID":  operator.takeVMID,
 }
 
 // operate carries acts out, and reports whether there were any.
@@ -53,15 +58,19 @@ func (w *world) operate(acts []act) (acted bool) {
 			continue
 		}
 		acted = true
-		w.byHand(func() {
-			err := operations[a.Do](operator{w, a, g})
-			w.note("operator: %v on %d: %v", a, g.vmid, err)
-			if (err != nil) != a.Fails {
-				w.miss("%+v ends with the error %v", a, err)
-			}
-		})
+		w.byHand(func() { w.carryOut(a, g) })
 	}
 	return acted
+}
+
+func (w *world) carryOut(a act, g *guest) {
+	w.isDisturbed = true
+	delete(w.additions, g.uid())
+	err := operations[a.Do](operator{w, a, g})
+	w.note("operator: %v on %d: %v", a, g.vmid, err)
+	if (err != nil) != a.Fails {
+		w.miss("%+v ends with the error %v", a, err)
+	}
 }
 
 // byHand makes changes outside the provider, which is not to blame for the volumes that they leave.
@@ -119,6 +128,50 @@ func (o operator) addDisk() error {
 		return nil // A running container gets the volume at its next start.
 	}
 	return o.lab.WriteVolume(o.guest.node, volid)
+}
+
+// replaceDisk deletes a disk and adds another, which usually gets its name.
+func (o operator) replaceDisk() error {
+	if err := o.unlink(o.Slot); err != nil {
+		return err
+	}
+	return o.addDisk()
+}
+
+// borrowedSlot is where the unmanaged VM has a disk of a managed guest.
+const borrowedSlot = "scsi1"
+
+func (o operator) borrowDisk() error {
+	v := o.now.in(o.guest, o.Slot)
+	if v.VMID != o.guest.vmid {
+		return errors.New("the guest has no such volume")
+	}
+	o.guest, o.unmanaged[namesake] = o.now.guests[namesake], nil
+	return o.attach(borrowedSlot, v.ID)
+}
+
+// leaveVolume creates a volume with data that has the guest's VMID and is not in its configuration, as an
+// earlier guest may have left one.
+func (o operator) leaveVolume() error {
+	o.added++
+	name := fmt.Sprintf("vm-%d-disk-%d", o.guest.vmid, 20+o.added)
+	if slices.Contains([]string{"shared-nfs", "local-dir", "local-btrfs"}, o.history.Storage) {
+		name += ".raw"
+	}
+	volid, err := o.lab.Do("POST", "/nodes/"+o.guest.node+"/storage/"+o.history.Storage+"/content", params{"vmid": strconv.Itoa(o.guest.vmid), "filename": name, "size": "1G"})
+	if err != nil {
+		return err
+	}
+	return o.lab.WriteVolume(o.guest.node, fmt.Sprint(volid))
+}
+
+// setOption gives a disk the option in To, which stays pending on a running VM.
+func (o operator) setOption() error {
+	name, _, _ := strings.Cut(o.To, "=")
+	if disk := o.guest.config[o.Slot]; disk == "" || strings.Contains(disk, name+"=") {
+		return errors.New("there is no disk without that option")
+	}
+	return o.configure(params{o.Slot: o.guest.config[o.Slot] + "," + o.To})
 }
 
 func (o operator) swap() error {
@@ -228,6 +281,7 @@ func (o operator) delete() error {
 		return err
 	}
 	for name := range o.guest.snapshots {
+		o.abandoned[name] = true
 		if o.Do == "restore" || !o.managesSnapshot(name) {
 			o.outlived[name] = append(o.outlived[name], o.snapshots[keyOf(o.guest, name)]...)
 		}
@@ -242,13 +296,18 @@ func (o operator) managesSnapshot(name string) bool {
 	})
 }
 
-// takeVMID replaces the guest with an unmanaged VM of the same name.
+// takeVMID replaces the guest with an unmanaged VM of the same name. If To is a uid, the VM has it in
+// a marker, like that of another workspace.
 func (o operator) takeVMID() error {
 	if err := o.delete(); err != nil {
 		return err
 	}
 	o.unmanaged[o.guest.vmid] = nil
-	return o.call("POST", "/nodes/"+o.guest.node+"/qemu", params{"vmid": strconv.Itoa(o.guest.vmid), "name": o.guest.name(), "scsi0": o.history.Storage + ":1"})
+	with := params{"vmid": strconv.Itoa(o.guest.vmid), "name": o.guest.name(), "scsi0": o.history.Storage + ":1"}
+	if o.To != "" {
+		with["description"] = "terraform-proxmox-uid=" + o.To + "/" + with["vmid"]
+	}
+	return o.call("POST", "/nodes/"+o.guest.node+"/qemu", with)
 }
 
 // place identifies a volume for as long as it keeps its name.

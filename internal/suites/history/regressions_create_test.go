@@ -308,3 +308,19 @@ func TestReinstallOfUnfinishedContainerTimesOut(t *testing.T) {
 		},
 	}})
 }
+
+func TestTriggerOfAnUnfinishedGuestIsNotSwallowed(t *testing.T) {
+	for address, block := range map[string]string{"proxmox_vm.a": `{"name":"a","template":9000}`, "proxmox_container.c": container("c")} {
+		replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+			{
+				Edits: []edit{
+					{Of: address, Value: block},
+					set(address, "reinstall.trigger", "first"),
+				},
+				Troubles: []trouble{{Is: taskHangs}},
+				Want:     succeeded,
+			},
+			{Edits: []edit{set(address, "reinstall.trigger", "second")}, Want: succeeded},
+		}})
+	}
+}

@@ -56,12 +56,7 @@ func TestNewVolumeAfterADestroyThatFailedHalfway(t *testing.T) {
 			Troubles: []trouble{{Is: freeLocked, After: 1}},
 			Want:     failed + "Cannot destroy container: timed out",
 		},
-	}, Obstacles: []outcome{
-		failed + "Cannot update container",
-		failed + "Cannot update container",
-		failed + "Cannot update container",
-		failed + "Cannot update container",
-	}})
+	}, Obstacles: []outcome{failed + "Cannot update container"}})
 }
 
 func TestLeftoversOfATemporaryCloneAreDeleted(t *testing.T) {
@@ -298,5 +293,5 @@ func TestTemporaryCloneGoesAfterItsVMWasDeleted(t *testing.T) {
 			Between: []act{{Do: "delete", On: "proxmox_vm.a"}},
 			Want:    failed + "Cannot update VM: it has changed since the plan",
 		},
-	}, Obstacles: []outcome{refused + "Cannot update VM: it has changed since the plan"}})
+	}})
 }

@@ -276,7 +276,7 @@ func TestPendingVolumeWithoutSize(t *testing.T) {
 		},
 	}, Obstacles: []outcome{
 		refused + "Cannot resize mp0 of container: its volume is pending until a reboot",
-		refused + "Cannot destroy container: it has disks that are not configured",
+		refused + "mp0 cannot shrink: it is larger than configured",
 		refused + "Cannot destroy container: it has disks that are not configured",
 	}})
 }

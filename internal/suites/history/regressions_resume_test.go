@@ -354,12 +354,7 @@ func TestContainerIsDeletedAfterItsUndoWasPlanned(t *testing.T) {
 			Between: []act{{Do: "take the VMID", On: "proxmox_container.c"}},
 			Want:    failed + "Cannot undo the reinstall of container: it has changed since the plan",
 		},
-	}, Obstacles: []outcome{
-		failed + "Cannot update container: the guest is not managed by this provider",
-		failed + "Cannot update container: the guest is not managed by this provider",
-		failed + "Cannot update container: the guest is not managed by this provider",
-		failed + "Cannot update container: the guest is not managed by this provider",
-	}})
+	}, Obstacles: []outcome{failed + "Cannot update container: the guest is not managed by this provider"}})
 }
 
 func TestJobOfKilledUpdateOutlivesRevert(t *testing.T) {

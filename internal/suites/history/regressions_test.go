@@ -111,7 +111,7 @@ func TestPendingVolumeOfAContainerIsNotResized(t *testing.T) {
 		},
 	}, Obstacles: []outcome{
 		refused + "mp1 cannot be resized: its new volume is pending",
-		refused + "Cannot destroy container: it has disks that are not configured",
+		refused + "mp1 cannot shrink: it is larger than configured",
 		refused + "Cannot destroy container: it has disks that are not configured",
 	}})
 }

@@ -10,9 +10,12 @@ import (
 	"time"
 )
 
+// fixedSeeds is the number of histories that CI runs.
+const fixedSeeds = 500
+
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history, or 0 for a fresh one")
-	histories = flag.Int("histories", 400, "the number of histories")
+	histories = flag.Int("histories", fixedSeeds, "the number of histories")
 	duration  = flag.Duration("duration", 0, "run histories for this long, however many they are")
 	version   = flag.String("pve", "", "the version of PVE; by default every third history has 8.4, and the others 9.2")
 	examples  = flag.Int("examples", 1, "how many failures of each kind are shrunk")
@@ -37,19 +40,25 @@ func TestHistories(t *testing.T) {
 		count /= 10
 	}
 	counted, kinds := counts{killedInMove: 0, migrationSource: 0, abandonedSeed: 0, abandonedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
-	for seed := first; *duration == 0 && counted["histories"] < count || time.Since(begun) < *duration; seed++ {
-		h, next := generate(seed, versionOf(seed))
-		r := play(t, h, counted, next)
-		counted["histories"]++
-		if r.failure == nil {
-			continue
-		}
-		if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples {
-			r = shrunk(t, r)
-		} else {
-			r.diary = nil
-		}
-		t.Errorf("history %d (-seed=%d -histories=1 -pve=%s): %s", counted["histories"], seed, h.Version, r)
+	for seed := first; *duration == 0 && seed < first+uint64(count) || time.Since(begun) < *duration; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			h, next := generate(seed, versionOf(seed))
+			r := play(t, h, counted, next)
+			counted["histories"]++
+			if r.failure == nil {
+				if count == 1 {
+					t.Logf("%s\n%s", r.history.source("TestName"), strings.Join(r.diary, "\n"))
+				}
+				return
+			}
+			if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples {
+				r = shrunk(t, r)
+			}
+			t.Errorf("-seed=%d -histories=1 -pve=%s: %s", seed, h.Version, r)
+		})
+	}
+	if first == 1 && counted["histories"] >= fixedSeeds {
+		checkReach(t, counted)
 	}
 	for _, kind := range keys(kinds) {
 		t.Errorf("%d histories: %s", kinds[kind], kind)

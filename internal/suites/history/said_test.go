@@ -16,10 +16,21 @@ type said struct {
 	address string
 	// seen is what the storages had when the prior state was read.
 	seen []pvelab.Volume
+	circumstances
+}
+
+// circumstances are what the user has asked of a resource, and how earlier runs have left it.
+type circumstances struct {
+	// block is the configuration, or nil. inForce has that of the last apply that finished the resource,
+	// and those of all applies since, which may have taken effect in part.
+	block   object
+	inForce []object
+
+	wasTainted, isMidReinstall bool
 }
 
 func (p *plan) said(address string) said {
-	return said{p.changes[address], address, p.prior[address].seen}
+	return said{p.changes[address], address, p.prior[address].seen, p.circumstances[address]}
 }
 
 func same(a, b any) bool { return reflect.DeepEqual(a, b) }
@@ -37,8 +48,9 @@ func (s said) warns(about *regexp.Regexp) bool {
 }
 
 var (
-	aboutReinstall = regexp.MustCompile(`(?i)reinstall|rebuilt`)
-	aboutRestart   = regexp.MustCompile(`(?i)reboot|restart|(is|be) stopped|shut down|power state`)
+	aboutReinstall = regexp.MustCompile(`(is|may be|is being) reinstalled|(unfinished|back from a) reinstall`)
+	aboutRestart   = regexp.MustCompile(`may be restarted|be stopped while`)
+	aboutHA        = regexp.MustCompile(`HA manager changes the guest's power state`)
 )
 
 // warnsOfDetaching reports whether a warning of the plan says that a slot's volume becomes unused.
@@ -60,8 +72,10 @@ func (s said) reinstalls() bool {
 	return s.Verb == protocol.Update && get(s.After, "reinstall") != nil && triggered
 }
 
-// touchesReinstall reports whether the plan begins, finishes or undoes a reinstall.
-func (s said) touchesReinstall() bool { return s.reinstalls() || s.warns(aboutReinstall) }
+// touchesReinstall reports whether the plan begins, finishes or undoes a reinstall, and has a reason to.
+func (s said) touchesReinstall() bool {
+	return s.asksForReinstall() && (s.reinstalls() || s.warns(aboutReinstall))
+}
 
 // attributeOf returns the path of the attribute that configures a slot.
 func (s said) attributeOf(slot string) string {
@@ -86,8 +100,6 @@ func (s said) shown(slot string) pvelab.Volume {
 type approval struct {
 	// removed is set if the slot was removed with on_removal = "destroy".
 	removed bool
-	// wayBack is set for the old disk of a VM whose new system has not been seen ready.
-	wayBack bool
 }
 
 // approvals returns the disks that the planned values give up.
@@ -180,13 +192,16 @@ func (p *plan) fateOf(disk int) (deleted, kept bool) {
 	return deleted, kept
 }
 
-// mayStop reports whether the plan lets a running guest go down.
+// mayStop reports whether both the plan and the configuration let a running guest go down.
 func (s said) mayStop() bool {
-	return s.leavesStopped() || s.touchesReinstall() || s.warns(aboutRestart) || typeOf(s.address) == containerType && s.mayMove()
+	restarts := s.warns(aboutRestart) && strings.HasPrefix(text(s.block, "reboot"), "auto")
+	followsHA := s.warns(aboutHA) && s.block["ha"] != nil
+	return s.leavesStopped() || s.touchesReinstall() || restarts || followsHA || typeOf(s.address) == containerType && s.mayMove()
 }
 
 func (s said) leavesStopped() bool {
-	return s.asks("stopped") || s.Planning.Warnings().Contains("is stopped when this plan is applied") && get(s.After, "power") == "stopped"
+	isEnforced := s.block["enforce_power"] == true && s.changes("status")
+	return s.block["power"] == "stopped" && (s.asks("stopped") || isEnforced || s.Planning.Warnings().Contains("is stopped when this plan is applied"))
 }
 
 // isMeantToRun is false for a guest that the manual counts as no member of its group, even if it runs.

@@ -274,13 +274,15 @@ func formOf(req *http.Request) url.Values {
 func (w *world) settle() {
 	for range 60 {
 		time.Sleep(41 * time.Second)
-		busy := false
-		for _, node := range w.lab.Nodes() {
-			busy = busy || len(w.readList("/nodes/"+node+"/tasks", params{"source": "active"})) > 0
-		}
-		if !busy {
+		if !w.isBusy() {
 			return
 		}
 	}
 	w.t.Fatal("the lab's tasks do not end")
+}
+
+func (w *world) isBusy() bool {
+	return slices.ContainsFunc(w.lab.Nodes(), func(node string) bool {
+		return len(w.readList("/nodes/"+node+"/tasks", params{"source": "active"})) > 0
+	})
 }

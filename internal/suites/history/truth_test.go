@@ -85,6 +85,11 @@ func (g *guest) refersTo(v pvelab.Volume) bool {
 	return false
 }
 
+// uses reports whether the guest, or a snapshot of it, has a volume attached.
+func (g *guest) uses(v pvelab.Volume) bool {
+	return g.refersTo(v) && !slices.ContainsFunc(g.unused(), func(slot string) bool { return g.config[slot] == v.ID })
+}
+
 func isOn(v pvelab.Volume, node string) bool { return v.Node == "" || v.Node == node }
 
 // find returns the volume that an id means on a node, or the zero volume.
@@ -132,6 +137,22 @@ func (t *truth) guestOf(values object) *guest {
 		return nil
 	}
 	return g
+}
+
+// holderOf returns the guest that keeps a container's volumes during its reinstall, or nil.
+func (t *truth) holderOf(values object) *guest {
+	for _, g := range t.guests {
+		if uid := text(values, "uid"); uid != "" && strings.HasPrefix(g.name(), "keeps-") && strings.Contains(g.config["description"], uid) {
+			return g
+		}
+	}
+	return nil
+}
+
+// isMidReinstall reports whether a guest's reinstall has begun and not ended.
+func (t *truth) isMidReinstall(values object) bool {
+	g := t.guestOf(values)
+	return t.holderOf(values) != nil || g != nil && strings.Contains(g.config["description"], " reinstall:")
 }
 
 // describe returns a guest for the diary, with the contents of its disks.

@@ -50,6 +50,10 @@ type world struct {
 	// stale is set while the state may be outdated: from an operator's act or a failed apply to the
 	// next refresh.
 	stale bool
+	// isDisturbed is set from the first act, trouble, silent agent or failed apply on.
+	isDisturbed bool
+	// toReplace is the address that an error has advised to replace.
+	toReplace string
 	// added counts the disks that operators added.
 	added int
 	// isEnding is set once the steps are over.
@@ -67,6 +71,15 @@ type memory struct {
 	forgotten map[string]bool
 	// given has the disks whose deletion a plan showed, and an apply may not have finished.
 	given map[int]approval
+	// inForce has the [circumstances.inForce] of each resource, and consent the disks that its blocks give up.
+	inForce map[string][]object
+	consent map[int]bool
+	// wayBack has, by uid, the old system disk of each VM whose new one has not been ready.
+	wayBack map[string]int
+	// additions has, by uid, the paths of the settings that updates have added since an operator's last act.
+	additions map[string][]string
+	// abandoned has the names of the snapshots of the guests that operators have deleted.
+	abandoned map[string]bool
 	// accounted has the unreferenced volumes that operators left, a warning named, or the manual excuses.
 	accounted map[place]bool
 	// excusable has the documented limit under which a volume was left, should it stay.
@@ -151,6 +164,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		memory: memory{
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
 			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
+			inForce: map[string][]object{}, consent: map[int]bool{}, wayBack: map[string]int{}, additions: map[string][]string{}, abandoned: map[string]bool{},
 			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{},
 			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{},
 		},
@@ -191,12 +205,14 @@ func (w *world) take(s step) (*plan, outcome) {
 		return nil, refused + "Reference to undeclared resource"
 	}
 	defer w.silenceAgents(s.SilentAgent)()
+	w.isDisturbed = w.isDisturbed || s.SilentAgent || len(s.Troubles) > 0
 	p := w.plan(config, s)
 	if p.isRefused() {
 		w.counts[refused.counter()]++
 		w.notePlan(p)
 		w.checkSecrets(p)
-		if len(s.Between)+len(s.Troubles) > 0 || s.RollBack != "" {
+		w.checkRefusal(s, p, w.stale && s.NoRefresh)
+		if len(s.Between)+len(s.Troubles) > 0 || s.RollBack+s.During.Do != "" {
 			w.miss("nothing happens after the refused plan")
 		}
 		return p, refused + p.summaries()
@@ -209,17 +225,28 @@ func (w *world) take(s step) (*plan, outcome) {
 		w.moveToNewMachine()
 	}
 	machine := os.TempDir()
-	w.apply(p, s, r.network)
+	m := &meddler{network: r.network, act: s.During, values: w.state.values(s.During.On)}
+	r.forgetConsent()
+	r.noteConsent()
+	w.apply(p, s, m)
 	setTempDir(machine)
 	r.network.end()
 	w.observe()
 	w.notePlan(p)
+	if m.to != nil {
+		r.before, r.drifted, w.stale = m.backdate(r.before), true, true
+		r.noteConsent()
+		w.counts[meddled]++
+	} else if s.During.Do != "" {
+		w.miss("%+v finds no moment", s.During)
+	}
 	r.judge()
+	r.noteBlocks()
 	r.useDisks()
 
 	ended := succeeded
 	if !p.succeeded() {
-		ended, w.stale = failed+p.summaries(), true
+		ended, w.stale, w.isDisturbed = failed+p.summaries(), true, true
 		if r.network.isKilled() {
 			ended = killed
 		}
@@ -259,6 +286,7 @@ func (w *world) silenceAgents(silent bool) (undo func()) {
 }
 
 func (w *world) notePlan(p *plan) {
+	w.countGuards(p.output().String())
 	for _, address := range keys(p.changes) {
 		change := p.changes[address]
 		if change.Verb == protocol.Update {

@@ -1,0 +1,201 @@
+package history
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// What a plan says is the provider's own word. So a loss also needs the consent of the configuration,
+// which the rules of this file read from the user's blocks and from the lab.
+
+// had reports whether a block that is in force has a value at a path. A nil value stands for any.
+func (s said) had(path string, value any) bool {
+	return slices.ContainsFunc(s.inForce, func(block object) bool {
+		return get(block, path) != nil && (value == nil || same(get(block, path), value))
+	})
+}
+
+// isEdited reports whether the block differs at a path from one that is in force, or refers to a value
+// that changes.
+func (s said) isEdited(path string) bool {
+	differs := slices.ContainsFunc(s.inForce, func(block object) bool { return !same(get(block, path), get(s.block, path)) })
+	return differs || reference.MatchString(text(s.block, path)) && s.changes(path)
+}
+
+// asksForReinstall reports whether the configuration asks for a reinstall, or one is unfinished.
+func (s said) asksForReinstall() bool {
+	isTriggered := s.isEdited("template") || s.isEdited("clone_from") || s.isEdited("reinstall.trigger") && s.had("reinstall", nil)
+	return s.isMidReinstall || s.block["reinstall"] != nil && isTriggered
+}
+
+// knows reports whether a slot comes from the guest's source or from its configuration.
+func (s said) knows(slot string) bool {
+	isFromSource := slot == "scsi0" || slot == "rootfs" || s.had("restore_from", nil) && diskSlot.MatchString(slot)
+	return isFromSource || s.had(s.attributeOf(slot), nil)
+}
+
+// givesUp reports whether the configuration lets the apply delete the volume in a slot of the guest.
+func (s said) givesUp(slot string) bool {
+	const unknownDisks = "on_destroy.unknown_disks"
+	attribute, isContainer := s.attributeOf(slot), typeOf(s.address) == containerType
+	isConfigured := get(s.block, attribute) != nil
+	switch {
+	case s.Verb == protocol.Delete, s.Verb == protocol.Replace:
+		// The disks of an unfinished guest count as those of its creation.
+		isUnfinished := get(s.Before, "provisioned") == false && (isContainer || diskSlot.MatchString(slot))
+		return typeOf(s.address) == volumeType || s.knows(slot) || s.had(unknownDisks, "destroy") || isUnfinished
+	case !isConfigured && s.had(attribute+".on_removal", "destroy"):
+		return true
+	case !s.asksForReinstall(), slices.Contains(list(s.block, "reinstall.keep"), any(slot)):
+		return false
+	case isContainer:
+		return isConfigured || s.knows(slot) || get(s.block, unknownDisks) == "destroy"
+	}
+	return slot == "scsi0" || strings.HasPrefix(attribute, "disks.") && isConfigured && get(s.block, attribute+".attach") == nil
+}
+
+// forgetConsent ends the consent of earlier runs for the disks that are in use. For a detached disk it
+// lasts, because this run may have to finish the deletion.
+func (r *run) forgetConsent() {
+	for _, v := range r.before.volumes {
+		if r.before.isAttached(v) {
+			delete(r.consent, v.Contents.Disk)
+		}
+	}
+}
+
+// noteConsent notes the disks that the configuration gives up in this run.
+func (r *run) noteConsent() {
+	for address := range r.plan.changes {
+		s := r.plan.said(address)
+		for _, g := range []*guest{r.before.guestOf(s.Before), r.before.holderOf(s.Before)} {
+			if g == nil || !isGuest(address) && typeOf(address) != volumeType {
+				continue
+			}
+			for _, section := range []map[string]string{g.config, g.current} {
+				for slot, setting := range section {
+					v := find(r.before.volumes, g.node, volumeIn(setting))
+					if v.VMID == g.vmid && (s.givesUp(slot) || strings.Contains(setting, "serial=reinstall-")) {
+						r.consent[v.Contents.Disk] = true
+					}
+				}
+			}
+		}
+	}
+}
+
+// noteBlocks notes which blocks are in force after the run.
+func (r *run) noteBlocks() {
+	for address, block := range r.config {
+		if !r.plan.failed[address] && get(r.state.values(address), "provisioned") != false {
+			r.inForce[address] = nil
+		}
+		r.inForce[address] = append(r.inForce[address], block)
+	}
+}
+
+// checkReplacement checks that a guest is replaced only for a reason that the user has given, or
+// because it is broken.
+func (r *run) checkReplacement(s said) {
+	isBroken := s.wasTainted || get(s.Before, "provisioned") == false || get(s.Before, "status") == "gone"
+	if s.Verb != protocol.Replace || isBroken || r.step.Replace == s.address || typeOf(s.address) == templateType {
+		return
+	}
+	if !slices.ContainsFunc([]string{"template", "clone_from", "linked_clone", "restore_from", "vmid"}, s.isEdited) {
+		r.fail("a "+typeOf(s.address)+" is replaced without a reason in its configuration", "%s, for %v", s.address, s.Forcing)
+	}
+}
+
+// checkWayBack checks that a VM which is to be checked for readiness keeps the disks that its reinstall
+// has replaced until an apply could see it ready.
+func (r *run) checkWayBack(s said, before *guest) {
+	after := r.now.guestOf(s.Before)
+	if after == nil || before.kind != "qemu" {
+		return
+	}
+	isChecked := s.block["wait_for"] == "agent" || get(s.block, "rolling_update.ready_command") != nil
+	old, system := r.before.in(before, "scsi0"), r.now.in(after, "scsi0")
+	isSwapped := system.Contents.Disk != old.Contents.Disk
+	if isSwapped && !r.before.has(system.Contents.Disk) && isChecked && r.step.SilentAgent && after.running && !s.isMidReinstall {
+		r.wayBack[after.uid()] = old.Contents.Disk
+	}
+	disk, hasWayBack := r.wayBack[after.uid()]
+	canBeSeenReady := (isChecked || s.block["rolling_update"] != nil) && after.running && (!isChecked || !r.step.SilentAgent)
+	isGivenUp := !isChecked && s.isEdited("reinstall.trigger") && after.running // The user reinstalls again, without checks.
+	switch {
+	case !hasWayBack:
+	case canBeSeenReady, isGivenUp, !r.before.has(disk), hasAttached(r.now, disk):
+		delete(r.wayBack, after.uid())
+	case !r.now.has(disk):
+		r.fail("the old disk is deleted before the new system was seen ready", "%s", s.address)
+	}
+}
+
+// checkUsers checks that no volume is taken from under another guest than its owner, or from its snapshots.
+func (r *run) checkUsers() {
+	for _, v := range r.before.volumes {
+		is := find(r.now.volumes, v.Node, v.ID)
+		if _, isUnmanaged := r.unmanaged[v.VMID]; isUnmanaged && r.before.isAttached(v) && is != v {
+			r.fail("a volume of an unmanaged guest is changed", "%v is now %v", v, is)
+		}
+		for _, g := range r.now.guests {
+			if v.Content == "images" && is.ID == "" && g.vmid != v.VMID && g.uses(v) {
+				r.fail("a volume is deleted that another guest or its snapshot uses", "%s, which %d uses", v.ID, g.vmid)
+			}
+		}
+	}
+}
+
+// checkHeldSnapshots checks that a destroyed VM leaves no snapshot inside a proxmox_volume unmentioned.
+func (r *run) checkHeldSnapshots(s said, before *guest) {
+	if r.now.guestOf(s.Before) != nil || len(r.step.Troubles) > 0 && (r.network.isKilled() || s.Applying.Contains("stay inside")) {
+		return
+	}
+	for name := range before.snapshots {
+		isTakenAgain := slices.ContainsFunc(slices.Collect(maps.Values(r.now.guests)), func(g *guest) bool { return g.snapshots[name] != nil })
+		for _, v := range r.snapshots[keyOf(before, name)] {
+			isLeft := r.isHeld(v) && slices.Contains(r.lab.VolumeSnapshots(before.node, v.ID), name)
+			if isLeft && !isTakenAgain && !r.abandoned[name] {
+				r.fail("a snapshot outlives its VM inside a volume", "%s in %s", name, v.ID)
+			}
+		}
+	}
+}
+
+// isHeld reports whether a volume is a proxmox_volume.
+func (w *world) isHeld(v pvelab.Volume) bool {
+	holder := w.now.guests[v.VMID]
+	return holder != nil && strings.HasPrefix(holder.name(), "volume-")
+}
+
+// checkStartable checks that a guest which could start still can. Only a container may be halfway
+// after an apply that did not finish it.
+func (r *run) checkStartable(s said, before, after *guest) {
+	isHalfway := r.plan.failed[s.address] || get(r.state.values(s.address), "provisioned") == false
+	if r.before.obstacleToStart(before) != "" || before.kind == "lxc" && isHalfway {
+		return
+	}
+	if obstacle := r.now.obstacleToStart(after); obstacle != "" {
+		r.fail("a "+typeOf(s.address)+" can no longer start", "%s: %s", s.address, obstacle)
+	}
+}
+
+// obstacleToStart returns why a guest would not boot with its pending changes, or "".
+func (t *truth) obstacleToStart(g *guest) string {
+	for _, slot := range keys(g.config) {
+		volid := volumeIn(g.config[slot])
+		isCreatedByStart := strings.Contains(volid, "cloudinit") || newVolume.MatchString("="+volid)
+		if diskSlot.MatchString(slot) && strings.Contains(volid, ":") && !isCreatedByStart && t.in(g, slot).ID == "" {
+			return slot + " has " + volid + ", which does not exist"
+		}
+	}
+	order, hasOrder := strings.CutPrefix(g.config["boot"], "order=")
+	if g.config["scsi0"]+g.config["rootfs"] == "" || hasOrder && !slices.Contains(strings.Split(order, ";"), "scsi0") {
+		return "it does not boot from a system disk"
+	}
+	return ""
+}

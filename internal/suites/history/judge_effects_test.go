@@ -1,0 +1,117 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// setting is where PVE keeps an attribute: under a key, or in an option of the key's value.
+type setting struct{ key, option string }
+
+// settings returns the attributes that histories edit and that PVE stores as they are, by path.
+func (s said) settings() map[string]setting {
+	all := map[string]setting{
+		"memory.mib": {key: "memory"}, "cpu.cores": {key: "cores"}, "console.tty_count": {key: "tty"},
+		"on_boot": {key: "onboot"}, "protection": {key: "protection"}, "network.net1.mtu": {"net1", "mtu"},
+	}
+	for _, slot := range append(dataSlots(s.address), "net1", "scsi3", "efidisk0", "tpmstate0") {
+		all[s.attributeOf(slot)] = setting{key: slot}
+	}
+	for _, slot := range []string{"scsi0", "scsi1", "scsi2"} {
+		for option := range pendingOptions {
+			all["disks."+slot+"."+option] = setting{slot, option}
+		}
+	}
+	return all
+}
+
+// in returns a guest's value, with its pending changes, or "" if it has none or is off.
+func (s setting) in(g *guest) string {
+	value := g.config[s.key]
+	if s.option != "" {
+		_, rest, _ := strings.Cut(value, ","+s.option+"=")
+		value, _, _ = strings.Cut(rest, ",")
+	}
+	if value == "0" {
+		return ""
+	}
+	return value
+}
+
+// checkEffects checks in the lab that an apply has done what is configured. An empty next plan does
+// not prove that, because a provider can be wrong in the same way twice.
+func (r *run) checkEffects(s said, g *guest) {
+	want := func(holds bool, path string) {
+		if get(s.block, path) != nil && !holds {
+			r.fail("a "+typeOf(s.address)+" is not as configured", "%s has %s = %v, but is %v on %s", s.address, path, get(s.block, path), g.config, g.node)
+		}
+	}
+	for path, at := range s.settings() {
+		switch value := get(s.block, path).(type) {
+		case object:
+			want(at.in(g) != "", path)
+		case bool:
+			want((at.in(g) != "") == value, path)
+		default:
+			want(at.in(g) == fmt.Sprint(value) || at.key == "cores" && at.in(g) == "" && value == 1.0, path)
+		}
+	}
+	for _, slot := range g.disks() {
+		if v, path := r.now.in(g, slot), s.attributeOf(slot); v.VMID == g.vmid {
+			want(storageOf(v) == text(s.block, path+".storage"), path+".storage")
+			want(v.Size >= int64(number(s.block, path+".size_gib"))<<30, path+".size_gib")
+		}
+	}
+	for _, tag := range list(s.block, "tags") {
+		want(slices.Contains(strings.Split(g.config["tags"], ";"), fmt.Sprint(tag)), "tags")
+	}
+	want(strings.HasPrefix(g.config["description"], text(s.block, "description")), "description")
+	want(g.node == s.block["node"], "node")
+	want(!s.changes("power") || g.running == (s.block["power"] == "running"), "power")
+	onlyFinishes := s.Before["provisioned"] == false && s.Planning.Contains("is not reinstalled by this apply")
+	if before := r.before.guestOf(s.Before); before != nil && s.reinstalls() && !onlyFinishes && !s.isMidReinstall && len(s.inForce) == 1 {
+		system := map[string]string{"qemu": "scsi0", "lxc": "rootfs"}[g.kind]
+		want(r.before.in(before, system).Contents.Disk != r.now.in(g, system).Contents.Disk, "reinstall")
+	}
+}
+
+// noteAdditions notes the settings that an update has added, also if it then failed. No state has those
+// of a killed one, as the manual says.
+func (r *run) noteAdditions(s said, before, after *guest) {
+	if r.network.isKilled() {
+		return
+	}
+	for path, at := range s.settings() {
+		if get(s.block, path) != nil && at.in(before) == "" && at.in(after) != "" {
+			r.additions[after.uid()] = append(r.additions[after.uid()], path)
+		}
+	}
+}
+
+// checkAdditions checks that what an update has added is gone once it is no longer configured.
+func (r *run) checkAdditions(s said, g *guest) {
+	for _, path := range r.additions[g.uid()] {
+		if value := s.settings()[path].in(g); get(s.block, path) == nil && value != "" {
+			r.fail("a "+typeOf(s.address)+" keeps a setting that is no longer configured", "%s %s: %s", s.address, path, value)
+		}
+	}
+}
+
+// harmless are the attributes whose change no guest has a reason to refuse.
+var harmless = []string{"description", "tags", "on_boot", "memory.mib", "cpu.cores"}
+
+// checkRefusal checks that a run which does not succeed has a cause.
+func (w *world) checkRefusal(s step, p *plan, drifted bool) {
+	errors := p.output().Errors()
+	if len(errors) == 0 || drifted || len(s.Troubles) > 0 {
+		return
+	}
+	if errors.Contains("has changed since the plan") {
+		w.fail("a guest is said to have changed that nobody has touched", "%s", errors)
+	}
+	mayHarm := slices.ContainsFunc(s.Edits, func(e edit) bool { return !slices.Contains(harmless, e.Path) })
+	if !w.isDisturbed && !w.isEnding && !mayHarm && s.Replace == "" {
+		w.fail("a harmless change is refused", "%s", errors)
+	}
+}

@@ -1,0 +1,91 @@
+package history
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+)
+
+// refusal is an error that a resource has got while the history ends.
+type refusal struct {
+	operator
+	said
+	// match has the groups of the remedy's pattern.
+	match []string
+}
+
+// remedies has what the user does about an error, by the advice in its text.
+var remedies = []struct {
+	advice *regexp.Regexp
+	follow func(refusal)
+}{
+	{regexp.MustCompile(`^(\w+) .*is larger.* at least size_gib = (\d+)`), func(r refusal) {
+		size, _ := strconv.Atoi(r.match[2])
+		r.edit(r.attributeOf(r.match[1])+".size_gib", size)
+	}},
+	{regexp.MustCompile(`(\w+) was removed from the .* from the configuration`), func(r refusal) { r.edit(r.attributeOf(r.match[1]), nil) }},
+	{regexp.MustCompile(`Cannot \w+ (\w+) of .* belongs to another guest.* remove this attribute`), func(r refusal) { r.edit(r.attributeOf(r.match[1]), nil) }},
+	{regexp.MustCompile(`Choose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
+	{regexp.MustCompile(`cannot be replicated|Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
+	{regexp.MustCompile(`Configure node = "(\w+)"`), func(r refusal) { r.edit("node", r.match[1]) }},
+	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
+	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
+	{regexp.MustCompile(`or back up the guest instead`), func(r refusal) { r.edit("", nil) }},
+	{regexp.MustCompile(`(from|slot in) reinstall.keep`), func(r refusal) { r.edit("reinstall.keep", nil) }},
+	{regexp.MustCompile(`Set protection = false`), func(r refusal) { r.edit("protection", false) }},
+	{regexp.MustCompile(`Set (reboot = "auto".* or )?power = "stopped"`), func(r refusal) {
+		r.edit("power", "stopped")
+		r.edit("enforce_power", true)
+	}},
+	{regexp.MustCompile(`Remove the format attribute`), func(r refusal) {
+		for slot := range members(r.block, "disks") {
+			r.edit("disks."+slot+".format", nil)
+		}
+	}},
+	{regexp.MustCompile(`replace the guest with -replace`), func(r refusal) { r.toReplace = r.address }},
+	{regexp.MustCompile(`Reboot the \w+ first|Restart the VM`), func(r refusal) { r.inPVE("POST", "/status/reboot", nil) }},
+	{regexp.MustCompile(`--revert (\w+)`), func(r refusal) { r.inPVE("PUT", "/config", params{"revert": r.match[1]}) }},
+	{regexp.MustCompile(`Detach the volume from (the other|that) guest|is in use by VM 20000`), func(r refusal) {
+		r.guest, r.unmanaged[namesake] = r.now.guests[namesake], nil
+		r.inPVE("PUT", "/config", params{"delete": borrowedSlot})
+	}},
+	{regexp.MustCompile(`unless you free VMID (\d+)`), func(r refusal) {
+		vmid, _ := strconv.Atoi(r.match[1])
+		r.guest = r.now.guests[vmid]
+		delete(r.unmanaged, vmid)
+		r.inPVE("DELETE", "", nil)
+	}},
+}
+
+func (r refusal) edit(path string, value any) {
+	r.note("advice: %s.%s = %v", r.address, path, value)
+	r.config = r.config.edited([]edit{set(r.address, path, value)})
+}
+
+func (r refusal) inPVE(method, below string, with params) {
+	if r.guest != nil {
+		r.stale = true
+		r.byHand(func() { r.note("advice: %s %d%s %v: %v", method, r.guest.vmid, below, with, r.do(method, below, with)) })
+	}
+}
+
+// applyRemedies follows the advice that the resources with an error have got, and reports whether there was any.
+func (w *world) applyRemedies(p *plan) (followed bool) {
+	for _, address := range keys(p.changes) {
+		s := p.said(address)
+		for _, each := range s.Diagnostics() {
+			if each.Severity != tfprotov6.DiagnosticSeverityError && !strings.Contains(each.Detail, "The apply fails unless") {
+				continue
+			}
+			for _, remedy := range remedies {
+				if match := remedy.advice.FindStringSubmatch(each.Summary + ": " + each.Detail); match != nil {
+					remedy.follow(refusal{operator{world: w, guest: w.now.guestOf(w.state.values(address))}, s, match})
+					followed = true
+				}
+			}
+		}
+	}
+	return followed
+}

@@ -1,0 +1,89 @@
+package history
+
+// theme is a choice of features, acts and chances that have to meet for a guard to fire. Drawn one by
+// one they would hardly ever do so. The steps of such a history are as random as any.
+type theme struct {
+	// guests has the addresses that each guest may have.
+	guests [][]string
+	// with has the values that the guests begin with, by path.
+	with     object
+	edits    []func(*editor) []edit
+	acts     []string
+	storages []string
+	chances
+}
+
+var (
+	oneVM        = [][]string{{"proxmox_vm.a"}}
+	oneContainer = [][]string{{"proxmox_container.c"}}
+	oneGuest     = [][]string{{"proxmox_vm.a", "proxmox_container.c"}}
+
+	snapshotStorages = []string{"local-lvm", "local-zfs", "ceph", "local-btrfs", "local-dir"}
+)
+
+func edits(all ...func(*editor) []edit) []func(*editor) []edit { return all }
+
+var themes = []theme{
+	{ // New systems do not become ready.
+		guests: oneVM, with: object{"wait_for": "agent", "power": "running", "reinstall.trigger": "first"},
+		edits: edits(reinstall, reinstall, reinstall, power, readiness, onBoot), chances: chances{silence: 0.6},
+	},
+	{ // A volume with snapshots is detached, and deleted.
+		guests: oneVM, edits: edits(heldVolume, heldVolume, notes), acts: []string{"snapshot"}, storages: snapshotStorages,
+		chances: chances{drift: 0.4, replace: 0.15},
+	},
+	{ // A volume with snapshots outlives its VM.
+		guests: oneVM, edits: edits(heldVolume, snapshot, notes, notes), acts: []string{"delete"}, storages: []string{"local-dir"},
+		with: object{"disks.scsi0.format": "qcow2"}, chances: chances{drift: 0.3, replace: 0.1},
+	},
+	{ // Slots get other disks.
+		guests: oneGuest, with: object{"power": "stopped"}, edits: edits(disks), acts: []string{"replace a disk", "replace a disk", "add a disk", "swap"},
+		chances: chances{drift: 0.4, replace: 0.2, meddle: 0.3},
+	},
+	{ // Guests use each other's volumes.
+		guests: oneVM, edits: edits(disks), acts: []string{"lend a disk", "borrow a disk", "leave a volume"},
+		chances: chances{drift: 0.4, replace: 0.2},
+	},
+	{ // A container is started and stopped while it moves.
+		guests: oneContainer, with: object{"reboot": "auto"}, edits: edits(placement, systemDisk), acts: []string{"start", "stop"},
+		chances: chances{drift: 0.5},
+	},
+	{ // A group rolls.
+		guests: [][]string{oneGuest[0], {"proxmox_vm.b", "proxmox_container.d"}},
+		with:   object{"power": "running", "rolling_update": object{"group": "web", "ready_url": readyURL}},
+		edits:  edits(rollout, rollout, tags), acts: []string{"stop", "start", "tag"}, chances: chances{drift: 0.2, meddle: 0.3},
+	},
+	{ // Disks with pending options change.
+		guests: oneVM, with: object{"power": "running", "reboot": "never"}, edits: edits(diskOptions, diskOptions, systemDisk, systemDisk, disks),
+		acts: []string{"set an option"}, chances: chances{drift: 0.2, danger: 0.25},
+	},
+	{ // Reinstalls with other changes fail.
+		guests: oneGuest, with: object{"reinstall.trigger": "first"}, edits: edits(reinstall, reinstall, disks, nics, onBoot),
+		chances: chances{danger: 0.35},
+	},
+	{ // Operators change the same settings, or take the guest's place.
+		guests: oneGuest, with: object{"tags": []any{"one"}}, edits: edits(tags, tags, nics, sizing), acts: []string{"tag", "tag", "add a NIC", "take the VMID"},
+		chances: chances{drift: 0.25, meddle: 0.7},
+	},
+}
+
+func themeValues(e *editor) (all []edit) {
+	for _, path := range keys(e.with) {
+		all = append(all, e.set(path, e.with[path])...)
+	}
+	return all
+}
+
+// follow makes the generator draw from a theme.
+func (g *generator) follow(t theme, h *history) {
+	g.with, g.acts, g.chances = t.with, t.acts, t.chances
+	for _, addresses := range t.guests {
+		g.guests = append(g.guests, pick(g, addresses...))
+	}
+	for _, edit := range t.edits {
+		g.features = append(g.features, feature{edit: edit})
+	}
+	if t.storages != nil {
+		h.Storage = pick(g, t.storages...)
+	}
+}
