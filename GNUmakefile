@@ -97,6 +97,14 @@ chaos: ## Run all fault and kill tests, then histories from fresh seeds
 		go test -count=1 -timeout 60m -v ./internal/suites/history -run TestHistories -pve=$$pve -seed=$(CHAOS_SEED) -duration=$(CHAOS_SECONDS)s || failed=1; \
 	done; exit $$failed
 
+# MUTANTS is a regular expression for the names of the mutants to run.
+MUTANTS ?= .
+
+.PHONY: mutants
+mutants: export GOGC ?= 400
+mutants: ## Plant faults in a build of the provider, and fail unless the tests notice each
+	$(GO_TEST) -count=1 -v ./internal/suites/mutants -run TestMutantsAreNoticed -mutants='$(MUTANTS)'
+
 .PHONY: qemu-test
 qemu-test: ## Customize a Debian image with real cloud-init in QEMU (needs root, debootstrap and QEMU)
 	image=$$(scripts/debian-image.sh) && QEMU_TEST_IMAGE=$$image go test -count=1 -timeout $(TIMEOUT) -v -run TestQEMU $(TESTFLAGS) ./internal/seed

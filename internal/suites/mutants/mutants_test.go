@@ -1,0 +1,130 @@
+package mutants
+
+// mutants are faults that a careless change could bring. Add one for each new guard.
+var mutants = []mutant{
+	// Ownership.
+	{name: "gate-accepts-another-uid", edits: []edit{
+		{"proxmox/gate_ownership.go", "case marked:", "case marked && guest.UID != \"\" && PLANTED: s.ownership = Ours\nOLD"},
+	}},
+	{name: "gate-accepts-no-marker", edits: []edit{
+		{"proxmox/gate_ownership.go", "case records.HasMarker(", "case guest.UID != \"\" && PLANTED: s.ownership = Ours\nOLD"},
+	}},
+	{name: "gate-ignores-volume-owner", edits: []edit{
+		{"proxmox/gate_volume.go", "if owner != vmid", "OLD && !PLANTED"},
+	}, otherwise: test{"proxmox", "TestGateChecksTheOwnerOfAVolume"}},
+	{name: "plan-and-gate-ignore-volume-owner", edits: []edit{
+		{"proxmox/gate_volume.go", "if owner != vmid", "OLD && !PLANTED"},
+		{"engine/guests/check_volume.go", "if !codec.IsForeign(volid, vmid)", "OLD || PLANTED"},
+	}},
+	{name: "gate-permits-any-deletion", edits: []edit{
+		{"proxmox/gate_deletion.go", "if !list.Covers(slot, device)", "OLD && !PLANTED"},
+	}, otherwise: test{"proxmox", "TestDeletionNeedsTheList"}},
+	{name: "write-omits-digest", edits: []edit{
+		{"proxmox/guest_mutate.go", "if use == withDigest", "OLD && !PLANTED"},
+	}},
+
+	// The comparison with the plan.
+	{name: "slots-are-not-compared", edits: []edit{
+		{"engine/guests/expected.go", "slices.Contains(slots, slot)", "OLD && !PLANTED"},
+	}},
+	{name: "sizes-are-not-compared", edits: []edit{
+		{"engine/guests/expected.go", "case e.destroys, e.deletes.Has(", "case PLANTED: return true\nOLD"},
+	}},
+	{name: "destroy-is-not-compared", edits: []edit{
+		{"engine/guests/expected.go", "if isLost", "OLD && !PLANTED"},
+	}},
+	{name: "power-is-not-compared", edits: []edit{
+		{"engine/guests/drift.go", "string(power) != needed", "OLD && !PLANTED"},
+	}},
+	{name: "tags-are-not-compared", edits: []edit{
+		{"engine/guests/drift.go", "case len(added) == 0", "OLD, PLANTED"},
+	}},
+	{name: "plan-is-compared-only-once", edits: []edit{
+		{"engine/guests/drift.go", "return a.checkPower(ctx)", "if PLANTED { a.journal.Compare = nil }\nOLD"},
+	}},
+
+	// Updates.
+	{name: "every-update-is-refused", edits: []edit{
+		{"engine/guests/plan_frame.go", "planner.CheckSettings()", `OLD; if d.updatesInPlace() && PLANTED { d.Diags.AddError("Refused", "No.") }`},
+	}},
+	{name: "deletions-are-not-announced", edits: []edit{
+		{"engine/guests/plan_removals.go", "if len(d.Decided.Deletes) == 0", "OLD || PLANTED"},
+	}},
+	{name: "on-removal-is-ignored", edits: []edit{
+		{"engine/guests/plan_removals.go", "guestschema.DestroysOnRemoval(prior)", "OLD || PLANTED"},
+	}},
+	{name: "reboot-never-is-ignored", edits: []edit{
+		{"engine/guests/plan_restart.go", "if !isAllowed", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-forgets-its-additions", edits: []edit{
+		{"engine/guests/apply_failed.go", "if len(a.writes()) > 0", "OLD && !PLANTED"},
+	}},
+	{name: "move-ignores-pending-options", edits: []edit{
+		{"lifecycle/move.go", "if hasPendingOptions(own.Config(), slot)", "OLD && !PLANTED"},
+	}},
+	{name: "command-is-sent-twice", edits: []edit{
+		{"lifecycle/agent/command.go", "result.Installation = InstallationOf(own.Config())", `OLD
+			if PLANTED {
+				again, _ := c.Gate.Own(ctx, guest)
+				c.VMs.StartCommand(ctx, again, command.Arguments, command.Input)
+			}`},
+	}},
+
+	// Reinstalls.
+	{name: "old-disks-go-without-readiness", edits: []edit{
+		{"resources/vm/reinstall.go", "return a.goBack(ctx, swap, err)", `if PLANTED {
+				later, cancel := a.Afterwards(ctx)
+				defer cancel()
+				return cmp.Or(a.finishSwap(later), err)
+			}
+			OLD`},
+	}},
+	{name: "old-disks-are-not-kept", edits: []edit{
+		{"resources/vm/reinstall_old_disks.go", "return guests.KeepOldDisks", "if !PLANTED { OLD }"},
+	}},
+	{name: "container-ignores-keep", edits: []edit{
+		{"resources/container/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
+	}},
+	{name: "vm-ignores-keep", edits: []edit{
+		{"resources/vm/reinstall_plan.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
+	}},
+
+	// Destroys.
+	{name: "destroy-ignores-unknown-disks", edits: []edit{
+		{"engine/guests/destroy.go", "detaching); len(disks) > 0", "OLD && !PLANTED"},
+	}},
+	{name: "destroy-skips-leftovers", edits: []edit{
+		{"lifecycle/destroy_result.go", "if err := t.freeOrphans(", "if !d.found.isEmpty() && PLANTED { return nil }; OLD"},
+	}},
+	{name: "destroy-deletes-all-with-the-vmid", edits: []edit{
+		{"engine/guests/destroy.go", `onDestroy(d.State, "unreferenced_disks")`, "OLD || PLANTED"},
+	}},
+	{name: "other-users-of-a-volume-are-ignored", edits: []edit{
+		{"engine/guests/foreign_uses.go", "kept = append(kept, use.String())", "if !PLANTED { OLD }"},
+	}},
+
+	// Snapshots of a proxmox_volume.
+	{name: "volume-is-deleted-under-snapshots", edits: []edit{
+		{"lifecycle/volumes/users.go", "len(snapshots[v.ID()]) == 0", "OLD || PLANTED"},
+	}},
+	{name: "snapshots-stay-inside-a-volume", edits: []edit{
+		{"resources/vm/delete.go", "if !c.snapshots.IsEmpty()", "OLD && !PLANTED"},
+	}},
+	{name: "snapshot-name-is-reused", edits: []edit{
+		{"lifecycle/volumes/snapshot_record.go", "slices.Contains(r.Names, name)", "OLD && !PLANTED"},
+	}},
+	{name: "rollback-reaches-a-detached-volume", edits: []edit{
+		{"lifecycle/volumes/snapshot_volumes.go", "if attached {", "if attached || PLANTED {"},
+	}},
+
+	// Rolling updates.
+	{name: "turn-ends-before-readiness", edits: []edit{
+		{"rolling/turn.go", "return m.poll(ctx)", "if PLANTED { return nil }; OLD"},
+	}},
+	{name: "one-member-too-many-goes-down", edits: []edit{
+		{"rolling/errors.go", "turns+len(obstacles) < maxUnavailable", "(OLD || turns+len(obstacles) == maxUnavailable && PLANTED)"},
+	}},
+	{name: "stopped-member-is-overlooked", edits: []edit{
+		{"rolling/survey.go", "case other.unreadable:", "case other.stopped && PLANTED:\nOLD"},
+	}},
+}
