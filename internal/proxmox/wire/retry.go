@@ -2,8 +2,9 @@ package wire
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
-	"math/rand/v2"
+	"math/big"
 	"net/http"
 	"sync"
 	"time"
@@ -162,7 +163,8 @@ func (p RetryPolicy) pause(attempt int) time.Duration {
 	if pause < 2 {
 		return pause
 	}
-	return pause/2 + rand.N(pause/2) //nolint:gosec // jitter needs no secrecy
+	jitter, _ := rand.Int(rand.Reader, big.NewInt(int64(pause/2))) // It never fails, and unlike math/rand a test can seed it.
+	return pause/2 + time.Duration(jitter.Int64())
 }
 
 // Retry calls try, with growing delays, until it returns false, and returns its last error. If the

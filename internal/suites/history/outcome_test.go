@@ -41,7 +41,7 @@ func (p *plan) summaries() outcome {
 	var all []string
 	for _, each := range p.output().Errors() {
 		summary := identity.ReplaceAllString(each.Summary, "")
-		// The pauses between attempts are random, and so is the wait in which the time runs out.
+		// One more call anywhere can change the wait in which the time runs out.
 		if action, cause, _ := strings.Cut(summary, ": "); strings.Contains(cause, "timed out") || strings.Contains(each.Detail, "deadline exceeded") {
 			summary = action + ": timed out"
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/cryptotest"
 	"testing/synctest"
 	"time"
 
@@ -128,6 +129,7 @@ func play(t *testing.T, h history, counted counts, next func(*world) (step, bool
 	synctest.Test(t, func(t *testing.T) {
 		h.Steps, h.Obstacles = nil, nil
 		w := newWorld(t, h, directory, counted)
+		cryptotest.SetGlobalRandom(t, 1) // The pauses between attempts decide where a timeout hits.
 		for !w.t.Failed() {
 			s, more := next(w)
 			if !more {
