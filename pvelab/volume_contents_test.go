@@ -163,3 +163,18 @@ func TestInProcessLabRunsOnAFakeClock(t *testing.T) {
 		}
 	})
 }
+
+func TestSnapshotOutlivesItsVMInAnotherGuestsVolume(t *testing.T) {
+	t.Parallel()
+	lab := newContentsLab(t)
+	lab.do("POST", "/nodes/pve1/qemu", "vmid=100", "scsi0=local-zfs:1")
+	volid := lab.find("images", 100).ID
+	lab.do("POST", "/nodes/pve1/qemu", "vmid=101", "scsi0="+volid)
+	lab.do("POST", "/nodes/pve1/qemu/101/snapshot", "snapname=kept")
+	lab.do("POST", "/nodes/pve1/qemu/101/snapshot", "snapname=deleted")
+	lab.do("DELETE", "/nodes/pve1/qemu/101/snapshot/deleted")
+	lab.do("DELETE", "/nodes/pve1/qemu/101")
+	if got := lab.VolumeSnapshots("pve1", volid); !slices.Equal(got, []string{"kept"}) {
+		t.Errorf("the volume has the snapshots %q, want only kept", got)
+	}
+}

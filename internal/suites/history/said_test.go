@@ -195,8 +195,9 @@ func (p *plan) fateOf(disk int) (deleted, kept bool) {
 // mayStop reports whether both the plan and the configuration let a running guest go down.
 func (s said) mayStop() bool {
 	restarts := s.warns(aboutRestart) && strings.HasPrefix(text(s.block, "reboot"), "auto")
+	restartsToMove := typeOf(s.address) == containerType && s.mayMove() && s.Before["status"] != "stopped"
 	followsHA := s.warns(aboutHA) && s.block["ha"] != nil
-	return s.leavesStopped() || s.touchesReinstall() || restarts || followsHA || typeOf(s.address) == containerType && s.mayMove()
+	return s.leavesStopped() || s.touchesReinstall() || restarts || followsHA || restartsToMove
 }
 
 func (s said) leavesStopped() bool {
@@ -209,7 +210,9 @@ func (s said) isMeantToRun() bool { return !s.leavesStopped() && get(s.After, "p
 
 // mayStart reports whether the plan starts a guest that is stopped. A guest that is not provisioned
 // is planned to become so, which includes its start.
-func (s said) mayStart() bool { return s.asks("running") || s.changes("provisioned") }
+func (s said) mayStart() bool {
+	return s.asks("running") || s.changes("provisioned") && (s.Before["provisioned"] == false || s.touchesReinstall())
+}
 
 func (s said) asks(power string) bool {
 	return s.changes("power") && get(s.After, "power") == power || s.changes("status") && get(s.After, "status") == power

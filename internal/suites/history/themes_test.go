@@ -29,16 +29,17 @@ var themes = []theme{
 		edits: edits(reinstall, reinstall, reinstall, power, readiness, onBoot), chances: chances{silence: 0.6},
 	},
 	{ // A volume with snapshots is detached, and deleted.
-		guests: oneVM, edits: edits(heldVolume, heldVolume, notes), acts: []string{"snapshot"}, storages: snapshotStorages,
-		chances: chances{drift: 0.4, replace: 0.15},
+		guests: oneVM, edits: edits(heldVolume), acts: []string{"snapshot"}, storages: snapshotStorages,
+		chances: chances{drift: 0.5, replace: 0.1},
 	},
 	{ // A volume with snapshots outlives its VM.
 		guests: oneVM, edits: edits(heldVolume, snapshot, notes, notes), acts: []string{"delete"}, storages: []string{"local-dir"},
 		with: object{"disks.scsi0.format": "qcow2"}, chances: chances{drift: 0.3, replace: 0.1},
 	},
 	{ // Slots get other disks.
-		guests: oneGuest, with: object{"power": "stopped"}, edits: edits(disks), acts: []string{"replace a disk", "replace a disk", "add a disk", "swap"},
-		chances: chances{drift: 0.4, replace: 0.2, meddle: 0.3},
+		guests: oneGuest, with: object{"power": "stopped", "on_destroy.unknown_disks": "destroy"}, edits: edits(disks),
+		acts:    []string{"replace a disk", "replace a disk", "add a disk", "swap"},
+		chances: chances{drift: 0.4, replace: 0.3, meddle: 0.3},
 	},
 	{ // Guests use each other's volumes.
 		guests: oneVM, edits: edits(disks), acts: []string{"lend a disk", "borrow a disk", "leave a volume"},
@@ -54,7 +55,7 @@ var themes = []theme{
 		edits:  edits(rollout, rollout, tags), acts: []string{"stop", "start", "tag"}, chances: chances{drift: 0.2, meddle: 0.3},
 	},
 	{ // Disks with pending options change.
-		guests: oneVM, with: object{"power": "running", "reboot": "never"}, edits: edits(diskOptions, diskOptions, systemDisk, systemDisk, disks),
+		guests: oneVM, with: object{"power": "running", "reboot": "never", "disks.scsi0": nil}, edits: edits(diskOptions, systemDisk),
 		acts: []string{"set an option"}, chances: chances{drift: 0.2, danger: 0.25},
 	},
 	{ // Reinstalls with other changes fail.
