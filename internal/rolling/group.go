@@ -26,6 +26,8 @@ type Policy struct {
 	MaxUnavailable int
 	// Name is the guest's name, by which waiting members are ordered.
 	Name string
+	// NeedsTurn is set if the update is known to take the guest down. Later members wait for it from when it joins.
+	NeedsTurn bool
 	// Pause is how long a member must be ready before its turn ends.
 	Pause time.Duration
 	// ReadyTimeout is how long it may take to become ready. If it is 0, the update's timeout applies.
@@ -93,7 +95,7 @@ func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, d
 	g := r.groupNamed(policy.Group)
 	policy.Checks.transport = r.Transport
 	m := &Member{
-		Policy: policy, client: client, group: g, guest: guest, deadline: deadline, log: log,
+		Policy: policy, client: client, group: g, guest: guest, deadline: deadline, log: log, wantsTurn: policy.NeedsTurn,
 		name: proxmox.NameGuest(guest.GuestKind(), guest.VMID, policy.Name, ""), watch: nodeWatch{down: make(chan struct{})},
 	}
 	g.update(func() {

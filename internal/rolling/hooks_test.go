@@ -66,46 +66,50 @@ func TestFailedBeforeCommandLeavesTheMemberUp(t *testing.T) {
 	for name, change := range map[string]object{"reboot": moreCores, "reinstall": {"reinstall": object{"trigger": "2"}}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newVMs(t, 2, merged(hooked(drain, uncordon), object{"reinstall": object{"trigger": "1"}}))
-			f.lab.Faults().SetService(firstVMID+1, "drain", "active")
-			before, downtime := f.config(t, 0), f.watch()
-			for range 2 {
-				plans := f.apply(t, 10, change)
-				plans[0].Applying.WantContains(t, "its before_command failed", "exited with 3", "was not taken down")
-				if plans[1].Applying.WantContains(t, halted); strings.Contains(said(plans), "hunter2") {
-					t.Errorf("an error shows the command:\n%s", said(plans))
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				f := newVMs(t, 2, merged(hooked(drain, uncordon), object{"reinstall": object{"trigger": "1"}}))
+				f.lab.Faults().SetService(firstVMID+1, "drain", "active")
+				before, downtime := f.config(t, 0), f.watch()
+				for range 2 {
+					plans := f.apply(t, 10, change)
+					plans[0].Applying.WantContains(t, "its before_command failed", "exited with 3", "was not taken down")
+					if plans[1].Applying.WantContains(t, halted); strings.Contains(said(plans), "hunter2") {
+						t.Errorf("an error shows the command:\n%s", said(plans))
+					}
 				}
-			}
-			downtime().want(t, 0, 0)
-			now := f.config(t, 0)
-			if now["tags"] = before["tags"]; !maps.Equal(now, before) || !f.hasFile(firstVMID, "/run/uncordoned") {
-				t.Errorf("the member was %v and is %v, want it unchanged and uncordoned", before, now)
-			}
-			f.lab.Faults().SetService(firstVMID, "drain", "active")
-			f.mustApply(t, change)
-			if downtime().want(t, 2, 1); !f.hasFile(firstVMID+1, "/run/uncordoned") {
-				t.Error("after_command did not run after the start")
-			}
+				downtime().want(t, 0, 0)
+				now := f.config(t, 0)
+				if now["tags"] = before["tags"]; !maps.Equal(now, before) || !f.hasFile(firstVMID, "/run/uncordoned") {
+					t.Errorf("the member was %v and is %v, want it unchanged and uncordoned", before, now)
+				}
+				f.lab.Faults().SetService(firstVMID, "drain", "active")
+				f.mustApply(t, change)
+				if downtime().want(t, 2, 1); !f.hasFile(firstVMID+1, "/run/uncordoned") {
+					t.Error("after_command did not run after the start")
+				}
+			})
 		})
 	}
 }
 
 func TestFailedAfterCommandHaltsWithoutARollback(t *testing.T) {
 	t.Parallel()
-	f := newVMs(t, 2, merged(hooked([]any{"true"}, drain), object{"reinstall": object{"trigger": "1", "rollback": true}}))
-	f.lab.Faults().SetService(firstVMID+1, "drain", "active")
-	change, old, downtime := object{"reinstall": object{"trigger": "2", "rollback": true}}, f.config(t, 0)["scsi0"], f.watch()
-	for range 2 {
-		plans := f.apply(t, 10, change)
-		plans[0].Applying.WantContains(t, "its after_command failed")
-		plans[1].Applying.WantContains(t, halted)
-	}
-	if downtime().want(t, 1, 1); f.config(t, 0)["scsi0"] == old || unused(f.config(t, 0)) == "" {
-		t.Errorf("the member is %v, want the new disk and the old one", f.config(t, 0))
-	}
-	f.lab.Faults().SetService(firstVMID, "drain", "active")
-	f.mustApply(t, change)
-	downtime().want(t, 2, 1)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		f := newVMs(t, 2, merged(hooked([]any{"true"}, drain), object{"reinstall": object{"trigger": "1", "rollback": true}}))
+		f.lab.Faults().SetService(firstVMID+1, "drain", "active")
+		change, old, downtime := object{"reinstall": object{"trigger": "2", "rollback": true}}, f.config(t, 0)["scsi0"], f.watch()
+		for range 2 {
+			plans := f.apply(t, 10, change)
+			plans[0].Applying.WantContains(t, "its after_command failed")
+			plans[1].Applying.WantContains(t, halted)
+		}
+		if downtime().want(t, 1, 1); f.config(t, 0)["scsi0"] == old || unused(f.config(t, 0)) == "" {
+			t.Errorf("the member is %v, want the new disk and the old one", f.config(t, 0))
+		}
+		f.lab.Faults().SetService(firstVMID, "drain", "active")
+		f.mustApply(t, change)
+		downtime().want(t, 2, 1)
+	})
 }
 
 func TestPlanChecksTheHooks(t *testing.T) {

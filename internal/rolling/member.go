@@ -92,7 +92,6 @@ func (v verdict) describe() string {
 func (m *Member) Admit(ctx context.Context) error {
 	g := m.group
 	g.mu.Lock()
-	m.wantsTurn = true
 	moving := g.proceeding && g.failure == nil
 	g.mu.Unlock()
 	if _, err := m.Checks.TLSConfig(); err != nil || moving {

@@ -160,14 +160,15 @@ func (a *Apply) join(ctx context.Context) {
 		return a.Kind.Awaited(ctx, a.Client, config, own, policy.Checks.WaitFor)
 	}
 	policy.Name, policy.Hooks.Timeout, policy.Checks.ClientKey = a.Plan.Text(a.Kind.NameAttribute), a.timeout, clientKeyOf(a.Managed)
+	goesDown := a.Decided.ReplacesVolumes || a.Decided.NeedsRestart || a.Decided.StopsToMove || a.restartsToMigrate()
+	policy.NeedsTurn = goesDown && !a.Unprovisioned
 	a.turn.member = a.turn.run.Join(a.Client, policy, a.Guest, a.turn.deadline, func(line string) { tfbase.LogInfo(ctx, line) })
 	a.turn.member.Source, a.turn.member.Former = a.Decided.SourceDigest, policyOf(a.State).Group
 }
 
 // admit fails before the first change if the update needs a turn that it cannot get.
 func (a *Apply) admit(ctx context.Context) error {
-	goesDown := a.Decided.ReplacesVolumes || a.Decided.NeedsRestart || a.Decided.StopsToMove || a.restartsToMigrate()
-	if a.Unprovisioned || !goesDown {
+	if a.turn.member == nil || !a.turn.member.NeedsTurn {
 		return nil
 	}
 	err := a.turn.member.Admit(ctx)
