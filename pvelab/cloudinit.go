@@ -128,7 +128,7 @@ func (l *Lab) generateImage(g *guest) error {
 		return err
 	}
 	g.imageValues, g.imageAdded = guestConfig{}, map[string]bool{}
-	g.image = guestConfig{"name": g.name()}
+	g.image = guestConfig{"name": g.name(), imageInstance: g.driveInstance()}
 	for key, value := range g.conf {
 		if isCloudInitOption[key] || ipconfigRE.MatchString(key) {
 			g.image[key] = value

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
 	"path"
 	"slices"
@@ -18,8 +19,15 @@ import (
 
 // guestSeed is what cloud-init read at boot from the NoCloud seed in a guest's CD-ROM drive.
 type guestSeed struct {
-	// instance is the seed's instance ID, and host the hostname it sets, if any.
-	instance, host string
+	instanceData
+	// host is the hostname that the seed sets, if any.
+	host string
+	// updatesNetwork is set if its data asks for the network at each boot, and networkDisabled if
+	// cloud-init is to leave the network alone.
+	updatesNetwork, networkDisabled bool
+	// otherSystem is set if the user data is not for cloud-init. Like Talos, the guest then takes the
+	// network at each boot.
+	otherSystem bool
 	// devices is nil if the seed has no network configuration.
 	devices []seedDevice
 	// errors are the errors that cloud-init reports.
@@ -100,8 +108,9 @@ func applySeed(files map[string]string) *guestSeed {
 		return s
 	}
 	var about struct {
-		InstanceID string `yaml:"instance-id"`
-		HostName   string `yaml:"local-hostname"`
+		InstanceID string    `yaml:"instance-id"`
+		HostName   string    `yaml:"local-hostname"`
+		Keys       yaml.Node `yaml:"public-keys"`
 	}
 	if err := yaml.Unmarshal([]byte(meta), &about); err != nil || about.InstanceID == "" {
 		s.errors = append(s.errors, "No datasource found: failed loading meta-data")
@@ -109,9 +118,35 @@ func applySeed(files map[string]string) *guestSeed {
 	}
 	s.instance, s.host = about.InstanceID, about.HostName
 	s.network(files["network-config"])
-	s.config("vendor-data", files["vendor-data"])
-	s.config("user-data", files["user-data"])
+	_ = about.Keys.Decode(&s.keys) // The lab reads only a list.
+	for _, name := range []string{"vendor-data", "user-data"} {
+		if name == "vendor-data" && disablesVendorData(files["user-data"]) {
+			continue
+		}
+		for _, part := range mimeParts(files[name]) {
+			s.config(name, part)
+		}
+	}
 	return s
+}
+
+// cloudConfig has the keys of a cloud-config that decide what happens once, and what at each boot.
+type cloudConfig struct {
+	Updates        *struct{ Network struct{ When []string } }
+	User           struct{ Name string }
+	Keys           []string                `yaml:"ssh_authorized_keys"`
+	DeleteHostKeys *bool                   `yaml:"ssh_deletekeys"`
+	VendorData     struct{ Enabled *bool } `yaml:"vendor_data"`
+}
+
+func parseCloudConfig(content string) (config cloudConfig) {
+	_ = yaml.Unmarshal([]byte(content), &config) // A value in another form is left out.
+	return config
+}
+
+func disablesVendorData(userData string) bool {
+	enabled := parseCloudConfig(userData).VendorData.Enabled
+	return enabled != nil && !*enabled
 }
 
 // config applies a cloud-config. Invalid YAML is recorded as an error and changes nothing else.
@@ -120,10 +155,10 @@ func (s *guestSeed) config(what, content string) {
 	if content == "" || strings.HasPrefix(content, "#!") {
 		return
 	}
-	first, _, _ := strings.Cut(content, "\n")
-	if strings.TrimSpace(first) != "#cloud-config" {
+	if !strings.HasPrefix(content, "#cloud-config") || strings.HasPrefix(content, "#cloud-config-") {
 		if !strings.HasPrefix(content, "#") && !strings.Contains(content, "MIME-Version:") {
 			s.errors = append(s.errors, fmt.Sprintf("Unhandled non-multipart (text/x-not-multipart) userdata in %s", what))
+			s.otherSystem = !strings.HasPrefix(content, "\x1f\x8b") // The lab does not unpack gzip.
 		}
 		return
 	}
@@ -136,6 +171,14 @@ func (s *guestSeed) config(what, content string) {
 		if name, ok := config[key].(string); ok {
 			s.host, _, _ = strings.Cut(name, ".")
 		}
+	}
+	known := parseCloudConfig(content)
+	s.user, s.keys = orDefault(known.User.Name, s.user), append(s.keys, known.Keys...)
+	if known.Updates != nil {
+		s.updatesNetwork = slices.Contains(known.Updates.Network.When, "boot")
+	}
+	if known.DeleteHostKeys != nil {
+		s.keepsHostKeys = !*known.DeleteHostKeys
 	}
 }
 
@@ -151,12 +194,20 @@ type seedNetwork struct {
 	Config []struct {
 		Type, Name string
 		MACAddress string `yaml:"mac_address"`
-		Subnets    []struct{ Type, Address string }
+		Subnets    []struct{ Type, Address, Netmask string }
 	}
 }
 
 func (s *guestSeed) network(content string) {
 	if content == "" {
+		return
+	}
+	var off struct {
+		Config  string
+		Network struct{ Config string }
+	}
+	if yaml.Unmarshal([]byte(content), &off) == nil && (off.Config == "disabled" || off.Network.Config == "disabled") {
+		s.networkDisabled = true
 		return
 	}
 	var n seedNetwork
@@ -186,7 +237,11 @@ func (s *guestSeed) network(content string) {
 		}
 		for _, subnet := range entry.Subnets {
 			address := subnet.Address
-			if strings.HasPrefix(subnet.Type, "dhcp") {
+			if mask := net.ParseIP(subnet.Netmask).To4(); mask != nil && !strings.Contains(address, "/") {
+				bits, _ := net.IPMask(mask).Size()
+				address = fmt.Sprintf("%s/%d", address, bits)
+			}
+			if subnet.Type == "dhcp" || subnet.Type == "dhcp4" {
 				address = "dhcp"
 			}
 			device.addresses = append(device.addresses, address)
@@ -247,7 +302,8 @@ func (l *Lab) bootSeed(g *guest) {
 		return
 	}
 	if g.run.image != nil {
-		return // PVE's own cloud-init drive takes precedence.
+		g.runDrive() // PVE's own cloud-init drive takes precedence.
+		return
 	}
 	seed := l.readSeed(g)
 	g.run.seed = seed
@@ -255,6 +311,7 @@ func (l *Lab) bootSeed(g *guest) {
 		return
 	}
 	l.beginCustomization(g, seed)
+	g.runSeed(seed)
 	if seed.host != "" {
 		g.run.host = seed.host
 	}

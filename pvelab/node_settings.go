@@ -28,7 +28,7 @@ type nodeSettings struct {
 
 func newNodeSettings(name, ip string) nodeSettings {
 	return nodeSettings{
-		search: "lab.invalid", resolvers: []string{"127.0.0.1"}, config: section{},
+		search: "lab.invalid", resolvers: []string{"192.0.2.53"}, config: section{},
 		hosts: fmt.Sprintf("127.0.0.1 localhost.localdomain localhost\n%s %s.lab.invalid %s\n::1 ip6-localhost ip6-loopback\n", ip, name, name),
 	}
 }

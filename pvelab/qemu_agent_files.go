@@ -20,7 +20,10 @@ const (
 )
 
 // guestSystem is an installed operating system. It lasts as long as its disk.
-type guestSystem struct{ files map[string][]byte }
+type guestSystem struct {
+	files     map[string][]byte
+	cloudInit cloudInitState
+}
 
 // systemOf returns the system on a VM's boot disk, which gets its identity at the first boot.
 func (l *Lab) systemOf(g *guest) *guestSystem {
@@ -39,13 +42,19 @@ func (l *Lab) systemOf(g *guest) *guestSystem {
 	return newSystem()
 }
 
-func newSystem() *guestSystem {
+const hostKeyFile = "/etc/ssh/ssh_host_ed25519_key.pub"
+
+func newHostKey() []byte {
 	key := sha256.Sum256([]byte(newUUID()))
 	blob := append([]byte("\x00\x00\x00\x0bssh-ed25519\x00\x00\x00\x20"), key[:]...)
+	return []byte("ssh-ed25519 " + base64.StdEncoding.EncodeToString(blob) + " root@localhost\n")
+}
+
+func newSystem() *guestSystem {
 	return &guestSystem{files: map[string][]byte{
-		"/etc/machine-id":                   []byte(strings.ReplaceAll(newUUID(), "-", "") + "\n"),
-		"/etc/os-release":                   []byte("PRETTY_NAME=\"Lab Guest 1.0\"\nNAME=\"Lab Guest\"\nID=labguest\nVERSION_ID=\"1.0\"\n"),
-		"/etc/ssh/ssh_host_ed25519_key.pub": []byte("ssh-ed25519 " + base64.StdEncoding.EncodeToString(blob) + " root@localhost\n"),
+		"/etc/machine-id": []byte(strings.ReplaceAll(newUUID(), "-", "") + "\n"),
+		"/etc/os-release": []byte("PRETTY_NAME=\"Lab Guest 1.0\"\nNAME=\"Lab Guest\"\nID=labguest\nVERSION_ID=\"1.0\"\n"),
+		hostKeyFile:       newHostKey(),
 	}}
 }
 

@@ -78,3 +78,15 @@ func (l *Lab) LostSince(earlier []Volume) []Volume {
 	}
 	return slices.DeleteFunc(slices.Clone(earlier), func(v Volume) bool { return present[v.Contents] })
 }
+
+// ReadVolume returns the bytes of a file that was uploaded or downloaded, such as a seed. Other
+// volumes have none.
+func (l *Lab) ReadVolume(node, volid string) (content []byte, err error) {
+	l.locked(func() {
+		var v *volume
+		if v, err = l.volume(node, volid); err == nil {
+			content = append(content, v.data...)
+		}
+	})
+	return content, err
+}

@@ -394,7 +394,7 @@ func (t translation) addNodeDNS(seed *node) {
 	nodeName := res.block.Body.Attributes["node_name"]
 	if dns != nil && (!dns.isLiteral() || dns.find("servers") != nil) || seed.find("network_config") != nil || nodeName == nil {
 		if dns == nil || dns.find("servers") == nil || t.Fill(`$1 == null`, dns.find("servers").value) != expr.False {
-			t.Note("a seed without dns.servers does not get the node's name servers")
+			t.Note("a seed without dns.servers gets the node's name servers only for static addresses in interfaces")
 		}
 		return
 	}

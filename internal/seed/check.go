@@ -56,10 +56,10 @@ func CheckUserData(content string) error {
 		return &InputError{Line: 1, Problem: "the lines end with a carriage return alone", Remedy: "Save the file with LF or CRLF line endings"}
 	case strings.HasPrefix(lower, cloudConfig+`\n`), strings.HasPrefix(lower, cloudConfig+`\r\n`):
 		return &InputError{Line: 1, Problem: `there are the two characters \n in place of a line break`, Remedy: "Use real line breaks, or decode a JSON string with jsondecode()"}
-	case strings.HasPrefix(lower, cloudConfig) || strings.HasPrefix(lower, "# cloud-config"):
+	case strings.HasPrefix(lower, "# cloud-config"):
 		return &InputError{
 			Line: lineOf(content, trimmed), Problem: "the header is not exactly " + cloudConfig,
-			Remedy: "cloud-init reads the first line literally: remove any spaces or extra words",
+			Remedy: "cloud-init reads the first line literally: remove the space after #",
 		}
 	}
 	return nil
@@ -81,10 +81,11 @@ func CheckVendorData(content string) error {
 	}
 }
 
-// isCloudConfig reports whether the first line marks the content as a cloud-config.
+// isCloudConfig reports whether the first line marks the content as a cloud-config. cloud-init
+// compares only its start. A line that has swallowed the whole file does not count.
 func isCloudConfig(content string) bool {
 	first, _, _ := strings.Cut(strings.TrimSpace(content), "\n")
-	return strings.EqualFold(strings.TrimSpace(first), cloudConfig)
+	return typeOf(first) == typeConfig && !hasAnyPrefix(strings.TrimSpace(first)[len(cloudConfig):], []string{"\r", `\n`, `\r\n`})
 }
 
 // isMIME reports whether the content is a multipart MIME message.
@@ -130,8 +131,8 @@ func CheckMetaData(content string) error {
 	return nil
 }
 
-// CheckNetworkConfig checks that a network configuration is YAML of version 1 or 2, at the top
-// level or under "network".
+// CheckNetworkConfig checks that a network configuration is YAML of version 1 or 2, or is disabled,
+// at the top level or under "network".
 func CheckNetworkConfig(content string) error {
 	root, err := mapping(content)
 	if err != nil {
@@ -139,6 +140,9 @@ func CheckNetworkConfig(content string) error {
 	}
 	if below := valueOf(root, "network"); below != nil {
 		root = below
+	}
+	if isDisabled(root) {
+		return nil
 	}
 	version := valueOf(root, "version")
 	if version == nil {
@@ -149,6 +153,9 @@ func CheckNetworkConfig(content string) error {
 	}
 	return nil
 }
+
+// isDisabled reports whether a network configuration tells cloud-init to leave the network alone.
+func isDisabled(network *yaml.Node) bool { return textOf(network, "config") == "disabled" }
 
 // checkCloudConfig checks the YAML of a cloud-config, and names a joined file as the cause of an error.
 func checkCloudConfig(content string) error {

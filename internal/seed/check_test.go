@@ -33,7 +33,7 @@ func TestChecksRejectInvalidFiles(t *testing.T) {
 		"a PowerShell script":     {seed.CheckUserData, "#ps1_sysnative\n: [\n", 0, ""},
 		"a batch file":            {seed.CheckUserData, "rem cmd\necho off\n", 0, ""},
 		"binary data":             {seed.CheckUserData, "\x1f\x8b\x08\x00\xff", 0, ""},
-		"a header with a comment": {seed.CheckUserData, "#cloud-config for web\na: b\n", 1, "not exactly #cloud-config"},
+		"a header with a comment": {seed.CheckUserData, "#cloud-config for web\n- a\n", 2, "not a mapping"},
 		"a header with a space":   {seed.CheckUserData, "# cloud-config\na: b\n", 1, "not exactly #cloud-config"},
 		"invalid YAML":            {seed.CheckUserData, "#cloud-config\na: b\n c: " + secret + "\n", 3, "it is not YAML: mapping values are not allowed"},
 		"an unclosed list":        {seed.CheckUserData, "#cloud-config\npackages: [nginx\nruncmd: []\n", 3, "not YAML"},
@@ -73,10 +73,10 @@ func TestMetaDataAndNetworkRendering(t *testing.T) {
 	if err != nil || meta != "instance-id: iid-1\nlocal-hostname: web-1\n" {
 		t.Errorf("meta data is %q, %v", meta, err)
 	}
-	network, err := seed.NetworkConfig([]seed.Interface{
-		{Name: "eth0", MAC: "12:34:56:01:02:03", Addresses: []string{"10.0.0.11/24", "2001:db8::11/64"}, Gateway4: "10.0.0.1", Gateway6: "2001:db8::1"},
-		{Name: "eth1", MAC: "bc:24:11:00:00:02", DHCP4: true, Auto6: true},
-	}, []string{"10.0.0.53"}, []string{"example.com"})
+	network, err := seed.Network{Interfaces: []seed.Interface{
+		{Name: "eth0", MAC: "12:34:56:01:02:03", IPv4: seed.IP{Address: "10.0.0.11/24", Gateway: "10.0.0.1"}, IPv6: seed.IP{Address: "2001:db8::11/64", Gateway: "2001:db8::1"}},
+		{Name: "eth1", MAC: "bc:24:11:00:00:02", IPv4: seed.IP{DHCP: true}, IPv6: seed.IP{Auto: true}},
+	}, Resolver: seed.Resolver{Servers: []string{"10.0.0.53"}, Search: []string{"example.com"}}}.LegacyConfig()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,10 +2,13 @@ package seed
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"io"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -21,11 +24,60 @@ const MaxContent = 32 << 20
 // other files are omitted if empty.
 type Files struct {
 	UserData, MetaData, NetworkConfig, VendorData string
+	// More has further files by name: see [CheckFileNames]. With OnlyMore the image has no others.
+	More     map[string]string
+	OnlyMore bool
+	// Label defaults to [Label].
+	Label string
+}
+
+// The limits of further files and of the label. Joliet has no longer names.
+const (
+	MaxFiles       = 100
+	MaxNameLength  = 64
+	MaxLabelLength = 16
+)
+
+// IsLabel reports whether cloud-init reads an image with this label. "" is the default.
+func IsLabel(label string) bool {
+	return label == "" || label == Label || label == strings.ToUpper(Label)
+}
+
+var portableName = regexp.MustCompile(`^[\w.+$-]*[\w+$-]$`)
+
+// CheckFileNames checks the names of further files.
+func CheckFileNames(names []string) error {
+	if len(names) > MaxFiles {
+		return fmt.Errorf("there are %d files, more than the limit of %d: put some of them into a second image", len(names), MaxFiles)
+	}
+	seen := map[string]string{}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		lower := strings.ToLower(name)
+		switch {
+		case len(name) > MaxNameLength:
+			return fmt.Errorf("the name that begins with %.20q is longer than %d characters: shorten it", name, MaxNameLength)
+		case strings.ContainsAny(name, `/\`):
+			return fmt.Errorf("%q is a path, but the image has no directories: use the file's name alone", name)
+		case !portableName.MatchString(name):
+			return fmt.Errorf("%q is not a valid name: use ASCII letters, digits and the characters . _ - + $, and do not end it with a dot", name)
+		case slices.Contains([]string{"user-data", "meta-data", "vendor-data", "network-config"}, lower):
+			return fmt.Errorf("%q is one of cloud-init's files: set the attribute %s instead", name, strings.ReplaceAll(lower, "-", "_"))
+		case seen[lower] == name:
+			return fmt.Errorf("%q is given twice: remove one", name)
+		case seen[lower] != "":
+			return fmt.Errorf("%q and %q name the same file, because Windows ignores case: rename or remove one", seen[lower], name)
+		}
+		seen[lower] = name
+	}
+	return nil
 }
 
 // CheckSize returns an error if the files total more than [MaxContent] bytes.
 func (f Files) CheckSize() error {
 	total := len(f.UserData) + len(f.MetaData) + len(f.NetworkConfig) + len(f.VendorData)
+	for _, content := range f.More {
+		total += len(content)
+	}
 	if total > MaxContent {
 		return fmt.Errorf("the files of the seed total %d bytes, more than the limit of %d", total, MaxContent)
 	}
@@ -54,15 +106,29 @@ func (f file) padding() int64 {
 
 // NewImage lays out an image.
 func NewImage(f Files) (*Image, error) {
-	files := []file{{"user-data", f.UserData}, {"meta-data", f.MetaData}}
+	if err := CheckFileNames(slices.Collect(maps.Keys(f.More))); err != nil {
+		return nil, err
+	}
+	files := f.list()
+	return &Image{head: layOut(files, cmp.Or(f.Label, Label)), files: files}, nil
+}
+
+// list returns the files in directory order.
+func (f Files) list() []file {
+	var files []file
+	if !f.OnlyMore {
+		files = []file{{"user-data", f.UserData}, {"meta-data", f.MetaData}}
+	}
 	for _, each := range []file{{"network-config", f.NetworkConfig}, {"vendor-data", f.VendorData}} {
 		if each.content != "" {
 			files = append(files, each)
 		}
 	}
-	// The files are stored in directory order.
+	for name, content := range f.More {
+		files = append(files, file{name, content})
+	}
 	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.name, b.name) })
-	return &Image{head: layOut(files), files: files}, nil
+	return files
 }
 
 // Size returns the image's size in bytes.

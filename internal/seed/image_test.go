@@ -3,6 +3,7 @@ package seed_test
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -47,7 +48,11 @@ func read(t *testing.T, f seed.Files) []byte {
 // or on another system are byte-identical.
 func TestImageIsAFunctionOfItsFiles(t *testing.T) {
 	t.Parallel()
-	const want = "d6f30a588ce990f0dbffc04bae62059b401dabc676f329228c3c70d4a1b57c40"
+	const legacy = "d6f30a588ce990f0dbffc04bae62059b401dabc676f329228c3c70d4a1b57c40"
+	if got, err := seed.NewLegacyImage(example).SHA256(); err != nil || got != legacy {
+		t.Errorf("the digest in the legacy format is %s (error: %v), want %s", got, err, legacy)
+	}
+	const want = "816f9fe958adc1024a0bdc00bbc95a2f97a30990dd8c9ac2c73c9eb82b62dce2"
 	image, err := seed.NewImage(example)
 	if err != nil {
 		t.Fatal(err)
@@ -142,6 +147,29 @@ func TestImageIsReadByStandardTools(t *testing.T) {
 	})
 }
 
+// TestFurtherFilesKeepTheirNames reads a directory of several sectors through Joliet and the path table.
+func TestFurtherFilesKeepTheirNames(t *testing.T) {
+	t.Parallel()
+	files := seed.Files{OnlyMore: true, Label: "OEMDRV", More: map[string]string{}}
+	for i := range seed.MaxFiles {
+		files.More[fmt.Sprintf("Answer%0*d.xml", seed.MaxNameLength-10-i%50, i)] = strings.Repeat("x", i*100)
+	}
+	path, target := filepath.Join(t.TempDir(), "files.iso"), filepath.Join(t.TempDir(), "out")
+	must(t, os.WriteFile(path, read(t, files), 0o600))
+	if said := run(t, "isoinfo", "-d", "-i", path); !strings.Contains(said, "Volume id: OEMDRV") || !strings.Contains(said, "Joliet with UCS level 3") {
+		t.Errorf("want the label and Joliet, got:\n%s", said)
+	}
+	if table := strings.Join(strings.Fields(run(t, "isoinfo", "-p", "-i", path)), " "); !strings.Contains(table, "size 10 1: 1 15") {
+		t.Errorf("want the root in sector 0x15, got the path table %s", table)
+	}
+	run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+path, "-extract", "/", target)
+	for name, content := range files.More {
+		if got, err := os.ReadFile(filepath.Join(target, name)); err != nil || string(got) != content {
+			t.Errorf("xorriso reads %d bytes of %s, want %d: %v", len(got), name, len(content), err)
+		}
+	}
+}
+
 // run runs a tool that may not be installed, and returns its stdout and stderr combined.
 func run(t *testing.T, tool string, args ...string) string {
 	t.Helper()
@@ -162,7 +190,7 @@ func TestImageLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if image.Size() != seed.MaxContent+19*2048 {
+	if image.Size() != seed.MaxContent+25*2048 {
 		t.Errorf("the largest image has %d bytes", image.Size())
 	}
 	full := seed.Files{UserData: strings.Repeat("#", seed.MaxContent-3), MetaData: "1", NetworkConfig: "2", VendorData: "3"}
@@ -174,7 +202,7 @@ func TestImageLimits(t *testing.T) {
 		t.Errorf("one byte over the limit: got %v, want an error with the size", err)
 	}
 	empty := read(t, seed.Files{})
-	if len(empty) != 19*2048 {
+	if len(empty) != 25*2048 {
 		t.Errorf("an image of two empty files has %d bytes", len(empty))
 	}
 }

@@ -43,6 +43,9 @@ type inspection struct {
 	keys, scripts map[string]string
 	// handler is set once a part handler has been seen, since it may accept any content type.
 	handler bool
+	// texts are all parts, decoded. includes is set if one of them includes data from a URL.
+	texts    []string
+	includes bool
 }
 
 // partText is the text of a named part.
@@ -126,12 +129,16 @@ func typeOf(content string) string {
 
 // content inspects a text of the given content type. mergeType is its Merge-Type header, if any.
 func (in *inspection) content(contentType, content, mergeType string) {
+	in.texts, in.includes = append(in.texts, content), in.includes || strings.HasPrefix(contentType, "text/x-include")
 	switch contentType {
 	case "":
 		if cause := whyIgnored(content); cause != nil {
 			in.warn(cause.Line, cause.Problem, cause.Remedy)
 		}
 	case typeConfig:
+		if header, _, _ := strings.Cut(strings.TrimSpace(content), "\n"); keyInHeader.MatchString(header) {
+			in.warn(lineOf(content, header), "a key follows "+cloudConfig+" on the same line, where it is a comment", "Put a line break after the header")
+		}
 		in.cloudConfig(content, mergeType)
 	case typeArchive:
 		in.archive(content)
@@ -201,6 +208,7 @@ func (in *inspection) gunzip(content string) (string, bool) {
 var (
 	jinjaSyntax = regexp.MustCompile(`\{[{%#]`)
 	mimeStart   = regexp.MustCompile(`^(From |[!-9;-~]+:)`)
+	keyInHeader = regexp.MustCompile(`^` + cloudConfig + `\s*"?\w+"?:`)
 	// lateHeader matches a header that is preceded by comments or YAML markers.
 	lateHeader = regexp.MustCompile(`(?i)\A(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)+?[ \t]*(?:#cloud-config|#!/)`)
 	fileName   = regexp.MustCompile(`(?i)^([^\s{<#]*[/\\][^\s]*|[^\n{<#]+\.(ya?ml|cfg|conf|txt|sh|tpl|tftpl|tmpl|gz|ign|json|ps1))$`)

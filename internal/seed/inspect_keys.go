@@ -115,7 +115,7 @@ func InspectNetworkConfig(content string) Report {
 		root = below
 	}
 	switch version := valueOf(root, "version"); {
-	case version == nil:
+	case version == nil, isDisabled(root):
 	case !isPlain(version):
 		in.warn(version.Line, "the version is a string, not a number, so the configuration is not applied", "Remove its quotes")
 	case version.Value == "1" && valueOf(root, "config") == nil:

@@ -215,7 +215,7 @@ func TestInspectMetaDataAndNetworkConfig(t *testing.T) {
 	} {
 		wantWarning(t, content, seed.InspectMetaData(content), want)
 	}
-	written, _ := seed.NetworkConfig([]seed.Interface{{Name: "eth0", MAC: "12:34:56:01:02:03"}}, nil, nil)
+	written, _ := seed.Network{Interfaces: []seed.Interface{{Name: "eth0", MAC: "12:34:56:01:02:03"}}}.Config(seed.CloudInit)
 	for content, want := range map[string]string{
 		written:                                "",
 		"network: {version: 1, config: []}":    "",

@@ -6,42 +6,114 @@ import (
 	"slices"
 )
 
-// The sectors before the files. The numbers in comments are sections of ECMA-119. A seed is uploaded
-// again if its digest changes, so every byte stays as released.
+// The numbers in comments are sections of ECMA-119. A seed is uploaded again if its digest changes,
+// so every byte stays as released.
 const (
-	primarySector    = 16
-	terminatorSector = 17
-	directorySector  = 18
-	firstFileSector  = 19
+	primarySector = 16
+	terminator    = "\xffCD001\x01"
+	isDirectory   = 2
 )
 
+// volume is one view of an image's files. Joliet is the second view, from which Linux and Windows
+// get names with their case.
+type volume struct {
+	joliet             bool
+	label, application string
+	// paths is the sector of the first of two path tables, or 0 if there are none.
+	paths int
+	// root is the first sector of the root directory, and rootSize its size in bytes.
+	root, rootSize int
+}
+
 // layOut returns the sectors before the files, which are in directory order.
-func layOut(files []file) []byte {
-	const isDirectory = 2
-	root := record("\x00", directorySector, sector, isDirectory)
-	directory := slices.Concat(root, record("\x01", directorySector, sector, isDirectory))
-	next := firstFileSector
-	for _, each := range files {
-		directory = append(directory, record(each.name+";1", next, len(each.content), 0)...)
-		next += (len(each.content) + sector - 1) / sector
+func layOut(files []file, label string) []byte {
+	volumes := []volume{{label: label}, {label: label, joliet: true}}
+	next := primarySector + len(volumes) + 1
+	for i := range volumes {
+		v := &volumes[i]
+		v.paths, v.root, v.rootSize = next, next+2, len(v.directory(files, 0))
+		next = v.root + v.rootSize/sector
 	}
-	head := make([]byte, firstFileSector*sector)
-	describeVolume(head[primarySector*sector:], root, next)
-	copy(head[terminatorSector*sector:], "\xffCD001\x01")
-	copy(head[directorySector*sector:], directory)
+	return writeHead(volumes, files, next)
+}
+
+func writeHead(volumes []volume, files []file, firstFile int) []byte {
+	head, total := make([]byte, firstFile*sector), firstFile
+	for _, each := range files {
+		total += sectorsOf(len(each.content))
+	}
+	for i, v := range volumes {
+		descriptor := head[(primarySector+i)*sector:]
+		v.describe(descriptor, total)
+		if v.paths != 0 {
+			v.writePathTables(head, descriptor)
+		}
+		copy(head[v.root*sector:], v.directory(files, firstFile))
+	}
+	copy(head[(primarySector+len(volumes))*sector:], terminator)
 	return head
 }
 
-// describeVolume writes the primary volume descriptor (8.4), without path tables.
-func describeVolume(to, root []byte, sectors int) {
+func sectorsOf(size int) int { return (size + sector - 1) / sector }
+
+// text encodes ASCII text, padded with spaces to at least size bytes.
+func (v volume) text(text string, size int) string {
+	if !v.joliet {
+		return fmt.Sprintf("%-*s", size, text)
+	}
+	var wide []byte
+	for _, character := range fmt.Appendf(nil, "%-*s", size/2, text) {
+		wide = append(wide, 0, character)
+	}
+	return string(wide)
+}
+
+// directory returns the sectors of the root directory. No record crosses the end of a sector (6.8.1.1).
+func (v volume) directory(files []file, next int) []byte {
+	all := slices.Concat(record("\x00", v.root, v.rootSize, isDirectory), record("\x01", v.root, v.rootSize, isDirectory))
+	rest := func() int { return sectorsOf(len(all))*sector - len(all) }
+	for _, each := range files {
+		name := each.name + ";1"
+		if v.joliet {
+			name = v.text(each.name, 0)
+		}
+		entry := record(name, next, len(each.content), 0)
+		if len(entry) > rest() {
+			all = append(all, make([]byte, rest())...)
+		}
+		all = append(all, entry...)
+		next += sectorsOf(len(each.content))
+	}
+	return append(all, make([]byte, rest())...)
+}
+
+// describe writes the primary (8.4) or supplementary (8.5) volume descriptor.
+func (v volume) describe(to []byte, sectors int) {
 	const date, noDate = "2000010100000000\x00", "0000000000000000\x00"
-	copy(to, fmt.Sprintf("\x01CD001\x01\x00%-32s%-32s", "LINUX", Label))
+	copy(to, "\x01CD001\x01\x00"+v.text("LINUX", 32)+v.text(v.label, 32))
+	if v.joliet {
+		to[0] = 2
+		copy(to[88:], "%/E") // Names are in UCS-2.
+	}
 	copy(to[80:], both32(sectors))
 	copy(to[120:], slices.Concat(both16(1), both16(1), both16(sector))) // The first volume of one, and its block size.
-	copy(to[156:], root)
-	// Only the application is named: not the volume set, the publisher, the preparer or the three files.
-	copy(to[190:], fmt.Sprintf("%384s%-128s%111s", "", "github.com/kdomanski/iso9660", ""))
+	copy(to[156:], record("\x00", v.root, v.rootSize, isDirectory))
+	copy(to[190:], v.text("", 384)+v.text(v.application, 128)) // The volume set, the publisher and the preparer have no names.
+	for _, at := range []int{702, 739, 776} {
+		copy(to[at:], v.text("", 37)) // There is no copyright, abstract or bibliographic file.
+	}
 	copy(to[813:], date+date+noDate+date+"\x01") // Creation, modification, expiration, effect, and the version.
+}
+
+// writePathTables writes the list of directories in both byte orders (9.4). It has only the root.
+func (v volume) writePathTables(head, descriptor []byte) {
+	const size = 10
+	root := both32(v.root)
+	copy(head[v.paths*sector:], slices.Concat([]byte{1, 0}, root[:4], []byte{1, 0}))
+	copy(head[(v.paths+1)*sector:], slices.Concat([]byte{1, 0}, root[4:], []byte{0, 1}))
+	copy(descriptor[132:], both32(size))
+	copy(descriptor[140:], both32(v.paths)[:4])
+	copy(descriptor[148:], both32(v.paths + 1)[4:])
 }
 
 // record returns a directory record (9.1).

@@ -24,10 +24,10 @@ type Login struct {
 	Keys []string
 }
 
-// VendorData adds the user and password to the given vendor data, which may be empty.
-func (l Login) VendorData(given string) (string, error) {
+// VendorData adds the user and password to parts of vendor data, which may be empty.
+func (l Login) VendorData(given ...string) (string, error) {
 	if l.User == "" && l.Password == "" {
-		return given, nil
+		return joinParts(given), nil
 	}
 	// A user given as a string instead of an object is deprecated.
 	var config struct {
@@ -49,18 +49,22 @@ func (l Login) VendorData(given string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return joinParts(given, cloudConfig+"\n"+text), nil
+	return joinParts(append(slices.Clip(given), cloudConfig+"\n"+text)), nil
 }
 
-// joinParts combines two texts into one MIME message, in which the second overrides the first. A
-// text that is already a message is included unchanged.
-func joinParts(first, second string) string {
-	if strings.TrimSpace(first) == "" {
-		return second
+// joinParts combines texts into one MIME message, in which each overrides those before it. A text
+// that is already a message is included unchanged.
+func joinParts(texts []string) string {
+	parts := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return strings.TrimSpace(text) == "" })
+	switch len(parts) {
+	case 0:
+		return strings.Join(texts, "")
+	case 1:
+		return parts[0]
 	}
 	const boundary = "==parts-of-the-seed=="
 	message := "Content-Type: multipart/mixed; boundary=\"" + boundary + "\"\nMIME-Version: 1.0\n"
-	for _, part := range []string{first, second} {
+	for _, part := range parts {
 		if !isMIME(part) {
 			part = "Content-Type: text/plain; charset=\"utf-8\"\nContent-Transfer-Encoding: base64\n\n" + base64.StdEncoding.EncodeToString([]byte(part))
 		}
@@ -109,6 +113,14 @@ func InspectLogin(userData string, l Login, named bool) *InputError {
 		merged.Content = append(merged.Content, config.Content...) // Lookups find the first occurrence of a key.
 	}
 	return l.conflict(merged, named)
+}
+
+// VendorDataDropsLogin reports whether vendor data lists users without the default one, so that the
+// keys and the password of a seed without a user reach no account.
+func VendorDataDropsLogin(f Files) bool {
+	own := ownDataOf(f)
+	usesVendorList := !ownDataOf(Files{UserData: f.UserData}).sets("users") && !isOff(own.value("vendor_data"))
+	return usesVendorList && !own.sets("user") && lacksDefault(own.value("users"))
 }
 
 func (l Login) conflict(config *yaml.Node, named bool) *InputError {

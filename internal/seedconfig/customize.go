@@ -84,10 +84,10 @@ func (c Customize) Recipe(ctx context.Context) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, inputs)))
 }
 
-// Image builds the seed. owner is the UID in its name, and macs are as in [Context].
-func (c Customize) Image(owner, hostName string, macs map[string]string) (Image, error) {
+// Model returns the seed. owner is the UID in its name. Build it with [Context.ForTemplate].
+func (c Customize) Model(owner string) Model {
 	return Model{
 		UserData: c.UserData, VendorData: types.StringValue(seed.FinishVendorData(owner)), InstanceID: types.StringValue(owner),
 		Interfaces: c.Interfaces, DNS: c.DNS,
-	}.Image(Context{HostName: hostName, MACs: macs})
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -74,8 +73,7 @@ func (d Draft) same() bool {
 // importedWithoutContent reports whether the image was imported and no contents are configured. An import cannot
 // read the contents, so a generated configuration has none. Such an image is kept.
 func (d Draft) importedWithoutContent() bool {
-	silent := !slices.ContainsFunc(d.Config.content(), func(value attr.Value) bool { return !value.IsNull() })
-	return silent && d.State.InstanceID.IsNull()
+	return !slices.ContainsFunc(d.Config.content(), isSet) && d.State.isImported()
 }
 
 // image builds the configured image. It has no digest while any input is unknown.
@@ -83,7 +81,9 @@ func (d Draft) image(ctx context.Context) (Image, error) {
 	if d.Context == nil || !d.Config.Known(ctx) {
 		return Image{}, nil
 	}
-	return d.Config.Image(*d.Context)
+	c := *d.Context
+	c.LegacyDigest = d.Config.DigestToKeep(d.State, d.State.SHA256.ValueString())
+	return d.Config.Image(c)
 }
 
 // SetImage fills in the planned seed's computed values once its image is built.

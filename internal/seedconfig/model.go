@@ -1,7 +1,6 @@
 package seedconfig
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -43,6 +42,8 @@ type Model struct {
 	VolumeID               types.String  `tfsdk:"volume_id"`
 	SHA256                 types.String  `tfsdk:"sha256"`
 	Size                   types.Int64   `tfsdk:"size"`
+	// Extra is null for a VM's seed.
+	Extra Extra `tfsdk:"-"`
 }
 
 // Context holds the inputs of an image other than its configuration.
@@ -57,10 +58,27 @@ type Context struct {
 	// MACs are the addresses of a guest's network devices by slot, or nil if the configuration sets
 	// them.
 	MACs map[string]string
+	// NodeResolver is what static addresses get without dns.servers. A plan leaves it empty, since the
+	// digest does not depend on it.
+	NodeResolver seed.Resolver
+	// LegacyDigest is the digest of an earlier image with the same inputs, or "". If the legacy format
+	// gives that digest, the image keeps that format: see [Model.DigestToKeep].
+	LegacyDigest string
+	// ForTemplate omits [seed.Defaults], which would leave the template's name in its clones.
+	ForTemplate bool
 }
 
 // content returns the values that the image is built from, including instance_id.
 func (m Model) content() []attr.Value {
+	return append(m.cloudInitContent(), m.Extra.Files, m.Extra.FilesWO, m.Extra.Label)
+}
+
+func isSet(value attr.Value) bool { return !value.IsNull() }
+
+// isImported reports whether a state has an image whose contents it does not know.
+func (m Model) isImported() bool { return !slices.ContainsFunc(m.content(), isSet) && !m.UsesSecrets() }
+
+func (m Model) cloudInitContent() []attr.Value {
 	return []attr.Value{
 		m.UserData, m.UserDataWO, m.UserDataBase64, m.User, m.SSHKeys, m.PasswordWO,
 		m.VendorData, m.VendorDataWO, m.MetaData, m.MetaDataWO, m.InstanceID, m.HostName, m.NetworkConfig, m.NetworkConfigWO, m.Interfaces, m.DNS,
@@ -70,19 +88,24 @@ func (m Model) content() []attr.Value {
 // UsesSecrets reports whether a configuration has write-only parts. Their versions tell, since
 // ignore_changes turns a write-only value into null.
 func (m Model) UsesSecrets() bool {
-	versions := []types.Int64{m.PasswordWOVersion, m.UserDataWOVersion, m.VendorDataWOVersion, m.MetaDataWOVersion, m.NetworkConfigWOVersion}
+	versions := []types.Int64{m.PasswordWOVersion, m.UserDataWOVersion, m.VendorDataWOVersion, m.MetaDataWOVersion, m.NetworkConfigWOVersion, m.Extra.FilesWOVersion}
 	return slices.ContainsFunc(versions, func(version types.Int64) bool { return !version.IsNull() })
 }
 
 // HideSecrets clears the write-only values, which must not be in a plan or state.
 func (m *Model) HideSecrets() {
 	m.PasswordWO, m.UserDataWO, m.VendorDataWO, m.MetaDataWO = types.StringNull(), types.StringNull(), types.StringNull(), types.StringNull()
-	m.NetworkConfigWO = types.DynamicNull()
+	m.NetworkConfigWO, m.Extra.FilesWO = types.DynamicNull(), types.MapNull(types.StringType)
 }
 
 // Known reports whether a configuration's content is fully known.
-func (m Model) Known(ctx context.Context) bool {
-	return !slices.ContainsFunc(m.content(), func(value attr.Value) bool {
+func (m Model) Known(ctx context.Context) bool { return areKnown(ctx, m.content()...) }
+
+func areKnown(ctx context.Context, values ...attr.Value) bool {
+	return !slices.ContainsFunc(values, func(value attr.Value) bool {
+		if value.IsNull() {
+			return false
+		}
 		raw, err := value.ToTerraformValue(ctx)
 		return err != nil || !raw.IsFullyKnown()
 	})
@@ -107,8 +130,11 @@ func (m Model) SameInputs(other Model) bool {
 		{m.NetworkConfigWOVersion, other.NetworkConfigWOVersion},
 		{m.Interfaces, other.Interfaces},
 		{m.DNS, other.DNS},
+		{m.Extra.Files, other.Extra.Files},
+		{m.Extra.FilesWOVersion, other.Extra.FilesWOVersion},
+		{m.Extra.Label, other.Extra.Label},
 	}
-	return !slices.ContainsFunc(pairs, func(pair [2]attr.Value) bool { return !pair[0].Equal(pair[1]) })
+	return !slices.ContainsFunc(pairs, func(pair [2]attr.Value) bool { return !settings.IsSame(pair[0], pair[1]) })
 }
 
 // files returns the configured files. Unknown ones are empty.
@@ -121,6 +147,7 @@ func (m Model) files() (seed.Files, error) {
 	return seed.Files{
 		UserData: userData, VendorData: first(m.VendorData, m.VendorDataWO),
 		MetaData: first(m.MetaData, m.MetaDataWO), NetworkConfig: network,
+		More: m.Extra.files(), Label: m.Extra.Label.ValueString(),
 	}, err
 }
 
@@ -157,63 +184,6 @@ func (m Model) CheckSize() error {
 		return err
 	}
 	return files.CheckSize()
-}
-
-// Image is the image built from a configuration.
-type Image struct {
-	*seed.Image
-	InstanceID string
-	// Digest distinguishes the image from the owner's other images. It appears in the state and in
-	// the image's name, where the real digest could be used to test password guesses. It is
-	// therefore the digest of the image with the password's version in place of its hash.
-	Digest string
-}
-
-// Image builds the image.
-func (m Model) Image(c Context) (Image, error) {
-	files, err := m.files()
-	if err != nil {
-		return Image{}, err
-	}
-	if err := files.CheckSize(); err != nil {
-		return Image{}, err
-	}
-	login := m.login(c)
-	instanceID := m.InstanceID.ValueString()
-	if files.MetaData == "" {
-		if instanceID == "" {
-			instanceID = seed.InstanceID(c.Scope, files, m.loginID()...)
-		}
-		host := cmp.Or(m.HostName.ValueString(), c.HostName)
-		if files.MetaData, err = seed.MetaData(instanceID, host, login.Keys...); err != nil {
-			return Image{}, err
-		}
-	}
-	if !m.Interfaces.IsNull() {
-		if files.NetworkConfig, err = m.network(c.MACs); err != nil {
-			return Image{}, err
-		}
-	}
-	image, err := withLogin(files, login)
-	if err != nil {
-		return Image{}, err
-	}
-	named := image
-	if login.Password != "" {
-		login.Password = "$6$version$" + m.PasswordWOVersion.String() // This looks like a hash, so it is not hashed again.
-		if named, err = withLogin(files, login); err != nil {
-			return Image{}, err
-		}
-	}
-	digest, err := named.SHA256()
-	return Image{Image: image, InstanceID: instanceID, Digest: digest}, err
-}
-
-func withLogin(files seed.Files, login seed.Login) (_ *seed.Image, err error) {
-	if files.VendorData, err = login.VendorData(files.VendorData); err != nil {
-		return nil, err
-	}
-	return seed.NewImage(files)
 }
 
 func first(values ...types.String) string {

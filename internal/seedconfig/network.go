@@ -11,49 +11,56 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// network renders the interfaces as a network configuration.
-func (m Model) network(macs map[string]string) (string, error) {
-	elements := m.Interfaces.Elements()
-	var interfaces []seed.Interface
+// network returns the known parts of the configured network. Its interfaces are named by their keys.
+func (m Model) network() seed.Network {
+	network, elements := seed.Network{Resolver: m.resolver()}, m.Interfaces.Elements()
+	ip := func(family attr.Value) seed.IP {
+		fields := attributes(family)
+		method := text(fields["method"])
+		return seed.IP{Address: text(fields["address"]), Gateway: text(fields["gateway"]), DHCP: method == methodDHCP, Auto: method == methodAuto}
+	}
 	for _, key := range slices.Sorted(maps.Keys(elements)) {
-		if elements[key].IsNull() {
-			continue
+		if device := attributes(elements[key]); !elements[key].IsNull() {
+			network.Interfaces = append(network.Interfaces, seed.Interface{Name: key, MAC: text(device["mac_address"]), IPv4: ip(device["ipv4"]), IPv6: ip(device["ipv6"])})
 		}
-		device := attributes(elements[key])
-		each := seed.Interface{Name: key, MAC: text(device["mac_address"])}
-		if macs != nil {
-			each.Name, each.MAC = "eth"+strings.TrimPrefix(key, "net"), macs[key]
+	}
+	return network
+}
+
+// resolver returns the configured DNS settings.
+func (m Model) resolver() seed.Resolver {
+	dns := m.DNS.Attributes()
+	return seed.Resolver{Servers: settings.ItemsOf(dns["servers"]), Search: strings.Fields(text(dns["domain"]))}
+}
+
+// networkConfig renders the interfaces as a network configuration.
+func (m Model) networkConfig(c Context, system seed.System, legacy bool) (string, error) {
+	network := m.network()
+	for i := range network.Interfaces {
+		each := &network.Interfaces[i]
+		key := each.Name
+		if c.MACs != nil {
+			each.Name, each.MAC = "eth"+strings.TrimPrefix(key, "net"), c.MACs[key]
 		}
 		if each.MAC == "" {
 			return "", fmt.Errorf("the guest has no network device %s", key)
 		}
 		each.MAC = strings.ToLower(each.MAC)
-		four, six := attributes(device["ipv4"]), attributes(device["ipv6"])
-		each.DHCP4, each.DHCP6, each.Auto6 = text(four["method"]) == methodDHCP, text(six["method"]) == methodDHCP, text(six["method"]) == methodAuto
-		each.Gateway4, each.Gateway6 = text(four["gateway"]), text(six["gateway"])
-		for _, family := range []map[string]attr.Value{four, six} {
-			if address := text(family["address"]); address != "" {
-				each.Addresses = append(each.Addresses, address)
-			}
-		}
-		interfaces = append(interfaces, each)
 	}
-	dns := m.DNS.Attributes()
-	var servers, search []string
-	if list, ok := dns["servers"].(types.List); ok {
-		for _, server := range list.Elements() {
-			if !server.IsNull() {
-				servers = append(servers, text(server))
-			}
-		}
+	if legacy {
+		return network.LegacyConfig()
 	}
-	if domain := text(dns["domain"]); domain != "" {
-		search = []string{domain}
+	if len(network.Servers) == 0 {
+		network.Servers = c.NodeResolver.Servers
 	}
-	return seed.NetworkConfig(interfaces, servers, search)
+	if len(network.Search) == 0 {
+		network.Search = c.NodeResolver.Search
+	}
+	return network.Config(system)
 }
 
 // errNetworkForm means that a network configuration is neither a string nor an object.

@@ -42,8 +42,8 @@ func (f Form) Attributes() map[string]schema.Attribute {
 		"instance_id": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthBetween(1, 64)},
 			MarkdownDescription: "The cloud-init instance id. When it changes, cloud-init runs the user data again at the next boot as " +
-				"on a new machine, and generates new SSH host keys. Defaults to a value derived from the user data and vendor " +
-				"data, so that cloud-init runs again only when either of them changes.",
+				"on a new machine, and generates new SSH host keys. Defaults to a value derived from the user data, the vendor " +
+				"data, `user`, `ssh_keys` and `password_wo_version`. While it is constant, no new user, key or password reaches the guest.",
 		},
 		"host_name": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.DNSName()},
@@ -51,20 +51,23 @@ func (f Form) Attributes() map[string]schema.Attribute {
 		},
 		"interfaces": f.interfaces(),
 		"dns": schema.SingleNestedAttribute{
-			Optional: true, MarkdownDescription: "The guest's DNS settings, applied to every entry of `interfaces`.",
+			Optional: true, MarkdownDescription: "The guest's DNS settings. They need `interfaces`, and a guest with ifupdown also needs a static address for them.",
 			Attributes: map[string]schema.Attribute{
 				"servers": schema.ListAttribute{
 					Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())},
-					MarkdownDescription: "The name servers' addresses.",
+					MarkdownDescription: "The name servers' addresses. With a static address they default to those that the node has when the image is built, " +
+						"which takes Sys.Audit on the node. An empty list stands for none.",
 				},
 				"domain": schema.StringAttribute{
-					Optional: true, Validators: []validator.String{validators.DNSName()}, MarkdownDescription: "The search domain.",
+					Optional: true, Validators: []validator.String{domains{}},
+					MarkdownDescription: "The search domain, or several with spaces between them. The first also completes the guest's fully qualified name. " +
+						"A guest that gets the node's name servers defaults to the node's search domain.",
 				},
 			},
 		},
 		"volume_id": computed.String("The image's volume id, for a VM's CD-ROM drive."),
 		"sha256": computed.String("The hex SHA-256 digest in the image's name. It is computed from the image, but with " +
-			"`password_wo_version` in place of `password_wo`, so that the digest cannot be used to guess the password."),
+			"`password_wo_version` in place of `password_wo`, so that the digest cannot be used to guess the password, and without the node's DNS settings."),
 		"size": computed.Int64("The image's size in bytes, as the storage lists it."),
 	}
 	addText(attributes, "user_data", userData, "The cloud-init user data, such as a `#cloud-config` document or a script. The plan "+
@@ -87,16 +90,18 @@ func addLogin(attributes map[string]schema.Attribute) {
 	attributes["user"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), login{seed.Login{User: given}}},
 		MarkdownDescription: "The user to create instead of the image's default user. Like `ssh_keys` and `password_wo`, it is passed " +
-			"separately from `user_data`, which stays unchanged. If `user_data` is set too, it must be in a cloud-init format.",
+			"separately from `user_data`, which stays unchanged. If `user_data` is set too, it must be in a cloud-init format. " +
+			"After a change, the former user stays in the guest with its keys and password.",
 	}
 	attributes["ssh_keys"] = schema.ListAttribute{
 		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), login{seed.Login{Keys: []string{given}}}},
-		MarkdownDescription: "The user's public SSH keys, in addition to those in `user_data`. A string may contain several, one per line, with blank lines and comments between them.",
+		MarkdownDescription: "The user's public SSH keys, in addition to those in `user_data`. A string may contain several, one per line, with blank lines and comments between them. " +
+			"A key that you remove stays valid in the guest until you [revoke it](../guides/seeds.md#revoke-a-key).",
 	}
 	attributes[secret] = schema.StringAttribute{
 		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password(), alsoRequires(version(secret)), login{seed.Login{Password: given}}},
 		MarkdownDescription: "The user's password. It is write-only: it is not stored in the state or plan, and the image contains its " +
-			"hash. A value that begins with `$6$` is treated as already hashed. The guest gets a new password when `" + version(secret) + "` changes.",
+			"hash. A value that begins with `$6$` is treated as already hashed. The guest gets a new password when `" + version(secret) + "` changes, unless its instance id stays the same.",
 	}
 	addVersion(attributes, secret)
 }

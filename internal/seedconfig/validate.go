@@ -175,3 +175,23 @@ func (method) ValidateString(ctx context.Context, req validator.StringRequest, r
 		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires method = \"static\". Remove either the address or the method attribute.")
 	}
 }
+
+// domains validates DNS names with spaces between them.
+type domains struct{}
+
+func (domains) Description(context.Context) string {
+	return "must be DNS names with spaces between them"
+}
+
+func (d domains) MarkdownDescription(ctx context.Context) string { return d.Description(ctx) }
+
+func (domains) ValidateString(ctx context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+	names := strings.Fields(req.ConfigValue.ValueString())
+	if len(names) == 0 {
+		validators.DNSName().ValidateString(ctx, req, resp)
+	}
+	for _, name := range names {
+		req.ConfigValue = types.StringValue(name)
+		validators.DNSName().ValidateString(ctx, req, resp)
+	}
+}

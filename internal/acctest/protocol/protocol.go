@@ -5,6 +5,7 @@ package protocol
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -147,6 +148,13 @@ func (s *Server) OpenEphemeral(t testing.TB, name string, block Object) (Object,
 // Errors returns the errors among the diagnostics.
 func (d Diagnostics) Errors() Diagnostics {
 	return d.of(tfprotov6.DiagnosticSeverityError)
+}
+
+// Without returns the diagnostics except for the warnings whose summary contains words.
+func (d Diagnostics) Without(words string) Diagnostics {
+	return slices.DeleteFunc(slices.Clone(d), func(each *tfprotov6.Diagnostic) bool {
+		return each.Severity == tfprotov6.DiagnosticSeverityWarning && strings.Contains(each.Summary, words)
+	})
 }
 
 // Warnings returns the warnings among the diagnostics.

@@ -27,6 +27,10 @@ type FoundAddresses struct {
 	Interfaces map[string]string
 	// Given is the configured addressing of each device.
 	Given map[string]Addressing
+	// Booted is set if the guest has booted with Given since its last known addresses were read. Former
+	// has the static addresses that it had before, as far as they are known.
+	Booted bool
+	Former map[string][]netip.Addr
 }
 
 // OrReported returns what the guest reports to query if asks is set. Without a response it returns
@@ -107,14 +111,14 @@ func (f FoundAddresses) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
 }
 
 // Element returns the addresses element for a slot. If f is stale, the last known addresses are
-// kept.
+// kept, unless a boot has replaced them.
 func (f FoundAddresses) Element(slot, mac string, last attr.Value) attr.Value {
 	list := func(family string, addresses []netip.Addr) attr.Value {
 		var texts []string
 		for _, address := range addresses {
 			texts = append(texts, address.String())
 		}
-		if known := settings.Fields(last)[family]; f.Stale && settings.IsKnown(known) && len(settings.ItemsOf(known)) > 0 {
+		if known := settings.Fields(last)[family]; f.Stale && settings.IsKnown(known) && f.keeps(slot, settings.ItemsOf(known), addresses) {
 			return known
 		}
 		return types.ListValueMust(types.StringType, settings.Texts(texts))
@@ -131,6 +135,14 @@ func (f FoundAddresses) Element(slot, mac string, last attr.Value) attr.Value {
 	return types.ObjectValueMust(ElementType.AttrTypes, map[string]attr.Value{
 		"mac": types.StringValue(mac), InterfaceName: inside, "ipv4": list("ipv4", four), "ipv6": list("ipv6", six),
 	})
+}
+
+// keeps reports whether a device may still have its last known addresses of one IP version.
+func (f FoundAddresses) keeps(slot string, known []string, configured []netip.Addr) bool {
+	isNew := func(address netip.Addr) bool { return !slices.Contains(known, address.String()) }
+	isDropped := func(address netip.Addr) bool { return !isNew(address) && !slices.Contains(configured, address) }
+	isReplaced := slices.ContainsFunc(configured, isNew) || slices.ContainsFunc(f.Former[slot], isDropped)
+	return len(known) > 0 && (!f.Booted || !isReplaced)
 }
 
 // Addressing describes how a network device gets its addresses.

@@ -88,6 +88,7 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 	if found == nil {
 		found = new(a.findAddresses(ctx))
 	}
+	found.Booted, found.Former = a.Started, guestnet.StaticAddresses(a.State)
 	a.Kind.reportAddresses(state, a.Latest, a.cloudInit.withhold(*found), a.State.Values["addresses"], true)
 }
 

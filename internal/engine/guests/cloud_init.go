@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -33,6 +34,20 @@ var CloudInitKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomai
 func (k *Kind) isCloudInitKey(key string) bool {
 	isInput := key == SeedKey || CloudInitKey.MatchString(key)
 	return k.Kind == guestconfig.KindVM && isInput
+}
+
+// SwapsSharedSeed reports whether a CD-ROM drive that has a proxmox_seed_iso may get one with other contents.
+func SwapsSharedSeed(plan, state settings.Document) bool {
+	for slot, drive := range state.CDROMs() {
+		planned := plan.CDROMs()[slot]
+		image := settings.Fields(planned)["volume_id"]
+		before, after := records.SeedDigest(settings.TextOf(settings.Fields(drive)["volume_id"])), records.SeedDigest(settings.TextOf(image))
+		isOpen := settings.IsUnknown(plan.Values["cdrom"]) || settings.IsUnknown(planned) || settings.IsUnknown(image)
+		if before != "" && (isOpen || after != "" && after != before) {
+			return true
+		}
+	}
+	return false
 }
 
 // CloudInitChange is the value of one input of cloud-init before and after an update.

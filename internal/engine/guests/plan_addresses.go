@@ -27,7 +27,7 @@ func (d *Draft) planAddresses() {
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), guestnet.Families
 		reconfigured := d.changesCloudInitOf(slot)
-		changesAtBoot := reconfigured || d.addressIsPending(slot)
+		changesAtBoot := reconfigured || d.addressIsPending(slot) || d.changesNetworkConfig()
 		switch {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
@@ -70,6 +70,12 @@ func (d *Draft) addressesMayChange(slot string) bool {
 // changesCloudInitOf reports whether cloud-init configures a network device differently at the next boot.
 func (d *Draft) changesCloudInitOf(slot string) bool {
 	return d.Changes() && !slices.EqualFunc(cloudInitInterfaces(d.Plan, slot), cloudInitInterfaces(d.listedState(), slot), settings.IsSame)
+}
+
+// changesNetworkConfig reports whether the guest gets a network configuration whose addresses the plan does not read.
+func (d *Draft) changesNetworkConfig() bool {
+	differs := func(name string) bool { return !settings.IsSame(d.Plan.Seed()[name], d.State.Seed()[name]) }
+	return d.Changes() && (differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(d.Plan, d.State))
 }
 
 // cloudInitInterfaces returns how cloud_init and seed configure a network device. Each is nil if it

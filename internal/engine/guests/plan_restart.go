@@ -40,7 +40,7 @@ func (k *Kind) rebootsFor(plan settings.Document, pending []string) []string {
 func (k *Kind) changesToRebootFor(plan, state settings.Document) []string {
 	names := k.pendingAttributes(plan.Values, state.Values, settings.MayWait)
 	if rebootsForCloudInit(plan) {
-		names = append(names, k.cloudInitInputs(plan, state)...)
+		names = append(names, slices.DeleteFunc(k.cloudInitInputs(plan, state), func(name string) bool { return slices.Contains(names, name) })...)
 	}
 	return names
 }
@@ -50,8 +50,8 @@ func (k *Kind) cloudInitInputs(plan, state settings.Document) []string {
 	if k.Kind != guestconfig.KindVM {
 		return nil
 	}
-	return slices.DeleteFunc([]string{"cloud_init", "name", "seed"}, func(name string) bool {
-		isUnread := name == "name" && CloudInitDrive(state.Devices()) == ""
+	return slices.DeleteFunc([]string{"cdrom", "cloud_init", "name", "seed"}, func(name string) bool {
+		isUnread := name == "name" && CloudInitDrive(state.Devices()) == "" || name == "cdrom" && !SwapsSharedSeed(plan, state)
 		return isUnread || plan.Values[name].Equal(state.Values[name])
 	})
 }

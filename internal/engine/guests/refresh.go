@@ -171,6 +171,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	if len(cloudInit.Keys) > 0 {
 		cloudInit.observe(f.Inspection.Node, f.Inspection.Status)
 		cloudInit.observeAddresses(addresses, f.State)
+		addresses.Booted = len(cloudInit.Keys) == 0
 		cloudInit.save(ctx, f.Private, f.Diags)
 	}
 	f.kind.report(state, config, cloudInit.keys(), false)

@@ -55,5 +55,6 @@ const (
 const (
 	reservationInfix = "/id-"
 	firewallPrefix   = "[terraform:"
+	filesInfix       = "-files"
 	seedSuffix       = ".iso"
 )

@@ -71,15 +71,24 @@ func ChecksDigest(kind, waitFor string, command []string, url string) string {
 
 // Seed is the name of a cloud-init image's volume. It contains the owner's unique ID and the image's
 // digest, so that a new image never overwrites one that a guest still reads.
-type Seed struct{ Storage, UID, Digest string }
+type Seed struct {
+	Storage, UID, Digest string
+	// OtherLabel is set if the image has a label that cloud-init does not look for.
+	OtherLabel bool
+}
 
 // String returns the volume ID.
 func (s Seed) String() string { return s.Storage + ":iso/" + s.File() }
 
 // File returns the name of the file.
-func (s Seed) File() string { return s.UID + "-" + s.Digest + seedSuffix }
+func (s Seed) File() string {
+	if s.OtherLabel {
+		return s.UID + "-" + s.Digest + filesInfix + seedSuffix
+	}
+	return s.UID + "-" + s.Digest + seedSuffix
+}
 
-var seedForm = regexp.MustCompile(`^([^:]+):iso/([0-9a-f-]{36})-([0-9a-f]{64})` + regexp.QuoteMeta(seedSuffix) + `$`)
+var seedForm = regexp.MustCompile(`^([^:]+):iso/([0-9a-f-]{36})-([0-9a-f]{64})(` + filesInfix + `)?` + regexp.QuoteMeta(seedSuffix) + `$`)
 
 // ParseSeed parses a seed's volume ID.
 func ParseSeed(volid string) (Seed, bool) {
@@ -87,7 +96,15 @@ func ParseSeed(volid string) (Seed, bool) {
 	if match == nil {
 		return Seed{}, false
 	}
-	return Seed{Storage: match[1], UID: match[2], Digest: match[3]}, true
+	return Seed{Storage: match[1], UID: match[2], Digest: match[3], OtherLabel: match[4] != ""}, true
+}
+
+// SeedDigest returns the digest in the volume ID of a seed that cloud-init reads, and otherwise "".
+func SeedDigest(volid string) string {
+	if name, _ := ParseSeed(volid); !name.OtherLabel {
+		return name.Digest
+	}
+	return ""
 }
 
 // seedOwnerLength is how much of its UID a VM keeps when a later run takes it over.

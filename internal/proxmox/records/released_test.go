@@ -234,7 +234,8 @@ func TestReleasedPoolsAndSeeds(t *testing.T) {
 
 	digest := strings.Repeat(source, 4)
 	checkBothWays(t, accepted(ParseSeed), Seed.String, map[string]Seed{
-		fmt.Sprintf("seeds:iso/%s-%s.iso", uid, digest): {Storage: "seeds", UID: uid, Digest: digest},
+		fmt.Sprintf("seeds:iso/%s-%s.iso", uid, digest):       {Storage: "seeds", UID: uid, Digest: digest},
+		fmt.Sprintf("seeds:iso/%s-%s-files.iso", uid, digest): {Storage: "seeds", UID: uid, Digest: digest, OtherLabel: true},
 	})
 }
 

@@ -15,7 +15,7 @@ func TestAccSeedISO_examples(t *testing.T) {
 	target := acctest.New(t)
 	dir := "../../../examples/resources/proxmox_seed_iso/"
 	for name, want := range map[string]string{
-		"one-vm.tf": "1 to add", "twenty.tf": "20 to add", "static.tf": "2 to add", "resource.tf": "2 to add",
+		"one-vm.tf": "1 to add", "twenty.tf": "20 to add", "static.tf": "2 to add", "resource.tf": "2 to add", "unattended.tf": "2 to add",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -16,9 +16,16 @@ import (
 // model is the resource's configuration, plan or state.
 type model struct {
 	seedconfig.Model
+	seedconfig.Extra
 	UID      types.String   `tfsdk:"uid"`
 	Node     types.String   `tfsdk:"node"`
 	Timeouts timeouts.Value `tfsdk:"timeouts"`
+}
+
+// seed returns all that the image is built from.
+func (m model) seed() seedconfig.Model {
+	m.Model.Extra = m.Extra
+	return m.Model
 }
 
 // Keys of private state.
@@ -30,6 +37,10 @@ const (
 	privateInstanceIDConfigured = "instance_id_given"
 	// privateCTime stores the image's creation time, in Unix seconds.
 	privateCTime = "ctime"
+	// privateCurrentFormat records that the image does not have the legacy format.
+	privateCurrentFormat = "current_format"
+	// privateLostDigest stores the digest of an image that is gone, so that its successor has the same format.
+	privateLostDigest = "lost_digest"
 )
 
 // image is an uploaded image.

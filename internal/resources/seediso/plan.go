@@ -30,6 +30,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	d.planNode(r.Data)
 	d.planImage(ctx)
+	if d.uploads() {
+		d.warn(ctx, req.Private)
+	}
 	if d.uploads() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		if d.config.Node.IsNull() && r.Data.Client.View.IsRemoved(ctx, d.state.Node.ValueString()) {
 			d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
@@ -48,7 +51,12 @@ type decision struct {
 
 // contents returns what the planned image is built from. An unknown instance ID is derived from them.
 func contents(plan model, writeOnly tfbase.WriteOnly) seedconfig.Model {
-	m := plan.Model
+	m := plan.seed()
+	if m.InstanceID.IsUnknown() {
+		m.InstanceID = types.StringNull()
+	}
+	files, _ := writeOnly.At(path.Root("files_wo"))
+	m.Extra.FilesWO, _ = files.(types.Map)
 	m.UserDataWO, m.VendorDataWO = writeOnly.Text(path.Root("user_data_wo")), writeOnly.Text(path.Root("vendor_data_wo"))
 	m.MetaDataWO, m.PasswordWO = writeOnly.Text(path.Root("meta_data_wo")), writeOnly.Text(path.Root("password_wo"))
 	m.NetworkConfigWO = writeOnly.Dynamic(path.Root("network_config_wo"))
@@ -82,17 +90,32 @@ func (d *draft) planNode(data *tfbase.ProviderData) {
 func (d *draft) planImage(ctx context.Context) {
 	_, there := d.state.current()
 	planned, err := seedconfig.Draft{
-		Config: d.config.Model, State: d.state.Model, Exists: there, HadInstanceID: d.wasGiven,
+		Config: d.config.seed(), State: d.state.seed(), Exists: there, HadInstanceID: d.wasGiven,
 		Moved:   !d.plan.Node.Equal(d.state.Node) || !d.plan.Storage.Equal(d.state.Storage),
 		Context: &seedconfig.Context{Owner: d.state.UID.ValueString()}, SameContext: true,
 	}.Plan(ctx)
 	if err != nil {
 		d.diags.AddError("Cannot build the seed image", err.Error())
 	}
-	d.plan.Model, d.plan.UID = planned, d.state.UID
+	d.plan.Model, d.plan.Extra, d.plan.UID = planned, planned.Extra, d.state.UID
 	if !there {
 		d.plan.UID = types.StringUnknown()
 	}
+}
+
+// warn tells what a new image does in its guests.
+func (d *draft) warn(ctx context.Context, private tfbase.PrivateReader) {
+	config, state := d.config.seed(), d.state.seed()
+	config.WarnIneffective(path.Empty(), false, d.diags)
+	if d.creates {
+		return
+	}
+	isCurrent, _ := tfbase.GetPrivate[bool](ctx, private, privateCurrentFormat, d.diags)
+	otherID := !d.plan.InstanceID.IsUnknown() && !d.plan.InstanceID.Equal(state.InstanceID)
+	seedconfig.Change{
+		Guest: "a VM that has booted with this seed", Config: config, State: state, Plan: d.plan.Model,
+		CurrentFormat: isCurrent, OtherContents: otherID || !config.SameInputs(state),
+	}.Warn(ctx, d.diags)
 }
 
 // uploads reports whether applying the plan uploads an image.
@@ -109,4 +132,5 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 		return
 	}
 	seedconfig.CheckStorage(ctx, client, node.ValueString(), storage.ValueString(), path.Root("storage"), d.diags)
+	d.config.CheckResolver(ctx, client, node.ValueString(), path.Empty(), d.diags)
 }

@@ -39,7 +39,7 @@ func wanted(text string, attributes protocol.Object) protocol.Object {
 // apply applies, expects no diagnostics and an empty plan afterwards, and returns the volume ID.
 func apply(t *testing.T, seed *protocol.Resource, config protocol.Object) string {
 	t.Helper()
-	if diagnostics := seed.Apply(t, config); len(diagnostics) != 0 {
+	if diagnostics := seed.Apply(t, config).Without("new SSH host keys"); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
 	if diagnostics := seed.Refresh(t); len(diagnostics) != 0 {
@@ -222,7 +222,7 @@ func TestUploadFails(t *testing.T) {
 		seed := lab.Manage(t, "proxmox_seed_iso")
 		before := apply(t, seed, wanted("one", nil))
 		removeFault := lab.InjectFault(t, refuse)
-		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "not now")
+		seed.Apply(t, wanted("two", nil)).Errors().Single(t, "upload the seed", "not now")
 		removeFault()
 		if volume(seed) != before {
 			t.Errorf("the state is %v, want an unchanged volume id", seed.State)
@@ -239,7 +239,7 @@ func TestUploadFails(t *testing.T) {
 		seed := lab.Manage(t, "proxmox_seed_iso")
 		before := apply(t, seed, wanted("one", nil))
 		removeFault := lab.InjectFault(t, unlisted)
-		seed.Apply(t, wanted("two", nil)).Single(t, "upload the seed", "no list")
+		seed.Apply(t, wanted("two", nil)).Errors().Single(t, "upload the seed", "no list")
 		removeFault()
 		if volume(seed) != before {
 			t.Errorf("the state is %v, want an unchanged volume id", seed.State)
@@ -260,7 +260,7 @@ func TestOutdatedImageDeletionIsRetried(t *testing.T) {
 	second := apply(t, seed, wanted("two", nil))
 	removeFault := lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: deletion, Status: http.StatusInternalServerError, Text: "not now", Times: -1})
 	diagnostics := seed.Apply(t, wanted("three", nil))
-	diagnostics.Single(t, "delete the outdated seed "+first, "not now")
+	diagnostics.Without("new SSH host keys").Single(t, "delete the outdated seed "+first, "not now")
 	if len(diagnostics.Errors()) != 0 {
 		t.Error("the failed deletion is an error, want a warning")
 	}

@@ -2,6 +2,7 @@
 package seediso
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -35,7 +36,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
-	image, name, err := compose(contents(plan, writeOnly), &plan)
+	k := imageStore{client: client, diags: &resp.Diagnostics}
+	image, name, err := k.compose(ctx, contents(plan, writeOnly), &plan)
 	if err != nil {
 		resp.Diagnostics.AddError("Cannot build the seed image", err.Error())
 		return
@@ -57,6 +59,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	tfbase.SetPrivate(ctx, resp.Private, privateCTime, int64(stored.CTime), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateCurrentFormat, true, &resp.Diagnostics)
 }
 
 // Read checks that the image still exists. If it is missing or was overwritten, the next apply
@@ -99,6 +102,7 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	}
 	resp.Diagnostics.AddWarning("A seed "+what, "The seed "+stored.VolID+" "+what+". The next apply uploads a new seed image.")
+	tfbase.SetPrivate(ctx, resp.Private, privateLostDigest, state.SHA256.ValueString(), &resp.Diagnostics)
 	state.ClearImage()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
@@ -120,6 +124,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	k := imageStore{client: client, diags: &resp.Diagnostics}
 	outdated = k.deleteUnused(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
+		lost, _ := tfbase.GetPrivate[string](ctx, req.Private, privateLostDigest, &resp.Diagnostics)
+		k.legacyDigest = plan.seed().DigestToKeep(state.seed(), cmp.Or(state.SHA256.ValueString(), lost))
 		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
 		tfbase.SetPrivate(ctx, resp.Private, privateCTime, k.ctime, &resp.Diagnostics)
 	}
@@ -127,6 +133,10 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	if k.isCurrent {
+		tfbase.SetPrivate(ctx, resp.Private, privateCurrentFormat, true, &resp.Diagnostics)
+	}
+	tfbase.DropPrivate(ctx, resp.Private, privateLostDigest, &resp.Diagnostics)
 	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, decided.InstanceIDConfigured, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)

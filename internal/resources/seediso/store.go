@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -17,15 +18,19 @@ import (
 )
 
 // compose builds the configured image and fills in the plan's computed values.
-func compose(from seedconfig.Model, plan *model) (seedconfig.Image, records.Seed, error) {
+func (k *imageStore) compose(ctx context.Context, from seedconfig.Model, plan *model) (seedconfig.Image, records.Seed, error) {
 	if plan.UID.IsUnknown() {
 		plan.UID = types.StringValue(records.NewUID())
 	}
-	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString()})
+	resolver, err := from.NodeResolver(ctx, k.client, plan.Node.ValueString(), path.Empty(), k.diags)
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
 	}
-	name := records.Seed{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest}
+	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString(), NodeResolver: resolver, LegacyDigest: k.legacyDigest})
+	if err != nil {
+		return seedconfig.Image{}, records.Seed{}, err
+	}
+	name := records.Seed{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest, OtherLabel: from.HasOtherLabel()}
 	plan.SetImage(name, made.InstanceID, made.Size())
 	return made, name, nil
 }
@@ -36,11 +41,15 @@ type imageStore struct {
 	diags  *diag.Diagnostics
 	// ctime is the creation time of the uploaded image, or 0 if none was uploaded.
 	ctime int64
+	// legacyDigest is the [seedconfig.Context.LegacyDigest]. isCurrent is set if the uploaded image has
+	// the current format.
+	legacyDigest string
+	isCurrent    bool
 }
 
 // replace uploads the configured image and returns the images that are now outdated.
 func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state model, plan *model, outdated []image) []image {
-	made, name, err := compose(from, plan)
+	made, name, err := k.compose(ctx, from, plan)
 	if err != nil {
 		k.diags.AddError("Cannot build the seed image", err.Error())
 		return outdated
@@ -54,7 +63,7 @@ func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state m
 		}
 		return outdated
 	}
-	k.ctime = int64(stored.CTime)
+	k.ctime, k.isCurrent = int64(stored.CTime), !made.Legacy
 	if former, there := state.current(); there {
 		outdated = append(outdated, former)
 	}

@@ -24,6 +24,10 @@ func TestIgnoredDataKeepTheirBytes(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
+	defaults, err := seed.Defaults{}.VendorData(files)
+	protocol.Must(t, err)
+	files.VendorData, err = seed.Login{}.VendorData(defaults, files.VendorData)
+	protocol.Must(t, err)
 	image, err := seed.NewImage(files)
 	protocol.Must(t, err)
 	digest, err := image.SHA256()

@@ -1,8 +1,10 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -33,7 +36,7 @@ func (d *vmDraft) cloudInitChanges(ctx context.Context) []string {
 	if d.Differs("name") && driveInState(d.State).slot != "" {
 		names = append(names, "name")
 	}
-	if d.changesSeed(ctx) {
+	if d.changesSeed(ctx) || d.changesFallbackMAC() || guests.SwapsSharedSeed(d.Plan, d.State) {
 		names = append(names, "seed")
 	}
 	return names
@@ -64,27 +67,35 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 		return false
 	}
 	otherHostName := d.Differs("name") && planned.HostName.IsNull()
-	return !had || !hasSeedImage(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName
+	otherMAC := d.changesMAC(maps.Keys(planned.Interfaces.Elements()))
+	return !had || !hasSeedImage(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC
 }
 
-// instanceInputs are the attributes of a seed from which its instance id is derived.
-var instanceInputs = []string{
-	"user_data", "user_data_wo_version", "user_data_base64", "user", "ssh_keys", "password_wo_version", "vendor_data", "vendor_data_wo_version",
+// changesMAC reports whether one of these existing network devices may get another MAC address.
+func (d *vmDraft) changesMAC(slots iter.Seq[string]) bool {
+	for slot := range slots {
+		mac, prior := settings.Fields(d.Plan.Network()[slot])["mac_address"], guestnet.MACs(d.State)[slot]
+		if prior != "" && !settings.IsNull(mac) && !strings.EqualFold(settings.TextOf(mac), prior) {
+			return true
+		}
+	}
+	return false
 }
 
-// warnNewInstance warns that a changed seed makes cloud-init treat the VM as a new machine.
-func (d *vmDraft) warnNewInstance() {
-	planned, prior := d.Plan.Seed(), d.State.Seed()
-	id, had := planned["instance_id"], prior["instance_id"]
-	if id == nil || !settings.IsKnown(had) || id.Equal(had) || d.RunsReinstall || len(d.Replaces) > 0 {
-		return
+// changesFallbackMAC is [vmDraft.changesMAC] for the [fallbackDevice].
+func (d *vmDraft) changesFallbackMAC() bool {
+	return d.changesMAC(slices.Values([]string{fallbackDevice(d.Plan, d.State)}))
+}
+
+// fallbackDevice returns the network device on which cloud-init uses DHCP because the seed configures
+// no network, or "". The guest ties that to the MAC address until its next boot.
+func fallbackDevice(plan, state settings.Document) string {
+	seed, slots := plan.Seed(), guestnet.SortedSlots(state.Addresses())
+	hasNetwork := slices.ContainsFunc([]string{"interfaces", "network_config", "network_config_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) })
+	if !hasSeedImage(plan) || hasNetwork || len(slots) == 0 {
+		return ""
 	}
-	if id.IsUnknown() && !slices.ContainsFunc(instanceInputs, func(name string) bool { return !planned[name].Equal(prior[name]) }) {
-		return
-	}
-	d.Diags.AddAttributeWarning(settings.At("seed"), "The next boot runs the user data again, and creates new SSH host keys",
-		fmt.Sprintf("The seed of %s gets a new instance id, so cloud-init treats the VM as a new machine. To keep the host keys, add ssh_deletekeys: false "+
-			"to the user data. To run nothing again, set seed.instance_id = %q.", kind.Describe(d.State), settings.TextOf(had)))
+	return slots[0]
 }
 
 // cloudInitUpdate returns what an update changes in the settings of PVE's cloud-init drive.
@@ -112,6 +123,15 @@ func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Confi
 	} else if driveLocationOf(before).slot == "" && settings.IsNull(a.Plan.Values[vmsettings.CloudInitGroup.Name]) {
 		changes = guests.CloudInitChanges{}
 	}
+	for slot, drive := range a.Plan.CDROMs() {
+		image := guests.CloudInitChange{
+			Before: records.SeedDigest(mediumIn(before.Wanted(slot))), After: records.SeedDigest(settings.TextOf(settings.Fields(drive)["volume_id"])),
+		}
+		if image.Before != "" && image.After != "" && image.Before != image.After {
+			changes.Keys = maps.Collect(maps.All(changes.Keys)) // It may be nil.
+			changes.Keys[guests.SeedKey] = image
+		}
+	}
 	a.RecordCloudInit(ctx, changes)
 }
 
@@ -122,7 +142,15 @@ func (a *vmApply) seedUpdate() guests.CloudInitChanges {
 	restored := prior != nil && image.Before == "" && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
 		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
 	})
-	if image.Before == image.After || restored {
+	if restored {
+		image.Before = image.After
+	}
+	if slot := fallbackDevice(a.Plan, a.State); slot != "" {
+		mac := guestnet.MACs(a.State)[slot]
+		image.Before += strings.ToUpper(mac)
+		image.After += strings.ToUpper(cmp.Or(settings.TextOf(settings.Fields(a.Plan.Network()[slot])["mac_address"]), mac))
+	}
+	if image.Before == image.After {
 		return guests.CloudInitChanges{}
 	}
 	changes := guests.CloudInitChanges{Keys: map[string]guests.CloudInitChange{guests.SeedKey: image}, Addresses: map[string]guests.CloudInitChange{}}

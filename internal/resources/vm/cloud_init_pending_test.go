@@ -53,7 +53,7 @@ func TestCloudInitChangeIsPendingUntilTheBoot(t *testing.T) {
 			started := d.uptimeTask(t)
 
 			plan, diagnostics := d.Plan(t, withAddress(source, "10.9.0.21", nil))
-			diagnostics.Single(t, "Changes are pending", "next start: "+source, `"auto-cloud-init"`)
+			diagnostics.Without("new SSH host keys").Single(t, "Changes are pending", "next start: "+source, `"auto-cloud-init"`)
 			plan.After.Want(t, block{"ipv4_address": "10.9.0.20", "reboot_required": protocol.Unknown})
 			plan.Apply(t).Single(t, "Changes are pending")
 			d.wantPending(t, key, "10.9.0.20", true)
@@ -85,7 +85,7 @@ func TestRebootForCloudInit(t *testing.T) {
 	d.apply(t, withAddress("cloud_init", "10.9.0.21", nil))
 	for _, address := range []string{"10.9.0.21", "10.9.0.22"} { // One that is pending, and a new one.
 		started := d.uptimeTask(t)
-		d.try(t, withAddress("cloud_init", address, reboots)).Single(t, "The VM may be restarted")
+		d.try(t, withAddress("cloud_init", address, reboots)).Without("new SSH host keys").Single(t, "The VM may be restarted")
 		d.wantPending(t, "[]", address, false)
 		if d.uptimeTask(t) == started {
 			t.Errorf("the VM was not restarted for %s", address)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -64,7 +65,12 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 			macs[slot] = *nic.MAC
 		}
 	}
-	image, err := wanted.Image(owner, a.Plan.Name(), macs)
+	model := wanted.Model(owner)
+	resolver, err := model.NodeResolver(ctx, a.Client, a.Guest.Node, settings.At(customizeName), a.Diags)
+	if err != nil {
+		return err
+	}
+	image, err := model.Image(seedconfig.Context{HostName: a.Plan.Name(), MACs: macs, NodeResolver: resolver, ForTemplate: true})
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}

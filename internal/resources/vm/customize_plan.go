@@ -108,6 +108,7 @@ func (d *vmDraft) checkCustomize(ctx context.Context, c *guests.Checker) {
 	at := settings.At(customizeName)
 	if !wanted.Storage.IsUnknown() && c.Node != "" {
 		seedconfig.CheckStorage(ctx, c.Client, c.Node, wanted.Storage.ValueString(), at.AtName("storage"), d.Diags)
+		wanted.Model("").CheckResolver(ctx, c.Client, c.Node, at, d.Diags)
 	}
 	knowsSlots := !slices.ContainsFunc([]string{"disks", "cdrom", "machine", "bios"}, d.HasUnknown)
 	knowsDrive := !isUnknown(d.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(d.Config)

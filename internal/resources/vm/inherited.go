@@ -44,11 +44,19 @@ func (d *vmDraft) Report() {
 // planEffective plans what a change of cloud_init changes in cloud_init_effective. The CLI displays an
 // unknown object as if all its values were removed, so as little as possible is unknown.
 func (d *vmDraft) planEffective() {
+	if effective := d.plannedEffective(); effective != nil {
+		d.Plan.Values[effectiveName] = effectiveGroup.Object(effective)
+	} else {
+		d.Plan.SetUnknown(effectiveName)
+	}
+}
+
+// plannedEffective returns the attributes of cloud_init_effective after the change, or nil if all are unknown.
+func (d *vmDraft) plannedEffective() map[string]attr.Value {
 	name := vmsettings.CloudInitGroup.Name
 	effective := settings.Fields(d.State.Values[effectiveName])
 	if effective == nil || d.Plan.Values[name].IsUnknown() {
-		d.Plan.SetUnknown(effectiveName)
-		return
+		return nil
 	}
 	planned, prior, predicted := settings.Fields(d.Plan.Values[name]), settings.Fields(d.State.Values[name]), d.predictEffective()
 	for attribute, value := range effective {
@@ -60,7 +68,7 @@ func (d *vmDraft) planEffective() {
 			effective[attribute] = predicted[attribute]
 		}
 	}
-	d.Plan.Values[effectiveName] = effectiveGroup.Object(effective)
+	return effective
 }
 
 // predictEffective writes the plan over the state's effective values as the apply would, and reads the

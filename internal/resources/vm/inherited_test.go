@@ -20,7 +20,7 @@ func TestDeprecatedAttributesAndFilledValues(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for _, address := range []string{"192.0.2.10", "192.0.2.11"} {
-		if diagnostics := d.Apply(t, withStaticAddress(address)); len(diagnostics) != 0 {
+		if diagnostics := d.Apply(t, withStaticAddress(address)).Without("new SSH host keys"); len(diagnostics) != 0 {
 			t.Fatal(diagnostics)
 		}
 		mac := d.State.At(t, "addresses", "net0")["mac"]

@@ -124,7 +124,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.touchSeedDrive()
 	d.planBootOrder()
 	d.PlanRestart(d.cloudInitChanges(ctx)...)
-	d.warnNewInstance()
+	d.warnNextBoot(ctx)
 	d.PlanApplied()
 }
 

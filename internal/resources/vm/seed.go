@@ -30,12 +30,16 @@ type seedPrivate struct {
 	CTime int64 `json:"ctime,omitempty"`
 	// Given is set if the instance ID was configured.
 	Given bool `json:"instance_id_given,omitempty"`
+	// CurrentFormat is set if the image is known not to have the legacy format.
+	CurrentFormat bool `json:"current,omitempty"`
+	// LostDigest is the digest of an image that has left the state, so that its successor has the same format.
+	LostDigest string `json:"lost,omitempty"`
 	// Outdated lists images that were replaced but may still be in the drive.
 	Outdated []seedImage `json:"outdated,omitempty"`
 }
 
 func (n seedPrivate) isEmpty() bool {
-	return n.Node == "" && n.CTime == 0 && !n.Given && len(n.Outdated) == 0
+	return n.Node == "" && n.CTime == 0 && !n.Given && !n.CurrentFormat && n.LostDigest == "" && len(n.Outdated) == 0
 }
 
 type seedImage struct {

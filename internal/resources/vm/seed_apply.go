@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -27,6 +28,8 @@ type seedWork struct {
 	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
 	wanted *seedModel
 	saved  seedPrivate
+	// isCurrent is set if the apply has uploaded an image in the current format.
+	isCurrent bool
 	// stateSlot is the seed's drive in the state, or "".
 	stateSlot string
 	// emptied lists other drives that had one of the VM's seeds.
@@ -65,7 +68,10 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	if !wanted.VolumeID.IsUnknown() {
 		return nil
 	}
-	made, err := given.Image(seedconfig.Context{Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: a.seedMACs(config, given)})
+	if !wanted.InstanceID.IsUnknown() {
+		given.InstanceID = wanted.InstanceID // A write-only value may have changed without its version.
+	}
+	made, err := a.buildSeed(ctx, config, given, prior)
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}
@@ -77,8 +83,20 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	if err != nil {
 		return fmt.Errorf("cannot upload the seed: %w", err)
 	}
-	a.seed.saved.CTime = int64(stored.CTime)
+	a.seed.saved.CTime, a.seed.isCurrent = int64(stored.CTime), !made.Legacy
 	return nil
+}
+
+// buildSeed builds the image for the VM's node and network devices.
+func (a *vmApply) buildSeed(ctx context.Context, config *guestconfig.Config, given, prior seedModel) (seedconfig.Image, error) {
+	resolver, err := given.NodeResolver(ctx, a.Client, a.Guest.Node, settings.At("seed"), a.Diags)
+	if err != nil {
+		return seedconfig.Image{}, err
+	}
+	return given.Image(seedconfig.Context{
+		Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: a.seedMACs(config, given), NodeResolver: resolver,
+		LegacyDigest: given.DigestToKeep(prior.Model, cmp.Or(prior.SHA256.ValueString(), a.seed.saved.LostDigest)),
+	})
 }
 
 // retireSeed records that a new image replaces the one in the state. The new image is listed for
@@ -259,6 +277,7 @@ func (a *vmApply) saveSeedPrivate(ctx context.Context) {
 // saveSeed writes the seed to a state. If no image was built, its unknown attributes become null.
 func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 	a.keepSeed()
+	a.seed.saved.CurrentFormat, a.seed.saved.LostDigest = a.seed.saved.CurrentFormat || a.seed.isCurrent, ""
 	a.saveSeedPrivate(ctx)
 	if a.seed.wanted != nil {
 		state.Values["seed"] = seedValue(ctx, state, *a.seed.wanted, a.Diags)

@@ -2,7 +2,6 @@ package vm
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,16 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
-
-// warnFirstSeed warns that cloud-init treats an existing VM that gets a seed as a new machine.
-func (d *vmDraft) warnFirstSeed(given seedModel) {
-	if !d.State.Provisioned() || d.RunsReinstall || hasSeedImage(d.State) || len(d.Replaces) > 0 || !given.InstanceID.IsNull() {
-		return
-	}
-	d.Diags.AddAttributeWarning(settings.At("seed"), "A VM that gets a seed runs the user data at its next boot, and creates new SSH host keys",
-		fmt.Sprintf("The seed gives %s a new instance id, so cloud-init treats it as a new machine. To run nothing again, set seed.instance_id to the "+
-			"current one, which is in the guest's /var/lib/cloud/data/instance-id.", kind.Describe(d.State)))
-}
 
 // seedNeedsDrive reports whether the planned seed may go into a drive that the VM does not have yet.
 func (d *vmDraft) seedNeedsDrive() bool {

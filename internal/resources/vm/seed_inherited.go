@@ -24,10 +24,11 @@ func (a *vmApply) findObsoleteSeeds(ctx context.Context, config *guestconfig.Con
 	values := guests.EffectiveValues(config)
 	for _, slot := range slices.Sorted(slices.Values(vmsettings.CDROMGroup.Slots.Found(values))) {
 		volid := mediumIn(values[slot])
-		if _, isSeed := records.ParseSeed(volid); !isSeed || a.isOwnSeed(volid) || a.Managed.CDROMs()[slot] != nil {
+		name, isSeed := records.ParseSeed(volid)
+		if !isSeed || a.isOwnSeed(volid) || a.Managed.CDROMs()[slot] != nil {
 			continue
 		}
-		if !hasOwn {
+		if !hasOwn || name.OtherLabel {
 			size, err := seedconfig.Size(ctx, a.Client, config.Node, volid)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read the seed in %s: %w", slot, err)

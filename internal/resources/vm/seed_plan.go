@@ -23,6 +23,9 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 	} else {
 		d.planGivenSeed(ctx)
 	}
+	if guests.SwapsSharedSeed(d.Config, d.State) {
+		d.Plan.SetUnknown("reboot_required")
+	}
 	if d.Creates() || !d.Differs("seed") {
 		return
 	}
@@ -126,7 +129,8 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	if !ok || planned["volume_id"] == nil || !planned["volume_id"].IsUnknown() {
 		return
 	}
-	d.warnFirstSeed(given)
+	given.WarnIneffective(settings.At("seed"), d.plansWindows(), d.Diags)
+	given.CheckResolver(ctx, c.Client, c.Node, settings.At("seed"), d.Diags)
 	if storage := given.Storage; !storage.IsUnknown() {
 		seedconfig.CheckStorage(ctx, c.Client, c.Node, storage.ValueString(), settings.At("seed").AtName("storage"), d.Diags)
 	}

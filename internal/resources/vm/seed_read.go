@@ -68,8 +68,9 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	lost := seedImage{cmp.Or(saved.Node, f.Inspection.Node), volid}
 	if !slices.Contains(saved.Outdated, lost) {
 		saved.Outdated = append(saved.Outdated, lost)
-		tfbase.SetPrivate(ctx, f.Private, privateSeed, saved, f.Diags)
 	}
+	saved.LostDigest = prior.SHA256.ValueString()
+	tfbase.SetPrivate(ctx, f.Private, privateSeed, saved, f.Diags)
 	prior.ClearImage()
 	state.Values["seed"] = seedValue(ctx, state, prior, f.Diags)
 }

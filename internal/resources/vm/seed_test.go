@@ -171,7 +171,7 @@ func TestEjectedSeedIsReinsertedOrDeleted(t *testing.T) {
 			if back {
 				d.apply(t, seeded(nil, nil))
 				wantImages(t, d.lab, first)
-				d.has(t, map[string]string{"ide2": first + ",media=cdrom,size=42K"})
+				d.has(t, map[string]string{"ide2": first + ",media=cdrom,size=56K"})
 			}
 			if said := destroy(t, d.Resource); len(said.Errors()) != 0 {
 				t.Error(said)

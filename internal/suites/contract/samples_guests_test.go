@@ -212,16 +212,18 @@ func cloudConfig(name string) string { return "#cloud-config\nhostname: " + name
 
 // seedSamples are for a VM's seed and the seed image.
 var seedSamples = map[string]sample{
-	"seed":                          {vary: "user"},
-	"seed.storage seed_iso.storage": of("seeds", "local"),
-	"seed.dns":                      needs(o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.9.0.5/24"}}}}),
-	"customize.storage":             of("seeds", "local"),
-	"customize.timeout":             of("20m", "25m"),
-	"customize.dns":                 needs(o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.9.0.5/24"}}}}),
-	"seed_iso.dns":                  needs(o{"interfaces": o{"eth0": o{"mac_address": "BC:24:11:AA:00:01", "ipv4": o{"address": "10.9.0.5/24"}}}}),
-	"seed_iso.interfaces":           {keys: []string{"eth0"}, content: o{"ipv4": o{"address": "10.9.0.5/24"}}},
-	"host_name instance_id":         of("one", "two"),
-	"meta_data meta_data_wo":        of("instance-id: one\n", "instance-id: two\n"),
+	"seed":                             {vary: "user"},
+	"seed.storage seed_iso.storage":    of("seeds", "local"),
+	"seed.dns":                         needs(o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.9.0.5/24"}}}}),
+	"customize.storage":                of("seeds", "local"),
+	"customize.timeout":                of("20m", "25m"),
+	"customize.dns":                    needs(o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.9.0.5/24"}}}}),
+	"seed_iso.dns":                     needs(o{"interfaces": o{"eth0": o{"mac_address": "BC:24:11:AA:00:01", "ipv4": o{"address": "10.9.0.5/24"}}}}),
+	"seed_iso.interfaces":              {keys: []string{"eth0"}, content: o{"ipv4": o{"address": "10.9.0.5/24"}}},
+	"seed_iso.files seed_iso.files_wo": of("text", "graphical"),
+	"seed_iso.label":                   of("OEMDRV", "CIDATA"),
+	"host_name instance_id":            of("one", "two"),
+	"meta_data meta_data_wo":           of("instance-id: one\n", "instance-id: two\n"),
 	"network_config network_config_wo": of(
 		o{"version": 2, "ethernets": o{"eth0": o{"dhcp4": true}}}, "version: 2\nethernets:\n  eth0:\n    dhcp6: true\n"),
 	"user_data user_data_wo vendor_data vendor_data_wo": of(cloudConfig("one"), cloudConfig("two")),

@@ -5,37 +5,53 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
 	"mime"
 	"mime/multipart"
 	"slices"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccReleasedSeeds applies each release's seeds again. The same input must upload the same
-// bytes.
+// TestAccReleasedSeeds deletes each release's seeds, and applies its state again. Their inputs are the
+// same, so the guests must get the same bytes.
 func TestAccReleasedSeeds(t *testing.T) {
 	t.Parallel()
 
 	eachRelease(t, func(t *testing.T, release string) {
-		e := exampleOf(t, release, "configurations/seeds.tf")
-		// Seeds that a later release added appear only in that release's recording.
-		for _, each := range load[[]example](t, release, examplesFile) {
-			if each.Name == "configurations/seeds-any-format.tf" {
-				e.Configuration, e.Requests = e.Configuration+each.Configuration, append(e.Requests, each.Requests...)
+		for _, e := range load[[]example](t, release, examplesFile) {
+			if !strings.HasPrefix(e.Name, "configurations/seeds") {
+				continue
+			}
+			target, workspace := e.open(t)
+			for volid := range storedSeeds(t, target) {
+				acctest.Must(t, target.Hand.DeleteImage(t.Context(), "pve1", volid))
+			}
+			acctest.MustRun(t, workspace, "apply", "-auto-approve")
+
+			released, current := uploads(t, e.Requests), slices.Sorted(maps.Values(storedSeeds(t, target)))
+			if len(released) == 0 || !slices.Equal(released, current) {
+				t.Errorf("%s: the seeds' SHA-256 sums are\n%q\nthe release's were\n%q", e.Name, current, released)
 			}
 		}
-		target := newLab(t, e.Version)
-		recorder, workspace := startRecorder(t, target), target.Workspace(t)
-		e.write(t, workspace, target)
-		acctest.MustRun(t, workspace, "apply", "-auto-approve")
-
-		released, current := uploads(t, e.Requests), uploads(t, recorder.recorded(t))
-		if len(released) == 0 || !slices.Equal(released, current) {
-			t.Errorf("the seeds' SHA-256 sums are\n%q\nthe release's were\n%q", current, released)
-		}
 	})
+}
+
+// storedSeeds returns the checksums of the lab's seeds by volume ID.
+func storedSeeds(t *testing.T, target *acctest.Target) map[string]string {
+	t.Helper()
+
+	sums := map[string]string{}
+	for _, volume := range target.Lab.Volumes() {
+		if strings.HasPrefix(volume.ID, "seeds:") {
+			content, err := target.Lab.ReadVolume("pve1", volume.ID)
+			acctest.Must(t, err)
+			sums[volume.ID] = fmt.Sprintf("%x", sha256.Sum256(content))
+		}
+	}
+	return sums
 }
 
 func exampleOf(t *testing.T, release, name string) example {

@@ -1,0 +1,54 @@
+package seed_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/seed"
+)
+
+func TestOwnDataWinsOverDefaults(t *testing.T) {
+	t.Parallel()
+	const all = "updates manage_etc_hosts fqdn prefer_fqdn_over_hostname disable_root"
+	const name = "fqdn prefer_fqdn_over_hostname "
+	for data, omitted := range map[string]string{
+		"#cloud-config\npackages: [git]\n":                          "",
+		"#cloud-config\nupdates: {}\n":                              "updates ",
+		"#!/bin/sh\nrm /etc/netplan/50-cloud-init.yaml\n":           "updates ",
+		"#!/bin/sh\nrm /etc/ssh/sshd_config.d/50-cloud-init.conf\n": "",
+		"#cloud-config\nmanage_etc_hosts: false\n":                  "manage_etc_hosts ",
+		"#cloud-config\nwrite_files: [{path: /etc/hosts}]\n":        "manage_etc_hosts ",
+		"#cloud-config\nhostname: own\n":                            name,
+		"## template: jinja\n#cloud-config\nhostname: {{ a }}\n":    name,
+		"#include\nhttps://example.test/data\n":                     name,
+		"#cloud-config\ndisable_root: true\n":                       " disable_root",
+	} {
+		for _, files := range []seed.Files{{UserData: data}, {VendorData: data}} {
+			text, err := seed.Defaults{HostName: "web", Domain: "example.test", User: "root"}.VendorData(files)
+			must(t, err)
+			if got, want := strings.Join(regexp.MustCompile(`(?m)^\w+`).FindAllString(text, -1), " "), strings.Replace(all, omitted, "", 1); got != want {
+				t.Errorf("%q: the defaults are %s, want %s", data, got, want)
+			}
+			if why := seed.WhyNetworkStays(files, false); (why != "") != (omitted == "updates ") {
+				t.Errorf("%q: the network stays because %q", data, why)
+			}
+		}
+	}
+}
+
+func TestValidVariantsAreAccepted(t *testing.T) {
+	t.Parallel()
+	for _, network := range []string{"config: disabled", "network: {config: disabled}", "{version: 2, config: disabled}"} {
+		must(t, seed.CheckNetworkConfig(network))
+		if warnings := seed.InspectNetworkConfig(network).Warnings; len(warnings) > 0 {
+			t.Errorf("%s: %v", network, warnings)
+		}
+	}
+	for data, want := range map[string]int{"#cloud-config for web\npackages: [git]\n": 0, "#cloud-config packages: [git]": 1} {
+		must(t, seed.CheckVendorData(data))
+		if warnings := seed.InspectUserData(data).Warnings; len(warnings) != want {
+			t.Errorf("%q: got %v, want %d warnings", data, warnings, want)
+		}
+	}
+}

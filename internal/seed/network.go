@@ -1,0 +1,182 @@
+package seed
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Network is a guest's network configuration.
+type Network struct {
+	Interfaces []Interface
+	Resolver
+}
+
+// Resolver has the addresses of name servers, and search domains.
+type Resolver struct{ Servers, Search []string }
+
+func (r Resolver) isSet() bool { return len(r.Servers)+len(r.Search) > 0 }
+
+// Interface is the configuration of a network interface in the guest.
+type Interface struct {
+	// Name is the interface's name in the guest ("eth0"). MAC identifies it.
+	Name, MAC  string
+	IPv4, IPv6 IP
+}
+
+// IP is how an interface gets its address of one IP version.
+type IP struct {
+	// Address is static, with its prefix length. It and its Gateway may be empty.
+	Address, Gateway string
+	// DHCP asks for a lease. Auto accepts router advertisements.
+	DHCP, Auto bool
+}
+
+// IsStatic reports whether the interface has a static address.
+func (i Interface) IsStatic() bool { return i.IPv4.Address != "" || i.IPv6.Address != "" }
+
+// UsesDHCP reports whether the interface asks for a lease.
+func (i Interface) UsesDHCP() bool { return i.IPv4.DHCP || i.IPv6.DHCP }
+
+func (i Interface) hasGateway() bool { return i.IPv4.Gateway != "" || i.IPv6.Gateway != "" }
+
+// hasOutsideGateway reports whether the gateway is not in the subnet of the address.
+func (ip IP) hasOutsideGateway() bool {
+	subnet, _ := netip.ParsePrefix(ip.Address)
+	gateway, err := netip.ParseAddr(ip.Gateway)
+	return err == nil && subnet.IsValid() && !subnet.Contains(gateway) && !(gateway.Is6() && gateway.IsLinkLocalUnicast())
+}
+
+// Config renders the network configuration for the system that reads it.
+func (n Network) Config(system System) (string, error) {
+	if n.needsVersion2(system) {
+		return YAML(n.version2(true))
+	}
+	return YAML(n.version1(system))
+}
+
+// needsVersion2 reports the exceptions to version 1, which Proxmox VE writes too. Afterburn reads no
+// other, and cloud-init loses the gateways of version 2 under ifupdown.
+//
+// Talos takes a gateway outside the subnet only from version 2. And under netplan, cloud-init gives the
+// name servers of version 1 only to static interfaces, which may not reach them without a gateway.
+func (n Network) needsVersion2(system System) bool {
+	isDynamic := func(i Interface) bool { return !i.IsStatic() }
+	losesResolver := n.isSet() && slices.ContainsFunc(n.Interfaces, isDynamic) && !slices.ContainsFunc(n.Interfaces, Interface.hasGateway)
+	return system == Talos || system == CloudInit && losesResolver
+}
+
+type networkV1 struct {
+	Version int       `yaml:"version"`
+	Config  []entryV1 `yaml:"config"`
+}
+
+// entryV1 is an interface, or the name servers.
+type entryV1 struct {
+	Type    string   `yaml:"type"`
+	Name    string   `yaml:"name,omitempty"`
+	MAC     string   `yaml:"mac_address,omitempty"`
+	Subnets []subnet `yaml:"subnets,omitempty"`
+	// Servers is nil for an interface. cloud-init requires the list for name servers, even if it is empty.
+	Servers *[]string `yaml:"address,omitempty"`
+	Search  []string  `yaml:"search,omitempty"`
+}
+
+type subnet struct {
+	Type    string   `yaml:"type"`
+	Address string   `yaml:"address,omitempty"`
+	Gateway string   `yaml:"gateway,omitempty"`
+	Servers []string `yaml:"dns_nameservers,omitempty"`
+	Search  []string `yaml:"dns_search,omitempty"`
+}
+
+func (n Network) version1(system System) networkV1 {
+	config := networkV1{Version: 1}
+	for _, each := range n.Interfaces {
+		entry := entryV1{Type: "physical", Name: each.Name, MAC: each.MAC}
+		switch {
+		case each.IPv4.Address != "":
+			entry.Subnets = append(entry.Subnets, n.staticSubnet("static", each.IPv4))
+		case each.IPv4.DHCP:
+			entry.Subnets = append(entry.Subnets, subnet{Type: "dhcp"}) // cloudbase-init fails on "dhcp4".
+		}
+		switch {
+		case each.IPv6.Address != "":
+			entry.Subnets = append(entry.Subnets, n.staticSubnet("static6", each.IPv6))
+		case each.IPv6.DHCP && (system != Ignition || !each.IPv4.DHCP): // Afterburn would drop DHCP for IPv4.
+			entry.Subnets = append(entry.Subnets, subnet{Type: "dhcp6"})
+		case each.IPv6.Auto && system != Cloudbase: // It fails on this type, and SLAAC is the default of Windows.
+			entry.Subnets = append(entry.Subnets, subnet{Type: "ipv6_slaac"})
+		}
+		config.Config = append(config.Config, entry)
+	}
+	if n.isSet() {
+		config.Config = append(config.Config, entryV1{Type: "nameserver", Servers: &n.Servers, Search: n.Search})
+	}
+	return config
+}
+
+// staticSubnet repeats the resolver in the subnet, for renderers that configure DNS by interface. It
+// does not if a server has the other IP version, since cloudbase-init would not sort it out there.
+func (n Network) staticSubnet(kind string, ip IP) subnet {
+	s := subnet{Type: kind, Address: ip.Address, Gateway: ip.Gateway}
+	isOtherVersion := func(server string) bool { return strings.Contains(server, ":") != strings.Contains(ip.Address, ":") }
+	if len(n.Servers) > 0 && !slices.ContainsFunc(n.Servers, isOtherVersion) {
+		s.Servers, s.Search = n.Servers, n.Search
+	}
+	return s
+}
+
+type netplan struct {
+	Version   int                 `yaml:"version"`
+	Ethernets map[string]ethernet `yaml:"ethernets"`
+}
+
+type ethernet struct {
+	Match       map[string]string `yaml:"match"`
+	SetName     string            `yaml:"set-name"`
+	DHCP4       bool              `yaml:"dhcp4"`
+	DHCP6       bool              `yaml:"dhcp6"`
+	AcceptRA    *bool             `yaml:"accept-ra,omitempty"`
+	Addresses   []string          `yaml:"addresses,omitempty"`
+	Routes      []route           `yaml:"routes,omitempty"`
+	Nameservers *nameservers      `yaml:"nameservers,omitempty"`
+}
+
+type route struct {
+	To     string `yaml:"to"`
+	Via    string `yaml:"via"`
+	OnLink bool   `yaml:"on-link,omitempty"`
+}
+
+type nameservers struct {
+	Addresses []string `yaml:"addresses,omitempty"`
+	Search    []string `yaml:"search,omitempty"`
+}
+
+// version2 matches interfaces by MAC address and also names them, because not every renderer keeps
+// the kernel's name for an interface that is only matched. onLink marks gateways outside the subnet.
+func (n Network) version2(onLink bool) netplan {
+	plan := netplan{Version: 2, Ethernets: map[string]ethernet{}}
+	for _, each := range n.Interfaces {
+		e := ethernet{Match: map[string]string{"macaddress": each.MAC}, SetName: each.Name, DHCP4: each.IPv4.DHCP, DHCP6: each.IPv6.DHCP}
+		if each.IPv6.Auto {
+			e.AcceptRA = new(true)
+		}
+		add := func(ip IP, everywhere string) {
+			if ip.Address != "" {
+				e.Addresses = append(e.Addresses, ip.Address)
+			}
+			if ip.Gateway != "" {
+				e.Routes = append(e.Routes, route{everywhere, ip.Gateway, onLink && ip.hasOutsideGateway()})
+			}
+		}
+		add(each.IPv4, "0.0.0.0/0")
+		add(each.IPv6, "::/0")
+		if n.isSet() {
+			e.Nameservers = &nameservers{n.Servers, n.Search}
+		}
+		plan.Ethernets[each.Name] = e
+	}
+	return plan
+}

@@ -1,0 +1,190 @@
+package seedconfig
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/seed"
+)
+
+// KeepHostKeys is the [NextBoot.KeepHostKeys] of a seed.
+const KeepHostKeys = "To keep the host keys, add ssh_deletekeys: false to the user data."
+
+// Login returns the configured user and keys.
+func (m Model) Login() Login { return Login{User: m.User, Keys: m.SSHKeys} }
+
+// WarnIneffective warns of the parts of the seed at a path that would have no effect in any guest.
+// windows is set if the guest is known to run Windows.
+func (m Model) WarnIneffective(at path.Path, windows bool, diags *diag.Diagnostics) {
+	files, err := m.files()
+	if err != nil {
+		return // The attribute's validator reports this.
+	}
+	problems := m.network().Unsupported(files, windows)
+	if m.Interfaces.IsNull() && isSet(m.DNS) && len(m.resolver().Servers) > 0 {
+		problems = append(problems, `Without interfaces the seed has no network configuration, so dns.servers is ignored. Add an interface, for example with the method "dhcp".`)
+	}
+	if len(problems) > 0 {
+		warn(diags, "Part of the seed's network would not work in the guest", at, "%s", strings.Join(problems, "\n"))
+	}
+	if hasLogin := isSet(m.SSHKeys) || isSet(m.PasswordWOVersion); hasLogin && m.User.IsNull() && seed.VendorDataDropsLogin(files) {
+		warn(diags, "The login does not reach the guest", at,
+			"The list of users in the vendor data does not include default, so there is no account for ssh_keys and password_wo. Add default to that list, or set %s.", at.AtName("user"))
+	}
+	if m.HasOtherLabel() && slices.ContainsFunc(m.cloudInitContent(), isSet) {
+		warn(diags, "cloud-init would not find the seed", at.AtName("label"),
+			"cloud-init reads an image with the label %s or %s, unless the guest's fs_label names another. Remove label, or use a second image for the further files.", seed.Label, strings.ToUpper(seed.Label))
+	}
+}
+
+// Change is the planned change of a seed that a guest may have booted with.
+type Change struct {
+	// Guest and At are as in [NextBoot].
+	Guest string
+	At    path.Path
+
+	Config, State, Plan Model
+	// Prior is the context with which the state's image was built.
+	Prior Context
+	// CurrentFormat is set if that image is known not to have the legacy format.
+	CurrentFormat bool
+	// OtherContents is set if the guest gets another seed, rather than the same one again.
+	OtherContents bool
+	// OtherMAC is set if a network device that the guest configures gets another MAC address.
+	OtherMAC bool
+	Windows  bool
+}
+
+// Warn adds the warnings about the guest's next boot.
+func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
+	files, err := c.Config.files()
+	if err != nil || c.Config.HasOtherLabel() {
+		return
+	}
+	boot, system := c.nextBoot(ctx, files), seed.SystemOf(files.UserData)
+	readsOnce := system == seed.Talos || system == seed.Ignition
+	switch {
+	case !readsOnce:
+		boot.Warn(diags)
+	case c.OtherContents && !c.State.isImported() && !slices.EqualFunc(c.Config.userDataInputs(), c.State.userDataInputs(), settings.IsSame):
+		warn(diags, "The changed user data does not reach the guest", c.At,
+			"Talos and Ignition read the user data only until the system is set up, so %s keeps its configuration. Change it with the system's own tools, or replace the VM.", c.Guest)
+	}
+	remedy := "Change the network in the guest, or replace the VM."
+	if !readsOnce {
+		remedy = "To apply the change, " + boot.Renew + "; the user data then runs again."
+	}
+	stays, isNew := seed.WhyNetworkStays(files, c.Windows), boot.Instance == NewInstance && !readsOnce
+	switch {
+	case stays != "" && c.changesNetwork() && !isNew:
+		c.warnNetworkStays(diags, "The network changes for %s, but %s. %s", c.Guest, stays, remedy)
+	case stays == "" && !readsOnce && c.wasLegacy():
+		c.warnLegacy(isNew, diags)
+	}
+}
+
+func (c Change) warnNetworkStays(diags *diag.Diagnostics, format string, values ...any) {
+	warn(diags, "The guest may keep its former network configuration", c.At, format, values...)
+}
+
+// warnLegacy tells when the network reaches a guest that has booted with a seed of the legacy format.
+func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
+	const (
+		cause     = "An earlier release built the seed, with which %s applies a network only as a new instance. "
+		postponed = "Changes of the network that were applied earlier, and never reached the guest, arrive too: check that the configured addresses are the ones that it should have."
+	)
+	switch {
+	case !c.OtherContents && c.OtherMAC:
+		c.warnNetworkStays(diags, cause+"Its device would stay down with the new MAC address. "+
+			"To get a seed that follows the MAC address, change the seed too, for example by setting %s, and boot the guest twice.", c.Guest, c.At.AtName("host_name"))
+	case !c.OtherContents:
+	case !isNew:
+		warn(diags, "The guest needs two boots to apply the seed's network", c.At, cause+
+			"The first boot with the new seed turns on updates of the network, and the second applies it. Reboot the guest once more yourself: reboot and reboot_required "+
+			`cover only the first boot, and wait_for = "addresses" waits for a new address until the second. `+postponed, c.Guest)
+	case slices.ContainsFunc(c.Config.networkInputs(), isSet):
+		warn(diags, "The next boot also applies postponed changes of the network", c.At, cause+"It becomes one now. "+postponed, c.Guest)
+	}
+}
+
+// wasLegacy reports whether the state's image has the legacy format. Without a record, it has unless
+// the state's values give its digest in the current format.
+func (c Change) wasLegacy() bool {
+	if c.CurrentFormat {
+		return false
+	}
+	image, err := c.State.Image(c.Prior)
+	return err != nil || image.Digest != c.State.SHA256.ValueString()
+}
+
+func (m Model) userDataInputs() []attr.Value {
+	return []attr.Value{m.UserData, m.UserDataBase64, m.UserDataWOVersion}
+}
+
+// instanceInputs are what a state has of the values that an instance ID is derived from.
+func (m Model) instanceInputs() []attr.Value {
+	return append(m.userDataInputs(), m.VendorData, m.VendorDataWOVersion, m.User, m.SSHKeys, m.PasswordWOVersion)
+}
+
+func (m Model) networkInputs() []attr.Value {
+	return []attr.Value{m.Interfaces, m.DNS, m.NetworkConfig, m.NetworkConfigWOVersion}
+}
+
+func (c Change) changesNetwork() bool {
+	return c.OtherMAC || c.OtherContents && !slices.EqualFunc(c.Config.networkInputs(), c.State.networkInputs(), settings.IsSame)
+}
+
+func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
+	boot := NextBoot{
+		Guest: c.Guest, At: c.At, KeepHostKeys: KeepHostKeys, Renew: fmt.Sprintf("set %s to a new value", c.At.AtName("instance_id")),
+	}
+	if !c.Plan.VolumeID.IsUnknown() {
+		return boot
+	}
+	if !c.State.isImported() {
+		boot.Before, boot.After = c.State.Login(), c.Config.Login()
+		boot.NewPassword = isSet(c.Config.PasswordWOVersion) && !c.Config.PasswordWOVersion.Equal(c.State.PasswordWOVersion)
+	}
+	before, after := c.State.InstanceID.ValueString(), c.plannedID(ctx, files)
+	if isSet(c.State.MetaData) {
+		before = seed.InstanceIDIn(c.State.MetaData.ValueString())
+	}
+	switch {
+	case isSet(c.Config.MetaData) || isSet(c.Config.MetaDataWOVersion):
+		boot.Renew, boot.KeepInstance = "change the instance-id in the meta data", "To run nothing again, keep the former instance-id in the meta data."
+	case before != "":
+		boot.KeepInstance = fmt.Sprintf("To run nothing again, set %s = %q.", c.At.AtName("instance_id"), before)
+	}
+	switch {
+	case isSet(c.Config.MetaDataWOVersion) && c.Config.MetaDataWOVersion.Equal(c.State.MetaDataWOVersion):
+	case before == "" && !c.OtherContents:
+	case before == "" || after == "":
+		boot.Instance = MaybeNewInstance
+	case before != after:
+		boot.Instance = NewInstance
+	}
+	return boot
+}
+
+// plannedID returns the instance ID that the guest will read, or "" if that is not known. The planned
+// state leaves it unknown in more cases, such as beside a write-only value.
+func (c Change) plannedID(ctx context.Context, files seed.Files) string {
+	m := c.Config
+	hidesSecret := isSet(m.UserDataWOVersion) && m.UserDataWO.IsNull() || isSet(m.VendorDataWOVersion) && m.VendorDataWO.IsNull() // By ignore_changes.
+	switch {
+	case isSet(m.MetaData) || isSet(m.MetaDataWOVersion):
+		return seed.InstanceIDIn(files.MetaData)
+	case isSet(m.InstanceID) || !c.Plan.InstanceID.IsUnknown():
+		return c.Plan.InstanceID.ValueString()
+	case hidesSecret || !areKnown(ctx, append(m.instanceInputs(), m.UserDataWO, m.VendorDataWO)...):
+		return ""
+	}
+	return m.instanceID(c.Prior.Scope, files)
+}
