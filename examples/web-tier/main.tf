@@ -27,6 +27,12 @@ variable "network" {
   })
 }
 
+variable "name_servers" {
+  description = "The addresses of the name servers. Defaults to those of the node."
+  type        = list(string)
+  default     = null
+}
+
 variable "seed_storage" {
   description = "The storage for the cloud-init seed ISOs (content iso)."
   type        = string
@@ -56,6 +62,7 @@ resource "proxmox_vm" "web" {
     interfaces = {
       net0 = { ipv4 = { address = "${each.value}/${var.network.prefix}", gateway = var.network.gateway } }
     }
+    dns = { servers = var.name_servers }
   }
 
   agent    = { enabled = true }
