@@ -105,6 +105,10 @@ mutants: export GOGC ?= 400
 mutants: ## Plant faults in a build of the provider, and fail unless the tests notice each
 	$(GO_TEST) -count=1 -v ./internal/suites/mutants -run TestMutantsAreNoticed -mutants='$(MUTANTS)'
 
+.PHONY: boot-test
+boot-test: ## Boot Debian with the provider's seeds, and check their effect (needs root and apt; installs its tools)
+	roots=$$(scripts/debian-roots.sh) && BOOT_TEST_ROOTS=$$roots $(GO_TEST) -count=1 -parallel 4 -v -run '^TestBoot$$' $(TESTFLAGS) ./internal/suites/seeds
+
 .PHONY: qemu-test
 qemu-test: ## Customize a Debian image with real cloud-init in QEMU (needs root, debootstrap and QEMU)
 	image=$$(scripts/debian-image.sh) && QEMU_TEST_IMAGE=$$image go test -count=1 -timeout $(TIMEOUT) -v -run TestQEMU $(TESTFLAGS) ./internal/seed

@@ -35,3 +35,5 @@ jobs:
           tofu_version: 1.11.5 # as in scripts/conda-clis.sh
           tofu_wrapper: false
       - run: .ci/run
+      # It needs root, so .ci/run has skipped it.
+      - run: sudo env "PATH=$PATH" make boot-test

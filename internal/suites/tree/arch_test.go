@@ -35,6 +35,7 @@ var arrows = map[string][]string{
 	"storm":        {"acctest", "pvelab"},
 	"history":      {},
 	"contract":     {},
+	"seeds":        {},
 	"course":       {},
 	"destroying":   {},
 	"generated":    {},

@@ -1,0 +1,129 @@
+package seeds
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// file returns a file of the lab's running guest.
+func (v *vm) file(t *testing.T, name string) string {
+	t.Helper()
+	response, err := v.lab.Do(http.MethodGet, fmt.Sprintf("/nodes/pve1/qemu/%d/agent/file-read", vmid), map[string]string{"file": name})
+	protocol.Must(t, err)
+	return fmt.Sprint(response)
+}
+
+// TestNewInstanceIsAnnounced expects the warning exactly if the lab's guest gets a new host key.
+func TestNewInstanceIsAnnounced(t *testing.T) {
+	t.Parallel()
+	drive := o{"seed": nil, "cloud_init": o{"user": "ops", "ssh_keys": []any{keyOne}, "interfaces": onNet0("10.0.0.11")}}
+	secret := o{"seed.user_data_wo": countsRuns, "seed.user_data_wo_version": 1}
+	meta, pinned := o{"seed.meta_data": "instance-id: one\n"}, o{"seed.instance_id": "one", "seed.ssh_keys": []any{keyOne}}
+	newMAC := o{"network": o{"net0": device(secondMAC)}}
+	for name, test := range map[string]struct {
+		first, then o
+		warnings    []string
+	}{
+		"seed: name":                {nil, o{"name": "www"}, nil},
+		"seed: MAC address":         {o{"seed.interfaces": onNet0("10.0.0.11")}, newMAC, nil},
+		"seed: id in meta data":     {meta, o{"seed.meta_data": "instance-id: two\n"}, []string{newInstance}},
+		"seed: meta data removed":   {meta, o{"seed.meta_data": nil}, []string{newInstance}},
+		"seed: id moved":            {meta, o{"seed.meta_data": nil, "seed.instance_id": "one"}, nil},
+		"seed: password, meta data": {meta, o{"seed.password_wo": "first", "seed.password_wo_version": 1}, []string{loginLost, "in the meta data"}},
+		"seed: key, constant id":    {pinned, o{"seed.ssh_keys": []any{keyTwo}}, []string{loginLost, keyStays, "seed.instance_id to a new value"}},
+		"seed: comment of a key":    {pinned, o{"seed.ssh_keys": []any{keyOne + "@laptop"}}, nil},
+		"seed: id removed":          {pinned, o{"seed.instance_id": nil}, []string{newInstance}},
+		"seed: same secret":         {secret, o{"name": "www"}, nil},
+		"seed: other secret":        {secret, o{"name": "www", "seed.user_data_wo": "#!/bin/sh\n"}, []string{newInstance}},
+		"seed: other secret, moved": {secret, o{"seed.storage": "local", "seed.user_data_wo": "#!/bin/sh\n"}, nil},
+		"seed to drive":             {nil, drive, []string{newInstance, userStays}},
+		"drive to seed":             {drive, o{"cloud_init": nil, "seed": o{"storage": "seeds", "user": "ops", "ssh_keys": []any{keyTwo}}}, []string{newInstance, keyStays}},
+		"drive: name":               {drive, o{"name": "www"}, []string{newInstance}},
+		"drive: inherited":          {o{"seed": nil}, o{"name": "www"}, []string{newInstance}},
+		"drive: address":            {drive, o{"cloud_init.interfaces": onNet0("10.0.0.12")}, []string{newInstance}},
+		"drive: MAC address":        {drive, newMAC, []string{newInstance}},
+		"drive: key":                {drive, o{"cloud_init.ssh_keys": []any{keyTwo}}, []string{newInstance, keyStays}},
+		"drive: user":               {drive, o{"cloud_init.user": "ann"}, []string{newInstance, userStays}},
+		"drive: default spelled":    {drive, o{"cloud_init.upgrade": true}, nil},
+		"drive: another device":     {drive, o{`network["net1"]`: device(secondMAC)}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const hostKey = "/etc/ssh/ssh_host_ed25519_key.pub"
+			v := newVM(t)
+			v.config = with(t, v.config, running)
+			wantWarnings(t, v.change(t, test.first))
+			before := v.file(t, hostKey)
+			v.config = v.config.With(t, "power", "stopped")
+			wantWarnings(t, v.change(t, test.then), test.warnings...)
+			wantWarnings(t, v.change(t, running))
+			if changed := v.file(t, hostKey) != before; changed != slices.Contains(test.warnings, newInstance) {
+				t.Errorf("the host key has changed: %t", changed)
+			}
+		})
+	}
+}
+
+func TestNewKeyIsAddedWithoutAdviceToKeepTheInstance(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.config = with(t, v.config, running)
+	v.change(t, o{"seed.user": "ops", "seed.ssh_keys": []any{keyOne}})
+	if plan := v.change(t, o{"seed.ssh_keys": []any{keyTwo}}); plan.Contains("instance_id") {
+		t.Errorf("the plan advises what would lose the key: %s", plan)
+	}
+	if keys := v.file(t, "/home/ops/.ssh/authorized_keys"); !strings.Contains(keys, keyOne+"\n"+keyTwo) {
+		t.Errorf("the guest has %s, want both keys", keys)
+	}
+}
+
+func TestRestartReportsTheNewAddress(t *testing.T) {
+	t.Parallel()
+	for source, more := range map[string]o{"seed": nil, "cloud_init": {"seed": nil}} {
+		t.Run(source, func(t *testing.T) {
+			t.Parallel()
+			v := newVM(t)
+			v.config = with(t, with(t, v.config, running), more)
+			v.change(t, o{source + ".interfaces": onNet0("10.0.0.11")})
+			for _, step := range []o{{"to": onNet0("10.0.0.12"), "want": "10.0.0.12"}, {"to": o{"net0": o{"ipv4": o{"method": "dhcp"}}}}} {
+				v.Run(t, protocol.Step{Config: with(t, v.config, o{"wait_for": nil, source + ".interfaces": step["to"]})})
+				v.State.Want(t, o{"ipv4_address": step["want"], "addresses_stale": true})
+			}
+		})
+	}
+}
+
+func TestNewMACGetsALease(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.change(t, running)
+	v.change(t, o{"network": o{"net0": device(secondMAC)}}).WantContains(t, "may be restarted")
+	if v.State["ipv4_address"] == nil {
+		t.Error("the guest has no address")
+	}
+	v.change(t, o{"network": o{"net0": device(firstMAC)}, "reboot": nil}).WantContains(t, "next start: seed")
+	v.State.Want(t, o{"ipv4_address": nil, "reboot_required": []any{"seed"}})
+}
+
+func TestSharedSeedIsPendingUntilTheBoot(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	image := v.lab.Manage(t, "proxmox_seed_iso")
+	insert := func(address string, more o) {
+		wantWarnings(t, run(t, image, o{"storage": "seeds", "interfaces": o{"eth0": o{"mac_address": firstMAC, "ipv4": static(address+"/24", "10.0.0.1")}}}))
+		v.config = with(t, with(t, v.config, more), o{"seed": nil, "cdrom": o{"ide2": o{"volume_id": image.State["volume_id"]}}})
+		if saved := v.Run(t, protocol.Step{Config: v.config, Unknown: []string{`cdrom["ide2"].volume_id`}}); len(saved.Diagnostics().Errors()) > 0 {
+			t.Fatal(saved.Diagnostics())
+		}
+	}
+	insert("10.0.0.11", running)
+	insert("10.0.0.12", nil)
+	v.State.Want(t, o{"ipv4_address": "10.0.0.12", "reboot_required": []any{}})
+	insert("10.0.0.13", o{"reboot": "auto"})
+	v.State.Want(t, o{"ipv4_address": "10.0.0.12", "reboot_required": []any{"seed"}})
+}

@@ -1,0 +1,136 @@
+package seeds
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+func TestNodeResolver(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	wantServer := func(want bool) {
+		t.Helper()
+		if _, files := v.drive(t); strings.Contains(files["network-config"], "nameserver") != want {
+			t.Errorf("want a name server: %t, got\n%s", want, files["network-config"])
+		}
+	}
+	v.change(t, o{"seed.interfaces": onNet0("10.0.0.11")})
+	wantServer(true)
+	v.setNodeDNS(t, "127.0.0.53")
+	v.WantSettled(t, protocol.Step{Config: v.config})
+	v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}).Single(t, "gets no name server", "none that a guest can reach", "seed.dns.servers")
+	wantServer(false)
+
+	v.lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/dns", Status: http.StatusForbidden})
+	v.change(t, o{"seed.interfaces": onNet0("10.0.0.13")}).Single(t, "gets no name server", "Sys.Audit on /nodes/pve1")
+	for _, servers := range [][]any{{}, {"10.0.0.53"}} {
+		if plan := v.change(t, o{"seed.dns": o{"servers": servers}}); len(plan) > 0 {
+			t.Error(plan)
+		}
+		wantServer(len(servers) > 0)
+	}
+}
+
+const (
+	talos     = "version: v1alpha1\nmachine: {type: worker}\n"
+	ignition  = `{"ignition": {"version": "3.4.0"}}`
+	cloudbase = "#ps1\nhostname\n"
+)
+
+// TestOtherSystemsGetTheirFormat checks what the parsers of Talos, Afterburn and cloudbase-init need.
+func TestOtherSystemsGetTheirFormat(t *testing.T) {
+	t.Parallel()
+	for userData, want := range map[string]struct {
+		network, without, vendorData string
+		onChange                     []string
+	}{
+		talos:     {"on-link: true", "version: 1", "", nil},
+		ignition:  {"gateway: 198.51.100.1", "version: 2", "#cloud-config\n{}\n", []string{networkLost}},
+		cloudbase: {"type: dhcp\n", "slaac", "", []string{networkLost}},
+	} {
+		v := newVM(t)
+		v.change(t, o{"seed.user_data": userData, `network["net1"]`: device(secondMAC), "seed.interfaces": o{
+			"net0": o{"ipv4": static("203.0.113.7/32", "198.51.100.1")}, "net1": o{"ipv4": o{"method": "dhcp"}, "ipv6": o{"method": "auto"}},
+		}})
+		_, files := v.drive(t)
+		if network := files["network-config"]; !strings.Contains(network, want.network) || strings.Contains(network, want.without) || files["vendor-data"] != want.vendorData {
+			t.Errorf("the seed has %q", files)
+		}
+		wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.11")}), want.onChange...)
+	}
+}
+
+func TestIneffectivePartsAreNamed(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	dhcp := o{"method": "dhcp"}
+	for want, changes := range map[string]o{
+		"Talos ignores dns.domain":  {"seed.user_data": talos, "seed.interfaces": onNet0("10.0.0.11"), "seed.dns": o{"domain": "a.test"}},
+		"outside the subnet":        {"seed.user_data": ignition, "seed.interfaces": onNet0("10.1.0.11")},
+		"no DHCPv6":                 {"seed.user_data": ignition, "seed.interfaces": o{"net0": o{"ipv4": dhcp, "ipv6": dhcp}}},
+		"reads only version 1":      {"seed.user_data": ignition, "seed.network_config": o{"version": 2}},
+		"not a YAML mapping":        {"seed.user_data": ignition, "seed.interfaces": onNet0("10.0.0.11"), "seed.vendor_data": "#!/bin/sh\ntrue\n"},
+		"without a static address":  {"seed.user_data": cloudbase, "seed.interfaces": o{"net0": o{"ipv4": dhcp}}, "seed.dns": o{"servers": []any{"10.0.0.53"}}},
+		"Windows uses SLAAC":        {"os_type": "win10", "seed.interfaces": o{"net0": o{"ipv6": o{"method": "auto"}}}},
+		"dns.servers is ignored":    {"seed.dns": o{"servers": []any{"10.0.0.53"}}},
+		"Add default to that list":  {"seed.ssh_keys": []any{keyOne}, "seed.vendor_data": "#cloud-config\nusers: [{name: monitor}]\n"},
+		"net0 and net1 each have a": {`network["net1"]`: device(secondMAC), "seed.interfaces": onNet0("10.0.0.11").With(t, "net1", o{"ipv4": static("10.1.0.11/24", "10.1.0.1")})},
+	} {
+		v.lab.NextRun(t)
+		_, diagnostics := v.Plan(t, with(t, v.config, changes))
+		diagnostics.Single(t, "WARNING", want)
+	}
+}
+
+func TestAnswerFiles(t *testing.T) {
+	t.Parallel()
+	const kickstart, secret = "\ufefftext\r\n", "<Password>correct-horse</Password>"
+	v := newVM(t)
+	image := v.lab.Manage(t, "proxmox_seed_iso")
+	config := o{"storage": "seeds", "label": "OEMDRV", "files": o{"ks.cfg": kickstart, "omitted": nil}}
+	for version := range 2 {
+		content := fmt.Sprint(secret, version)
+		config = with(t, config, o{"files_wo": o{"Autounattend.xml": content}, "files_wo_version": version})
+		if plan := run(t, image, config); len(plan) > 0 || strings.Contains(fmt.Sprint(image.State), secret) {
+			t.Errorf("the plan warns, or the state has the secret: %s", plan)
+		}
+		v.change(t, o{"seed": nil, "power": "running", "cdrom": o{"ide0": o{"volume_id": image.State["volume_id"]}}})
+		v.State.Want(t, o{"reboot_required": []any{}})
+		if label, files := v.drive(t); label != "OEMDRV" || !maps.Equal(files, map[string]string{"ks.cfg": kickstart, "Autounattend.xml": content}) {
+			t.Errorf("the image %s has other files than the configured ones", label)
+		}
+	}
+	run(t, image, config.With(t, "user_data", countsRuns)).Single(t, "cloud-init would not find the seed")
+	run(t, image, o{"storage": "seeds"})
+	if label, files := v.readImage(t, fmt.Sprint(image.State["volume_id"])); label != "cidata" || files["ks.cfg"] != "" {
+		t.Errorf("the image %s has kept its label or its files", label)
+	}
+}
+
+func TestInvalidFilesFailThePlan(t *testing.T) {
+	t.Parallel()
+	image, many := newVM(t).lab.Manage(t, "proxmox_seed_iso"), o{}
+	for i := range 101 {
+		many[fmt.Sprint(i)] = ""
+	}
+	for want, config := range map[string]o{
+		"has no directories":      {"files": o{"../a": protocol.Unknown}},
+		"not a valid name":        {"files": o{"büro": ""}},
+		"longer than 64":          {"files": o{strings.Repeat("a", 65): ""}},
+		"the attribute user_data": {"files": o{"User-Data": ""}},
+		"Windows ignores case":    {"files": o{"a": "", "A": ""}},
+		"given twice":             {"files": o{"a": ""}, "files_wo": o{"a": ""}, "files_wo_version": 1},
+		"limit of 100":            {"files": many},
+		"limit of 33554432":       {"files": o{"a": strings.Repeat("a", 32<<20), "b": "b"}},
+		"1 to 16":                 {"label": strings.Repeat("a", 17)},
+	} {
+		_, diagnostics := image.Plan(t, config.With(t, "storage", "seeds"))
+		diagnostics.Errors().Single(t, want)
+	}
+}
