@@ -165,6 +165,7 @@ func pause(d time.Duration) step {
 // unrecorded lists the recorder's steps by topic and by the exchange that they precede.
 var unrecorded = map[string]map[int][]step{
 	"tp": {30: {broadcastNow}},
+	"03": {5: {asRoot("PUT", "/nodes/pve1/dns", "search=lab.invalid&dns1=127.0.0.1")}},
 	"05": {
 		51: {
 			earlierGuest,
