@@ -5,6 +5,11 @@
 #
 # The VM at dc2 starts only after the fence (proxmox_fence_action) confirms that the VM at dc1
 # is stopped and will stay stopped. If dc1 is unreachable, the apply fails at the fence.
+# If dc1 is lost, verify by other means that its VM is down, and say so until dc1 is back:
+#
+#   terraform apply -var active=dc2 -var attestation="On call: the BMCs of dc1 show power off"
+#
+# Nothing here copies data from dc1 to dc2. That is up to the service, such as its database.
 #
 # The tokens come from the bootstrap script. dc2 runs Proxmox VE 9, which has VM.Replicate.
 #
@@ -30,6 +35,12 @@ variable "active" {
   }
 }
 
+variable "attestation" {
+  description = "Who verified, and how, that the VM at dc1 is down. It counts only if dc1 cannot be reached."
+  type        = string
+  default     = null
+}
+
 variable "sites" {
   description = "The API endpoint, token and CA file of each site, with the keys dc1 and dc2."
   type = map(object({
@@ -37,6 +48,9 @@ variable "sites" {
     token_id     = string
     token_secret = string
     ca_file      = string
+
+    # The site's other nodes, so that the loss of one node does not look like that of the site.
+    fallback_endpoints = optional(list(string))
   }))
   sensitive = true
 }
@@ -50,6 +64,8 @@ provider "proxmox" {
   token_secret = var.sites["dc1"].token_secret
   ca_file      = var.sites["dc1"].ca_file
   fence_scope  = { vmids = [101] }
+
+  fallback_endpoints = var.sites["dc1"].fallback_endpoints
 }
 
 provider "proxmox" {
@@ -60,13 +76,24 @@ provider "proxmox" {
   ca_file      = var.sites["dc2"].ca_file
   vmid_range   = { first = 20000, last = 20099 }
   defaults     = { node = "pve1", storage = "local-zfs", pool = "terraform" }
+
+  fallback_endpoints = var.sites["dc2"].fallback_endpoints
 }
 
-# Whether the replica of the standby's disks is up to date. The fence's precondition checks this.
+# Whether the standby would survive the loss of its node. The replica is a copy inside dc2, and
+# says nothing about the data of dc1.
 data "proxmox_replication" "erp" {
   provider = proxmox.dc2
   job      = "20001-0"
   max_lag  = "1h"
+}
+
+# A check only warns. A precondition would block every plan while a node of dc2 is down.
+check "replica" {
+  assert {
+    condition     = var.active == "dc1" || data.proxmox_replication.erp.ready
+    error_message = "The replica at dc2 is not ready: ${jsonencode(data.proxmox_replication.erp.jobs[*].problems)}"
+  }
 }
 
 resource "proxmox_fence_action" "erp_dc1" {
@@ -78,19 +105,15 @@ resource "proxmox_fence_action" "erp_dc1" {
   node            = "pve2"
   foreign         = true
   require_durable = true
+  attestation     = var.attestation
 
-  # Going back to dc1 starts the VM there again.
+  # Going back to dc1 starts the VM there again, if the fence stopped it.
   unfence_on_destroy = true
 
   lifecycle {
     # Makes Terraform update erp_dc2 before it destroys the fence, so the VM at
     # dc2 is stopped before the VM at dc1 starts.
     create_before_destroy = true
-
-    precondition {
-      condition     = data.proxmox_replication.erp.ready
-      error_message = "The replica at dc2 is not ready: ${jsonencode(data.proxmox_replication.erp.jobs[*].problems)}"
-    }
   }
 }
 
@@ -109,7 +132,17 @@ resource "proxmox_vm" "erp_dc2" {
   ha          = {}
 }
 
+# HA does not know where the replicas are. Without this rule it may choose a node that has none.
+resource "proxmox_ha_rule" "erp_dc2" {
+  provider = proxmox.dc2
+
+  name   = "erp"
+  guests = [proxmox_vm.erp_dc2.vmid]
+  nodes  = { pve1 = 1, pve2 = 1 }
+  strict = true
+}
+
 output "fence" {
-  description = "The state of the fence at dc1, such as fenced. Null while the service runs at dc1."
+  description = "The state of the fence at dc1, such as fenced or attested. Null while the service runs at dc1."
   value       = one(proxmox_fence_action.erp_dc1[*].state)
 }

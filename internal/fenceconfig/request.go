@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -30,6 +31,7 @@ type Request struct {
 	GuestTimeout   types.String `tfsdk:"guest_timeout"`
 	RequireDurable types.Bool   `tfsdk:"require_durable"`
 	Precondition   types.Object `tfsdk:"precondition"`
+	Attestation    types.String `tfsdk:"attestation"`
 }
 
 type precondition struct {
@@ -65,6 +67,8 @@ var Docs = map[string]string{
 		"`.",
 	"require_durable": "Whether to fail if a stopped guest could start again by itself, for example because it has `onboot` enabled or its requested HA state " +
 		"cannot be read. Being managed by HA does not cause a failure: HA is asked to stop the guest.",
+	"attestation": "An operator's statement of who verified, and how, that the target is down, for a node or site that is lost. It counts only if the target cannot be reached: " +
+		"the fence then succeeds with the state `attested`, without checking `precondition` or `require_durable`. A target that can be reached is fenced as usual. Remove it once the site is back.",
 	"precondition": "Conditions that must be met before anything is stopped. A condition that cannot be verified counts as unmet.",
 	"replication":  "Requires that the last run of a storage replication job succeeded, and optionally that its replica is recent.",
 	"job":          "The ID of the replication job, such as `101-0`. If the job has failed since its last success, the condition is unmet, however recent the replica is.",
@@ -83,6 +87,9 @@ func ActionNames() validator.String {
 
 // Check rejects attributes that do not apply to the action. It sends no request.
 func (r Request) Check(diags *diag.Diagnostics) {
+	if !r.Attestation.IsNull() && !r.Attestation.IsUnknown() && strings.TrimSpace(r.Attestation.ValueString()) == "" {
+		diags.AddAttributeError(path.Root("attestation"), "The attestation is empty", "Say who verified, and how, that the target is down. For no attestation, set it to null.")
+	}
 	if r.Action.IsUnknown() || r.Action.IsNull() {
 		return
 	}
@@ -127,6 +134,7 @@ func (r Request) Fence(ctx context.Context, diags *diag.Diagnostics) fencing.Req
 	f := fencing.Request{
 		Action: fencing.Action(r.Action.ValueString()), Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64()), UID: r.UID.ValueString(),
 		Foreign: r.Foreign.ValueBool(), GuestTimeout: Duration(r.GuestTimeout, DefaultGuestTimeout), RequireDurable: r.RequireDurable.ValueBool(),
+		Attestation: r.Attestation.ValueString(),
 	}
 	if !r.NICs.IsNull() {
 		diags.Append(r.NICs.ElementsAs(ctx, &f.NICs, false)...)

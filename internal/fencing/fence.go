@@ -51,6 +51,9 @@ type Request struct {
 	// RequireDurable rejects a fence that would not survive a restart.
 	RequireDurable bool
 	Precondition   Precondition
+	// Attestation says who has verified by other means that the target is down, or is "". It counts only
+	// if the target cannot be reached.
+	Attestation string
 	// Progress receives status messages, and is never called concurrently. It may be nil.
 	Progress func(line string)
 }
@@ -100,6 +103,8 @@ const (
 	Transient State = "transient"
 	// Unknown cannot be verified, because the target could not be queried.
 	Unknown State = "unknown"
+	// Attested is not verified: the target cannot be reached, and an operator vouches that it is down.
+	Attested State = "attested"
 	// Lapsed no longer holds.
 	Lapsed State = "lapsed"
 )
@@ -146,7 +151,7 @@ func (p *Proof) check(name string, passed bool, otherwise State, format string, 
 	}
 }
 
-var severity = map[State]int{Fenced: 0, Transient: 1, Unknown: 2, Lapsed: 3}
+var severity = map[State]int{Fenced: 0, Transient: 1, Attested: 2, Unknown: 2, Lapsed: 3}
 
 // Before is the state that unfencing restores.
 type Before struct {

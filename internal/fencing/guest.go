@@ -2,6 +2,7 @@ package fencing
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,11 +24,21 @@ const (
 // Fence performs and verifies a fence, running until the context ends. All rejections happen before
 // anything is stopped. A later failure is a [*PartialError] that lists what has been stopped,
 // wrapping an [*UnverifiedError] if the fence could not be verified in time. The returned Before is
-// complete even on error, and empty after a rejection.
+// complete even on error, and empty after a rejection. With an attestation, a target that cannot be
+// reached is [Attested].
 func Fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
+	if f.Attestation != "" {
+		if cause := CheckReachable(ctx, c, f); cause != nil {
+			proof, err := attest(c, f, cause)
+			return proof, Before{}, err
+		}
+	}
 	proof, before, err := fence(ctx, c, f.withSerialProgress())
 	if err == nil {
 		err = f.checkProof(proof)
+	}
+	if err != nil && f.Attestation == "" && !errors.Is(err, proxmox.ErrFenceScope) {
+		err = markUnreachable(ctx, c, f, err)
 	}
 	if err != nil && !before.IsEmpty() {
 		err = newPartialError(ctx, c, f, before, err)

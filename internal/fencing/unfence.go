@@ -2,6 +2,7 @@ package fencing
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,12 @@ import (
 // left a fenced node are not restored, and are described in left.
 func Unfence(ctx context.Context, c *proxmox.Client, f Request, before Before) (left []string, err error) {
 	f = f.withSerialProgress()
+	if before.IsEmpty() {
+		return nil, nil
+	}
+	if f.Action.IsNodeAction() && c.View.IsRemoved(ctx, f.Node) {
+		return []string{"node " + f.Node + " was removed from the cluster"}, nil
+	}
 	if f.Action.IsNodeAction() {
 		return unfenceNode(ctx, c, f, before)
 	}
@@ -55,6 +62,11 @@ func permitUnfence(ctx context.Context, c *proxmox.Client, f Request, before Bef
 	starts := f.Action == Stop && len(before.Guests) > 0
 	for {
 		permit, err := c.Gate.Power(ctx, f.guest(), f.Foreign)
+		var refusal *proxmox.OwnershipError
+		if errors.As(err, &refusal) && c.View.IsRemoved(ctx, refusal.Node) {
+			refusal.NodeRemoved = true
+			return nil, err
+		}
 		if !starts || !apierrors.IsUnavailable(err) && !proxmox.HasOwnership(err, proxmox.Unreachable) {
 			return permit, err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/action"
 	"github.com/hashicorp/terraform-plugin-framework/action/schema"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -57,6 +58,7 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 				Optional: true, ElementType: types.StringType, MarkdownDescription: fenceconfig.Docs["nics"],
 				Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(guestconfig.NetworkSlots))},
 			},
+			"attestation":     text("attestation"),
 			"foreign":         flag("foreign"),
 			"timeout":         text("timeout", validators.Duration()),
 			"guest_timeout":   text("guest_timeout", validators.Duration()),
@@ -90,7 +92,7 @@ func (a *fenceAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 		config.CheckScope(a.Data.Client.FenceScope(), &resp.Diagnostics)
 	}
 	if a.Ready() && !resp.Diagnostics.HasError() {
-		config.CheckPrivileges(ctx, a.Data.Client, &resp.Diagnostics)
+		config.CheckTarget(ctx, a.Data.Client, &resp.Diagnostics, func(diags *diag.Diagnostics) { config.CheckPrivileges(ctx, a.Data.Client, diags) })
 	}
 }
 
@@ -111,7 +113,9 @@ func (a *fenceAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 		return
 	}
 	f.Progress("fence state: " + string(proof.State))
-	if proof.State != fencing.Fenced {
+	if proof.State == fencing.Attested {
+		resp.Diagnostics.AddWarning(fenceconfig.AttestedSummary, strings.Join(proof.Reasons, "\n"))
+	} else if proof.State != fencing.Fenced {
 		resp.Diagnostics.AddWarning("The fence may not be in effect, or may not last: its state is "+string(proof.State), strings.Join(proof.Reasons, "\n"))
 	}
 }

@@ -2,7 +2,6 @@ package fenceaction_test
 
 import (
 	"context"
-	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -25,8 +24,9 @@ func TestAccFence_twoSites(t *testing.T) {
 	acctest.Must(t, err)
 	workspace := dc1.Workspace(t)
 	acctest.Must(t, workspace.Write(string(example)))
-	apply := func(active string) (string, error) {
-		return workspace.Run(context.Background(), "apply", "-auto-approve", "-var=active="+active, "-var=sites="+acctest.Sites(map[string]*acctest.Target{"dc1": dc1, "dc2": dc2}))
+	apply := func(active string, more ...string) (string, error) {
+		sites := acctest.Sites(map[string]*acctest.Target{"dc1": dc1, "dc2": dc2})
+		return workspace.Run(context.Background(), append([]string{"apply", "-auto-approve", "-var=active=" + active, "-var=sites=" + sites}, more...)...)
 	}
 	mustApply := func(active string) {
 		t.Helper()
@@ -53,22 +53,18 @@ func TestAccFence_twoSites(t *testing.T) {
 	mustApply("dc1")
 	want("at first", "running", "stopped")
 
-	output, err := apply("dc2")
-	if err == nil || !strings.Contains(acctest.Unwrap(output), "The replica at dc2 is not ready") {
-		t.Fatalf("failover without a replica: got %v, want the replica error\n%s", err, output)
-	}
-	want("without a replica", "running", "stopped")
-
-	replicate(t, dc2)
 	acctest.Must(t, dc1.Hand.Configure(context.Background(), unmanagedVMID, byhand.Params{"onboot": 1}))
-	output, err = apply("dc2")
+	output, err := apply("dc2")
 	if err == nil || !strings.Contains(acctest.Unwrap(output), "onboot-off") {
 		t.Fatalf("failover without a durable fence: got %v, want the check onboot-off to fail\n%s", err, output)
 	}
 	want("with onboot", "running", "stopped")
 
 	acctest.Must(t, dc1.Hand.Configure(context.Background(), unmanagedVMID, byhand.Params{"onboot": 0}))
-	mustApply("dc2")
+	output, err = apply("dc2")
+	if err != nil || !strings.Contains(acctest.Unwrap(output), "The replica at dc2 is not ready") {
+		t.Fatalf("failover without a replica: got %v, want only a warning\n%s", err, output)
+	}
 	want("after failover", "stopped", "running")
 
 	// On failback, dc1 waits for dc2 however long that takes to stop.
@@ -91,23 +87,15 @@ func TestAccFence_twoSites(t *testing.T) {
 	dc2.Lab.Faults().Release(held)
 	acctest.Must(t, <-done)
 	want("after failback", "running", "stopped")
-}
 
-// replicate replicates the standby's disks once.
-func replicate(t *testing.T, target *acctest.Target) {
-	t.Helper()
-
-	ctx := context.Background()
-	target.Lab.Faults().FailReplication("20001-0", "")
-	var job struct {
-		LastSync int64 `json:"last_sync"`
+	acctest.Must(t, dc1.Lab.Faults().NodeOffline("pve2"))
+	if output, err = apply("dc2"); err == nil || !strings.Contains(acctest.Unwrap(output), "set the fence's attestation") {
+		t.Fatalf("failover from a lost node: got %v, want an error that names the attestation\n%s", err, output)
 	}
-	for range 6000 {
-		acctest.Must(t, target.Hand.Call(ctx, http.MethodGet, "/nodes/pve1/replication/20001-0/status", nil, &job))
-		if job.LastSync > 0 {
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
+	if output, err = apply("dc2", "-var=attestation=the power is off"); err != nil || !strings.Contains(output, `fence = "attested"`) {
+		t.Fatalf("failover with an attestation: %v\n%s", err, output)
 	}
-	t.Fatal("timed out waiting for the job to run")
+	if status, err := dc2.Hand.Status(t.Context(), standIn); status != "running" {
+		t.Errorf("after the attestation, the standby is %s: %v", status, err)
+	}
 }

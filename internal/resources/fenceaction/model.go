@@ -39,6 +39,11 @@ func (m *model) target() string {
 	return fmt.Sprint(m.Action.ValueString(), m.Node.ValueString(), m.VMID.ValueInt64(), slots)
 }
 
+// is reports whether the fence has one of the states.
+func (m *model) is(states ...fencing.State) bool {
+	return slices.Contains(states, fencing.State(m.State.ValueString()))
+}
+
 // setProof stores the result of a verification.
 func (m *model) setProof(ctx context.Context, proof fencing.Proof, diags *diag.Diagnostics) {
 	m.State = types.StringValue(string(proof.State))

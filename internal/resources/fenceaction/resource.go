@@ -44,7 +44,7 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 }
 
 // ModifyPlan rejects a target outside the fence scope. It plans to repeat the fence if triggers
-// changed, or if it has lapsed and refence is set.
+// changed, if it has lapsed and refence is set, or if it is not verified and gets a new attestation.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	var plan, state model
 	if req.Plan.Raw.IsNull() {
@@ -66,21 +66,36 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	tfbase.WarnOfUnknownReplacement(req, path.Paths{path.Root("action"), path.Root("node"), path.Root("vmid"), path.Root("uid"), path.Root("nics")}, &resp.Diagnostics)
-	if repeatsFence(plan, state) {
+	switch {
+	case repeatsFence(plan, state):
 		r.checkPrivileges(ctx, plan, &resp.Diagnostics)
 		plan.setUnknown()
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
+	case state.is(fencing.Attested) && plan.Attestation.IsNull():
+		plan.setProof(ctx, fencing.Proof{State: fencing.Unknown, Reasons: []string{"the attestation was removed while the target could not be reached"}}, &resp.Diagnostics)
+		resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
+	case !state.is(fencing.Attested, fencing.Unknown):
+		plan.WarnOfNeedlessAttestation(&resp.Diagnostics)
 	}
 }
 
 // checkPrivileges rejects a fence for which the token certainly lacks a privilege.
 func (r *Resource) checkPrivileges(ctx context.Context, plan model, diags *diag.Diagnostics) {
-	if r.Ready() && !diags.HasError() && r.Data.RequireQuorum(ctx, diags) {
-		plan.CheckPrivileges(ctx, r.Data.Client, diags)
+	if !r.Ready() || diags.HasError() {
+		return
 	}
+	plan.CheckTarget(ctx, r.Data.Client, diags, func(diags *diag.Diagnostics) {
+		if r.Data.RequireQuorum(ctx, diags) {
+			plan.CheckPrivileges(ctx, r.Data.Client, diags)
+		}
+	})
 }
 
 func warnNotUndone(ctx context.Context, state model, diags *diag.Diagnostics) {
+	if state.UnfenceOnDestroy.ValueBool() && readBefore(ctx, state.Before, diags).IsEmpty() {
+		diags.AddWarning("Undoing the fence starts nothing",
+			"The fence stopped nothing, because it was attested or its target was already down. If the target is to run again, start or reconnect it after this apply.")
+	}
 	if diags.HasError() || state.UnfenceOnDestroy.ValueBool() {
 		return
 	}
@@ -113,8 +128,8 @@ func (r *Resource) planResumption(ctx context.Context, plan model, resp *resourc
 
 // repeatsFence reports whether an update repeats the fence.
 func repeatsFence(plan, state model) bool {
-	lapsed := state.State.ValueString() == string(fencing.Lapsed)
-	return !plan.Triggers.Equal(state.Triggers) || lapsed && plan.Refence.ValueBool()
+	attests := state.is(fencing.Attested, fencing.Unknown) && !plan.Attestation.IsNull() && !plan.Attestation.Equal(state.Attestation)
+	return attests || !plan.Triggers.Equal(state.Triggers) || state.is(fencing.Lapsed) && plan.Refence.ValueBool()
 }
 
 // Create performs the fence. If it fails partway, the state records what it stopped and the CLI
@@ -167,11 +182,13 @@ func warn(fence fencing.Request, proof fencing.Proof, diags *diag.Diagnostics) {
 		diags.AddWarning("Cannot verify that the fence is in effect", reasons)
 	case fencing.Lapsed:
 		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true.")
+	case fencing.Attested:
+		diags.AddWarning(fenceconfig.AttestedSummary, reasons)
 	case fencing.Fenced:
 	}
 }
 
-// Read verifies the fence again.
+// Read verifies the fence again. An attested one stays so until its target can be reached.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
@@ -180,6 +197,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	fence := state.Fence(ctx, &resp.Diagnostics)
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
+	if state.is(fencing.Attested) && fencing.CheckReachable(ctx, client, fence) != nil {
+		r.Data.Fences().Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
+		return
+	}
 	proof, err := fencing.Prove(ctx, client, fence)
 	switch {
 	case apierrors.IsUnavailable(err):
@@ -198,7 +219,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 }
 
 // Update repeats the fence if that was planned, and only stores other changes. After a failure it
-// keeps the old triggers, so that the next apply tries again.
+// keeps the old triggers and attestation, so that the next apply tries again.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
@@ -209,7 +230,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		r.perform(ctx, &plan, readBefore(ctx, state.Before, &resp.Diagnostics), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
-		plan.Triggers = state.Triggers
+		plan.Triggers, plan.Attestation = state.Triggers, state.Attestation
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }

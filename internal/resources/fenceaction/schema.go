@@ -48,7 +48,7 @@ func attributes() map[string]schema.Attribute {
 		"state": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 			MarkdownDescription: "The fence's state. `fenced`: verified, and nothing is known that would undo it. `transient`: verified now, but `reasons` lists what could undo it. `unknown`: cannot be verified, " +
-				"such as for a node that is off. `lapsed`: a fenced guest is running or connected again.",
+				"such as for a node that is off. `attested`: the target cannot be reached, and `attestation` vouches that it is down. `lapsed`: a fenced guest is running or connected again.",
 		},
 		"reasons": schema.ListAttribute{
 			Computed: true, ElementType: types.StringType, PlanModifiers: []planmodifier.List{listplanmodifier.UseStateForUnknown()},
@@ -61,7 +61,7 @@ func attributes() map[string]schema.Attribute {
 		},
 		"fenced_at": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "When the fence was performed and verified, in UTC (RFC 3339). Null if the fence failed partway: the next apply then replaces the resource and finishes the fence.",
+			MarkdownDescription: "When the fence was performed and verified, or attested, in UTC (RFC 3339). Null if the fence failed partway: the next apply then replaces the resource and finishes the fence.",
 		},
 		"before": beforeAttribute(),
 	}
@@ -119,6 +119,7 @@ func addTarget(all map[string]schema.Attribute) {
 func addConditions(all map[string]schema.Attribute) {
 	all["timeout"] = duration(fenceconfig.Docs["timeout"], fenceconfig.DefaultTimeout)
 	all["guest_timeout"] = duration(fenceconfig.Docs["guest_timeout"], fenceconfig.DefaultGuestTimeout)
+	all["attestation"] = schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["attestation"]}
 	all["require_durable"] = flag(fenceconfig.Docs["require_durable"])
 	all["precondition"] = schema.SingleNestedAttribute{
 		Optional: true, MarkdownDescription: fenceconfig.Docs["precondition"],

@@ -72,6 +72,7 @@ func otherSamples(f files) map[string]sample {
 		"fence_action.action":                   of("vm.link-down"),
 		"fence_action.node":                     of("pve1"),
 		"fence_action.vmid":                     of(110, 111),
+		"fence_action.attestation":              of("the power is off", "the uplink is cut"),
 		"fence_action.foreign":                  of(true),
 		"fence_action.nics":                     of("net0", "net1"),
 		"fence_action.uid":                      of(knownUID).and(o{"vmid": 20009, "foreign": nil}).after(knownVM),

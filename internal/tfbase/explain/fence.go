@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"terraform-provider-proxmox/internal/fencing"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -15,9 +16,15 @@ func fence(err error) (explanation, bool) {
 	var refusal *proxmox.FenceRefusal
 	var unproven *fencing.UnverifiedError
 	var unfit *lifecycle.NotPossibleError
+	var lost *fencing.UnreachableError
 	switch {
 	case errors.As(err, &begun):
 		return explainStartedFence(begun), true
+	case errors.As(err, &lost):
+		e := explain(lost.Err)
+		e.remedy = strings.TrimSpace(e.remedy + "\n\nIf the node or its whole site is lost, verify by other means, such as its BMC, that the target is down and will stay down. " +
+			"Then set the fence's attestation to a text that says who verified what, and apply again.")
+		return e, true
 	case errors.Is(err, proxmox.ErrFenceScope):
 		return explanation{
 			cause:   "it is not in the fence scope",

@@ -1,0 +1,45 @@
+package fenceconfig
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/fencing"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// CheckTarget runs the checks of a plan that need the cluster, unless the attestation takes the place of
+// the fence. If they fail because the target cannot be reached, the error names the attestation.
+func (r Request) CheckTarget(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics, checks func(*diag.Diagnostics)) {
+	target := fencing.Request{Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64())}
+	if !r.Attestation.IsNull() {
+		if cause := fencing.CheckReachable(ctx, client, target); cause != nil {
+			diags.AddAttributeWarning(path.Root("attestation"), "The fence will rely on its attestation",
+				"The target cannot be reached: "+cause.Error()+"\n\nIf that is still so in the apply, nothing is stopped or verified, and what depends on the fence proceeds.")
+			return
+		}
+		r.WarnOfNeedlessAttestation(diags)
+	}
+	var found diag.Diagnostics
+	if checks(&found); found.HasError() {
+		if cause := fencing.CheckReachable(ctx, client, target); cause != nil {
+			explain.AddError(diags, "fence the target", cause)
+			return
+		}
+	}
+	diags.Append(found...)
+}
+
+// WarnOfNeedlessAttestation warns if the fence of a target that can be reached has an attestation.
+func (r Request) WarnOfNeedlessAttestation(diags *diag.Diagnostics) {
+	if r.Attestation.ValueString() != "" && !r.Node.IsUnknown() {
+		diags.AddAttributeWarning(path.Root("attestation"), "The fence has an attestation, but its target can be reached",
+			"The provider verifies the fence itself, and ignores the attestation. Remove it: during a later network outage, it would let a fence succeed although the target still runs.")
+	}
+}
+
+// AttestedSummary is the summary of the warning about a fence that relies on its attestation.
+const AttestedSummary = "The fence is attested, not verified"

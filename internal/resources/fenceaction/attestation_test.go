@@ -1,0 +1,87 @@
+package fenceaction_test
+
+import (
+	"slices"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+const attestation = "on call: the BMC shows power off"
+
+var (
+	unattested     = protocol.Object{"action": "vm.stop", "node": "pve2", "vmid": 101, "foreign": true, "require_durable": true, "unfence_on_destroy": true}
+	attestedAction = protocol.Object{"action": "node.stop-guests", "node": "pve2", "foreign": true, "attestation": attestation}
+)
+
+func TestAttestationStandsInForLostTarget(t *testing.T) {
+	t.Parallel()
+	for name, lost := range map[string][]string{"node": {"pve2"}, "quorum": {"pve2", "pve3"}, "site": {"pve1", "pve2", "pve3"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBench(t, "9.2")
+			fence, attested := b.Manage(t, "proxmox_fence_action"), unattested.With(t, "attestation", attestation)
+			for _, node := range lost {
+				protocol.Must(t, b.Faults().NodeOffline(node))
+			}
+			b.NextRun(t) // One run serves the whole outage, because each has to wait for the site.
+			fence.Apply(t, unattested).Errors().WantContains(t, "set the fence's attestation")
+			fence.Apply(t, attested).Warnings().WantContains(t, "attested, not verified", attestation)
+			fence.WantEmpty(t, attested)
+			fence.State.Want(t, protocol.Object{"state": "attested"})
+			_, diagnostics := b.InvokeAction(t, "proxmox_fence", attestedAction.With(t, "attestation", nil))
+			diagnostics.Errors().WantContains(t, "set the fence's attestation")
+			if progress, diagnostics := b.InvokeAction(t, "proxmox_fence", attestedAction); !slices.Contains(progress, "fence state: attested") {
+				t.Errorf("the action reports %q: %s", progress, diagnostics)
+			}
+
+			for _, node := range lost {
+				protocol.Must(t, b.Faults().NodeOnline(node))
+			}
+			fence.Run(t, protocol.Step{Config: attested}).Planning.WantContains(t, "has lapsed", "VM 101 is running", "its target can be reached")
+			again := unattested.With(t, "refence", true)
+			ok(t, fence.Run(t, protocol.Step{Config: again}).Diagnostics())
+			fence.WantEmpty(t, again)
+			fence.State.Want(t, protocol.Object{"state": "fenced"})
+		})
+	}
+}
+
+func TestAttestationDoesNotCountForReachableTarget(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "9.2")
+	fence, attested := b.Manage(t, "proxmox_fence_action"), unattested.With(t, "attestation", attestation)
+	run := func(config protocol.Object) protocol.Diagnostics {
+		return fence.Run(t, protocol.Step{Config: config}).Diagnostics()
+	}
+	run(attested.With(t, "attestation", " ")).Errors().WantContains(t, "attestation is empty")
+
+	protocol.Must(t, b.Faults().NodeOffline("pve3"))
+	run(attested.With(t, "node", "pve3")).Errors().WantContains(t, "pve2")
+	b.Through(t, "pve2")
+	protocol.Must(t, b.Faults().NodeOffline("pve1"))
+	run(attested).Errors().WantContains(t, "quorum")
+
+	protocol.Must(t, b.Faults().NodeOnline("pve1"))
+	run(attested).Warnings().WantContains(t, "its target can be reached")
+	fence.State.Want(t, protocol.Object{"state": "fenced"})
+	b.wantPower(t, "with an attestation", 101, "stopped")
+}
+
+func TestExistingFenceOfLostNode(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "9.2")
+	fence, config := b.Manage(t, "proxmox_fence_action"), attestedAction.With(t, "unfence_on_destroy", true)
+	ok(t, fence.Apply(t, config))
+	protocol.Must(t, b.Faults().RemoveNode("pve2"))
+	for _, each := range []struct {
+		attestation any
+		state       string
+	}{{attestation, "unknown"}, {"it is scrapped", "attested"}, {nil, "unknown"}} {
+		step := protocol.Step{Config: config.With(t, "attestation", each.attestation)}
+		ok(t, fence.Run(t, step).Diagnostics())
+		fence.State.Want(t, protocol.Object{"state": each.state})
+		fence.WantSettled(t, step)
+	}
+	fence.Run(t, protocol.Step{}).Applying.Warnings().WantContains(t, "removed from the cluster")
+}
