@@ -15,6 +15,7 @@ import (
 func (l *Lab) routeBackups() {
 	l.handle("POST", "/nodes/{node}/vzdump", backUp)
 	l.handle("GET", "/nodes/{node}/vzdump/extractconfig", backupConfig)
+	l.handle("GET", "/nodes/{node}/vzdump/defaults", backupDefaults)
 	l.handle("GET", "/cluster/backup-info/not-backed-up", notBackedUp)
 }
 

@@ -81,7 +81,7 @@ func (b *backup) prune(t *task, g *guest) {
 }
 
 // keepOf keeps the newest backup in each of count periods. A period that already has a kept backup
-// does not count.
+// does not count. The other backups of a counted period go, whatever a later option would keep.
 func keepOf(list []*volume, stays map[*volume]bool, count int, layout string) {
 	name := func(v *volume) string {
 		at := time.Unix(v.ctime, 0).UTC()
@@ -91,17 +91,30 @@ func keepOf(list []*volume, stays map[*volume]bool, count int, layout string) {
 		year, week := at.ISOWeek()
 		return strconv.Itoa(year) + "/" + strconv.Itoa(week)
 	}
-	seen := map[string]bool{}
-	for v := range stays {
-		seen[name(v)] = true
+	covered, counted := map[string]bool{}, map[string]bool{}
+	for v, kept := range stays {
+		covered[name(v)] = covered[name(v)] || kept
 	}
 	for _, v := range list {
-		if count == 0 {
-			return
-		}
-		if at := name(v); !v.protected && !stays[v] && !seen[at] {
-			seen[at], stays[v] = true, true
-			count--
+		_, decided := stays[v]
+		if at := name(v); !v.protected && !decided && !covered[at] && (counted[at] || len(counted) < count) {
+			stays[v], counted[at] = !counted[at], true
 		}
 	}
+}
+
+// backupDefaults returns the main defaults of a node with an empty vzdump.conf, for backups to a storage.
+func backupDefaults(c *call) (any, error) {
+	id := orDefault(c.params.str("storage"), "local")
+	if err := c.requireAny("/storage/"+id, "Datastore.Audit", "Datastore.AllocateSpace"); err != nil {
+		return nil, err
+	}
+	s, err := c.lab.storageConfig(id)
+	if err != nil {
+		return nil, err
+	}
+	if !s.allows("backup") {
+		return nil, fail("can't use storage '%s' for backups - wrong content type", id)
+	}
+	return map[string]any{"storage": id, "mode": "snapshot", "compress": "0", "remove": 1, "prune-backups": orDefault(s.config["prune-backups"], "keep-all=1")}, nil
 }

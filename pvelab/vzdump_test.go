@@ -147,3 +147,36 @@ func TestSnapshotWithMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoreOverVM(t *testing.T) {
+	t.Parallel()
+	l, c := backupLab(t, Options{Speed: 2000, Empty: true})
+	const vm = "/nodes/pve1/qemu/110"
+	c.create("vmid=110", "scsi0=local:1,format=qcow2", "scsi1=local:1,format=qcow2,backup=0")
+	if _, err := l.Do("PUT", vm+"/config", map[string]string{"usb0": "host=10c4:ea60"}); err != nil {
+		t.Fatal(err)
+	}
+	c.must("POST", "/nodes/pve1/vzdump", "vmid=110", "storage=local")
+	c.must("POST", vm+"/snapshot", "snapname=later")
+	archive := c.backups("local")[0]
+	asRoot := func() error {
+		_, err := l.Do("POST", "/nodes/pve1/qemu", map[string]string{"vmid": "110", "archive": archive, "force": "1"})
+		return err
+	}
+	started := c.call("POST", "/nodes/pve1/qemu", url.Values{"vmid": {"110"}, "archive": {archive}, "force": {"1"}})
+	if err := l.awaitTaskResult(started.data); !strings.Contains(fmt.Sprint(err), "only root can set 'usb0'") {
+		t.Errorf("restore with a token: %v", err)
+	}
+	c.must("PUT", vm+"/config", "protection=1")
+	if err := asRoot(); !strings.Contains(fmt.Sprint(err), "protection mode") {
+		t.Errorf("restore over a protected VM: %v", err)
+	}
+	c.must("PUT", vm+"/config", "protection=0")
+	if err := asRoot(); err != nil {
+		t.Fatal(err)
+	}
+	after := c.config("110")
+	if after["unused0"] != "local:110/vm-110-disk-1.qcow2" || after["unused1"] != nil || after["scsi0"] == nil || after["parent"] != nil {
+		t.Errorf("restored: %v", after)
+	}
+}

@@ -20,6 +20,7 @@
 #   VMID_RANGE=20000-20999          the VMIDs that the provider manages
 #   STORAGES="local-lvm"            storages for disks, the first is the default
 #   READ_STORAGES=                  storages whose ISO images and container templates guests may use
+#   BACKUP_STORAGES=                storages to back up to and restore from, with EXTRA_GUEST_PRIVS=VM.Backup
 #   BRIDGE=vmbr0                    a bridge or VNet
 #   SEED_STORAGE=terraform-seeds    SEED_PATH=/var/lib/terraform-seeds
 #   PVE_USER=terraform@pve          TOKEN=provider
@@ -42,6 +43,7 @@ POOL=${POOL:-terraform}
 VMID_RANGE=${VMID_RANGE:-20000-20999}
 STORAGES=${STORAGES:-local-lvm}
 READ_STORAGES=${READ_STORAGES:-}
+BACKUP_STORAGES=${BACKUP_STORAGES:-}
 BRIDGE=${BRIDGE:-vmbr0}
 SEED_STORAGE=${SEED_STORAGE:-terraform-seeds}
 SEED_PATH=${SEED_PATH:-/var/lib/terraform-seeds}
@@ -104,7 +106,7 @@ grants() {
 	cat <<GRANTS
 token   ${ROLE_PREFIX}Guests     1  /pool/* $POOL
 token   PVETemplateUser          0  /vms/* $TEMPLATE_VMID
-token   PVEDatastoreUser         0  /storage/* $STORAGES
+token   PVEDatastoreUser         0  /storage/* $STORAGES $BACKUP_STORAGES
 token   ${ROLE_PREFIX}Templates  0  /storage/* $READ_STORAGES
 token   ${ROLE_PREFIX}Seeds      0  /storage/* $SEED_STORAGE
 token   PVESDNUser               1  /sdn/zones/$zone/* $BRIDGE
@@ -149,7 +151,7 @@ change() {
 check_settings() {
 	for setting in "$POOL" "$VMID_RANGE" "$STORAGES" "$BRIDGE" "$SEED_STORAGE" "$SEED_PATH" "$PVE_USER" "$TOKEN" "$ROLE_PREFIX" \
 		"$EXTRA_SAN_DNS" "${ENDPOINT:-}" "$TEMPLATE_VMID" "$TEMPLATE_NAME" "$IMAGE_URL" "$IMAGE" "$NODE" \
-		"$IMAGE_STORAGE" "$IMAGE_PATH" "$TEMPLATE_RANGE" "$EXTRA_GUEST_PRIVS" "$READ_STORAGES" "$FENCE_VMIDS"; do
+		"$IMAGE_STORAGE" "$IMAGE_PATH" "$TEMPLATE_RANGE" "$EXTRA_GUEST_PRIVS" "$READ_STORAGES" "$BACKUP_STORAGES" "$FENCE_VMIDS"; do
 		case $setting in
 		*[!][A-Za-z0-9\ .,:/@_~%+=-]* | -*) die "invalid setting '$setting': use only letters, digits, spaces and [].,:/@_~%+=-, and no leading -" ;;
 		esac
@@ -204,6 +206,9 @@ check_node() {
 	done
 	for storage in $READ_STORAGES; do
 		require READ_STORAGES "$storage" "a storage for images or container templates" "$(printf '%s' "$all" | storages_for 'iso|vztmpl|import')"
+	done
+	for storage in $BACKUP_STORAGES; do
+		require BACKUP_STORAGES "$storage" "a storage for backups" "$(printf '%s' "$all" | storages_for backup)"
 	done
 	require BRIDGE "$BRIDGE" "a bridge or VNet on $NODE" "$(get "/nodes/$NODE/network" --type any_bridge | field iface)"
 }

@@ -2,6 +2,8 @@ package fencing
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -27,8 +29,12 @@ func CheckReachable(ctx context.Context, c *proxmox.Client, f Request) error {
 	if err == nil {
 		_, err = c.Nodes.Version(ctx, node)
 	}
+	var minority *apierrors.NoQuorumError
+	if errors.As(err, &minority) && slices.Contains(minority.Offline, node) {
+		return &UnreachableError{fmt.Errorf("node %s is offline, and %w", node, err)}
+	}
 	if !isSilence(err) || ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // An interrupted check proves nothing, and the fence reports it.
 	}
 	return &UnreachableError{err}
 }

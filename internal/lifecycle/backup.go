@@ -10,9 +10,13 @@ import (
 )
 
 // BackUp backs up a guest and returns the backup's volume ID, or "" if the storage does not list it
-// to this token. PVE runs the backups of a node one at a time.
+// to this token. PVE runs the backups of a node one at a time. progress also gets the backups that were pruned.
 func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.BackupRequest, progress func(string)) (string, error) {
 	var node string
+	var older []proxmox.Volume
+	if !r.SkipsPruning && progress != nil {
+		older, _ = c.Storage.Backups(ctx, guest.Node, r.Storage, guest.VMID) // The backup reports what is wrong with the storage.
+	}
 	_, err := PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {
 		node = own.Node()
 		return RunOnce(ctx, c, own, "vzdump", progress, func(own *proxmox.Owned) (codec.UPID, error) {
@@ -23,6 +27,11 @@ func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxm
 		return "", err
 	}
 	backups, err := c.Storage.Backups(ctx, node, r.Storage, guest.VMID)
+	for _, old := range older {
+		if err == nil && node == guest.Node && !slices.ContainsFunc(backups, func(v proxmox.Volume) bool { return v.VolID == old.VolID }) {
+			progress("pruned the older backup " + old.VolID)
+		}
+	}
 	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool { return proxmox.BackupKind(v.VolID) != guest.GuestKind() })
 	if err != nil || len(backups) == 0 {
 		return "", err

@@ -85,7 +85,7 @@ func exerciseBackup(keep string) func(context.Context, *subject) error {
 		if err != nil {
 			return err
 		}
-		_, err = lifecycle.BackUp(ctx, s.Client, guest, proxmox.BackupRequest{Storage: "local", Keep: keep}, nil)
+		_, err = lifecycle.BackUp(ctx, s.Client, guest, proxmox.BackupRequest{Storage: "local", Keep: proxmox.Retention(keep)}, nil)
 		return err
 	}
 }

@@ -169,7 +169,9 @@ type BackupRequest struct {
 	Protected bool
 	// Keep is the retention for the guest's backups on the storage, such as "keep-last=3". It needs
 	// Datastore.Allocate on the storage.
-	Keep string
+	Keep Retention
+	// SkipsPruning keeps all older backups. PVE then fails if the guest has as many as the retention allows.
+	SkipsPruning bool
 }
 
 // BackUp backs up a guest. On failure the task's exit status is only "job errors", and the cause is
@@ -183,9 +185,12 @@ func (s *GuestService) BackUp(ctx context.Context, own *Owned, r BackupRequest) 
 	for name, value := range map[string]string{
 		// Escape newlines and backslashes so that PVE writes them to the notes literally.
 		"notes-template": strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(r.Notes),
-		"storage":        r.Storage, "mode": r.Mode, "compress": r.Compress, "prune-backups": r.Keep,
+		"storage":        r.Storage, "mode": r.Mode, "compress": r.Compress, "prune-backups": string(r.Keep),
 	} {
 		setNonEmpty(params, name, value)
+	}
+	if r.SkipsPruning {
+		params.Set("remove", codec.FormatBool(false))
 	}
 	if r.Protected {
 		params.Set("protected", codec.FormatBool(true))

@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/url"
@@ -66,16 +67,19 @@ func (s *NodeService) Version(ctx context.Context, node string) (Version, error)
 	return s.c.version(ctx, at("nodes", node, "version"))
 }
 
-// Time reads a node's clock, to the second; it needs Sys.Audit on the node.
+// Time reads a node's clock, to the second and in its time zone; it needs Sys.Audit on the node.
 func (s *NodeService) Time(ctx context.Context, node string) (time.Time, error) {
 	var response struct {
 		// Time is in Unix seconds.
 		Time codec.Int `json:"time"`
+		// Local is Time plus the offset of the time zone.
+		Local codec.Int `json:"localtime"`
 	}
 	if err := s.c.get(ctx, at("nodes", node, "time"), nil, &response); err != nil {
 		return time.Time{}, err
 	}
-	return time.Unix(int64(response.Time), 0), nil
+	zone := time.FixedZone("", int(cmp.Or(response.Local, response.Time)-response.Time))
+	return time.Unix(int64(response.Time), 0).In(zone), nil
 }
 
 // CPUModels lists the CPU models available to VMs on a node, including the custom models

@@ -155,7 +155,7 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 	}
 	if !status.Quorate {
 		all := len(status.Nodes)
-		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: all - len(m.Offline), All: all, NoCorosync: len(m.Offline) == 0}
+		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: all - len(m.Offline), All: all, Offline: m.Offline, NoCorosync: len(m.Offline) == 0}
 		return nil
 	}
 	c.quorum.quorate.Store(&checkedStatus{status, m.CheckedAt})
@@ -185,7 +185,7 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 		}
 	}
 	if !nodes.majorityOnline() {
-		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: nodes.online(), All: len(nodes), Counted: true}
+		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: nodes.online(), All: len(nodes), Offline: m.Offline, Counted: true}
 		return nil
 	}
 	c.quorum.counted.Store(&nodes)

@@ -72,6 +72,8 @@ type StorageConfig struct {
 	Pool        string `json:"pool"`
 	// Nodes are the nodes that the storage is restricted to. Empty means all.
 	Nodes NameList `json:"nodes"`
+	// Retention is what backups without a retention of their own keep.
+	Retention Retention `json:"prune-backups"`
 	// Path is the directory of a file-based storage.
 	Path string `json:"path"`
 }
@@ -201,6 +203,9 @@ func BackupVMID(backup string) string {
 	return found[1]
 }
 
+// RawLinesKey is the key under which [StorageService.BackupConfig] returns a container's lxc.* lines.
+const RawLinesKey = "lxc"
+
 // BackupConfig reads the guest configuration in a backup, omitting VM disks that were excluded from
 // it. Like a restore, it needs VM.Backup on that guest's VMID and Datastore.AllocateSpace on the
 // storage.
@@ -220,7 +225,9 @@ func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (
 			}
 			notes = append(notes, note)
 		}
-		if key, value, isSetting := strings.Cut(line, ": "); isSetting && !strings.HasPrefix(line, "#") {
+		if strings.HasPrefix(line, "lxc.") {
+			config.Set(RawLinesKey, strings.TrimSpace(config.Get(RawLinesKey)+"\n"+line))
+		} else if key, value, isSetting := strings.Cut(line, ": "); isSetting && !strings.HasPrefix(line, "#") {
 			config.Set(key, value)
 		}
 	}

@@ -71,9 +71,19 @@ func (l TaskLog) body() TaskLog {
 func (l TaskLog) Tail() []string { return l[max(0, len(l)-logTail):] }
 
 // Warnings returns the lines that are marked as warnings, and those about a volume that was not
-// deleted, which PVE 8 does not mark.
-func (l TaskLog) Warnings() []string {
-	return slices.DeleteFunc(slices.Clone(l), func(line string) bool { return !strings.HasPrefix(line, "WARN") && !textNotDeleted.MatchString(line) })
+// deleted, which PVE 8 does not mark. A warning includes the lines between two rules of dashes after it.
+func (l TaskLog) Warnings() (warnings []string) {
+	for i, line := range l {
+		if !strings.HasPrefix(line, "WARN") && !textNotDeleted.MatchString(line) {
+			continue
+		}
+		parts := []string{line}
+		if rest := l[i+1:]; len(rest) > 0 && strings.HasPrefix(rest[0], "----") {
+			parts = append(parts, rest[1:1+max(0, slices.Index(rest[1:], rest[0]))]...)
+		}
+		warnings = append(warnings, strings.Join(parts, "\n"))
+	}
+	return warnings
 }
 
 // IsAboutLeftover reports whether a line of a log says that a volume was not deleted.

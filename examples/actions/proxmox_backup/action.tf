@@ -1,4 +1,4 @@
-# Example: Back up a VM and prune old backups
+# Example: Back up a VM and keep its older backups
 
 resource "proxmox_vm" "db" {
   name     = "db-1"
@@ -12,6 +12,6 @@ action "proxmox_backup" "db" {
     uid     = proxmox_vm.db.uid
     storage = "local"
     notes   = "{{guestname}}, before the upgrade"
-    keep    = { last = 3, weekly = 4 }
+    prune   = false
   }
 }

@@ -18,11 +18,12 @@ resource "proxmox_backup_job" "nightly" {
 
 # Example: Back up a pool every hour
 
-# Monday to Friday, every hour from 08:00 to 18:00.
+# Monday to Friday, every hour from 08:00 to 18:00. The job has a storage of its own, because
+# its retention would also prune the nightly backups of these guests.
 resource "proxmox_backup_job" "prod" {
   id        = "prod-hourly"
   schedule  = "mon..fri 8..18:00"
-  storage   = "local"
+  storage   = "pbs"
   pool      = "prod"
   retention = { keep_hourly = 24 }
 }

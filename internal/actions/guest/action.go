@@ -43,6 +43,8 @@ type operation struct {
 	// timeout is the default timeout.
 	timeout    string
 	attributes map[string]schema.Attribute
+	// validate checks the configuration without the cluster. It may be nil.
+	validate func(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics)
 	// uses returns the capabilities that the token needs. guest is nil while it is unknown.
 	uses func(ctx context.Context, config tfsdk.Config, guest *proxmox.Guest) []tfbase.Use
 	// check runs the action's plan-time checks. It may be nil.
@@ -94,6 +96,9 @@ func vmid(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) int
 func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanRequest, resp *action.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	id := vmid(ctx, req.Config, diags)
+	if a.validate != nil {
+		a.validate(ctx, req.Config, diags)
+	}
 	if !a.Ready() || diags.HasError() || id == 0 || !a.Data.RequireVMIDRange(diags) {
 		return
 	}

@@ -29,9 +29,6 @@ func NewBackup() action.Action {
 	return &guestAction{tfbase.ActionBase{Name: "backup"}, backup}
 }
 
-// periods are the attributes of keep, each named after a PVE retention option.
-var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
-
 var backup = &operation{
 	verb: "back up", timeout: "4h",
 	doc: "Backs up a VM or a container.\n\n" +
@@ -43,7 +40,7 @@ var backup = &operation{
 		},
 		"mode": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.OneOf("snapshot", "suspend", "stop")},
-			MarkdownDescription: "The backup mode: `snapshot` keeps the guest running, `suspend` pauses it, and `stop` shuts it down. `stop` gives the most consistent backup. " +
+			MarkdownDescription: "The backup mode: `snapshot` keeps the guest running, `suspend` pauses it, and `stop` shuts it down. `stop` gives the most consistent backup, but Proxmox VE rejects it for a guest that HA keeps started. " +
 				"In `snapshot` mode, a container on a " +
 				"storage without snapshots is suspended. Defaults to `snapshot`.",
 		},
@@ -56,11 +53,20 @@ var backup = &operation{
 		"protected": schema.BoolAttribute{
 			Optional: true, MarkdownDescription: "Whether to protect the backup from deletion and pruning.",
 		},
+		"prune": schema.BoolAttribute{
+			Optional: true, MarkdownDescription: "Whether to prune the guest's older backups on the storage, including those of backup jobs, according to `keep`. " +
+				"The plan names the backups that go. With `false`, none is deleted; exceeding the storage's retention then requires `Datastore.Allocate` on the storage, or `protected = true`. Defaults to `true`.",
+		},
 		"keep": schema.SingleNestedAttribute{
 			Optional: true, Attributes: keepAttributes(),
 			MarkdownDescription: "How many of the guest's backups to keep on the storage, counting the new backup. All others are pruned, except protected ones. Requires `Datastore.Allocate` " +
 				"on the storage. Defaults to the storage's backup retention settings.",
 		},
+	},
+	validate: func(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) {
+		if skipsPruning(ctx, config) && retention(ctx, config) != "" {
+			diags.AddAttributeError(path.Root("keep"), "keep conflicts with prune = false", "keep selects the backups that pruning leaves. Remove one of the two attributes.")
+		}
 	},
 	uses: func(ctx context.Context, config tfsdk.Config, _ *proxmox.Guest) []tfbase.Use {
 		scope := privileges.Scope{"backup": {stringAttr(ctx, config, "storage")}}
@@ -77,18 +83,13 @@ var backup = &operation{
 			return
 		}
 		if name := stringAttr(ctx, config, "storage"); name != "" {
-			tfbase.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags)
+			if found, _ := tfbase.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags); found.Type != "" { // Otherwise this run creates it.
+				checkBackup(ctx, client, config, guest, diags)
+			}
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
-		compress := map[string]string{"": "zstd", "none": "0"}[stringAttr(ctx, config, "compress")]
-		if compress == "" {
-			compress = stringAttr(ctx, config, "compress")
-		}
-		made, err := lifecycle.BackUp(ctx, client, guest, proxmox.BackupRequest{
-			Storage: stringAttr(ctx, config, "storage"), Mode: stringAttr(ctx, config, "mode"), Compress: compress,
-			Notes: stringAttr(ctx, config, "notes"), Protected: boolAttr(ctx, config, "protected"), Keep: retention(ctx, config),
-		}, say)
+		made, err := lifecycle.BackUp(ctx, client, guest, backupRequest(ctx, client, config), say)
 		if err == nil {
 			say(fmt.Sprintf("%s is backed up: %s", guest, cmp.Or(made, "the volume ID is unknown because the token cannot see the backup on the storage")))
 		}
@@ -98,7 +99,7 @@ var backup = &operation{
 
 func keepAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{}
-	for _, period := range periods {
+	for _, period := range proxmox.RetentionPeriods {
 		doc := fmt.Sprintf("The number of %s backups to keep. Only the latest backup of each period is kept.", period)
 		if period == "last" {
 			doc = "The number of most recent backups to keep."
@@ -109,14 +110,34 @@ func keepAttributes() map[string]schema.Attribute {
 }
 
 // retention returns the keep attribute in PVE's format.
-func retention(ctx context.Context, config tfsdk.Config) string {
+func retention(ctx context.Context, config tfsdk.Config) proxmox.Retention {
 	var kept []string
-	for _, period := range periods {
+	for _, period := range proxmox.RetentionPeriods {
 		var count types.Int64
 		config.GetAttribute(ctx, path.Root("keep").AtName(period), &count)
 		if count.ValueInt64() > 0 {
 			kept = append(kept, fmt.Sprintf("keep-%s=%d", period, count.ValueInt64()))
 		}
 	}
-	return strings.Join(kept, ",")
+	return proxmox.Retention(strings.Join(kept, ","))
+}
+
+func skipsPruning(ctx context.Context, config tfsdk.Config) bool {
+	var prune types.Bool
+	config.GetAttribute(ctx, path.Root("prune"), &prune)
+	return prune.Equal(types.BoolValue(false))
+}
+
+func backupRequest(ctx context.Context, client *proxmox.Client, config tfsdk.Config) proxmox.BackupRequest {
+	compress := stringAttr(ctx, config, "compress")
+	r := proxmox.BackupRequest{
+		Storage: stringAttr(ctx, config, "storage"), Mode: stringAttr(ctx, config, "mode"), Compress: cmp.Or(map[string]string{"": "zstd", "none": "0"}[compress], compress),
+		Notes: stringAttr(ctx, config, "notes"), Protected: boolAttr(ctx, config, "protected"), Keep: retention(ctx, config), SkipsPruning: skipsPruning(ctx, config),
+	}
+	if r.SkipsPruning {
+		if granted, _ := client.View.Permissions(ctx); granted.Holds("/storage/"+r.Storage, "Datastore.Allocate") { // Otherwise the storage's limit applies.
+			r.Keep = proxmox.KeepAll
+		}
+	}
+	return r
 }

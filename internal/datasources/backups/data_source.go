@@ -60,11 +60,11 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists the backups on all storages of the cluster, and the guests that no backup job covers.\n\n" +
 			"To restore a backup, set `restore_from` of a `proxmox_vm` or `proxmox_container` to its `volume_id`. Backups that are still being written are omitted. A storage that is down " +
-			"causes a warning, or an error if `storage` names it.",
+			"causes a warning, or an error if `storage` names it. Backups that the token may not see cause a warning too.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this VMID. Set " +
 				"it for a large Proxmox Backup Server, so that the server does not list the backups of all guests."},
-			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only backups on this storage."},
+			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only backups on this storage, which must exist and allow backups."},
 			"backups": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The backups, newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
@@ -116,6 +116,9 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 		}
 	}
 	m.reportInactive(found, diags)
+	if err := m.reportUnseen(ctx, client, found, diags); err != nil {
+		return err
+	}
 	slices.SortStableFunc(m.Backups, func(a, b backup) int { return strings.Compare(b.Created+b.VolumeID, a.Created+a.VolumeID) })
 	m.pickLatest(diags)
 	without, err := client.Cluster.WithoutBackupJob(ctx)
@@ -199,6 +202,47 @@ func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 		diags.AddWarning("Cannot list the backups on a storage that is not active", summary+". "+down+"Its backups are not listed, so a guest's entry in the attribute latest may name an older backup on another storage, or be missing. "+
 			"Check the storage with `pvesm status`. To get an error instead of this warning, set the attribute storage to the storage that you restore from.")
 	}
+}
+
+// reportUnseen rejects a requested storage that no node has listed, and warns if PVE hides backups from the token.
+func (m *model) reportUnseen(ctx context.Context, client *proxmox.Client, found *storages, diags *diag.Diagnostics) error {
+	hasNoStorage := len(found.read)+len(found.inactive) == 0
+	if hasNoStorage && !m.Storage.IsNull() {
+		diags.AddAttributeError(path.Root("storage"), fmt.Sprintf("There is no storage %s for backups", m.Storage),
+			"No node that responds has an enabled storage of that name that allows backups. Check the name, and that the API token has Datastore.AllocateSpace on /storage/"+m.Storage.ValueString()+
+				". If the same apply creates the storage, add its resource to depends_on.")
+		return nil
+	}
+	granted, err := client.View.Permissions(ctx)
+	if err != nil {
+		return err
+	}
+	var lacking []string
+	if hasNoStorage && !granted.Below("/storage", "Datastore.Audit") {
+		lacking = append(lacking, "Datastore.AllocateSpace on any storage for backups")
+	}
+	guests, seesGuests := "/vms", len(m.Backups) > 0 || granted.Below("/vms", "VM.Backup")
+	if !m.VMID.IsNull() {
+		guests = proxmox.GuestACLPath(int(m.VMID.ValueInt64()))
+		seesGuests = granted.Holds(guests, "VM.Backup")
+	}
+	for name := range found.read {
+		if granted.Holds("/storage/"+name, "Datastore.Allocate") {
+			continue
+		}
+		if !granted.Holds("/storage/"+name, "Datastore.AllocateSpace") {
+			lacking = append(lacking, "Datastore.AllocateSpace on /storage/"+name)
+		}
+		if !seesGuests {
+			lacking = append(lacking, "VM.Backup on "+guests)
+		}
+	}
+	if slices.Sort(lacking); len(lacking) > 0 {
+		diags.AddWarning("There may be backups that the API token cannot see",
+			"Proxmox VE hides backups from the token, because it lacks "+strings.Join(slices.Compact(lacking), " and ")+". A privilege on a pool does not cover a guest that was destroyed. "+
+				"Grant what is missing, or set storage and vmid to what the token may see.")
+	}
+	return nil
 }
 
 func newBackup(node string, v proxmox.Volume) backup {

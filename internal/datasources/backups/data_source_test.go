@@ -51,12 +51,13 @@ func TestBackups(t *testing.T) {
 	}
 }
 
-// A token that may see neither backups nor jobs gets an empty result.
+// A token that may see neither backups nor jobs gets an empty result, with a warning.
 func TestBackupsAreEmptyWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "nothing", nil)
 	state, d := lab.ReadDataSource(t, "proxmox_backups", protocol.Object{})
-	if all, _ := state["backups"].([]any); len(d) != 0 || len(all) != 0 || state["without_job"] != nil {
+	d.Single(t, "cannot see")
+	if all, _ := state["backups"].([]any); len(d.Errors()) != 0 || len(all) != 0 || state["without_job"] != nil {
 		t.Errorf("got %v, want an empty result: %s", state, d)
 	}
 }

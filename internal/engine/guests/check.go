@@ -190,7 +190,9 @@ func (c *Checker) rejectTakenVMID(ctx context.Context, vmid int) {
 		}
 	}
 	c.draft.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is taken", vmid),
-		"Another guest has this VMID, and the provider does not take that guest over. "+who+" Choose another vmid.")
+		"Another guest has this VMID, and the provider does not take that guest over. "+who+" Choose another vmid."+
+			fmt.Sprintf("\n\nTo manage that guest instead, for example because it was restored from a backup, import it with the id adopt:%d. "+
+				"Terraform ignores an import block whose address is already in the state: in that case, rename the resource without a moved block, and import to the new address.", vmid))
 }
 
 // warnTaken warns if the guest that has the VMID has a different name, and so is unlikely to be the

@@ -56,7 +56,22 @@ func (c *Checker) CheckSourceAccess(ctx context.Context, source *guestconfig.Con
 			ports = append(ports, guestnet.PortOf(value))
 		}
 	}
-	c.require(ctx, action, needs, ports)
+	c.require(ctx, action, append(needs, needsOfMappings(source)...), ports)
+}
+
+// needsOfMappings returns the privileges on the resource mappings that a VM's devices use.
+func needsOfMappings(source *guestconfig.Config) (needs []privileges.Need) {
+	kinds := map[string]string{"usb": "usb", "hostpci": "pci", "virtiofs": "dir"}
+	for slot, value := range source.Current {
+		kind, property := kinds[strings.TrimRight(slot, "0123456789")], settings.Prop{Name: "mapping"}
+		if kind == "dir" {
+			property = settings.Prop{Name: "dirid", Bare: true}
+		}
+		if name, _ := property.Get(value); kind != "" && name != "" {
+			needs = append(needs, privileges.Need{Path: "/mapping/" + kind + "/" + name, Privilege: "Mapping.Use", Why: "inherit " + slot})
+		}
+	}
+	return needs
 }
 
 // storageIsUnknown reports whether the storage of a VM or of a container's root volume is unknown.

@@ -51,6 +51,10 @@ type Draft struct {
 	// Predecessor is the VMID of the replaced guest in the second plan of a replacement, and
 	// otherwise 0.
 	Predecessor int
+	// tainted is the VMID of the tainted guest that a new one replaces, or 0.
+	tainted int
+	// backup is the backup of a new guest, once a check has read it.
+	backup backupPlace
 	// Decided is the decision so far. [Draft.Record] completes it.
 	Decided Decision
 	// prior is the state as the CLI sent it. forgets is set if the plan differs from it even where

@@ -70,6 +70,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 		planner.CheckRun(ctx)
 		if needsCheck {
 			nodes = r.checkChanges(ctx, d, planner)
+			r.warnOfBackups(ctx, d)
 		} else if d.isBlockedByLostMarker() {
 			d.rejectLostMarker()
 		}
@@ -80,6 +81,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 	planner.Report()
 	d.planInherited()
 	d.Record(ctx, resp)
+	d.recordBackup(ctx, resp.Private)
 	d.allowPrior(ctx, req, resp)
 	d.explainDeparture(ctx)
 }

@@ -97,11 +97,12 @@ func (r *Resource) checkTainted(ctx context.Context, d *Draft, vmid int) {
 		}
 		var found diag.Diagnostics
 		r.checkLoss(ctx, losses.Loss{Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName}, &found)
-		isNotTainted := byName && found.HasError() && r.getsPlanned(ctx, guest.VMID)
+		isNotTainted := byName && (found.HasError() || IsRestored(d.Config)) && r.getsPlanned(ctx, guest.VMID)
 		if isNotTainted || !run.TakeUnplanned(guest.VMID) {
 			continue
 		}
 		d.Diags.Append(found...)
+		d.tainted = guest.VMID
 		if !byName {
 			d.Predecessor = vmid
 		}

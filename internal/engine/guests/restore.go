@@ -71,7 +71,7 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.
 	if !c.can(ctx, c.useOfBackup(volid)) {
 		return nil
 	}
-	backup, err := c.Client.Storage.BackupConfig(ctx, c.Node, volid)
+	backup, err := readBackup(ctx, c.Client, c.Node, volid)
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("read the backup %s on node %s", volid, c.Node), err)
 		return nil
@@ -83,10 +83,13 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.
 	if storage == "" {
 		c.checkOriginalStorages(ctx, backup)
 	}
+	c.checkAccessAfterDestroy(ctx, volid)
+	d.warnOfDropped(backup, nil, d.Diags)
+	d.backup = backupPlace{c.Node, volid}
 	return backup
 }
 
-// checkOriginalStorages checks that the original storages of the backed-up guest still exist.
+// checkOriginalStorages checks that the original storages of the backed-up guest can still be used.
 func (c *Checker) checkOriginalStorages(ctx context.Context, backup *guestconfig.Config) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
@@ -94,12 +97,17 @@ func (c *Checker) checkOriginalStorages(ctx context.Context, backup *guestconfig
 		return
 	}
 	names := map[string]bool{codec.ParseMount(backup.Get("rootfs")).Storage(): true}
-	for _, disk := range backup.Disks() {
-		names[disk.Storage()] = true
+	for slot, volid := range backup.Volumes() {
+		if backup.Kind == guestconfig.KindVM && !isDetached(slot) {
+			names[codec.Disk{Volume: volid}.Storage()] = true
+		}
 	}
 	delete(names, "")
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.draft.Kind.Content, settings.At(guestschema.RestoreFromName), c.draft.Diags)
+		_, found := tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.draft.Kind.Content, settings.At(guestschema.RestoreFromName), c.draft.Diags)
+		if found && !c.draft.storageIsUnknown() {
+			c.require(ctx, "restore the backup", []privileges.Need{needSpace(name, "restore volumes to their original storage")}, nil)
+		}
 	}
 }
 
@@ -115,9 +123,11 @@ func (c *Checker) WarnMissingFromBackup(slots []string) {
 func (c *Checker) useOfBackup(volid string) tfbase.Use {
 	kind := c.draft.Kind
 	storage, _, _ := codec.SplitVolID(volid)
+	_, isRead := backupsRead.Get(c.Client.Facts, volid)
 	return tfbase.Use{
 		Capability: kind.capability("restore"), Action: fmt.Sprintf("restore the %s from its backup", kind),
 		Scope: privileges.Scope{"backup": {storage}, "source": {proxmox.BackupVMID(volid)}},
+		Skip:  func(need privileges.Need) bool { return isRead && need.Privilege == "VM.Backup" },
 	}
 }
 
@@ -125,7 +135,8 @@ func (c *Checker) useOfBackup(volid string) tfbase.Use {
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
 	node, volid := a.Plan.Node(), a.Plan.Text(guestschema.RestoreFromName)
-	backup, err := a.Client.Storage.BackupConfig(ctx, node, volid)
+	tfbase.DropPrivate(ctx, a.Private, privateBackup, a.Diags) // It is not meant for this guest's own destroy.
+	backup, err := readBackup(ctx, a.Client, node, volid)
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)
 	}

@@ -170,6 +170,8 @@ type NoQuorumError struct {
 	Endpoint string
 	// Online is the number of nodes that it can reach, including itself, out of All.
 	Online, All int
+	// Offline are the nodes that it has lost.
+	Offline []string
 	// Counted is set if the nodes were counted because the token cannot read the quorum status.
 	Counted bool
 	// NoCorosync is set if the node does not know which nodes it can reach.

@@ -19,32 +19,38 @@ func TestAttestationStandsInForLostTarget(t *testing.T) {
 	for name, lost := range map[string][]string{"node": {"pve2"}, "quorum": {"pve2", "pve3"}, "site": {"pve1", "pve2", "pve3"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newBench(t, "9.2")
-			fence, attested := b.Manage(t, "proxmox_fence_action"), unattested.With(t, "attestation", attestation)
-			for _, node := range lost {
-				protocol.Must(t, b.Faults().NodeOffline(node))
-			}
-			b.NextRun(t) // One run serves the whole outage, because each has to wait for the site.
-			fence.Apply(t, unattested).Errors().WantContains(t, "set the fence's attestation")
-			fence.Apply(t, attested).Warnings().WantContains(t, "attested, not verified", attestation)
-			fence.WantEmpty(t, attested)
-			fence.State.Want(t, protocol.Object{"state": "attested"})
-			_, diagnostics := b.InvokeAction(t, "proxmox_fence", attestedAction.With(t, "attestation", nil))
-			diagnostics.Errors().WantContains(t, "set the fence's attestation")
-			if progress, diagnostics := b.InvokeAction(t, "proxmox_fence", attestedAction); !slices.Contains(progress, "fence state: attested") {
-				t.Errorf("the action reports %q: %s", progress, diagnostics)
-			}
-
-			for _, node := range lost {
-				protocol.Must(t, b.Faults().NodeOnline(node))
-			}
-			fence.Run(t, protocol.Step{Config: attested}).Planning.WantContains(t, "has lapsed", "VM 101 is running", "its target can be reached")
-			again := unattested.With(t, "refence", true)
-			ok(t, fence.Run(t, protocol.Step{Config: again}).Diagnostics())
-			fence.WantEmpty(t, again)
-			fence.State.Want(t, protocol.Object{"state": "fenced"})
+			protocol.OnFakeClock(t, func(t *testing.T) { attestLoss(t, lost) })
 		})
 	}
+}
+
+// attestLoss takes nodes away, attests the fence, and brings them back.
+func attestLoss(t *testing.T, lost []string) {
+	t.Helper()
+	b := newBench(t, "9.2")
+	fence, attested := b.Manage(t, "proxmox_fence_action"), unattested.With(t, "attestation", attestation)
+	for _, node := range lost {
+		protocol.Must(t, b.Faults().NodeOffline(node))
+	}
+	b.NextRun(t)
+	fence.Apply(t, unattested).Errors().WantContains(t, "set the fence's attestation")
+	fence.Apply(t, attested).Warnings().WantContains(t, "attested, not verified", attestation)
+	fence.WantEmpty(t, attested)
+	fence.State.Want(t, protocol.Object{"state": "attested"})
+	_, diagnostics := b.InvokeAction(t, "proxmox_fence", attestedAction.With(t, "attestation", nil))
+	diagnostics.Errors().WantContains(t, "set the fence's attestation")
+	if progress, diagnostics := b.InvokeAction(t, "proxmox_fence", attestedAction); !slices.Contains(progress, "fence state: attested") {
+		t.Errorf("the action reports %q: %s", progress, diagnostics)
+	}
+
+	for _, node := range lost {
+		protocol.Must(t, b.Faults().NodeOnline(node))
+	}
+	fence.Run(t, protocol.Step{Config: attested}).Planning.WantContains(t, "has lapsed", "VM 101 is running", "its target can be reached")
+	again := unattested.With(t, "refence", true)
+	ok(t, fence.Run(t, protocol.Step{Config: again}).Diagnostics())
+	fence.WantEmpty(t, again)
+	fence.State.Want(t, protocol.Object{"state": "fenced"})
 }
 
 func TestAttestationDoesNotCountForReachableTarget(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/backupjobs"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -55,7 +56,7 @@ var backupJob = objects.Kind{
 			{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: rows.Formatted(settings.Comment, settings.AtMost(512)), Doc: "What the job is for."},
 			{
 				Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("snapshot", "suspend", "stop"), Absent: types.StringValue("snapshot"),
-				Doc: "The backup mode for running guests: `snapshot` keeps them running, `suspend` pauses them, and `stop` shuts them down and starts them again. Only `stop` guarantees a consistent backup.",
+				Doc: "The backup mode for running guests: `snapshot` keeps them running, `suspend` pauses them, and `stop` shuts them down and starts them again. Only `stop` guarantees a consistent backup, but Proxmox VE rejects it for a guest that HA keeps started.",
 			},
 			{
 				Name: "compress", Key: "compress", Place: settings.Whole{}, Form: settings.Choice("0", "gzip", "lzo", "zstd"), Absent: types.StringValue("0"),
@@ -79,7 +80,7 @@ var backupJob = objects.Kind{
 			},
 		},
 		Groups: []*settings.Group{
-			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest to keep on the storage. Defaults to the retention of the storage."},
+			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest to keep on the storage, including those of other jobs. Defaults to the retention of the storage."},
 			{
 				Name: "fleecing", Doc: "Backup fleecing: VMs buffer changed blocks on a fast storage during a backup, so that a slow backup storage does not slow them down.",
 				Settings: []settings.Setting{
@@ -140,8 +141,11 @@ func encodeBackupJob(_ context.Context, req objects.Request) error {
 	return nil
 }
 
-// checkBackupJob rejects a job that selects no guests, or selects them in two ways.
-func checkBackupJob(_ context.Context, c *objects.Change) {
+// checkBackupJob rejects a job that selects no guests, or selects them in two ways, and warns of its conflicts.
+func checkBackupJob(ctx context.Context, c *objects.Change) {
+	if c.State.Exists() {
+		backupjobs.PlanEnd(c.Client, c.State.Text("id"))
+	}
 	if !c.Plan.Exists() {
 		return
 	}
@@ -164,6 +168,24 @@ func checkBackupJob(_ context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("fleecing"), "Missing storage for fleecing", "Set fleecing.storage, or set fleecing.enabled = false.")
 	}
 	checkJobRetention(c)
+	if !c.Diags.HasError() && !settings.IsFalse(c.Plan.Values["enabled"]) && settings.IsFullyKnown(c.Plan.Values["retention"]) { //nolint:contextcheck // It makes no call.
+		backupjobs.Plan(ctx, c.Client, plannedJob(c.Plan), c.Diags)
+	}
+}
+
+func plannedJob(plan settings.Document) backupjobs.Job {
+	var kept []string
+	counts := settings.Fields(plan.Values["retention"])
+	for _, row := range retention {
+		if count := counts[row.Name]; settings.IsKnown(count) {
+			kept = append(kept, strings.ReplaceAll(row.Name, "_", "-")+"="+row.Form.Print(count))
+		}
+	}
+	return backupjobs.Job{
+		ID: plan.Text("id"), Storage: plan.Text("storage"), Mode: plan.Text("mode"), Node: plan.Text("node"), Pool: plan.Text("pool"),
+		All: settings.IsTrue(plan.Values["all"]), Protected: settings.IsTrue(plan.Values["protected"]),
+		Guests: objects.GuestsIn("guests")(plan), Excluded: objects.GuestsIn("exclude")(plan), Retention: proxmox.Retention(strings.Join(kept, ",")),
+	}
 }
 
 // checkJobRetention rejects a retention that PVE would reject, or turn into keep_all.

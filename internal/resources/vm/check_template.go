@@ -62,10 +62,17 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// checkPassthrough rejects a template with a host PCI or USB device, which only root@pam can clone.
+// checkPassthrough rejects a template or backup with a host PCI or USB device, which only root@pam can
+// clone or restore.
 func (d *vmDraft) checkPassthrough(c *guests.Checker, template *guestconfig.Config) {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
-		if isPassthrough(slot, template.Get(slot)) && !c.Client.IsRoot() {
+		switch {
+		case !isPassthrough(slot, template.Get(slot)) || c.Client.IsRoot():
+		case guests.IsRestored(d.Plan):
+			d.Diags.AddAttributeError(settings.At("restore_from"), "Only root@pam can restore the backup: it has a host device",
+				fmt.Sprintf("The backup has %s: %s, which Proxmox VE denies to every API token. Log in as root@pam with its password. Or remove restore_from, "+
+					"and restore the backup over the VM in Proxmox VE as root; the VM stays managed.", slot, template.Get(slot)))
+		default:
 			d.Diags.AddAttributeError(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a host device", template.VMID),
 				fmt.Sprintf("The template has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot)))
 		}
@@ -85,6 +92,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	c.CheckSourceAccess(ctx, backup, d.storage())
 	d.checkBackupDrives(d.template)
 	d.checkBackupEFIDisk(backup)
+	d.checkPassthrough(c, backup)
 	var lacking []string
 	for slot, disk := range d.Elements("disks") {
 		_, inBackup := backup.Disks()[slot]

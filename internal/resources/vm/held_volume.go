@@ -95,7 +95,7 @@ func (d *vmDraft) diskName(slot string) string {
 // checkHeld checks the disks that are configured with a proxmox_volume.
 func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData) {
 	for slot, disk := range d.Elements(vmsettings.DisksGroup.Name) {
-		if !isHeld(disk) || !d.checkHeldSlot(slot, disk) {
+		if !isHeld(disk) || !d.checkHeldSlot(ctx, slot, disk) {
 			continue
 		}
 		volid := settings.TextOf(disk[vmsettings.HeldName])
@@ -114,7 +114,7 @@ func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase
 
 // checkHeldSlot rejects settings that belong to the volume, and a slot that contains one of the
 // VM's own disks. It reports whether the checks passed.
-func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
+func (d *vmDraft) checkHeldSlot(ctx context.Context, slot string, disk map[string]attr.Value) bool {
 	had, ok := codec.VolumeIn(d.Device(slot)), true
 	imported := settings.Fields(settings.Entries(d.State.Values[vmsettings.DisksGroup.Name])[slot])
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device"} {
@@ -133,7 +133,7 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 			slot+" gets the volume with its current data. The copy from the backup stays as an unused disk of the VM; to use that copy "+
 				"instead, remove the disk's volume attribute.")
 	case own && had != "" && slices.Contains(heldSlots(d.State, !d.Defaults.ReportInherited), slot):
-		explain.AddAttributeError(d.Diags, heldAt(slot), "keep the proxmox_volume in "+slot, movedError(slot, had))
+		d.rejectReplacedHeld(ctx, slot, had)
 		return false
 	case inherited, own:
 		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the slot contains one of the VM's own drives", slot), "Choose a free slot.")

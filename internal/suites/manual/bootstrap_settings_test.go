@@ -125,6 +125,7 @@ func TestBootstrapRejectsMissingStoragesAndBridges(t *testing.T) {
 		"STORAGES=local-zfs":      "STORAGES: local-zfs is not a storage for disks on pve1",
 		"STORAGES=local-lvm tank": "STORAGES: tank is not a storage for disks. Choose from: local-lvm local-zfs shared-nfs",
 		"READ_STORAGES=isos":      "READ_STORAGES: isos is not a storage for images or container templates. Choose from: local seeds shared-nfs",
+		"BACKUP_STORAGES=seeds":   "BACKUP_STORAGES: seeds is not a storage for backups. Choose from: local",
 		"BRIDGE=vmbr":             "BRIDGE: vmbr is not a bridge or VNet on pve1. Choose from: vmbr0 vmbr1",
 	} {
 		for _, args := range [][]string{{"--dry-run", "all"}, {"role", "template"}} {

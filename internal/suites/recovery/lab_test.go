@@ -84,5 +84,8 @@ func vmOn(storage string) object {
 }
 
 func containerOn(storage string) object {
-	return object{"hostname": "a", "template": "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst", "power": "stopped", "root_volume": object{"size_gib": 1, "storage": storage}}
+	return object{
+		"hostname": "a", "template": "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst", "power": "stopped",
+		"root_volume": object{"size_gib": 1, "storage": storage}, "network": object{"net0": object{"name": "eth0", "bridge": "vmbr0"}},
+	}
 }

@@ -31,6 +31,9 @@ func AddMissingPrivileges(diags *diag.Diagnostics, action string, granted proxmo
 		return true
 	}
 	missing, hint := strings.Join(lines, "\n"), "Privileges granted on a pool apply to its guests."
+	if strings.Contains(missing, "VM.Backup on /vms/") {
+		hint += " For the backups of a guest that no longer exists, grant VM.Backup on its VMID itself."
+	}
 	if strings.Contains(missing, "{") {
 		hint = "A name in braces is a placeholder for any object of that kind. " + hint
 	}

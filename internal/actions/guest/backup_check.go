@@ -1,0 +1,61 @@
+package guest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/backupjobs"
+	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// checkBackup names the backups that a new one prunes, and reports a mode or limit at which it would fail.
+func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
+	const unknown = "Cannot tell which older backups the action prunes"
+	r := backupRequest(ctx, client, config)
+	defaults, err := client.Storage.BackupDefaults(ctx, guest.Node, r.Storage)
+	if listed, _, _ := client.View.Guest(ctx, guest.VMID); cmp.Or(r.Mode, defaults.Mode) == backupjobs.StopMode && backupjobs.IsStartedByHA(ctx, client, listed) {
+		backupjobs.WarnOfStopMode(diags, "The action", guest.String())
+	}
+	keep := cmp.Or(r.Keep, defaults.Retention)
+	var backups []proxmox.Volume
+	if err == nil && keep.Limit() > 0 {
+		backups, err = client.Storage.Backups(ctx, guest.Node, r.Storage, guest.VMID)
+	}
+	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool {
+		return bool(v.Protected) || proxmox.BackupKind(v.VolID) != guest.GuestKind()
+	})
+	var configured types.Object
+	config.GetAttribute(ctx, path.Root("keep"), &configured)
+	switch {
+	case r.SkipsPruning || !bool(defaults.Prunes):
+		if keep.Limit() > 0 && len(backups) >= keep.Limit() && !r.Protected {
+			diags.AddAttributeError(path.Root("prune"), "The guest has as many backups as the retention allows",
+				fmt.Sprintf("%s has %d backups on storage %s, whose retention is %s, and Proxmox VE rejects one more without pruning. "+
+					"Set protected = true, which exempts the new backup, or grant the API token Datastore.Allocate on /storage/%[3]s.", guest, len(backups), r.Storage, keep))
+		}
+	case err != nil:
+		explain.AddWarningAs(diags, unknown, "read the retention and the backups of storage "+r.Storage, err)
+	case !settings.IsFullyKnown(configured): //nolint:contextcheck // It makes no call.
+		diags.AddAttributeWarning(path.Root("keep"), unknown, "keep is not known until the apply. Use known values to see the backups in the plan.")
+	case len(backups) > 0:
+		now, err := client.Nodes.Time(ctx, guest.Node)
+		if err != nil { // The token may lack Sys.Audit.
+			now = client.Clock.Now()
+		}
+		if pruned := keep.Pruned(backups, proxmox.Volume{CTime: codec.Int(now.Unix()), Protected: codec.Bool(r.Protected)}, now.Location()); len(pruned) > 0 {
+			diags.AddWarning("The backup prunes older backups", fmt.Sprintf("With the retention %s, a backup of %s now deletes these, whichever job created them:\n%s\n\n"+
+				"To delete none, set prune = false, without keep.", keep, guest, losses.Bullets(pruned)))
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package backupjobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// StopMode is the backup mode that shuts a guest down.
+const StopMode = "stop"
+
+// Plan records a job that is created or changed, and warns of its conflicts with other jobs and with HA.
+func Plan(ctx context.Context, client *proxmox.Client, job Job, diags *diag.Diagnostics) {
+	started := recordJob(client, job.ID, &job)
+	guests, _ := client.View.Guests(ctx)
+	for _, other := range enabled(ctx, client) {
+		if other.ID != job.ID && other.Storage == job.Storage && job.Storage != "" && job.sharesGuests(other, guests) {
+			warnOfPruning(ctx, client, job, other, diags)
+		}
+	}
+	if job.Mode != StopMode {
+		return
+	}
+	var failing []string
+	for i, guest := range slices.Concat(started, guests) {
+		if job.covers(guest) && (i < len(started) || IsStartedByHA(ctx, client, guest)) {
+			failing = append(failing, describe(guest))
+		}
+	}
+	if slices.Sort(failing); len(failing) > 0 {
+		WarnOfStopMode(diags, "Backup job "+job.ID, strings.Join(slices.Compact(failing), ", "))
+	}
+}
+
+func warnOfPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags *diag.Diagnostics) {
+	inherited := proxmox.KeepAll
+	storages, _ := client.View.StorageConfigs(ctx)
+	if i := slices.IndexFunc(storages, func(s proxmox.StorageConfig) bool { return s.Storage == a.Storage }); i >= 0 {
+		inherited = cmp.Or(storages[i].Retention, inherited)
+	}
+	if a.prunes(b, inherited) || b.prunes(a, inherited) {
+		diags.AddWarning("A backup job prunes the backups of another job",
+			fmt.Sprintf("The jobs %s (%s) and %s (%s) back up some of the same guests to storage %s. Proxmox VE applies a job's retention to all of a guest's backups there, whichever job created them.\n\n"+
+				"Give each job its own storage, or its own guests. Or give both the same retention, with the periods of both and without keep_last.",
+				a.ID, cmp.Or(a.Retention, inherited), b.ID, cmp.Or(b.Retention, inherited), a.Storage))
+	}
+}
+
+// PlanHAGuest records a planned guest that HA will keep started, and warns of the jobs that then fail for it.
+func PlanHAGuest(ctx context.Context, client *proxmox.Client, guest proxmox.Resource, diags *diag.Diagnostics) {
+	run := runfacts.Of[plans](client.Facts)
+	run.mu.Lock()
+	run.started = append(run.started, guest)
+	run.mu.Unlock()
+	for _, job := range enabled(ctx, client) {
+		if job.Mode == StopMode && job.covers(guest) {
+			WarnOfStopMode(diags, "Backup job "+job.ID, describe(guest))
+		}
+	}
+}
+
+// IsStartedByHA reports whether the requested HA state of a listed guest is started.
+func IsStartedByHA(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
+	status, err := client.View.HA(ctx)
+	if err != nil {
+		return guest.HAState == proxmox.HAStarted
+	}
+	return status.Services[proxmox.HASID(guestconfig.Kind(guest.Type), guest.VMID)].WantsUp()
+}
+
+// WarnOfStopMode warns that a job or action, the subject of a sentence, fails for guests under HA.
+func WarnOfStopMode(diags *diag.Diagnostics, subject, guests string) {
+	diags.AddWarning("A backup in stop mode fails for a guest that HA keeps started",
+		subject+` has mode = "stop", which Proxmox VE rejects while a guest's requested HA state is started. It creates no backup of `+guests+`. Back such guests up with mode = "snapshot".`)
+}
+
+// WarnOfPoolChange warns of the jobs that no longer back up a guest once it has left its pool.
+func WarnOfPoolChange(ctx context.Context, client *proxmox.Client, old, planned proxmox.Resource, diags *diag.Diagnostics) {
+	var left, remaining []string
+	for _, job := range enabled(ctx, client) {
+		if job.covers(planned) {
+			remaining = append(remaining, job.ID)
+		} else if job.Pool == old.Pool && job.covers(old) {
+			left = append(left, job.ID)
+		}
+	}
+	if len(left) > 0 {
+		diags.AddWarning("A guest leaves the pool of its backup job",
+			fmt.Sprintf("The %s leaves pool %s, and with it these backup jobs: %s. Jobs that back it up afterwards: %s.\n\nTo keep its backups going, add it or its new pool to a job, or set pool = %[2]q.",
+				describe(planned), old.Pool, strings.Join(left, ", "), cmp.Or(strings.Join(remaining, ", "), "none")))
+	}
+}
+
+func describe(guest proxmox.Resource) string {
+	if guest.VMID == 0 {
+		return fmt.Sprintf("guest %q", guest.Name)
+	}
+	return fmt.Sprintf("guest %d %q", guest.VMID, guest.Name)
+}
