@@ -40,6 +40,9 @@ func newAdmin(l *Lab) *admin {
 	mux.HandleFunc("PUT /storages/{storage}", a.setStorage)
 	mux.HandleFunc("PUT /guests/{id}", a.setGuest)
 	mux.HandleFunc("PUT /replication/{id}", a.setReplication)
+	mux.HandleFunc("GET /volumes", a.volumes)
+	mux.HandleFunc("GET /replicas", a.replicas)
+	mux.HandleFunc("POST /volume-writes", a.writeVolume)
 	mux.HandleFunc("PUT /churn", a.setChurn)
 	mux.HandleFunc("PUT /ha", a.setHA)
 	mux.HandleFunc("PUT /clock", a.setClock)
@@ -193,6 +196,7 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 		Online          *bool `json:"online,omitempty"`
 		Cut             *bool `json:"cut,omitempty"`
 		Frozen          *bool `json:"frozen,omitempty"`
+		Maintenance     *bool `json:"maintenance,omitempty"`
 		CorosyncStopped *bool `json:"corosync_stopped,omitempty"`
 		BootedAlone     *bool `json:"booted_without_corosync,omitempty"`
 		Restart         bool  `json:"restart,omitempty"`
@@ -215,6 +219,9 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 		default:
 			err = change.off(node)
 		}
+	}
+	if err == nil && body.Maintenance != nil {
+		err = f.NodeMaintenance(node, *body.Maintenance)
 	}
 	if err == nil && body.Restart {
 		err = f.RestartDaemons(node)
@@ -335,6 +342,22 @@ func (a *admin) setReplication(w http.ResponseWriter, r *http.Request) {
 		err = a.lab.faults.AgeReplication(r.PathValue("id"), time.Duration(body.Age))
 	}
 	reply(w, map[string]string{"id": r.PathValue("id")}, err)
+}
+
+func (a *admin) volumes(w http.ResponseWriter, _ *http.Request) { reply(w, a.lab.Volumes(), nil) }
+
+func (a *admin) replicas(w http.ResponseWriter, _ *http.Request) { reply(w, a.lab.Replicas(), nil) }
+
+func (a *admin) writeVolume(w http.ResponseWriter, r *http.Request) {
+	body := struct {
+		Node   string `json:"node"`
+		Volume string `json:"volume"`
+	}{}
+	err := decodeStrict(r, &body)
+	if err == nil {
+		err = a.lab.WriteVolume(body.Node, body.Volume)
+	}
+	reply(w, body, err)
 }
 
 func (a *admin) setChurn(w http.ResponseWriter, r *http.Request) {

@@ -22,7 +22,7 @@ const (
 // startRecordedNode starts a lab in the state of the recorded node at the start of a topic.
 func startRecordedNode(t *testing.T, version, topicID string) *Lab {
 	t.Helper()
-	o := Options{Version: version, Nodes: []string{"pve1"}, Standalone: true, Speed: replaySpeed, Empty: true}
+	o := Options{Version: version, Nodes: []string{"pve1"}, Standalone: true, Speed: replaySpeed, Empty: true, EarlyHA: true}
 	if strings.HasPrefix(topicID, "w") {
 		o.Speed *= 20 // They wait for timeouts of minutes, and for the end of every task.
 	}

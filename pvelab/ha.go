@@ -24,12 +24,16 @@ type haManager struct {
 	resources     map[string]*haResource
 	groups, rules map[string]section
 	ruleOrder     []string
+	// conflicts are those of the rules during a round of the manager, which needs them often, and otherwise nil.
+	conflicts map[string][]string
 	// services is the manager's status for each resource that it has picked up.
 	services map[string]*haService
 	// commands are queued for the manager's next round.
 	commands []haCommand
 	// offlineSince records when the manager first found each missing node offline.
 	offlineSince map[string]time.Time
+	// maintenance has the nodes in maintenance mode.
+	maintenance map[string]bool
 	// master is the node of the active manager, or "" if HA was never used.
 	master string
 	stamp  time.Time
@@ -63,7 +67,7 @@ const (
 func (l *Lab) initHA() {
 	l.ha = &haManager{
 		resources: map[string]*haResource{}, groups: map[string]section{}, rules: map[string]section{},
-		services: map[string]*haService{}, offlineSince: map[string]time.Time{},
+		services: map[string]*haService{}, offlineSince: map[string]time.Time{}, maintenance: map[string]bool{},
 	}
 }
 
@@ -147,7 +151,7 @@ func haRead(c *call) (any, error) {
 // showHA returns a resource as the API shows it.
 func (l *Lab) showHA(sid string) map[string]any {
 	r := l.ha.resources[sid]
-	out := r.conf.show("max_restart", "max_relocate", "failback")
+	out := r.conf.show("max_restart", "max_relocate", "failback", "auto-rebalance")
 	out["sid"], out["type"] = sid, haTypes[r.kind]
 	out["digest"] = l.ha.digest()
 	return out
@@ -252,7 +256,7 @@ func (c *call) checkGroup() error {
 }
 
 // haOptions are the options of a resource, all of which can be deleted.
-var haOptions = sectiontypes.Properties{Optional: words("state group max_restart max_relocate failback comment")}
+var haOptions = sectiontypes.Properties{Optional: words("state group max_restart max_relocate failback auto-rebalance comment")}
 
 func haUpdate(c *call) (any, error) {
 	l := c.lab

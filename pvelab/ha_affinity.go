@@ -8,23 +8,32 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/harules"
 )
 
-// activeRules returns the rules of a type or affinity that the manager applies: it drops those
+// activeRules returns the rules of a kind that the manager applies: it drops those
 // that are disabled or have conflicts.
-func (l *Lab) activeRules(key, value string) []section {
+func (l *Lab) activeRules(kind string) []section {
 	var rules []section
+	conflicts := l.ruleConflicts()
 	for _, id := range l.ha.ruleOrder {
 		rule := l.ha.rules[id]
-		if rule[key] == value && rule["disable"] != "1" && len(harules.Conflicts(l.ha.rules, len(l.nodes))[id]) == 0 {
+		if harules.KindOf(rule) == kind && rule["disable"] != "1" && len(conflicts[id]) == 0 {
 			rules = append(rules, rule)
 		}
 	}
 	return rules
 }
 
+// ruleConflicts returns, by rule, why the manager cannot apply it.
+func (l *Lab) ruleConflicts() map[string][]string {
+	if l.ha.conflicts != nil {
+		return l.ha.conflicts
+	}
+	return harules.Conflicts(l.ha.rules, l.configuredNodes())
+}
+
 // together returns a resource and those that positive affinity ties to it. PVE merges rules that
 // overlap.
 func (l *Lab) together(sid string) harules.Set {
-	tied, rules := harules.Set{sid: true}, l.activeRules("affinity", "positive")
+	tied, rules := harules.Set{sid: true}, l.activeRules("positive")
 	for size := 0; size != len(tied); {
 		size = len(tied)
 		for _, rule := range rules {
@@ -47,7 +56,7 @@ func (l *Lab) dependents(sid string) []string {
 // is tied to it. Two resources that are both only tied to those of a rule may meet.
 func (l *Lab) apart(sid string) harules.Set {
 	tied, apart := l.together(sid), harules.Set{}
-	for _, rule := range l.activeRules("affinity", "negative") {
+	for _, rule := range l.activeRules("negative") {
 		if members := harules.SetOf(splitList(rule["resources"])); members.Common(tied) > 0 {
 			for other := range members {
 				if apart[other] = true; members[sid] {
@@ -71,7 +80,7 @@ func (l *Lab) blockers(sid, node string) []string {
 // queueMotion accepts a migration command for a service and its dependents, unless a rule blocks
 // the node.
 func (l *Lab) queueMotion(sid, target string) {
-	if len(l.blockers(sid, target)) > 0 {
+	if len(l.blockers(sid, target)) > 0 || l.nodeRuleBlocks(sid, target) {
 		return
 	}
 	for _, each := range append(l.dependents(sid), sid) {
@@ -92,7 +101,7 @@ func (l *Lab) priorityNodes(sid string) []string {
 			priority = -1
 		}
 		switch {
-		case !l.nodes[name].online, strict && !listed:
+		case !l.takesServices(name), strict && !listed:
 		case priority > highest:
 			best, highest = []string{name}, priority
 		case priority == highest:
@@ -133,17 +142,31 @@ func (l *Lab) affinityNodes(sid string) (with map[string]int, avoid harules.Set)
 	return with, avoid
 }
 
+// failsBack reports whether a resource moves to a better node when there is one.
+func (l *Lab) failsBack(sid string) bool {
+	r := l.ha.resources[sid]
+	return r.conf["failback"] != "0" && l.ha.groups[r.conf["group"]]["nofailback"] != "1"
+}
+
+// nodeRuleBlocks reports whether the manager rejects a migration that it would have to undo.
+func (l *Lab) nodeRuleBlocks(sid, node string) bool {
+	if !l.opts.hasUpdatedHA() || !l.takesServices(node) || l.ha.resources[sid] == nil {
+		return false
+	}
+	nodes, strict := l.preferred(sid)
+	_, listed := nodes[node]
+	return strict && !listed || l.failsBack(sid) && !slices.Contains(l.priorityNodes(sid), node)
+}
+
 // failbackNode returns the node that the manager moves a started service to, or "" if it stays.
 func (l *Lab) failbackNode(sid string, s *haService) string {
 	nodes, strict := l.preferred(sid)
 	if len(nodes)+len(l.ha.rules) == 0 || !l.nodes[s.node].online {
 		return ""
 	}
-	r := l.ha.resources[sid]
 	with, avoid := l.affinityNodes(sid)
 	_, listed := nodes[s.node]
-	stays := r.conf["failback"] == "0" || l.ha.groups[r.conf["group"]]["nofailback"] == "1"
-	if stays && (listed || !strict) && (with[s.node] > 0 || !avoid[s.node]) {
+	if !l.failsBack(sid) && (listed || !strict) && (with[s.node] > 0 || !avoid[s.node]) {
 		return ""
 	}
 	best := l.bestNodes(sid)
@@ -167,11 +190,16 @@ func (l *Lab) startNode(sid string, s *haService) string {
 }
 
 // leastUsed returns the first of the nodes with the fewest active guests, or "" if there are no nodes.
-// A migrating service counts on both of its nodes.
 func (l *Lab) leastUsed(nodes []string) string {
 	if len(nodes) == 0 {
 		return ""
 	}
+	active := l.activeGuests()
+	return slices.MinFunc(nodes, func(a, b string) int { return active[a] - active[b] })
+}
+
+// activeGuests counts the active guests by node. A migrating service counts on both of its nodes.
+func (l *Lab) activeGuests() map[string]int {
 	active := map[string]int{}
 	for _, g := range l.guests {
 		switch s := l.ha.services[g.sid()]; {
@@ -182,7 +210,7 @@ func (l *Lab) leastUsed(nodes []string) string {
 			active[g.node]++
 		}
 	}
-	return slices.MinFunc(nodes, func(a, b string) int { return active[a] - active[b] })
+	return active
 }
 
 // withAffinity adds the effects of the resource affinity rules to a migration's precondition check.
@@ -199,6 +227,9 @@ func withAffinity(check handler, allowedKey, refusedKey string) handler {
 		refused, _ := out[refusedKey].(map[string]any)
 		for name, n := range c.lab.nodes {
 			var blocking []map[string]any
+			if c.lab.nodeRuleBlocks(g.sid(), name) {
+				blocking = append(blocking, map[string]any{"sid": g.sid(), "cause": "node-affinity"})
+			}
 			for _, sid := range c.lab.blockers(g.sid(), name) {
 				blocking = append(blocking, map[string]any{"sid": sid, "cause": "resource-affinity"})
 			}

@@ -33,6 +33,8 @@ type haService struct {
 	stop    *haCommand
 	// target is the node of a requested migration, or "".
 	target string
+	// evacuatedFrom is the node in maintenance mode that the service returns to, or "".
+	evacuatedFrom string
 	// busy is set while the agent works on the service, and result is the outcome.
 	busy   bool
 	result haResult
@@ -76,6 +78,8 @@ func (l *Lab) haStep() {
 		return
 	}
 	l.mu.catchUp()
+	m.conflicts = l.ruleConflicts()
+	defer func() { m.conflicts = nil }()
 	l.electMaster()
 	l.haMembers()
 	m.syncServices(l)
@@ -84,11 +88,12 @@ func (l *Lab) haStep() {
 		case s == nil:
 		case cmd.target == "":
 			s.stop = &cmd
-		case l.nodes[cmd.target].online && cmd.target != s.node:
+		case l.takesServices(cmd.target) && cmd.target != s.node:
 			l.queueMotion(cmd.sid, cmd.target)
 		}
 	}
 	m.commands = nil
+	l.balance()
 	for _, sid := range sortedKeys(m.services) {
 		l.nextState(sid, m.services[sid])
 	}
@@ -169,7 +174,7 @@ func (l *Lab) nextState(sid string, s *haService) {
 	case s.state == haStopped:
 		s.target = l.startNode(sid, s)
 	case s.state == haStarted && s.stop == nil:
-		s.target = l.failbackNode(sid, s)
+		s.target = l.nextNode(sid, s)
 	}
 	if s.target != "" && (s.state == haStarted && wanted == haStarted || s.state == haStopped) {
 		s.setState(haMigrate)
@@ -248,7 +253,7 @@ func (l *Lab) recover(sid string, s *haService) {
 	if g == nil || target == "" {
 		return
 	}
-	s.node = target
+	s.node, s.target = target, ""
 	l.setNode(g, target)
 	l.setRun(g, nil)
 	if s.state = haStopped; l.ha.resources[sid].requested() == haStarted {
@@ -373,6 +378,9 @@ func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
 func (c *call) migrateByHA(g *guest, target string) (any, error) {
 	text := fmt.Sprintf("Requesting HA migration for %s %d to node %s", g.typeName(), g.vmid, target)
 	return c.requestHA(g, "hamigrate", text, func() error {
+		if c.lab.nodeRuleBlocks(g.sid(), target) {
+			return fail("cannot migrate resource '%s' to node '%s':\n\n- resource '%[1]s' not allowed on target node '%[2]s'", g.sid(), target)
+		}
 		if blockers := c.lab.blockers(g.sid(), target); len(blockers) > 0 {
 			return fail("cannot migrate resource '%s' to node '%s':\n\n- resource '%s' on target node '%[2]s' in negative affinity with resource '%[1]s'", g.sid(), target, blockers[0])
 		}

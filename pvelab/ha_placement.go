@@ -130,19 +130,22 @@ func (l *Lab) showRule(id string) map[string]any {
 	m := l.ha
 	out := m.rules[id].show("strict", "disable")
 	out["rule"], out["order"], out["digest"] = id, slices.Index(m.ruleOrder, id)+1, digestOf(m.rules)
-	if conflicts := harules.Conflicts(m.rules, l.haNodeCount())[id]; len(conflicts) > 0 {
+	if out["affinity"] == nil && l.opts.hasUpdatedHA() {
+		out["affinity"] = "positive"
+	}
+	if conflicts := harules.Conflicts(m.rules, l.haNodes())[id]; len(conflicts) > 0 {
 		out["errors"] = map[string]any{"resources": conflicts}
 	}
 	return out
 }
 
-// haNodeCount returns the number of nodes that rules are checked against: those in the manager's
-// status, which is empty until its first round.
-func (l *Lab) haNodeCount() int {
+// haNodes returns the nodes that rules are checked against: those in the manager's status, which is
+// empty until its first round.
+func (l *Lab) haNodes() []string {
 	if l.ha.master == "" {
-		return 0
+		return nil
 	}
-	return len(l.nodes)
+	return l.configuredNodes()
 }
 
 func haRuleRead(c *call) (any, error) {
@@ -178,7 +181,7 @@ func (c *call) saveRule(id string, rule section) error {
 	rule.normalizeRule()
 	rules := maps.Clone(c.lab.ha.rules)
 	rules[id] = rule
-	if conflicts := harules.Conflicts(rules, c.lab.haNodeCount())[id]; len(conflicts) > 0 {
+	if conflicts := harules.Conflicts(rules, c.lab.haNodes())[id]; len(conflicts) > 0 {
 		return fail("400 Rule '%s' is invalid.\nresources: %s", id, strings.Join(conflicts, ", "))
 	}
 	c.lab.ha.rules = rules
@@ -238,7 +241,11 @@ func (c *call) changeRule(id string) error {
 		return fail("unexpected property 'type'")
 	}
 	c.dropEnabling()
-	if err := haRuleTypes[old["type"]].CheckRemoval(c.params.list("delete"), c.params); err != nil {
+	options := haRuleTypes[old["type"]]
+	if old["type"] == "node-affinity" && c.lab.opts.hasUpdatedHA() {
+		options.Optional = append(words("affinity"), options.Optional...)
+	}
+	if err := options.CheckRemoval(c.params.list("delete"), c.params); err != nil {
 		return err
 	}
 	return c.saveRule(id, maps.Clone(old))
@@ -268,9 +275,9 @@ func (l *Lab) preferred(sid string) (nodes map[string]int, strict bool) {
 	if group := l.ha.groups[l.ha.resources[sid].conf["group"]]; group != nil {
 		return harules.Priorities(group["nodes"]), group["restricted"] == "1"
 	}
-	for _, rule := range l.activeRules("type", "node-affinity") {
+	for _, rule := range l.activeRules("node-affinity") {
 		if harules.SetOf(splitList(rule["resources"])).Common(l.together(sid)) > 0 {
-			return harules.Priorities(rule["nodes"]), rule["strict"] == "1"
+			return harules.NodesOf(rule, sortedKeys(l.nodes)), rule["strict"] == "1"
 		}
 	}
 	return nil, false

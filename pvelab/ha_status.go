@@ -101,6 +101,9 @@ func (l *Lab) agentStatus(n *node) map[string]any {
 	if gone, missing := l.ha.offlineSince[n.name]; missing {
 		state, stamp = "old timestamp - dead?", gone
 	}
+	if l.ha.maintenance[n.name] {
+		state = "maintenance mode"
+	}
 	return map[string]any{
 		"id": "lrm:" + n.name, "type": "lrm", "node": n.name, "timestamp": stamp.Unix(),
 		"status": fmt.Sprintf("%s (%s, %s)", n.name, state, stamp.Format(time.ANSIC)),
@@ -111,6 +114,7 @@ func (l *Lab) agentStatus(n *node) map[string]any {
 func (l *Lab) serviceStatus(sid string) map[string]any {
 	r, s := l.ha.resources[sid], l.ha.services[sid]
 	out := r.conf.show("max_restart", "max_relocate", "failback")
+	delete(out, "auto-rebalance") // Nothing shows that the status has it.
 	delete(out, "state")
 	for k, v := range map[string]any{"max_restart": 1, "max_relocate": 1, "failback": 1} {
 		if out[k] == nil && (k != "failback" || l.has(haFailback)) {
@@ -169,11 +173,14 @@ func haManagerStatus(c *call) (any, error) {
 	}
 	agents, services := map[string]any{}, map[string]any{}
 	for name := range l.nodes {
-		nodes[name] = "online"
+		mode := "active"
+		if nodes[name] = "online"; m.maintenance[name] {
+			nodes[name], mode = "maintenance", "maintenance"
+		}
 		if _, missing := m.offlineSince[name]; missing {
 			nodes[name] = "unknown"
 		}
-		agents[name] = map[string]any{"mode": "active", "state": "active", "results": map[string]any{}, "timestamp": m.stamp.Unix()}
+		agents[name] = map[string]any{"mode": mode, "state": "active", "results": map[string]any{}, "timestamp": m.stamp.Unix()}
 	}
 	for sid, s := range m.services {
 		services[sid] = map[string]any{"state": s.state, "node": s.node, "uid": sid}

@@ -39,6 +39,9 @@ type Options struct {
 	NoTemplates bool
 	// Empty omits all default content: storages, templates, files, and the tokens of [Lab.Token].
 	Empty bool
+	// EarlyHA simulates the HA manager that 9.2 was released with. It has no affinity in node rules and no
+	// auto-rebalance for resources, and accepts a migration against a node rule.
+	EarlyHA bool
 	// RootPassword is the password of root@pam. Defaults to a random password.
 	RootPassword string
 	// MaxTLSVersion is the newest version of TLS that the nodes accept. Defaults to TLS 1.3, as in
@@ -88,6 +91,9 @@ func New(o Options) (*Lab, error) {
 		return nil, err
 	}
 	plays := releases[o.Version]
+	if o.hasUpdatedHA() {
+		plays.api = schemaWithUpdatedHA
+	}
 	s, err := plays.api()
 	if err != nil {
 		return nil, err

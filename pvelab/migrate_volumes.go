@@ -160,8 +160,10 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 			m.finish(locals, copies)
 			return
 		}
-		for _, v := range copies {
-			delete(v.storage.at(m.to), v.volid)
+		for i, v := range copies {
+			if !locals[i].replicated {
+				delete(v.storage.at(m.to), v.volid)
+			}
 		}
 	})
 	return err
@@ -169,11 +171,10 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 
 // copyVolume creates a copy on the target node, with the same name if that is free.
 func (m *migration) copyVolume(v localVolume) (*volume, error) {
-	id := orDefault(m.storage, v.storageID)
 	if v.replicated {
-		id = v.storageID
+		return m.replicaOnTarget(v.volume)
 	}
-	s, err := m.lab.storage(m.to, id)
+	s, err := m.lab.storage(m.to, orDefault(m.storage, v.storageID))
 	if err != nil {
 		return nil, err
 	}
@@ -203,15 +204,17 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	made := s.put(m.to, name, v.size)
 	made.contentID, made.unpacked, made.snapshots = v.contentID, v.unpacked, slices.Clone(v.snapshots)
 	made.system, made.contents = v.system, v.contents
+	if !v.mirrored && s.kind == typeZFS {
+		made.stream = v.stream
+	}
 	return made, nil
 }
 
 // freeSources removes the volumes that were copied. The guest migrates even if that fails.
-// PVE keeps a replicated volume as the replica, which the lab does not store.
+// PVE keeps a replicated volume as the replica.
 func (m *migration) freeSources(t *task, locals []localVolume) {
 	for _, v := range locals {
 		if v.replicated {
-			delete(v.storage.at(m.from), v.volid)
 			continue
 		}
 		if err := v.storage.lock(m.from, StorageFree); err != nil {

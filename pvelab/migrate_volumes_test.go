@@ -95,6 +95,7 @@ func TestReplicatedVMRequiresZFS(t *testing.T) {
 	a.wantError("POST qemu/100/config scsi1=local-lvm:1", "cannot add non-replicatable volume")
 	a.must("POST qemu/100/config scsi1=local-lvm:1,replicate=0&scsi2=ceph:1", "POST qemu/100/move_disk disk=scsi0&storage=local-lvm&delete=1")
 	a.locked(func() {
+		a.replications["100-0"].busy = true
 		a.endReplication("100-0")
 		if got := a.replications["100-0"].failure; !strings.Contains(got, "missing replicate feature") {
 			t.Errorf("the job's failure is %q", got)

@@ -111,7 +111,7 @@ func (l *Lab) checkHardware(g *guest, t *task) error {
 	if err := cmp.Or(checkMachine(g.conf["machine"]), g.checkMachineVersion(), l.checkCommandLine(g.conf)); err != nil {
 		return err
 	}
-	if err := l.checkVolumes(g); err != nil {
+	if err := cmp.Or(l.checkVolumes(g), l.checkMappedOnNode(g)); err != nil {
 		return err
 	}
 	if lacksEFI && l.has(lateEFIWarning) {

@@ -31,8 +31,6 @@ type replication struct {
 	duration float64
 	busy     bool
 	log      []string
-	// replicas are the volumes that the target has copies of, by volume ID.
-	replicas map[string]*volume
 }
 
 func (l *Lab) initReplication() {
@@ -75,7 +73,13 @@ func parseJobID(id string) (guest, number int) {
 // ID.
 func (l *Lab) showReplication(id string) map[string]any {
 	j := l.replications[id]
-	out := j.conf.show("disable", "rate")
+	out := j.conf.show("disable")
+	if rate, err := strconv.ParseFloat(j.conf["rate"], 64); err == nil {
+		out["rate"] = rate
+	}
+	if j.conf["disable"] == "0" {
+		delete(out, "disable")
+	}
 	out["id"], out["guest"], out["jobnum"] = id, j.guest, j.number
 	return out
 }
@@ -146,7 +150,7 @@ func replicationCreate(c *call) (any, error) {
 	case l.replications[id] != nil:
 		return nil, fail("replication job '%s' already exists", id)
 	case l.replicatesTo(vmid, target):
-		return nil, fail("replication job for guest '%d' to target '%s' already exists", vmid, target)
+		return nil, fail("replication job for guest '%d' to target 'local/%s' already exists", vmid, target)
 	}
 	if err := c.params.checkNoLineFeeds(); err != nil {
 		return nil, err
@@ -227,7 +231,7 @@ func (l *Lab) checkNewReplicatable(vmid int, set guestConfig, keys []string) err
 func (l *Lab) updateReplicationSources(vmid int) {
 	for _, j := range l.replications {
 		if j.guest == vmid {
-			l.source(j)
+			j.follow(l.guests[vmid].node)
 		}
 	}
 }

@@ -1,10 +1,9 @@
 package pvelab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -87,21 +86,26 @@ func (l *Lab) dueReplication(ran map[string]bool) string {
 	return ""
 }
 
-// source returns the node that a job runs on, which is its guest's node. If the guest has moved to
-// the job's target, it reverses the job's direction.
+// source returns the node that a job runs on, which is its guest's node. Only a migration takes the job's
+// state along: on a node that has recovered the guest, the job has never run.
 func (l *Lab) source(j *replication) *node {
 	g := l.guests[j.guest]
 	if g == nil {
 		return nil
 	}
-	if j.conf["target"] == g.node {
+	if j.conf["source"] != g.node {
+		*j = replication{guest: j.guest, number: j.number, conf: j.conf, duration: -1}
+		j.follow(g.node)
+	}
+	return l.nodes[g.node]
+}
+
+// follow makes a job run on its guest's new node. If that was its target, it reverses the job.
+func (j *replication) follow(node string) {
+	if j.conf["target"] == node {
 		j.conf["target"] = j.conf["source"]
 	}
-	if j.conf["source"] != g.node {
-		j.replicas = nil // The volumes on the new node are other objects.
-	}
-	j.conf["source"] = g.node
-	return l.nodes[g.node]
+	j.conf["source"] = node
 }
 
 // nextReplication returns the Unix time of a job's next run, or 0 for never. A failed job is
@@ -111,7 +115,7 @@ func (l *Lab) nextReplication(j *replication) int64 {
 		return 1
 	}
 	if j.failures > 0 {
-		if target := l.nodes[j.conf["target"]]; target == nil || !target.online {
+		if !l.reachesTarget(j) {
 			return 0
 		}
 		wait := 30 * time.Minute
@@ -128,61 +132,58 @@ func (j *replication) after(d time.Duration) int64 {
 	return max(1, j.lastTry+j.aged+int64(d.Seconds()))
 }
 
-// endReplication records the result of a job's run.
+// endReplication records the result of a job's run. A run ends without a result if its node has died.
 func (l *Lab) endReplication(id string) {
 	j := l.replications[id]
 	if j == nil {
 		return
 	}
+	if source := l.source(j); source == nil || !source.online || !j.busy {
+		j.busy = false
+		return
+	}
 	j.busy, j.duration = false, replicationTime.Seconds()
-	target := j.conf["target"]
-	reached := l.nodes[target] != nil && l.nodes[target].online
-	if j.conf["remove_job"] != "" && (reached || j.conf["remove_job"] == "local") {
-		delete(l.replications, id)
+	if j.conf["remove_job"] == "local" || j.conf["remove_job"] != "" && l.reachesTarget(j) {
+		l.removeReplication(id, j)
 		return
 	}
-	j.log = []string{
-		fmt.Sprintf("%s: start replication job", id),
-		fmt.Sprintf("%s: guest => %s %d, running => %d", id, l.guests[j.guest].typeName(), j.guest, boolInt(l.guests[j.guest].run != nil)),
-	}
-	problem := l.replicationErrors[id]
-	if _, err := l.replicatable(l.guests[j.guest]); err != nil {
-		problem = err.Error()
-	}
-	if !reached {
-		problem = fmt.Sprintf("command '/usr/bin/ssh -o 'BatchMode=yes' root@%s -- pvesr prepare-local-job %s' failed: exit code 255", target, id)
-	}
-	if problem == "" {
-		problem = l.copyReplicas(id, j)
-	}
-	if problem != "" {
+	if err := l.sendReplicas(id, j); err != nil {
 		j.failures++
-		j.failure = problem
-		j.log = append(j.log, fmt.Sprintf("%s: end replication job with error: %s", id, problem))
+		j.failure = strings.TrimSpace(err.Error())
+		j.log = append(j.log, fmt.Sprintf("%s: end replication job with error: %s", id, j.failure))
 		return
 	}
-	j.lastSync, j.failures, j.failure = j.lastTry, 0, ""
+	j.lastSync, j.failures, j.failure = cmp.Or(j.lastTry, j.lastSync), 0, ""
 	j.log = append(j.log, fmt.Sprintf("%s: end replication job", id))
 }
 
-// copyReplicas deletes the replicas of volumes that the guest no longer has, and copies the others.
-// It returns the run's error, or "": a replica of an earlier volume with the same name shares no
-// snapshot with the new one.
-func (l *Lab) copyReplicas(id string, j *replication) string {
-	g, wanted := l.guests[j.guest], map[string]*volume{}
-	for _, u := range g.volumeUses() {
-		if v, err := l.volume(g.node, u.volid); err == nil && !u.cdrom && u.replicate && l.owns(g, u.volid) {
-			wanted[u.volid] = v
-		}
+func (l *Lab) reachesTarget(j *replication) bool {
+	target := l.nodes[j.conf["target"]]
+	return target != nil && target.online
+}
+
+// sendReplicas does the work of a run, and begins its log.
+func (l *Lab) sendReplicas(id string, j *replication) error {
+	g := l.guests[j.guest]
+	volumes, err := l.replicatedVolumes(g)
+	volids := make([]string, len(volumes))
+	for i, v := range volumes {
+		volids[i] = v.volid
 	}
-	maps.DeleteFunc(j.replicas, func(volid string, _ *volume) bool { return wanted[volid] == nil })
-	unrelated := slices.DeleteFunc(sortedKeys(j.replicas), func(volid string) bool { return j.replicas[volid] == wanted[volid] })
-	if len(unrelated) > 0 {
-		return fmt.Sprintf("No common base snapshot on volume(s) %s\nPlease remove the problematic volume(s) from the replication target "+
-			"or delete and re-create the whole job %s", strings.Join(unrelated, ","), id)
+	j.log = []string{
+		fmt.Sprintf("%s: start replication job", id),
+		fmt.Sprintf("%s: guest => %s %d, running => %d", id, g.typeName(), j.guest, boolInt(g.run != nil)),
+		fmt.Sprintf("%s: volumes => %s", id, strings.Join(volids, ",")),
 	}
-	j.replicas = wanted
-	return ""
+	switch {
+	case err != nil:
+		return err
+	case !l.reachesTarget(j):
+		return fail("command '/usr/bin/ssh -o 'BatchMode=yes' root@%s -- pvesr prepare-local-job %s' failed: exit code 255", j.conf["target"], id)
+	case l.replicationErrors[id] != "":
+		return fail("%s", l.replicationErrors[id])
+	}
+	return l.syncReplicas(id, j, volumes)
 }
 
 // showRun returns a job with its state, as its node reports it.
@@ -210,7 +211,13 @@ func (c *call) onNode(j *replication) bool {
 	return n != nil && n.name == c.node && j.conf["target"] != c.node
 }
 
+// noReplicationLock is the error of a node without quorum, which locks replication.cfg even to read states.
+const noReplicationLock = "cfs-lock 'file-replication_cfg' error: no quorum!"
+
 func replicationRuns(c *call) (any, error) {
+	if !c.lab.canWrite() {
+		return nil, fail(noReplicationLock)
+	}
 	out := []map[string]any{}
 	for _, id := range sortedKeys(c.lab.replications) {
 		j := c.lab.replications[id]
@@ -225,6 +232,9 @@ func replicationRuns(c *call) (any, error) {
 }
 
 func replicationStatus(c *call) (any, error) {
+	if !c.lab.canWrite() {
+		return nil, fail(noReplicationLock)
+	}
 	j, err := c.job(noReplication)
 	if err != nil {
 		return nil, err
@@ -250,6 +260,9 @@ func replicationLog(c *call) (any, error) {
 	for i, text := range j.log {
 		lines = append(lines, map[string]any{"n": i + 1, "t": text})
 	}
+	if len(lines) == 0 {
+		lines = append(lines, map[string]any{"n": 1, "t": "unable to open file - No such file or directory"})
+	}
 	return countedList{data: lines, total: len(lines)}, nil
 }
 
@@ -264,7 +277,7 @@ func replicationNow(c *call) (any, error) {
 		return nil, err
 	}
 	j.lastTry, j.aged = 0, 0
-	return nullResponse(c)
+	return "", nil
 }
 
 // intervals are the periods of the named calendar events.

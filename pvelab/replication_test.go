@@ -77,7 +77,7 @@ func TestReplicationRejectsInvalidJobs(t *testing.T) {
 		{"100-1", "nope", "", "Target 'nope' does not exist."},
 		{"100-1", "pve2", "pve3", "Source 'pve3' does not match current node of guest '100' (pve1)"},
 		{"100-0", "pve3", "", "replication job '100-0' already exists"},
-		{"100-1", "pve2", "", "replication job for guest '100' to target 'pve2' already exists"},
+		{"100-1", "pve2", "", "replication job for guest '100' to target 'local/pve2' already exists"},
 		{"101-0", "pve2", "", "missing replicate feature on volume 'local:101/vm-101-disk-0.raw'"},
 		{"103-0", "pve2", "", "No replicatable volumes found"},
 		{"102-0", "pve2", "", "Guest '102' does not exist."},

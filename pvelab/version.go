@@ -147,6 +147,17 @@ func schemaIn(major int, v version) func() (*apischema.Schema, error) {
 	return sync.OnceValues(func() (*apischema.Schema, error) { return apischema.Read(major, v.dialect()) })
 }
 
+// hasUpdatedHA reports whether HA is that of pve-ha-manager 5.2.5, which PVE requires since 9.2.6.
+func (o *Options) hasUpdatedHA() bool { return releases[o.Version].version >= pve92 && !o.EarlyHA }
+
+var schemaWithUpdatedHA = sync.OnceValues(func() (*apischema.Schema, error) {
+	s, err := apischema.Read(9, pve92.dialect())
+	if err == nil {
+		s.AddUpdatedHA()
+	}
+	return s, err
+})
+
 // dialect returns the version's rules for parameter validation.
 func (v version) dialect() apischema.Dialect {
 	return apischema.Dialect{

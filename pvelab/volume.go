@@ -27,6 +27,8 @@ type volume struct {
 	contentID string
 	// contents tell this disk's data from every other's, also from that of its clones.
 	contents VolumeContents
+	// stream is the same for volumes that share a replication snapshot, and 0 without one.
+	stream int
 	// system is the operating system on a disk that a VM has booted from, otherwise nil.
 	system *guestSystem
 	// unpacked is the template that a container's root volume was created from.

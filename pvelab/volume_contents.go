@@ -28,14 +28,23 @@ type Volume struct {
 }
 
 // Volumes returns what is on all storages, whether or not the API can reach it, ordered by storage,
-// node and ID.
-func (l *Lab) Volumes() (all []Volume) {
+// node and ID. It omits the [Lab.Replicas].
+func (l *Lab) Volumes() []Volume { return l.listVolumes(false) }
+
+// Replicas is like [Lab.Volumes] for the copies that replication keeps, or has left, on other nodes than
+// their guests'.
+func (l *Lab) Replicas() []Volume { return l.listVolumes(true) }
+
+func (l *Lab) listVolumes(replicas bool) (all []Volume) {
 	l.locked(func() {
 		for _, id := range l.storageIDs() {
 			places := l.storages[id].volumes
 			for _, node := range sortedKeys(places) {
 				for _, volid := range sortedKeys(places[node]) {
 					v := places[node][volid]
+					if l.isReplica(node, v) != replicas {
+						continue
+					}
 					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents})
 				}
 			}

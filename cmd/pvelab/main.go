@@ -107,6 +107,7 @@ func parse(args []string, messages io.Writer) (pvelab.Options, error) {
 	templates := flags.Bool("templates", true, "create the VM templates 9000 and 9001")
 	speed := flags.Float64("speed", 10, "how many times faster tasks run than on a real node")
 	version := flags.String("version", "9.2", "Proxmox VE version to simulate: 9.2 or 8.4")
+	earlyHA := flags.Bool("early-ha", false, "simulate the HA manager that 9.2 was released with, which has no negative node rules")
 	listen := flags.String("listen", "127.0.0.1:8006", "address that the first node listens on; the others use free ports on the same host")
 	if err := flags.Parse(args); err != nil {
 		return pvelab.Options{}, err
@@ -118,7 +119,7 @@ func parse(args []string, messages io.Writer) (pvelab.Options, error) {
 		return pvelab.Options{}, fmt.Errorf("--nodes must be between 1 and %d", maxNodes)
 	}
 	o := pvelab.Options{
-		Version: cmp.Or(*version, flags.Lookup("version").DefValue), Standalone: *nodes == 1, Listen: *listen, Speed: *speed, NoTemplates: !*templates,
+		Version: cmp.Or(*version, flags.Lookup("version").DefValue), Standalone: *nodes == 1, Listen: *listen, Speed: *speed, NoTemplates: !*templates, EarlyHA: *earlyHA,
 	}
 	for i := range *nodes {
 		o.Nodes = append(o.Nodes, "pve"+strconv.Itoa(i+1))

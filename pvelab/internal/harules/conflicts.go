@@ -48,7 +48,7 @@ type ruleConflicts struct {
 
 // Conflicts returns, by rule, the reasons why rules cannot be satisfied. A rule is a section of
 // rules.cfg.
-func Conflicts[Rule ~map[string]string](rules map[string]Rule, clusterNodes int) map[string][]string {
+func Conflicts[Rule ~map[string]string](rules map[string]Rule, clusterNodes []string) map[string][]string {
 	f := &ruleConflicts{rules: map[string]map[string]string{}, nodeAffinity: rulesByID{}, positive: rulesByID{}, negative: rulesByID{}, found: map[string][]string{}}
 	for id, rule := range rules {
 		f.rules[id] = rule
@@ -56,19 +56,20 @@ func Conflicts[Rule ~map[string]string](rules map[string]Rule, clusterNodes int)
 		switch {
 		case rule["disable"] == "1":
 			continue
-		case rule["affinity"] == "positive":
+		case KindOf(rule) == "positive":
 			kind = f.positive
-		case rule["affinity"] == "negative":
+		case KindOf(rule) == "negative":
 			kind = f.negative
 		}
 		kind[id] = SetOf(formats.SplitList(rule["resources"]))
 	}
 	f.checkMultipleNodeRules()
-	f.checkResourceCounts(clusterNodes)
+	f.checkAvoidedNodes(clusterNodes)
+	f.checkResourceCounts(len(clusterNodes))
 	f.checkPositiveAgainstNegative()
 	f.checkPriorities()
 	f.checkPositiveAgainstNodeRules()
-	f.checkNegativeAgainstNodeRules()
+	f.checkNegativeAgainstNodeRules(clusterNodes)
 	return f.found
 }
 
@@ -174,11 +175,11 @@ func (f *ruleConflicts) checkPositiveAgainstNodeRules() {
 	}
 }
 
-func (f *ruleConflicts) checkNegativeAgainstNodeRules() {
+func (f *ruleConflicts) checkNegativeAgainstNodeRules(clusterNodes []string) {
 	for id, resources := range f.negative {
 		nodes, placed, meeting := Set{}, Set{}, f.nodeRulesFor(resources)
 		for _, other := range meeting {
-			for node := range Priorities(f.rules[other]["nodes"]) {
+			for node := range NodesOf(f.rules[other], clusterNodes) {
 				nodes[node] = true
 			}
 			for sid := range f.nodeAffinity[other] {
@@ -203,4 +204,43 @@ func Priorities(nodes string) map[string]int {
 		out[node], _ = strconv.Atoi(priority)
 	}
 	return out
+}
+
+// KindOf returns "node-affinity" for a rule with nodes, and otherwise the rule's affinity.
+func KindOf(rule map[string]string) string {
+	if rule["type"] == "node-affinity" {
+		return rule["type"]
+	}
+	return rule["affinity"]
+}
+
+// NodesOf returns the priorities of the nodes that a rule selects. A negative rule selects those that
+// it does not list.
+func NodesOf(rule map[string]string, clusterNodes []string) map[string]int {
+	listed := Priorities(rule["nodes"])
+	if rule["affinity"] != "negative" {
+		return listed
+	}
+	others := map[string]int{}
+	for _, node := range clusterNodes {
+		if _, avoided := listed[node]; !avoided {
+			others[node] = 0
+		}
+	}
+	return others
+}
+
+func (f *ruleConflicts) checkAvoidedNodes(clusterNodes []string) {
+	for id := range f.nodeAffinity {
+		rule := f.rules[id]
+		if rule["affinity"] != "negative" {
+			continue
+		}
+		if len(NodesOf(rule, clusterNodes)) == 0 {
+			f.add("negative node affinity rule must not specify all nodes", id)
+		}
+		if slices.ContainsFunc(slices.Collect(maps.Values(Priorities(rule["nodes"]))), func(priority int) bool { return priority != 0 }) {
+			f.add("negative node affinity rule must not specify node priorities", id)
+		}
+	}
 }

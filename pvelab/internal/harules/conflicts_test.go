@@ -36,7 +36,7 @@ func TestConflictingHARulesAreRejected(t *testing.T) {
 		"positive affinity with priorities":     {map[string]section{"a": affinity("positive", "vm:1,vm:2"), "b": on("vm:1", "pve1:2,pve2")}, "a b", "multiple priorities"},
 		"positive affinity with two node rules": {map[string]section{"a": affinity("positive", "vm:1,vm:2"), "b": on("vm:1", "pve1"), "c": on("vm:2", "pve2")}, "a b c", "multiple node affinity rules"},
 	} {
-		found := Conflicts(s.rules, 3)
+		found := Conflicts(s.rules, []string{"pve1", "pve2", "pve3"})
 		texts := strings.Join(slices.Concat(slices.Collect(maps.Values(found))...), "\n")
 		if got := strings.Join(slices.Sorted(maps.Keys(found)), " "); got != s.wrong || !strings.Contains(texts, s.text) {
 			t.Errorf("%s: the conflicting rules are %s, want %s: %s", name, got, s.wrong, texts)
