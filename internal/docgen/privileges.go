@@ -97,9 +97,14 @@ var pages = map[string]page{
 		timeouts:     "`timeout` limits the probe.",
 	},
 	"data-sources/proxmox_guests": {capabilities: []string{"vms.list", "vm.nics"}},
-	"data-sources/proxmox_ha":     {reads: []privileges.Need{readsHA}},
-	"data-sources/proxmox_node":   {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
-	"data-sources/proxmox_nodes":  {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
+	"data-sources/proxmox_failover": {reads: []privileges.Need{
+		readsHA, readsGuest, readsStorages, readsBridges, readsNodes,
+		{Path: "/vms/{vmid}", Privilege: "VM.Config.Disk", Why: "list the guest's replicas, instead of relying on the job's log"},
+		{Path: "/mapping", Privilege: "Mapping.Audit", Why: "see the guest's resource mappings"},
+	}},
+	"data-sources/proxmox_ha":    {reads: []privileges.Need{readsHA}},
+	"data-sources/proxmox_node":  {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
+	"data-sources/proxmox_nodes": {capabilities: []string{"node.status"}, reads: []privileges.Need{readsStorages, readsBridges}},
 	"data-sources/proxmox_node_settings": {reads: []privileges.Need{
 		{Path: "/nodes/{node}", Privilege: "Sys.Audit", Why: "see name servers and time zone"},
 		{Path: "/", Privilege: "Sys.Audit", Why: "see hosts and options"},

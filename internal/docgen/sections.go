@@ -16,7 +16,7 @@ var subcategories = []struct{ name, pattern string }{
 	{"Virtual machines and containers", `vm|container|template|guests|guest_.*|migrate|(vm|container)_power`},
 	{"Storage and images", `storage|ceph_pool|volume|image|seed_iso`},
 	{"Backups and snapshots", `backups?|backup_job|snapshot|rollback`},
-	{"High availability and fencing", `ha|ha_.*|replication.*|fence.*`},
+	{"High availability and fencing", `ha|ha_.*|failover|replication.*|fence.*`},
 	{"Network and firewall", `network_.*|sdn_.*|firewall.*`},
 	{"Access control", `acl|groups?|pools?|pool_storage|realm|roles?|users?|user_token|ticket`},
 	{"Certificates", `certificate|acme_.*`},

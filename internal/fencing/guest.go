@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -126,7 +127,11 @@ func checkPrecondition(ctx context.Context, c *proxmox.Client, p Precondition) e
 	if err != nil {
 		return rejectWithCause(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
 	}
-	if problems := job.Problems(now, p.MaxLag); len(problems) > 0 {
+	replicas, err := failover.NewReplicas(ctx, c, p.MaxLag)
+	if err != nil {
+		return rejectWithCause(CheckReplication, err, "cannot determine whether the target of job %s is online", p.Job)
+	}
+	if problems := replicas.Problems(ctx, job, now); len(problems) > 0 {
 		return reject(CheckReplication, "the replica is not ready: %s", problems[0])
 	}
 	return nil

@@ -56,6 +56,7 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 			cutOff(t, b)
 		}, check: CheckQuorum, says: "1 of 3 nodes"},
 		{name: "a replica that failed since", fence: with(stop, func(f *Request) { f.Precondition.Job = "101-0" }), setup: replicaFailed, check: CheckReplication, says: "failed"},
+		{name: "a replica on an offline node", fence: with(stop, func(f *Request) { f.Precondition.Job = "101-0" }), setup: replicaOffline, check: CheckReplication, says: "pve3, which is offline"},
 		{name: "a replica that is disabled", fence: with(stop, func(f *Request) { f.Precondition.Job = "101-0" }), setup: func(t *testing.T, b *fenceBench) {
 			replicaByHand(time.Minute)(t, b)
 			b.call(t, http.MethodPut, "/cluster/replication/101-0", byhand.Params{"disable": 1})
@@ -206,6 +207,12 @@ func replicaFailed(t *testing.T, b *fenceBench) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	t.Fatal("timed out waiting for the job to fail")
+}
+
+// replicaOffline creates a job that succeeded a moment ago, and takes its target down.
+func replicaOffline(t *testing.T, b *fenceBench) {
+	replicaByHand(time.Second)(t, b)
+	pvetest.NoError(t, b.Faults().NodeOffline("pve3"))
 }
 
 // replicaByHand creates a job whose last success has the given age, or 0 for no success.

@@ -260,15 +260,19 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 var errHAOrReplication = errors.New("the guest is managed by HA or has replication jobs")
 
 // release removes the guest from HA, so that nothing restarts it, and then removes its replication
-// jobs, so that no replicas remain.
+// jobs, so that no replicas remain on a node that is online.
 func (d *destruction) release(ctx context.Context) error {
 	if d.o.HA {
 		if err := ReleaseHA(ctx, d.c, d.guest); err != nil {
 			return err
 		}
 	}
-	err := StopReplicating(ctx, d.c, d.guest, d.o.Replicas, d.o.Replicas)
-	if d.o.Purge && ctx.Err() == nil {
+	left, err := AbandonDeadTargets(ctx, d.c, d.guest, d.o.Replicas, d.o.Replicas)
+	if d.result.Warnings = append(d.result.Warnings, left...); err == nil {
+		err = StopReplicating(ctx, d.c, d.guest, d.o.Replicas, d.o.Replicas)
+	}
+	if err != nil && d.o.Purge && ctx.Err() == nil {
+		d.result.Warnings = append(d.result.Warnings, fmt.Sprintf("Its replicas may stay, as volumes with VMID %d on the target: %v", d.guest.VMID, err))
 		return nil // With purge, PVE drops the jobs whether or not the replicas were removed.
 	}
 	return err

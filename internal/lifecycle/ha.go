@@ -14,7 +14,7 @@ import (
 // power state.
 func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build func(has map[string]string) (proxmox.ConfigUpdate, error), o PowerOptions) (PowerState, error) {
 	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
-		status, err := c.HA.Status(ctx)
+		status, err := c.HA.FullStatus(ctx)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,9 @@ func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ta
 		move.Refusal = fmt.Sprintf("a negative HA affinity rule keeps it apart from %s on %s", strings.Join(blockers, ", "), target)
 		return move, nil
 	}
+	if move.Refusal = move.rejectionOf(ctx, c, guest, target); move.Refusal != "" {
+		return move, nil
+	}
 	var unmanaged []string
 	for _, sid := range affinity.Dependents {
 		kind, vmid := proxmox.ParseHASID(sid)
@@ -60,6 +64,18 @@ func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ta
 			strings.Join(unmanaged, ", ") + ". Take them out of the rule, or migrate the guest in Proxmox VE"
 	}
 	return move, nil
+}
+
+// rejectionOf returns why the HA manager would reject or discard a migration to a node, or "".
+func (m HAMove) rejectionOf(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) string {
+	switch {
+	case slices.Contains(c.View.NodesInMaintenance(ctx), target):
+		return fmt.Sprintf("%s is in maintenance mode, so HA migrates no guest to it. To end that, run \"ha-manager crm-command node-maintenance disable %[1]s\"", target)
+	case slices.Contains(m.affinity.Forbidden, target):
+		detailed, _ := m.Reversal(ctx, c, guest, target, true)
+		return cmp.Or(detailed, "its HA rule does not allow "+target+", or prefers another node while failback is on")
+	}
+	return ""
 }
 
 // IsTied reports whether a positive rule ties the guest to others, wherever they are.
@@ -96,11 +112,11 @@ func (m HAMove) AlongNames() string {
 	return strings.Join(names, ", ")
 }
 
-// Reversal returns why HA would move the guest away from target again, or "". PVE allows such a
+// Reversal returns why HA would move the guest away from target again, or "". PVE may allow such a
 // migration. Without Sys.Audit on /, the rules are unknown and the result is "". started reports
 // whether the guest will be running.
 func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, started bool) (string, error) {
-	binding, err := c.HA.Binding(ctx, guest.GuestKind(), guest.VMID, m.affinity.Dependents...)
+	binding, err := c.HA.Binding(ctx, guest.GuestKind(), guest.VMID)
 	if apierrors.IsPermission(err) {
 		return "", nil
 	}
@@ -112,8 +128,9 @@ func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	}
 	nodes, err := c.View.Nodes(ctx)
 	var online []string
+	inMaintenance := c.View.NodesInMaintenance(ctx)
 	for _, node := range nodes {
-		if node.Online() {
+		if node.Online() && !slices.Contains(inMaintenance, node.Node) {
 			online = append(online, node.Node)
 		}
 	}

@@ -124,7 +124,7 @@ func TestDestroyRemovesHAAndReplication(t *testing.T) {
 }
 
 // TestDestroyReplicatedToDeadNode checks that replicas on an offline node, which cannot be removed,
-// cause an error unless purge is set.
+// are named in a warning.
 func TestDestroyReplicatedToDeadNode(t *testing.T) {
 	t.Parallel()
 
@@ -133,12 +133,11 @@ func TestDestroyReplicatedToDeadNode(t *testing.T) {
 	to := []string{"pve2"}
 	pvetest.NoError(t, Replicate(t.Context(), c, guest, "pve2", to, sets(&had)))
 	pvetest.NoError(t, lab.Faults().NodeOffline("pve2"))
-	_, err := Destroy(t.Context(), c, guest, DestroyOptions{Replicas: to})
-	if err == nil || !strings.Contains(err.Error(), "cannot remove the replication job 20000-0") {
-		t.Errorf("got %v", err)
-	}
-	_, err = Destroy(t.Context(), c, guest, DestroyOptions{Replicas: to, Purge: true})
+	destroyed, err := Destroy(t.Context(), c, guest, DestroyOptions{Replicas: to})
 	pvetest.NoError(t, err)
+	if len(destroyed.Warnings) != 1 || !strings.Contains(destroyed.Warnings[0], "vm-20000-disk-0") {
+		t.Errorf("the warnings are %q, want one that names the replica", destroyed.Warnings)
+	}
 	var refused *proxmox.OwnershipError
 	if _, err := c.Gate.Own(t.Context(), guest); !errors.As(err, &refused) || refused.Ownership != proxmox.Gone {
 		t.Errorf("got %v, want the guest to be gone", err)

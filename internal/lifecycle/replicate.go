@@ -1,13 +1,18 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // removalPause is the maximum interval between polls of jobs that are being removed. PVE starts a
@@ -101,15 +106,67 @@ func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 	return AwaitRemoval(ctx, c, guest, marked)
 }
 
-// RunReplication runs each of a guest's jobs once, and waits for the results.
-func RunReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+// AbandonDeadTargets precedes [StopReplicating], with the same arguments. It lets PVE remove those jobs
+// whose target is offline or has left the cluster, and returns a text for each that names its replicas.
+func AbandonDeadTargets(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, to, targets []string) ([]string, error) {
+	if len(to) == 0 {
+		return nil, nil
+	}
+	nodes, nodesErr := c.Nodes.List(ctx)
+	jobs, jobsErr := c.Replication.Jobs(ctx)
+	isDead := func(job proxmox.ReplicationJob) bool {
+		return int(job.Guest) == guest.VMID && proxmox.AbsenceOf(nodes, job.TargetFrom(guest.Node)) != ""
+	}
+	if err := cmp.Or(nodesErr, jobsErr); err != nil || !slices.ContainsFunc(jobs, isDead) {
+		return nil, err
+	}
+	var left []string
+	for _, target := range to {
+		err := ChangeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
+			job, exists := proxmox.ReplicationsTo(all, guest, targets)[target]
+			if !exists || !isDead(job) {
+				return nil
+			}
+			node := job.TargetFrom(guest.Node)
+			left = append(left, DescribeLeftReplicas(ctx, c, own.Config(), node, proxmox.AbsenceOf(nodes, node)))
+			return c.Replication.Abandon(ctx, own, job.Number())
+		})
+		if err != nil {
+			return slices.Compact(left), fmt.Errorf("cannot stop the guest's replication to %s: %w", target, err)
+		}
+	}
+	return slices.Compact(left), nil
+}
+
+// DescribeLeftReplicas names a guest's replicas on a node that is absent, see [proxmox.AbsenceOf].
+func DescribeLeftReplicas(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, node, absence string) string {
+	volumes := strings.Join(slices.Sorted(maps.Keys(ReplicatedVolumes(ctx, c, config))), ", ")
+	return fmt.Sprintf("%s %s, so the guest's replicas stay there: %s. If the node returns, delete each there with \"pvesm free\". "+
+		"Until then, a new replication job for VMID %d to that node fails.", node, absence, cmp.Or(volumes, "all volumes with its VMID"), config.VMID)
+}
+
+// ReplicatedVolumes returns the volumes that a guest's jobs copy, with their configured sizes. A storage that the
+// token cannot see counts as local.
+func ReplicatedVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) map[string]codec.Size {
+	volumes := map[string]codec.Size{}
+	for slot, volid := range config.Volumes() {
+		isShared, _ := c.View.SharesStorage(ctx, config.Node, codec.Disk{Volume: volid}.Storage())
+		if !isShared && !codec.IsForeign(volid, config.VMID) && !slices.Contains(strings.Split(config.Get(slot), ","), "replicate=0") {
+			volumes[volid] = guestconfig.SizeIn(config.Get(slot))
+		}
+	}
+	return volumes
+}
+
+// RunReplication runs each of a guest's jobs that is selected once, and waits for the results.
+func RunReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, selects func(proxmox.ReplicationJob) bool) error {
 	jobs, err := c.Replication.Jobs(ctx)
 	if err != nil {
 		return err
 	}
 	var problems []error
 	for _, job := range jobs {
-		if int(job.Guest) != guest.VMID || job.Removing != "" {
+		if int(job.Guest) != guest.VMID || job.Removing != "" || !selects(job) {
 			continue
 		}
 		if err := runJob(ctx, c, guest, job); err != nil {
@@ -166,6 +223,9 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 			before, seen := failures[run.ID]
 			if err == nil && seen && isOne(run) && int64(run.FailCount) > before {
 				return fmt.Errorf("cannot remove the replication job %s and its replicas on %s yet (Proxmox VE retries every minute): %s", run.ID, run.Target, run.Error)
+			}
+			if !seen && run.Removing == "local" && run.PID != 0 {
+				continue // This run may have begun before the job was abandoned, and still fail on the target.
 			}
 			if !seen {
 				failures[run.ID] = int64(run.FailCount)

@@ -64,10 +64,15 @@ func (p *proxmoxProvider) checkKeys(ctx context.Context, cliVersion string) ([]k
 		return nil, err
 	}
 	_, source, _ := strings.Cut(Address, "/")
+	options := p.fileOptions(cliVersion)
+	options.Source, options.Schema, options.NewNames = source, schema, mapping.NewNames
+	return keycheck.Check(p.module.dir, options)
+}
+
+// fileOptions selects the files that the CLI reads.
+func (p *proxmoxProvider) fileOptions(cliVersion string) keycheck.Options {
 	dataDir, _ := p.env("TF_DATA_DIR")
-	return keycheck.Check(p.module.dir, keycheck.Options{
-		Source: source, Schema: schema, NewNames: mapping.NewNames, DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion),
-	})
+	return keycheck.Options{DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion)}
 }
 
 // listOf returns a line for each finding of a kind. They share one warning, because the CLI shows only

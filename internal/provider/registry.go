@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/actions/guest"
 	"terraform-provider-proxmox/internal/actions/power"
 	"terraform-provider-proxmox/internal/datasources/backups"
+	"terraform-provider-proxmox/internal/datasources/failover"
 	"terraform-provider-proxmox/internal/datasources/firewalllog"
 	"terraform-provider-proxmox/internal/datasources/guestfile"
 	"terraform-provider-proxmox/internal/datasources/guestprobe"
@@ -75,6 +76,7 @@ func (p *proxmoxProvider) DataSources(context.Context) []func() datasource.DataS
 		node.NewListDataSource,
 		pcidevices.NewDataSource,
 		replication.NewDataSource,
+		failover.NewDataSource,
 		storage.NewDataSource,
 		template.NewDataSource,
 		vm.NewDataSource,

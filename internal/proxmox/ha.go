@@ -1,15 +1,18 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
@@ -40,6 +43,8 @@ type HAStatus struct {
 	Nodes int
 	// InMaintenance lists the nodes that the manager empties, and gives no guests.
 	InMaintenance []string
+	// Disarmed is set while an operator has turned off fencing and recovery.
+	Disarmed bool
 }
 
 // The states of an HA resource.
@@ -75,6 +80,8 @@ type HAResource struct {
 	Failback    *codec.Bool `json:"failback"`
 	Comment     string      `json:"comment"`
 	Group       string      `json:"group"`
+	// AutoRebalance is nil unless it is configured. See [HAService.FullStatus].
+	AutoRebalance *codec.Bool `json:"auto-rebalance"`
 }
 
 // Settings returns the resource's configuration in PVE's format, by parameter name. It returns nil
@@ -89,6 +96,9 @@ func (r HAResource) Settings() map[string]string {
 	}
 	if r.Failback != nil {
 		settings["failback"] = codec.FormatBool(bool(*r.Failback))
+	}
+	if r.AutoRebalance != nil {
+		settings["auto-rebalance"] = codec.FormatBool(bool(*r.AutoRebalance))
 	}
 	maps.DeleteFunc(settings, func(_, value string) bool { return value == "" })
 	return settings
@@ -109,6 +119,7 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 		HAResource
 		Type    string     `json:"type"`
 		Status  string     `json:"status"`
+		Armed   string     `json:"armed-state"`
 		Quorate codec.Bool `json:"quorate"`
 	}
 	if err := json.Unmarshal(data, &entries); err != nil {
@@ -119,6 +130,8 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 		switch e.Type {
 		case "quorum":
 			s.Quorate = bool(e.Quorate)
+		case "fencing":
+			s.Disarmed = strings.HasPrefix(e.Armed, "disarm")
 		case "lrm":
 			s.Nodes++
 			if strings.HasPrefix(e.Status, e.Node+" (maintenance") {
@@ -133,7 +146,51 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 
 // HA returns the cached status of the HA manager. It needs Sys.Audit on /.
 func (v *View) HA(ctx context.Context) (HAStatus, error) {
-	return shared(ctx, v, viewKey[HAStatus]{viewID{what: "ha"}}, v.c.HA.Status)
+	return shared(ctx, v, viewKey[HAStatus]{viewID{what: "ha"}}, v.c.HA.FullStatus)
+}
+
+// NodesInMaintenance returns the nodes in HA's maintenance mode, or none if the token cannot read that.
+func (v *View) NodesInMaintenance(ctx context.Context) []string {
+	nodes, _ := shared(ctx, v, viewKey[[]string]{viewID{what: "maintenance"}}, func(ctx context.Context) ([]string, error) {
+		status, err := v.HA(ctx)
+		if apierrors.IsPermission(err) {
+			return nil, nil // Unlike an error, this is cached.
+		}
+		return status.InMaintenance, err
+	})
+	return nodes
+}
+
+// Balances reports whether HA migrates running guests to even out the load of the nodes.
+func (v *View) Balances(ctx context.Context) (bool, error) {
+	return shared(ctx, v, viewKey[bool]{viewID{what: objectsRead, id: "balancing"}}, func(ctx context.Context) (bool, error) {
+		var options struct {
+			CRS struct {
+				Scheduler string     `json:"ha"`
+				Balances  codec.Bool `json:"ha-auto-rebalance"`
+			} `json:"crs"`
+		}
+		err := v.c.get(ctx, at("cluster", "options"), nil, &options)
+		return bool(options.CRS.Balances) && cmp.Or(options.CRS.Scheduler, "basic") != "basic", err
+	})
+}
+
+// FullStatus is [HAService.Status] with each resource's auto-rebalance, which the status of PVE 9 may omit.
+func (s *HAService) FullStatus(ctx context.Context) (HAStatus, error) {
+	status, err := s.Status(ctx)
+	mayLack := func(r HAResource) bool { return r.Failback != nil && r.AutoRebalance == nil }
+	if err != nil || !slices.ContainsFunc(slices.Collect(maps.Values(status.Services)), mayLack) {
+		return status, err
+	}
+	var resources []HAResource
+	err = s.c.get(ctx, at("cluster", "ha", "resources"), nil, &resources)
+	for _, resource := range resources {
+		if service, listed := status.Services[resource.SID]; listed {
+			service.AutoRebalance = resource.AutoRebalance
+			status.Services[resource.SID] = service
+		}
+	}
+	return status, err
 }
 
 // Status reads the requested and actual states of all resources. It needs Sys.Audit on /.

@@ -1,9 +1,9 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +20,9 @@ type HAAffinity struct {
 	Dependents []string
 	// Blockers are, by node, the guests that the guest must stay apart from.
 	Blockers map[string][]string
+	// Forbidden are the nodes to which HA rejects a migration because of the guest's node rule. Older
+	// versions report none, accept the migration and undo it.
+	Forbidden []string
 }
 
 // Affinity reads a guest's resource affinity from the precondition check of a migration, which
@@ -27,7 +30,8 @@ type HAAffinity struct {
 func (s *HAService) Affinity(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (HAAffinity, error) {
 	type obstacles map[string]struct {
 		Blocking []struct {
-			SID string `json:"sid"`
+			SID   string `json:"sid"`
+			Cause string `json:"cause"`
 		} `json:"blocking-ha-resources"`
 	}
 	var check struct {
@@ -43,6 +47,10 @@ func (s *HAService) Affinity(ctx context.Context, kind guestconfig.Kind, node st
 	for _, nodes := range []obstacles{check.OfVM, check.OfContainer} {
 		for name, against := range nodes {
 			for _, blocker := range against.Blocking {
+				if blocker.Cause == "node-affinity" {
+					affinity.Forbidden = append(affinity.Forbidden, name)
+					continue
+				}
 				affinity.Blockers[name] = append(affinity.Blockers[name], blocker.SID)
 			}
 		}
@@ -63,7 +71,7 @@ func ParseHASID(sid string) (kind guestconfig.Kind, vmid int) {
 type HABinding struct {
 	// Name is the name of the rule or group, or "" if the guest has none.
 	Name string
-	// Priorities has the listed nodes.
+	// Priorities has the nodes that it selects.
 	Priorities map[string]int
 	// Strict is set if the guest may not run on other nodes. Failback is set if the manager moves
 	// the started guest to a node of the highest priority.
@@ -87,7 +95,7 @@ func (b HABinding) Preferred(among []string) []string {
 
 // Binding returns a guest's node affinity rule or, before PVE 9, its group. The rule of one of its
 // dependents applies to it too. It needs Sys.Audit on /.
-func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int, dependents ...string) (HABinding, error) {
+func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int) (HABinding, error) {
 	sid := HASID(kind, vmid)
 	var resource struct {
 		Group    string      `json:"group"`
@@ -96,34 +104,15 @@ func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int
 	if err := s.c.get(ctx, at("cluster", "ha", "resources", sid), nil, &resource); err != nil {
 		return HABinding{}, err
 	}
-	var rules []struct {
-		Name      string     `json:"rule"`
-		Nodes     string     `json:"nodes"`
-		Resources NameList   `json:"resources"`
-		Strict    codec.Bool `json:"strict"`
-		Disable   codec.Bool `json:"disable"`
+	rules, rulesErr := s.Rules(ctx)
+	nodes, nodesErr := s.c.View.Nodes(ctx)
+	names := make([]string, len(nodes))
+	for i, node := range nodes {
+		names[i] = node.Node
 	}
-	err := s.c.get(ctx, at("cluster", "ha", "rules"), url.Values{"type": {"node-affinity"}}, &rules)
-	if apierrors.IsNotImplemented(err) {
-		return s.groupBinding(ctx, resource.Group)
-	}
-	applies := func(each string) bool { return each == sid || slices.Contains(dependents, each) }
-	for _, rule := range rules {
-		if !bool(rule.Disable) && slices.ContainsFunc(rule.Resources, applies) {
-			return HABinding{rule.Name, haPriorities(rule.Nodes), bool(rule.Strict), resource.Failback == nil || bool(*resource.Failback)}, nil
-		}
-	}
-	return HABinding{}, err
-}
-
-func (s *HAService) groupBinding(ctx context.Context, name string) (HABinding, error) {
-	groups, err := s.Groups(ctx)
-	for _, group := range groups {
-		if group.Name == name {
-			return HABinding{name, haPriorities(group.Nodes), bool(group.Restricted), !bool(group.NoFailback)}, nil
-		}
-	}
-	return HABinding{}, err
+	rule := HARules(rules).InEffect().NodeRuleOf(vmid, resource.Group)
+	failback := !rule.NoFailback && (resource.Failback == nil || bool(*resource.Failback))
+	return HABinding{rule.Name, rule.NodesAmong(names), rule.Strict, failback}, cmp.Or(rulesErr, nodesErr)
 }
 
 // HAGroup is a group of nodes for HA guests, as used before PVE 9.

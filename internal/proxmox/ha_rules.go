@@ -3,6 +3,7 @@ package proxmox
 import (
 	"context"
 	"net/url"
+	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -21,7 +22,9 @@ type HARule struct {
 	Guests []int
 	// Priorities has the listed nodes. It is nil if the rule has an Affinity.
 	Priorities map[string]int
-	Affinity   string
+	// Affinity is that of the guests to each other. Avoids is set if they stay off the listed nodes.
+	Affinity string
+	Avoids   bool
 	// Strict is set if the guests may not run on other nodes. NoFailback is a group's.
 	Strict, NoFailback, Disabled bool
 	// Conflicts is set if the manager ignores the rule because it cannot be satisfied.
@@ -32,6 +35,7 @@ type HARule struct {
 func (s *HAService) Rules(ctx context.Context) ([]HARule, error) {
 	var listed []struct {
 		Name      string     `json:"rule"`
+		Type      string     `json:"type"`
 		Nodes     string     `json:"nodes"`
 		Resources NameList   `json:"resources"`
 		Affinity  string     `json:"affinity"`
@@ -46,11 +50,16 @@ func (s *HAService) Rules(ctx context.Context) ([]HARule, error) {
 	rules := make([]HARule, len(listed))
 	for i, each := range listed {
 		rules[i] = HARule{Name: each.Name, Guests: haVMIDs(each.Resources), Affinity: each.Affinity, Strict: bool(each.Strict), Disabled: bool(each.Disable), Conflicts: each.Errors != nil}
-		if each.Nodes != "" {
-			rules[i].Priorities = haPriorities(each.Nodes)
+		if each.Type == "node-affinity" {
+			rules[i].Priorities, rules[i].Affinity, rules[i].Avoids = haPriorities(each.Nodes), "", each.Affinity == HANegative
 		}
 	}
 	return rules, err
+}
+
+// HARules is the cached form of [HAService.Rules].
+func (v *View) HARules(ctx context.Context) (HARules, error) {
+	return shared(ctx, v, viewKey[[]HARule]{viewID{what: objectsRead, id: "ha rules"}}, v.c.HA.Rules)
 }
 
 func (s *HAService) groupsAsRules(ctx context.Context) ([]HARule, error) {
@@ -75,10 +84,18 @@ func (r HARule) After(params url.Values) HARule {
 	if params.Has("resources") {
 		r.Guests = haVMIDs(codec.SplitList(params.Get("resources")))
 	}
-	if params.Has("nodes") {
-		r.Priorities = haPriorities(params.Get("nodes"))
+	deleted := codec.SplitList(params.Get("delete"))
+	switch { // A replacement may be of the other type.
+	case params.Has("nodes"):
+		r.Priorities, r.Affinity = haPriorities(params.Get("nodes")), ""
+	case slices.Contains(deleted, "nodes"):
+		r.Priorities, r.Avoids = nil, false
 	}
-	if params.Has("affinity") {
+	switch {
+	case !params.Has("affinity") && !slices.Contains(deleted, "affinity"):
+	case r.Priorities != nil:
+		r.Avoids = params.Get("affinity") == HANegative
+	default:
 		r.Affinity = params.Get("affinity")
 	}
 	flags := map[string]*bool{"strict": &r.Strict, "restricted": &r.Strict, "nofailback": &r.NoFailback, "disable": &r.Disabled}
@@ -87,7 +104,7 @@ func (r HARule) After(params url.Values) HARule {
 			*flag = params.Get(key) == codec.FormatBool(true)
 		}
 	}
-	for _, key := range codec.SplitList(params.Get("delete")) {
+	for _, key := range deleted {
 		if flag := flags[key]; flag != nil {
 			*flag = false
 		}

@@ -31,6 +31,14 @@ type Inventory struct {
 	shared map[string]bool
 }
 
+// Guest looks up a guest by VMID.
+func (i Inventory) Guest(vmid int) (_ Resource, listed bool) {
+	if place, listed := i.indexes[vmid]; listed {
+		return i.Guests[place], true
+	}
+	return Resource{}, false
+}
+
 // nodeStorage identifies a storage on one node.
 type nodeStorage struct{ node, storage string }
 

@@ -287,3 +287,11 @@ func (n nodeStatuses) addUnlisted(resources []Resource) {
 		}
 	}
 }
+
+// HasQDevice reports whether the responding node is connected to a QDevice, whose vote breaks a tie. It
+// needs Sys.Audit on /.
+func (s *ClusterService) HasQDevice(ctx context.Context) (bool, error) {
+	var device struct{ State string }
+	err := s.c.get(ctx, at("cluster", "config", "qdevice"), nil, &device)
+	return device.State == "Connected", err
+}

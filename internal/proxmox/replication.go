@@ -45,6 +45,8 @@ type ReplicationJob struct {
 	Duration  codec.Float `json:"duration"`
 	FailCount codec.Int   `json:"fail_count"`
 	Error     string      `json:"error"`
+	// GuestType is "qemu" or "lxc".
+	GuestType string `json:"vmtype"`
 	// PID is nonzero while the job runs.
 	PID codec.Int `json:"pid"`
 }
@@ -204,6 +206,25 @@ func (s *ReplicationService) Remove(ctx context.Context, own *Owned, number int)
 	return s.mutate(ctx, own, http.MethodDelete, number, url.Values{})
 }
 
+// Abandon is like [ReplicationService.Remove], but leaves the replicas, and so does not need the target.
+func (s *ReplicationService) Abandon(ctx context.Context, own *Owned, number int) error {
+	return s.mutate(ctx, own, http.MethodDelete, number, url.Values{"keep": {codec.FormatBool(true)}})
+}
+
+// LoggedVolumes returns the volumes that the log of a job's last run on its node lists. It needs only VM.Audit.
+func (s *ReplicationService) LoggedVolumes(ctx context.Context, job ReplicationJob) ([]string, error) {
+	var lines []struct {
+		Text string `json:"t"`
+	}
+	err := s.c.get(ctx, at("nodes", job.Source, "replication", job.ID, "log"), nil, &lines)
+	for _, line := range lines {
+		if _, list, found := strings.Cut(line.Text, job.ID+": volumes => "); found {
+			return codec.SplitList(list), nil
+		}
+	}
+	return nil, err
+}
+
 // RunNow makes a guest's job due. Its time of the last try is 0 until the next run starts.
 func (s *ReplicationService) RunNow(ctx context.Context, own *Owned, number int) error {
 	granted, err := own.spend()
@@ -232,6 +253,26 @@ func (s *ReplicationService) mutate(ctx context.Context, own *Owned, method stri
 	return err
 }
 
+// TargetFrom returns the job's target once its guest is on a node: PVE reverses a job to that node.
+func (j ReplicationJob) TargetFrom(node string) string {
+	if j.Target == node {
+		return j.Source
+	}
+	return j.Target
+}
+
+// AbsenceOf returns why a node is no usable replication target, as the predicate of a sentence, or "" if
+// it is online.
+func AbsenceOf(nodes []Node, name string) string {
+	switch i := slices.IndexFunc(nodes, func(node Node) bool { return node.Node == name }); {
+	case i < 0:
+		return "has left the cluster"
+	case !nodes[i].Online():
+		return "is offline"
+	}
+	return ""
+}
+
 // Number returns the job's number among its guest's jobs.
 func (j ReplicationJob) Number() int {
 	_, text, _ := strings.Cut(j.ID, "-")
@@ -248,7 +289,7 @@ func (j ReplicationJob) Lag(now time.Time) (lag time.Duration, ok bool) {
 	return max(0, now.Sub(time.Unix(int64(j.LastSync), 0))), true
 }
 
-// Problems returns the reasons why a replica cannot be relied on, or none if it is ready. A job
+// Problems returns what in the job's own state makes its replica unreliable. A job
 // that has failed since its last success is not ready, regardless of its lag. A maxLag of 0 means
 // no limit.
 func (j ReplicationJob) Problems(now time.Time, maxLag time.Duration) []string {

@@ -79,14 +79,8 @@ func (v *View) Inventory(ctx context.Context) (Inventory, error) {
 // [ClusterService.VMIDFree].
 func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 	found, err := v.Inventory(ctx)
-	if err != nil {
-		return Resource{}, false, err
-	}
-	place, listed := found.indexes[vmid]
-	if !listed {
-		return Resource{}, false, nil
-	}
-	return found.Guests[place], true, nil
+	guest, listed := found.Guest(vmid)
+	return guest, listed, err
 }
 
 // PoolExists reports whether a pool exists or is planned. Pools that the token can see are found in

@@ -124,3 +124,11 @@ resource "proxmox_vm" "available" {
   ha          = { max_restart = 2 }
   replication = { pve2 = { schedule = "*/5" } }
 }
+
+# HA does not know where the replicas are. This rule keeps the VM on the nodes that have its disk.
+resource "proxmox_ha_rule" "available" {
+  name   = "available"
+  guests = [proxmox_vm.available.vmid]
+  nodes  = { pve1 = 1, pve2 = 1 }
+  strict = true
+}

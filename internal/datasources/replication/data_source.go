@@ -4,13 +4,16 @@ package replication
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -36,7 +39,10 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 		return err
 	}
 	maxLag, _ := time.ParseDuration(m.MaxLag.ValueString())
-	nodes := map[string]*nodeJobs{}
+	replicas, err := failover.NewReplicas(ctx, client, maxLag)
+	if err != nil {
+		return err
+	}
 	ready := true
 	m.Jobs = []job{}
 	for _, c := range configured {
@@ -47,12 +53,10 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 		if guest, listed, err := client.View.Guest(ctx, int(c.Guest)); err == nil && listed {
 			node = guest.Node
 		}
-		if nodes[node] == nil {
-			if nodes[node], err = readNode(ctx, client, node); err != nil {
-				return err
-			}
+		one, err := evaluate(ctx, replicas, node, c)
+		if err != nil {
+			return err
 		}
-		one := nodes[node].evaluate(c, maxLag)
 		ready = ready && one.Ready
 		m.Jobs = append(m.Jobs, one)
 	}
@@ -64,42 +68,28 @@ func (m *model) matches(j proxmox.ReplicationJob) bool {
 	return (m.VMID.IsNull() || m.VMID.ValueInt64() == int64(j.Guest)) && (m.Job.IsNull() || m.Job.ValueString() == j.ID)
 }
 
-// nodeJobs contains a node's job states and current time, or the error that prevented reading them.
-type nodeJobs struct {
-	name    string
-	now     time.Time
-	states  map[string]proxmox.ReplicationJob
-	problem error
-}
-
-func readNode(ctx context.Context, client *proxmox.Client, node string) (*nodeJobs, error) {
-	n := &nodeJobs{name: node, states: map[string]proxmox.ReplicationJob{}}
-	jobs, err := client.Replication.OnNode(ctx, node, 0)
-	if err == nil {
-		n.now, err = client.Replication.Now(ctx, node)
-	}
-	if apierrors.IsUnavailable(err) {
-		n.problem = err
-		return n, nil
-	}
-	for _, j := range jobs {
-		n.states[j.ID] = j
-	}
-	return n, err
-}
-
-// evaluate evaluates whether a job's replica is ready. A job without a state is not.
-func (n *nodeJobs) evaluate(configured proxmox.ReplicationJob, maxLag time.Duration) job {
-	state, known := n.states[configured.ID]
+// evaluate evaluates whether the replica of a job on a node is ready. A job without a state is not.
+func evaluate(ctx context.Context, replicas *failover.Replicas, node string, configured proxmox.ReplicationJob) (job, error) {
+	states, now, err := replicas.Runs(ctx, node)
+	i := slices.IndexFunc(states, func(state proxmox.ReplicationJob) bool { return state.ID == configured.ID })
 	switch {
-	case n.problem != nil:
-		return newJob(configured, nil, fmt.Sprintf("node %s, which keeps the state of job %s, cannot be reached", n.name, configured.ID))
-	case !known:
-		return newJob(configured, nil, fmt.Sprintf("node %s has no state for job %s", n.name, configured.ID))
+	case apierrors.IsUnavailable(err), apierrors.IsNoQuorum(err):
+		return newJob(configured, nil, fmt.Sprintf("node %s, which keeps the state of job %s, cannot be reached", node, configured.ID)), nil
+	case err != nil:
+		return job{}, err
+	case i < 0:
+		return newJob(configured, nil, fmt.Sprintf("node %s has no state for job %s", node, configured.ID)), nil
+	}
+	state := states[i]
+	if state.LastTry == 0 && state.NextSync != 0 { // PVE counts from the last try, and so from 1970.
+		state.NextSync = codec.Int(now.Unix())
+	}
+	if state.Disabled {
+		state.NextSync = 0
 	}
 	var lag *int64
-	if age, ok := state.Lag(n.now); ok {
+	if age, ok := state.Lag(now); ok {
 		lag = new(int64(age / time.Second))
 	}
-	return newJob(state, lag, state.Problems(n.now, maxLag)...)
+	return newJob(state, lag, replicas.Problems(ctx, state, now)...), nil
 }

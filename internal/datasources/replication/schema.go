@@ -43,13 +43,15 @@ func jobAttributes() map[string]schema.Attribute {
 		"enabled":          computed.Bool("Whether the job is enabled."),
 		"last_sync":        computed.String("When the last successful run started (RFC 3339, UTC)."),
 		"last_try":         computed.String("When the last run started, successful or not (RFC 3339, UTC)."),
-		"next_sync":        computed.String("When the next run is due (RFC 3339, UTC)."),
+		"next_sync":        computed.String("When the next run is due (RFC 3339, UTC). It is the current time for a job that is new or was told to run now, and null for a disabled one."),
 		"duration_seconds": computed.Float64("How long the last run took, in seconds."),
 		"fail_count":       computed.Int64("The number of failures since the last success."),
 		"error":            computed.String("The error of the last run."),
 		"lag_seconds": computed.Int64("The seconds since the last successful run started, by the node's clock. Without Sys.Audit on the " +
 			"node, the clock of the machine that runs Terraform is used."),
-		"ready":    computed.Bool("Whether the job is enabled and not being removed, its last run succeeded, and its lag is at most `max_lag`."),
+		"ready": computed.Bool("Whether the replica is usable: the job is enabled and not being removed, its last run succeeded, its lag is at most `max_lag`, " +
+			"and its target is online and has every attached volume that is replicated, in its current size. Without Datastore.Audit on the storage and VM.Config.Disk on the guest, " +
+			"the volumes are looked up in the log of the last run instead."),
 		"problems": computed.StringList("The reasons why the job is not `ready`. Empty if it is ready."),
 	}
 }

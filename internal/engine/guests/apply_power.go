@@ -143,6 +143,9 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
 	}
+	if err := a.freeStaleNames(ctx); err != nil {
+		return err
+	}
 	if stops(a.Plan, a.State) {
 		if err := a.checkStopShown(ctx); err != nil {
 			return err

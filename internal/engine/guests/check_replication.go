@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -20,14 +21,16 @@ import (
 // CheckReplicatedVolumes rejects what would fail a replication job: one volume that cannot be replicated
 // does, and so does having none. slots has the configured volumes, and a new guest also has those of its
 // source, if that is not nil. storageOf returns the storage of a new volume that names none, or "" if that
-// is not known.
+// is not known. It also warns of what would fail a failover.
 func (c *Checker) CheckReplicatedVolumes(ctx context.Context, source *guestconfig.Config, slots []string, storageOf func(slot string) string) {
 	switch d := c.draft; {
 	case d.Creates():
 		c.checkReplicationOfNew(ctx, source, slots, storageOf)
 	case hasServices(d.Plan) && len(d.Replaces) == 0 && devicesIn(d.State) != nil:
 		c.checkReplicationOfExisting(ctx, slots, storageOf)
+		c.checkNameReuse(ctx, slots, storageOf)
 	}
+	c.checkFailover(ctx, source, slots, storageOf)
 }
 
 // checkReplicationOfExisting checks the volumes that enter replication, move or are unused. For a new job
@@ -241,7 +244,7 @@ func (d *Draft) rejectEmptyReplication() {
 }
 
 // UnseenVolume takes the place of a slot for the volumes of a source that cannot be read yet.
-const UnseenVolume = "the source's disk"
+const UnseenVolume = failover.SourceKey
 
 func (c *Checker) checkReplicationOfNew(ctx context.Context, source *guestconfig.Config, slots []string, storageOf func(slot string) string) {
 	d, devices := c.draft, map[string]string{}

@@ -80,7 +80,7 @@ func readReplication(ctx context.Context, client *proxmox.Client, state settings
 	}
 	found := map[string]attr.Value{}
 	for target, job := range proxmox.ReplicationsTo(jobs, guest, targets) {
-		if job.Removing == "" {
+		if job.Removing == "" || isStuck(ctx, client, job) {
 			r.Values = job.Settings()
 			found[target] = r.Object(guestschema.Replication, "", settings.Entries(prior)[target])
 		}
@@ -89,4 +89,11 @@ func readReplication(ctx context.Context, client *proxmox.Client, state settings
 		state.Values[guestschema.Replication.Name] = guestschema.Replication.Mapping(found)
 	}
 	return nil
+}
+
+// isStuck reports whether PVE cannot finish the removal of a job, because its target is down. It stays
+// in the state, so that the next apply or destroy abandons its replicas.
+func isStuck(ctx context.Context, client *proxmox.Client, job proxmox.ReplicationJob) bool {
+	nodes, err := client.View.Nodes(ctx)
+	return err == nil && proxmox.AbsenceOf(nodes, job.Target) != ""
 }

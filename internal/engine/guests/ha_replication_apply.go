@@ -100,6 +100,13 @@ func (a *Apply) replicate(ctx context.Context) error {
 	here := settings.At(guestschema.Replication.Name)
 	config, planned := settings.Entries(a.Managed.Values[guestschema.Replication.Name]), settings.Entries(a.Plan.Values[guestschema.Replication.Name])
 	wanted, removed := slices.Sorted(maps.Keys(config)), a.Decided.Removed.Slots(here)
+	left, err := lifecycle.AbandonDeadTargets(ctx, a.Client, a.Guest, removed, slices.Concat(wanted, removed))
+	for _, text := range left {
+		a.Diags.AddWarning("Replicas stay on a node that cannot be reached", a.Kind.Describe(a.State)+": "+text)
+	}
+	if err != nil {
+		return err
+	}
 	if err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, removed, slices.Concat(wanted, removed)); err != nil {
 		return err
 	}
@@ -108,6 +115,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 			return err
 		}
 	}
+	occupied := a.occupiedTargets(ctx, wanted)
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
 			return a.diffService(guestschema.Replication, here.AtMapKey(target), has, config[target], planned[target])
@@ -116,6 +124,7 @@ func (a *Apply) replicate(ctx context.Context) error {
 			return err
 		}
 	}
+	a.tryOccupiedTargets(ctx, occupied)
 	return a.recordJobs(ctx, wanted)
 }
 

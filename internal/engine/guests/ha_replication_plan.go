@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -92,8 +93,34 @@ func (c *Checker) checkServices(ctx context.Context) {
 	if c.draft.serviceChanged(guestschema.HA) && !settings.IsNull(c.draft.Config.Values[guestschema.HA.Name]) {
 		c.checkHA(ctx)
 	}
+	c.warnOfBalancing(ctx)
 	if c.draft.serviceChanged(guestschema.Replication) {
 		c.checkReplication(ctx)
+	}
+}
+
+// haRulesSince is the major version of PVE that has replaced HA groups with rules.
+const haRulesSince = 9
+
+// warnOfBalancing warns if HA's automatic balancing works against the guest's node or its rolling updates.
+func (c *Checker) warnOfBalancing(ctx context.Context) {
+	d := c.draft
+	ha := settings.Fields(d.Config.Values[guestschema.HA.Name])
+	var effect string
+	switch {
+	case ha == nil, !settings.IsNull(ha["auto_rebalance"]):
+		return
+	case d.Kind.Kind == guestconfig.KindContainer && rollingFields(d.Config) != nil:
+		effect = "restarts it out of its turn in rolling_update"
+	case d.Config.Node() != "" && settings.IsNull(d.Config.Values["allowed_nodes"]):
+		effect = "the next apply undoes, because node is set without allowed_nodes"
+	default:
+		return
+	}
+	if balances, err := c.Client.View.Balances(ctx); err == nil && balances {
+		d.Diags.AddAttributeWarning(settings.At(guestschema.HA.Name), "HA may migrate the guest to balance the load",
+			fmt.Sprintf("The cluster has automatic balancing. HA may migrate the %s at any time, which %s. "+
+				"Set ha.auto_rebalance to false to exempt it, or to true to accept that.", d.Kind, effect))
 	}
 }
 
@@ -107,15 +134,17 @@ func (c *Checker) checkHA(ctx context.Context) {
 		explain.AddError(d.Diags, "read the cluster's version", err)
 		return
 	}
-	const rules = 9
 	group := settings.TextOf(config["group"])
-	switch hasRules := version.Major >= rules; {
+	switch hasRules := version.Major >= haRulesSince; {
 	case hasRules && group != "":
 		d.Diags.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release),
 			"HA rules replace them: use proxmox_ha_rule to bind the guest to the same nodes, and remove ha.group.")
 	case !hasRules && settings.IsKnown(config["failback"]):
 		d.Diags.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
 			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead.")
+	case settings.IsKnown(config["auto_rebalance"]) && !version.AtLeast(9, 2):
+		d.Diags.AddAttributeError(here.AtName("auto_rebalance"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("auto_rebalance")),
+			"It requires PVE 9.2. Remove it: earlier versions do not balance running guests.")
 	case group != "":
 		c.checkGroup(ctx, group)
 	}

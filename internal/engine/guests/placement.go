@@ -52,24 +52,24 @@ func (d *Draft) MigrationCandidate() string {
 
 // checkNodes runs a plan's checks. If the apply chooses the guest's node, it runs them once per
 // candidate, and returns the nodes that pass.
-func (d *Draft) checkNodes(check func()) []string {
+func (d *Draft) checkNodes(ctx context.Context, check func()) []string {
 	switch allowed := d.Config.AllowedNodes(); {
 	case d.Client != nil && d.choice != nil && len(d.Replaces) == 0:
-		return d.checkTargets(check)
+		return d.checkTargets(ctx, check)
 	case d.Client == nil || !d.Creates() || !spreads(d.Config):
 		check()
 	case len(allowed) == 0: // Unknown until apply.
 		d.Diags.Append(d.checkOn(types.StringUnknown(), check)...)
 	default:
-		return d.checkOnEach(allowed, "is created on", check)
+		return d.checkOnEach(ctx, allowed, "is created on", check)
 	}
 	return nil
 }
 
 // checkTargets returns the nodes that the guest can migrate to, and announces the migration.
-func (d *Draft) checkTargets(check func()) []string {
+func (d *Draft) checkTargets(ctx context.Context, check func()) []string {
 	d.choice.how = map[string]string{}
-	fit := d.checkOnEach(d.choice.candidates, "is migrated to", check)
+	fit := d.checkOnEach(ctx, d.choice.candidates, "is migrated to", check)
 	if len(fit) == 0 {
 		return nil
 	}
@@ -81,7 +81,8 @@ func (d *Draft) checkTargets(check func()) []string {
 }
 
 // checkOnEach returns the nodes on which the checks pass. outcome is what happens to the guest there.
-func (d *Draft) checkOnEach(nodes []string, outcome string, check func()) []string {
+// A node in maintenance mode has the least load, but is about to reboot, so it is only a last resort.
+func (d *Draft) checkOnEach(ctx context.Context, nodes []string, outcome string, check func()) []string {
 	var fit, reasons []string
 	var failures []diag.Diagnostics
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
@@ -97,6 +98,10 @@ func (d *Draft) checkOnEach(nodes []string, outcome string, check func()) []stri
 	if len(fit) == 0 {
 		d.Diags.Append(slices.Concat(failures...)...)
 		return nil
+	}
+	inMaintenance := d.Client.View.NodesInMaintenance(ctx)
+	if inService := slices.DeleteFunc(slices.Clone(fit), func(node string) bool { return slices.Contains(inMaintenance, node) }); len(inService) > 0 && len(inService) < len(fit) {
+		fit, reasons = inService, append(reasons, strings.Join(inMaintenance, ", ")+": The node is in maintenance mode.")
 	}
 	if len(reasons) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",

@@ -70,8 +70,12 @@ type Draft struct {
 	sameTags bool
 	// mayKeep lists the paths at which the plan that the apply repeats may keep the prior state.
 	mayKeep path.Paths
-	// offline lists the nodes that were offline at the last refresh.
+	// offline lists the nodes that were offline at the last refresh or, for an HA guest, in maintenance mode.
 	offline []string
+	// jobs are those that the state's replication stands for.
+	jobs proxmox.KnownJobs
+	// warnedOfFailover keeps the warning from being repeated for each node of a placement.
+	warnedOfFailover bool
 	// choice is set if the apply chooses the node that the guest migrates to.
 	choice *targetChoice
 }
@@ -92,6 +96,7 @@ func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest,
 	d.Adopting, _ = tfbase.GetPrivate[string](ctx, req.Private, privateAdopting, d.Diags)
 	d.Imported, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateImported, d.Diags)
 	d.ownership, _ = tfbase.GetPrivate[string](ctx, req.Private, privateOwnership, d.Diags)
+	d.jobs, _ = tfbase.GetPrivate[proxmox.KnownJobs](ctx, req.Private, privateJobs, d.Diags)
 	d.offline, _ = tfbase.GetPrivate[[]string](ctx, req.Private, privateOfflineNodes, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil

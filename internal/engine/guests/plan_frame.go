@@ -148,7 +148,7 @@ func (r *Resource) checkChanges(ctx context.Context, d *Draft, planner Planner) 
 	if r.Ready() && d.updatesInPlace() && !r.checkInRange(d.State.VMID(), "update "+d.Kind.Describe(d.State), d.Diags) {
 		return nil
 	}
-	return d.checkNodes(func() {
+	return d.checkNodes(ctx, func() {
 		scope, storages := planner.Needs()
 		if c := r.newChecker(ctx, d, scope, storages); c != nil {
 			planner.CheckCluster(ctx, c)

@@ -85,10 +85,16 @@ func (d *Draft) migrationTargets() []string {
 }
 
 // saveOfflineNodes records the offline nodes for the plan. A saved plan contains that record, so the
-// plan that its apply repeats chooses the same node, whichever are offline by then.
-func saveOfflineNodes(ctx context.Context, client *proxmox.Client, to PrivateState, diags *diag.Diagnostics) {
-	if inventory, _ := client.View.Inventory(ctx); len(inventory.OfflineNodes) > 0 { // The migration check reports any error.
-		tfbase.SetPrivate(ctx, to, privateOfflineNodes, inventory.OfflineNodes, diags)
+// plan that its apply repeats chooses the same node, whichever are offline by then. For an HA guest,
+// a node in maintenance mode counts as offline.
+func saveOfflineNodes(ctx context.Context, client *proxmox.Client, vmid int, to PrivateState, diags *diag.Diagnostics) {
+	inventory, _ := client.View.Inventory(ctx) // The migration check reports any error.
+	offline := inventory.OfflineNodes
+	if listed, _ := inventory.Guest(vmid); listed.HAState != "" {
+		offline = slices.Concat(offline, client.View.NodesInMaintenance(ctx))
+	}
+	if len(offline) > 0 {
+		tfbase.SetPrivate(ctx, to, privateOfflineNodes, offline, diags)
 	} else {
 		tfbase.DropPrivate(ctx, to, privateOfflineNodes, diags)
 	}
@@ -108,8 +114,8 @@ func (d *Draft) planMigration() {
 	case len(online) > 0:
 		d.Plan.SetNode(online[0])
 	case len(targets) > 0:
-		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline",
-			fmt.Sprintf("%s stays on %s until %s is online again and a plan refreshes the guest. To keep it on its current node permanently, add %[2]s to allowed_nodes.",
+		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline or in maintenance mode",
+			fmt.Sprintf("%s stays on %s until %s is online again and out of maintenance mode, and a plan refreshes the guest. If it runs on its current node and should stay there, add %[2]s to allowed_nodes.",
 				d.Kind.Describe(d.State), d.State.Node(), strings.Join(targets, " or ")))
 	}
 }

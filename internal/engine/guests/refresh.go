@@ -72,7 +72,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 		return ctx, nil, cancel
 	}
 	SaveOwnership(ctx, resp.Private, inspection.Ownership, diags)
-	saveOfflineNodes(ctx, client, resp.Private, diags)
+	saveOfflineNodes(ctx, client, state.VMID(), resp.Private, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
 	return ctx, &Refresh{
 		Client: client, Diags: diags, State: state, Guest: guest, Inspection: inspection, Private: resp.Private,
@@ -160,6 +160,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state.SetNode(f.Inspection.Node)
 	status := f.power(ctx)
 	state.SetStatus(status)
+	f.warnOfFailedRecovery(ctx, state)
 	f.readMarker(ctx, state)
 	f.readGroups(state)
 	if f.Importing {

@@ -49,19 +49,46 @@ func (a *Apply) recordJobs(ctx context.Context, targets []string) error {
 	return nil
 }
 
-// DropStaleReplicas runs the guest's replication jobs after an update that has deleted a volume. Only
-// a run deletes its replica, and a job fails for good once another volume has that replica's name.
-func (a *Apply) DropStaleReplicas(ctx context.Context) {
-	if len(replicas(a.State)) == 0 || !a.hasDeletedVolume() || ctx.Err() != nil {
+// SyncReplicas runs the guest's replication jobs after an update that has added, grown or deleted a volume.
+// Until a run, a failover lacks the new volume, and the replica of the deleted one keeps its name.
+func (a *Apply) SyncReplicas(ctx context.Context) {
+	if len(replicas(a.State)) == 0 || ctx.Err() != nil {
+		return
+	}
+	hasDeleted := a.hasDeletedVolume()
+	if !hasDeleted && !a.hasOutdatedReplicas(ctx) {
 		return
 	}
 	ctx, cancel := a.Afterwards(ctx)
 	defer cancel()
-	if err := lifecycle.RunReplication(ctx, a.Client, a.Guest); err != nil {
+	switch err := lifecycle.RunReplication(ctx, a.Client, a.Guest, func(job proxmox.ReplicationJob) bool { return hasDeleted || !bool(job.Disabled) }); {
+	case err != nil && hasDeleted:
 		a.Diags.AddWarning("A replication target may still have the replica of a deleted disk",
 			fmt.Sprintf("%s: %s.\n\nLet the job run before you add a disk or reinstall the guest. Otherwise the new disk may get the replica's name, "+
 				"and the job fails with \"No common base snapshot\" until it is deleted and created again.", a.Kind.Describe(a.State), err))
+	case err != nil:
+		a.Diags.AddWarning("A new or resized volume is not replicated yet",
+			fmt.Sprintf("%s: %s.\n\nUntil the job succeeds, the guest may not start on its target. The data source proxmox_replication reports when it is ready.", a.Kind.Describe(a.State), err))
 	}
+}
+
+// hasOutdatedReplicas reports whether a successful update has added a replicated volume, or changed its size.
+func (a *Apply) hasOutdatedReplicas(ctx context.Context) bool {
+	if a.released || a.Latest == nil || a.Diags.HasError() {
+		return false
+	}
+	before := lifecycle.ReplicatedVolumes(ctx, a.Client, a.priorDevices())
+	for volid, size := range lifecycle.ReplicatedVolumes(ctx, a.Client, a.Latest) {
+		if prior, existed := before[volid]; !existed || size > prior {
+			return true
+		}
+	}
+	return a.mayReuseName()
+}
+
+// priorDevices returns the devices of the prior state as a configuration.
+func (a *Apply) priorDevices() *guestconfig.Config {
+	return &guestconfig.Config{Kind: a.Kind.Kind, Node: a.Guest.Node, VMID: a.Guest.VMID, Current: devicesIn(a.State)}
 }
 
 // hasDeletedVolume reports whether the update may have deleted a volume under a running job.

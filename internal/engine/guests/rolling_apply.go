@@ -239,7 +239,11 @@ func (a *Apply) tagTurn(ctx context.Context) (before records.GroupTags, _ error)
 
 // BeforeWrite takes a member's turn if the configuration that is about to be written needs a
 // reboot, so that no change is pending on a member that never gets its turn.
+// It first frees the names of deleted volumes on the replication targets.
 func (a *Apply) BeforeWrite(ctx context.Context) error {
+	if err := a.freeDeletedNames(ctx); err != nil {
+		return err
+	}
 	if !a.Decided.NeedsRestart {
 		return nil
 	}

@@ -18,7 +18,7 @@ var Services = &settings.Group{Groups: []*settings.Group{HA, Replication}}
 var HA = &settings.Group{
 	Name: "ha", Device: "ha",
 	Doc: "Puts the guest under high availability (HA): when its node fails, the HA manager restarts it on another. `{}` is enough. " +
-		"Removing this takes the guest out of HA without starting or stopping it. Its volumes must be on shared storage, or covered by `replication`. " +
+		"Removing this takes the guest out of HA without starting or stopping it. Its volumes must be on shared storage, or covered by `replication` and a strict `proxmox_ha_rule`. " +
 		"Changing HA requires `Sys.Console` on `/`.",
 	Settings: []settings.Setting{
 		{
@@ -39,6 +39,10 @@ var HA = &settings.Group{
 		{
 			Name: "failback", Key: "failback", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Since: "9.0",
 			Doc: "Whether the guest moves back to the node that its HA rule prefers when that node returns. Requires PVE 9.",
+		},
+		{
+			Name: "auto_rebalance", Key: "auto-rebalance", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Since: "9.2",
+			Doc: "Whether HA may migrate the guest to balance the load, if the cluster has `crs.ha_auto_rebalance`. Requires PVE 9.2 with its updates.",
 		},
 		{
 			Name: "comment", Key: "comment", Place: settings.Whole{},

@@ -25,7 +25,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		return a.change(ctx)
 	})
-	a.DropStaleReplicas(ctx)
+	a.SyncReplicas(ctx)
 	if a.Diags.HasError() {
 		a.SaveFailed(ctx)
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -28,6 +29,7 @@ var clusterOptions = objects.Kind{
 		options.FlattenProperties()
 		options["registered-tags"] = strings.ReplaceAll(options["registered-tags"], "\n", ";")
 	},
+	Validate: requireBalancing,
 	Settings: settings.Group{
 		Arrange: func(_, planned, _ map[string]attr.Value) { planned["id"] = clusterID },
 		Settings: []settings.Setting{
@@ -61,6 +63,12 @@ var clusterOptions = objects.Kind{
 				property("crs", "ha", settings.Choice("basic", "static", "dynamic"), "The scheduler: `basic` balances the number of guests, `static` their configured CPU and memory, and `dynamic` (Proxmox VE 9 or later) their actual usage. Defaults to `basic`."),
 				property("crs", "ha-rebalance-on-start", settings.Boolean{}, "Whether the HA manager chooses the best node again whenever "+
 					"an HA-managed guest starts."),
+				balancing("", settings.Boolean{}, "Whether the HA manager migrates running guests to even out the load of the nodes. It needs the scheduler `static` or `dynamic`. "+
+					"A guest's `ha.auto_rebalance` exempts it. Defaults to `false`."),
+				balancing("-threshold", settings.Number{Most: 100}, "The imbalance of the nodes, in percent, above which guests are migrated. Defaults to `30`."),
+				balancing("-margin", settings.Number{Most: 100}, "By how many percent a migration must reduce the imbalance. Defaults to `10`."),
+				balancing("-hold-duration", settings.Number{}, "For how many rounds of the HA manager, of ten seconds each, the threshold must be exceeded. Defaults to `3`."),
+				balancing("-method", settings.Choice("bruteforce", "topsis"), "How the best migration is found: `bruteforce` or `topsis`. Defaults to `bruteforce`."),
 			}},
 			{Name: "bandwidth_kib", Doc: "Bandwidth limits in KiB/s.", Settings: []settings.Setting{
 				property("bwlimit", "default", settings.Number{}, "The bandwidth limit in KiB/s for operations that have no specific limit."), property("bwlimit", "clone", settings.Number{}, "The bandwidth limit in KiB/s for cloning disks."),
@@ -106,6 +114,23 @@ func option(key string, form settings.Form, doc string) settings.Setting {
 // property returns the setting for one property of an option's property string.
 func property(key, name string, form settings.Form, doc string) settings.Setting {
 	return settings.Setting{Name: strings.ReplaceAll(name, "-", "_"), Key: key, Place: settings.Prop{Name: name}, Form: form, Doc: doc}
+}
+
+// balancing returns a setting of HA's automatic balancing.
+func balancing(suffix string, form settings.Form, doc string) settings.Setting {
+	row := property("crs", "ha-auto-rebalance"+suffix, form, doc+" Needs Proxmox VE 9.2 or later.")
+	row.Since = "9.2"
+	return row
+}
+
+// requireBalancing rejects the options of automatic balancing without its switch, as PVE does.
+func requireBalancing(config settings.Document, diags *diag.Diagnostics) {
+	crs := settings.Fields(config.Values["crs"])
+	for name, value := range crs {
+		if strings.HasPrefix(name, "ha_auto_rebalance_") && settings.IsKnown(value) && settings.IsNull(crs["ha_auto_rebalance"]) {
+			diags.AddAttributeError(settings.At("crs").AtName(name), name+" needs ha_auto_rebalance", "Set crs.ha_auto_rebalance to true or false.")
+		}
+	}
 }
 
 // transport returns the settings of migration or replication. PVE requires a type along with the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +19,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -26,13 +29,13 @@ import (
 
 var haRule = objects.Kind{
 	Name: "ha_rule", Noun: "HA rule", ID: "{name}",
-	Doc: "Manages an HA rule, which sets either the nodes that guests run on (`nodes`) or whether guests run together or apart " +
-		"(`affinity`).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
+	Doc: "Manages an HA rule, which sets either the nodes that guests run on or avoid (`nodes`) or whether guests run together or apart " +
+		"(`affinity` alone).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
 		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.\n\nHA migrates guests as soon as a rule asks for it, or a deleted " +
 		"one no longer holds them back. The plan names them, and fails if that would restart several containers of a `rolling_update` group at once.",
 	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
-	Decode:   decodeRule, Encode: encodeRule, Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
+	Decode:   decodeRule, Reconcile: reconcileAffinity, Encode: encodeRule, Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
 	Settings: settings.Group{Arrange: planRuleType, Settings: ruleSettings},
 }
 
@@ -44,15 +47,16 @@ var ruleSettings = []settings.Setting{
 	},
 	haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` the guests run on `pve1`, and " +
 		"on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. A guest can be in only one rule " +
-		"with `nodes`. If the guest is also in a rule with `affinity`, all nodes must have the same priority."),
+		"with `nodes`. If the guest is also in a rule without `nodes`, all nodes must have the same priority."),
 	{
 		Name: "strict", Key: "strict", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-		Doc: "Whether the guests are stopped if no node in `nodes` is available, instead of running on another node.",
+		Doc: "Whether the guests are stopped if no node that the rule selects is available, instead of running on another node.",
 	},
 	{
 		Name: "affinity", Key: "affinity", Place: settings.Whole{},
-		Form: settings.Text{Words: affinities, Validators: []validator.String{stringvalidator.OneOf(affinities...), stringvalidator.ExactlyOneOf(path.MatchRoot("nodes"))}},
-		Doc:  "Whether the guests run together or apart: `positive` keeps them on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. Switching between `affinity` and `nodes` forces replacement.",
+		Form: settings.Text{Words: affinities, Validators: []validator.String{stringvalidator.OneOf(affinities...), stringvalidator.AtLeastOneOf(path.MatchRoot("nodes"))}},
+		Doc: "Without `nodes`, whether the guests run together or apart: `positive` keeps them on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. " +
+			"With `nodes`, `positive` (the default) selects those nodes, and `negative` all others; that needs Proxmox VE 9.2.6, and priorities of 0. Adding or removing `nodes` forces replacement.",
 	},
 	{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
 	rows.Comment(ruleComment),
@@ -96,6 +100,36 @@ func decodeRule(rule proxmox.Object) {
 	rule["resources"], rule["comment"] = haKind.ReplaceAllString(rule["resources"], ""), ruleComment.Encode(rule["comment"])
 }
 
+// reconcileAffinity keeps a node rule's positive affinity as it is known. It is the default, which an
+// updated PVE 9.2 always returns, and an earlier version never.
+func reconcileAffinity(known settings.Document, found proxmox.Object) {
+	if found["type"] != "node-affinity" || found["affinity"] == proxmox.HANegative {
+		return
+	}
+	if delete(found, "affinity"); known.Text("affinity") != "" {
+		found["affinity"] = proxmox.HAPositive
+	}
+}
+
+// omitDefaultAffinity sends a node rule's positive affinity only where it replaces a negative one, because
+// versions without negative rules reject the parameter.
+func omitDefaultAffinity(ctx context.Context, req objects.Request) error {
+	deleted := codec.SplitList(req.Params.Get("delete"))
+	if req.Params.Get("type") != "node-affinity" || req.Params.Get("affinity") != proxmox.HAPositive && !slices.Contains(deleted, "affinity") {
+		return nil
+	}
+	req.Params.Del("affinity")
+	req.Params.Del("delete")
+	if others := without(deleted, []string{"affinity"}); len(others) > 0 {
+		req.Params.Set("delete", strings.Join(others, ","))
+	}
+	rules, err := req.Client.HA.Rules(ctx)
+	if slices.ContainsFunc(rules, func(rule proxmox.HARule) bool { return rule.Name == req.Names["rule"] && rule.Avoids }) {
+		req.Params.Set("affinity", proxmox.HAPositive)
+	}
+	return err
+}
+
 // encodeHAGroup changes no parameter. A new group has no guests to guard.
 func encodeHAGroup(ctx context.Context, req objects.Request) error {
 	if !req.IsUpdate {
@@ -106,11 +140,16 @@ func encodeHAGroup(ctx context.Context, req objects.Request) error {
 
 func checkHAGroup(ctx context.Context, c *objects.Change) {
 	runfacts.HAGroups.Expect(c.Client.Facts, c.Plan.Text("name"))
-	if c.Plan.Exists() && settings.IsNull(c.Plan.Values["nodes"]) {
+	if !c.Plan.Exists() {
+		return
+	}
+	if settings.IsNull(c.Plan.Values["nodes"]) {
 		c.Diags.AddAttributeError(path.Root("nodes"), "Missing nodes of the HA group", "Name at least one node, such as nodes = { pve1 = 1 }.")
 	}
 	if c.State.Exists() && !c.Deletes {
 		checkMoves(ctx, c, groupSettings)
+	} else if params, known := plannedParams(groupSettings, c.Plan); known {
+		runfacts.Of[failover.Run](c.Client.Facts).PlanRule(proxmox.HARule{Name: c.Plan.Text("name")}.After(params))
 	}
 }
 
@@ -166,8 +205,8 @@ func encodeRule(ctx context.Context, req objects.Request) error {
 	case enables:
 		req.Params.Set("delete", strings.Trim(req.Params.Get("delete")+",disable", ","))
 	}
-	if !req.Params.Has("resources") {
-		return nil
+	if err := omitDefaultAffinity(ctx, req); err != nil || !req.Params.Has("resources") {
+		return err
 	}
 	guests := strings.Split(req.Params.Get("resources"), ",")
 	for i, id := range guests {
@@ -187,13 +226,14 @@ func encodeRule(ctx context.Context, req objects.Request) error {
 
 func checkRule(ctx context.Context, c *objects.Change) {
 	checkAffinity(c)
+	checkAvoidedNodes(ctx, c)
 	checkMoves(ctx, c, ruleSettings)
 }
 
 // checkAffinity rejects affinity rules that PVE would reject at apply.
 func checkAffinity(c *objects.Change) {
 	guests, known := c.Plan.Values["guests"].(types.Set)
-	if !known || settings.IsNull(c.Plan.Values["affinity"]) {
+	if !known || !settings.IsNull(c.Plan.Values["nodes"]) || settings.IsNull(c.Plan.Values["affinity"]) {
 		return
 	}
 	if !guests.IsUnknown() && len(guests.Elements()) < 2 {
@@ -201,5 +241,25 @@ func checkAffinity(c *objects.Change) {
 	}
 	if !settings.IsNull(c.Plan.Values["strict"]) {
 		c.Diags.AddAttributeError(path.Root("strict"), "Invalid HA rule: strict applies only to a rule with nodes", "An affinity rule is always strict. Remove the strict attribute.")
+	}
+}
+
+// checkAvoidedNodes rejects negative node rules that PVE would reject at apply.
+func checkAvoidedNodes(ctx context.Context, c *objects.Change) {
+	avoided := settings.Entries(c.Plan.Values["nodes"])
+	if c.Plan.Text("affinity") != proxmox.HANegative || len(avoided) == 0 {
+		return
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 2) {
+		c.Diags.AddAttributeError(path.Root("affinity"), "PVE "+version.Release+" has no negative node rules", "Remove affinity and list the other nodes, or upgrade the cluster to 9.2.6.")
+	}
+	for _, value := range avoided {
+		if priority, _ := value.(types.Int64); priority.ValueInt64() != 0 {
+			c.Diags.AddAttributeError(path.Root("nodes"), "Invalid HA rule: a negative rule has no priorities", "Set the priority of each avoided node to 0.")
+		}
+	}
+	nodes, err := c.Client.View.Nodes(ctx)
+	if err == nil && !slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return avoided[node.Node] == nil }) {
+		c.Diags.AddAttributeError(path.Root("nodes"), "Invalid HA rule: it avoids every node", "Remove the nodes that the guests may run on.")
 	}
 }

@@ -20,8 +20,9 @@ func TestHAPlans(t *testing.T) {
 	}{
 		{protocol.Object{"guests": []any{9000}}, "affinity needs at least two guests"},
 		{protocol.Object{"strict": true}, "strict applies only to a rule with nodes"},
-		{protocol.Object{"nodes": protocol.Object{"pve1": 1}}, "one (and only one)"},
-		{protocol.Object{"affinity": nil}, "one (and only one)"},
+		{protocol.Object{"nodes": protocol.Object{"pve1": 1}, "affinity": "negative"}, "has no priorities"},
+		{protocol.Object{"nodes": protocol.Object{"pve1": 0, "pve2": 0, "pve3": 0}, "affinity": "negative"}, "avoids every node"},
+		{protocol.Object{"affinity": nil}, "At least one attribute"},
 	} {
 		_, diagnostics := lab.Manage(t, "proxmox_ha_rule").Plan(t, objecttest.With(objecttest.AffinityRuleCourse.Config, test.change))
 		diagnostics.Single(t, test.want)

@@ -19,7 +19,7 @@ type service struct {
 // manager predicts which services the HA manager migrates to satisfy a set of rules.
 type manager struct {
 	// rules are those in effect. Of two with nodes for a guest, the first applies.
-	rules    []proxmox.HARule
+	rules    proxmox.HARules
 	online   []string
 	services map[int]service
 }
@@ -73,7 +73,7 @@ func (m manager) movesPreferring(byLoad []string) map[int][]string {
 // destinations returns the nodes that a service may be migrated to, or none if it stays. targets has
 // the migrations that are under way.
 func (m manager) destinations(vmid int, targets map[int]string) []string {
-	own, tied := m.services[vmid], m.tiedTo(vmid)
+	own, tied := m.services[vmid], m.rules.TiedTo(vmid)
 	if own.isStuck || !slices.Contains(m.online, own.node) {
 		return nil // It stays, or leaves its node, whatever the rules are.
 	}
@@ -81,20 +81,16 @@ func (m manager) destinations(vmid int, targets map[int]string) []string {
 	for _, other := range tied[1:] {
 		attracts[cmp.Or(targets[other], m.services[other].node)]++
 	}
-	for _, other := range m.apartFrom(tied) {
+	for _, other := range m.rules.ApartFrom(tied) {
 		repels[m.services[other].node], repels[targets[other]] = true, true
 	}
-	rule := m.nodeRule(tied)
-	_, listed := rule.Priorities[own.node]
+	rule := m.rules.NodeRuleOf(vmid, "")
+	_, listed := rule.NodesAmong(m.online)[own.node]
 	isTolerated := (listed || !rule.Strict) && (attracts[own.node] > 0 || !repels[own.node])
 	if failback := own.failback && !rule.NoFailback; !failback && isTolerated {
 		return nil
 	}
-	nodes := proxmox.HABinding{Priorities: rule.Priorities}.Preferred(m.online)
-	if len(nodes) == 0 && !rule.Strict {
-		nodes = slices.Clone(m.online)
-	}
-	nodes = slices.DeleteFunc(nodes, func(node string) bool { return repels[node] })
+	nodes := slices.DeleteFunc(rule.BestAmong(m.online), func(node string) bool { return repels[node] })
 	if len(nodes) == 0 {
 		return nil
 	}
@@ -105,51 +101,6 @@ func (m manager) destinations(vmid int, targets map[int]string) []string {
 		return nil
 	}
 	return nodes
-}
-
-// tiedTo returns a guest, and after it those that positive rules tie to it, also through others.
-func (m manager) tiedTo(vmid int) []int {
-	tied := []int{vmid}
-	for i := 0; i < len(tied); i++ {
-		for _, rule := range m.rules {
-			if rule.Affinity == proxmox.HAPositive && slices.Contains(rule.Guests, tied[i]) {
-				tied = append(tied, without(rule.Guests, tied)...)
-			}
-		}
-	}
-	return tied
-}
-
-// apartFrom returns the guests that negative rules keep apart from the first of tied guests. Such a
-// rule extends to the guests that are tied to one of a pair, but not to both at once.
-func (m manager) apartFrom(tied []int) []int {
-	var apart []int
-	for _, rule := range m.rules {
-		if rule.Affinity != proxmox.HANegative || !appliesTo(rule, tied) {
-			continue
-		}
-		for _, other := range without(rule.Guests, tied) {
-			apart = append(apart, other)
-			if slices.Contains(rule.Guests, tied[0]) {
-				apart = append(apart, m.tiedTo(other)[1:]...)
-			}
-		}
-	}
-	return apart
-}
-
-// nodeRule returns the rule with nodes that tied guests share, or the zero value.
-func (m manager) nodeRule(tied []int) proxmox.HARule {
-	for _, rule := range m.rules {
-		if rule.Priorities != nil && appliesTo(rule, tied) {
-			return rule
-		}
-	}
-	return proxmox.HARule{}
-}
-
-func appliesTo(rule proxmox.HARule, guests []int) bool {
-	return slices.ContainsFunc(guests, func(vmid int) bool { return slices.Contains(rule.Guests, vmid) })
 }
 
 func without[T comparable](all, others []T) []T {

@@ -65,9 +65,6 @@ func changed(rules []proxmox.HARule, name string, params url.Values) []proxmox.H
 	if own.Conflicts {
 		revived = linkedTo(name, rules)
 	}
-	if params.Has("nodes") || params.Has("affinity") { // A replacement may be of the other type.
-		own.Priorities, own.Affinity = nil, ""
-	}
 	after := []proxmox.HARule{own.After(params)}
 	for _, rule := range rules {
 		if rule.Name != name {
@@ -237,6 +234,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	c.afterUpdates = true
 	if c.rejectOutages(ctx, change.Diags, "change"); !change.Diags.HasError() {
 		c.warnOfMoves(change.Diags, "saved", runfacts.Of[plannedChanges](change.Client.Facts).add(name, params))
+		c.warnOfFailover(ctx, change.Diags)
 	}
 }
 
@@ -295,7 +293,7 @@ func guardRequest(ctx context.Context, req objects.Request, name string) error {
 // negative rule is checked against the nodes in its status. The first HA resource starts it.
 func (c *cluster) needsManager() bool {
 	rule := c.after[0]
-	return rule.Affinity == proxmox.HANegative && !rule.Disabled && c.status.Nodes == 0 && len(c.status.Services) > 0
+	return (rule.Affinity == proxmox.HANegative || rule.Avoids) && !rule.Disabled && c.status.Nodes == 0 && len(c.status.Services) > 0
 }
 
 // managerTimeout is how long the HA manager may take to start.

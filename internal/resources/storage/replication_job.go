@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -28,9 +29,10 @@ var replicationJob = objects.Kind{
 	Name: "replication_job", Noun: "replication job", ID: "{id}",
 	Doc: "Manages a storage replication job for a guest that this provider does not manage.\n\nFor a guest managed by `proxmox_vm` or " +
 		"`proxmox_container`, use that resource's `replication` attribute. Only volumes on ZFS are replicated. " +
-		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. An existing job has to be imported.",
+		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. They stay on a target that is offline or has left the cluster. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
 	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
+	Deletion: objects.Deletion{Warn: warnOfLeftReplicas},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's VMID and the job's number, such as `110-0`.",
@@ -100,12 +102,40 @@ func checkReplicationJob(ctx context.Context, c *objects.Change) {
 	}
 }
 
+// warnOfLeftReplicas names the replicas that a job's deletion cannot reach.
+func warnOfLeftReplicas(ctx context.Context, c *objects.Change) {
+	target, guests := c.State.Text("target"), guestOfReplication(c.State)
+	nodes, err := c.Client.View.Nodes(ctx)
+	absence := proxmox.AbsenceOf(nodes, target)
+	if err != nil || absence == "" || len(guests) == 0 {
+		return
+	}
+	config := &guestconfig.Config{VMID: guests[0]}
+	if guest, listed, _ := c.Client.View.Guest(ctx, guests[0]); listed {
+		if read, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID); err == nil {
+			config = read
+		}
+	}
+	c.Diags.AddWarning("Replicas stay on a node that cannot be reached", lifecycle.DescribeLeftReplicas(ctx, c.Client, config, target, absence))
+}
+
 // awaitRemoval waits until a deleted job is gone. PVE only marks it, and removes it with its
-// replicas at its next run.
+// replicas at its next run, which never succeeds without the target.
 func awaitRemoval(ctx context.Context, client *proxmox.Client, object settings.Document) error {
 	jobs, err := client.Replication.Jobs(ctx)
 	i := slices.IndexFunc(jobs, func(job proxmox.ReplicationJob) bool { return job.ID == object.Text("id") && job.Removing != "" })
 	if err != nil || i < 0 {
+		return err
+	}
+	nodes, err := client.Nodes.List(ctx)
+	if err == nil && proxmox.AbsenceOf(nodes, jobs[i].Target) != "" {
+		how := "keep" // The source still deletes its snapshots.
+		if proxmox.AbsenceOf(nodes, jobs[i].Source) != "" {
+			how = "force"
+		}
+		err = client.Objects.Delete(ctx, "/cluster/replication/{id}", map[string]string{"id": jobs[i].ID}, url.Values{how: {"1"}})
+	}
+	if err != nil {
 		return err
 	}
 	return lifecycle.AwaitRemoval(ctx, client, proxmox.Guest{VMID: int(jobs[i].Guest), Node: jobs[i].Source}, []string{jobs[i].ID})

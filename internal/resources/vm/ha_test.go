@@ -19,7 +19,7 @@ func TestHAAndReplication(t *testing.T) {
 			with := func(ha, replication any) block {
 				return config(block{"node": "pve1", "storage": "local-zfs", "power": nil, "ha": ha, "replication": replication})
 			}
-			d.apply(t, with(block{"max_restart": 3}, block{"pve2": block{"schedule": "*/5"}}))
+			d.converge(t, with(block{"max_restart": 3}, block{"pve2": block{"schedule": "*/5"}})).WantContains(t, "may not start after a failover")
 			d.lab.NextRun(t)
 			read, said := d.lab.ReadDataSource(t, "proxmox_vm", block{"vmid": 20000})
 			if len(said) != 0 {
@@ -48,7 +48,7 @@ func TestHAAndReplication(t *testing.T) {
 			}
 			d.wantPlanError(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "Cannot replicate the VM to its own node, pve1")
 			d.apply(t, with(nil, nil))
-			d.apply(t, with(block{}, block{"pve3": block{}}))
+			d.converge(t, with(block{}, block{"pve3": block{}}))
 			if said := destroy(t, d.Resource).Errors(); len(said) != 0 {
 				t.Error(said)
 			}

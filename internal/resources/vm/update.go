@@ -43,7 +43,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		return a.finish(ctx)
 	})
-	a.DropStaleReplicas(ctx)
+	a.SyncReplicas(ctx)
 	if finished {
 		cleanUp, cancel := a.Afterwards(ctx)
 		defer cancel()

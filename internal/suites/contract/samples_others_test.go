@@ -161,6 +161,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"backup_job.guests": of(9000, 9001).and(o{"pool": nil}).needed(), "notes_template": of("{{vmid}}", "{{node}}"),
 		"fleecing": {content: o{"storage": "local-lvm"}}, "fleecing.storage": of("local-lvm", "local-zfs"),
 		"replication_job.id": of("110-0", "110-1"), "replication_job.target": of("pve2", "pve3"),
+		"ha_auto_rebalance_threshold ha_auto_rebalance_margin ha_auto_rebalance_hold_duration ha_auto_rebalance_method": needs(o{"ha_auto_rebalance": true}),
 		"ha_rule.guests": of(9000, 9001), "ha_rule.affinity": needs(o{"nodes": nil}),
 		"ha_rule.nodes":  {keys: []string{"pve1", "pve2"}, values: []any{2, 3}},
 		"ha_group.nodes": {keys: []string{"pve1", "pve2"}, values: []any{2, 3}, required: true},

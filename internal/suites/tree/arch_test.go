@@ -44,19 +44,20 @@ var arrows = map[string][]string{
 	"tree":         {},
 	"manual":       {},
 	"functions":    {},
-	"provider":     {"keycheck", "mapping", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "rolling", "lifecycle", "fencing", "privileges", "proxmox"},
-	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
-	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
+	"provider":     {"keycheck", "mapping", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "privileges", "proxmox"},
+	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "privileges", "proxmox", "seed"},
+	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "failover", "privileges", "proxmox"},
 	"actions":      {"fenceconfig", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"server":       {"tfbase", "codec"},
 	"seedconfig":   {"engine", "tfbase", "privileges", "proxmox", "seed"},
 	"fenceconfig":  {"tfbase", "fencing", "privileges", "proxmox"},
 	"storagefiles": {"tfbase", "proxmox"},
-	"engine":       {"tfbase", "rolling", "lifecycle", "privileges", "proxmox"},
+	"engine":       {"tfbase", "rolling", "lifecycle", "failover", "privileges", "proxmox"},
 	"tfbase":       {"lifecycle", "fencing", "privileges", "proxmox"},
 	"lifecycle":    {"privileges", "proxmox"},
 	"rolling":      {"lifecycle", "proxmox"},
-	"fencing":      {"privileges", "proxmox"},
+	"fencing":      {"failover", "privileges", "proxmox"},
+	"failover":     {"proxmox"},
 	"privileges":   {"proxmox"},
 	"proxmox":      {"wire", "vmids", "sharedread"},
 	"vmids":        {"sharedread", "apierrors", "records"},
@@ -85,7 +86,7 @@ var arrows = map[string][]string{
 var besideClient = []string{"apierrors", "codec", "records", "guestconfig", "limiter"}
 
 // withoutTerraform are the layers that must not depend on Terraform.
-var withoutTerraform = []string{"lifecycle", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "failover", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
 // client, both could share a mistake.

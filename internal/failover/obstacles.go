@@ -1,0 +1,209 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// obstacle is why a guest would not start, or why that is not known. The zero value is none.
+type obstacle struct {
+	text      string
+	isUnknown bool
+}
+
+func problem(format string, a ...any) obstacle { return obstacle{text: fmt.Sprintf(format, a...)} }
+
+func unknown(format string, a ...any) obstacle {
+	return obstacle{text: fmt.Sprintf(format, a...), isUnknown: true}
+}
+
+// obstacleTo checks one need of a guest on one node.
+func (c *Cluster) obstacleTo(ctx context.Context, g Guest, n need, node string) obstacle {
+	switch n.kind {
+	case needsBridge:
+		return c.checkBridge(ctx, g, n, node)
+	case needsMapping:
+		return c.checkMapping(ctx, n, node)
+	case needsHardware:
+		if guestconfig.IsDrive(n.key) {
+			return problem("%s uses %s of the guest's own node. Remove it, or set shared = true if it is a path that every node has.", n.key, n.name)
+		}
+		return problem("%s uses the device %s of the guest's own node. Use a resource mapping instead.", n.key, n.name)
+	case needsDeviceFile:
+		return unknown("%s uses %s, and the API does not show whether a node has that device.", n.key, n.name)
+	default:
+		return c.checkStored(ctx, g, n, node)
+	}
+}
+
+func (c *Cluster) checkStored(ctx context.Context, g Guest, n need, node string) obstacle {
+	storage, found := c.checkStorage(ctx, n.storage(), node)
+	switch {
+	case found.text != "", n.kind == needsStorage:
+		return found
+	case n.kind == needsFile:
+		return c.checkFile(ctx, n, storage, node)
+	case bool(storage.Shared):
+		return obstacle{}
+	case !proxmox.FeaturesOf(storage.Type).Replicates:
+		return problem("%s is missing, because it is on the local storage %s. Move it to a shared storage, or to ZFS with replication.", n.key, n.storage())
+	case n.isExcluded:
+		return problem("%s is missing, because replication skips a volume that has replicate = false or belongs to another guest. "+
+			"Replicate it, or move it to a shared storage.", n.key)
+	case !slices.Contains(g.Targets, node):
+		return problem("%s is missing, because it is on the local storage %s and is not replicated there. Add the node to replication, "+
+			"or move the volume to a shared storage.", n.key, n.storage())
+	case c.replicas == nil:
+		return c.checkBase(ctx, n, node)
+	}
+	return c.replicas.checkTarget(ctx, g, node)
+}
+
+func storageNamed(ctx context.Context, client *proxmox.Client, name string) (_ proxmox.StorageConfig, isVisible bool, _ error) {
+	all, err := client.View.StorageConfigs(ctx)
+	if i := slices.IndexFunc(all, func(s proxmox.StorageConfig) bool { return s.Storage == name }); i >= 0 {
+		return all[i], true, nil
+	}
+	return proxmox.StorageConfig{}, false, err
+}
+
+func (c *Cluster) checkStorage(ctx context.Context, name, node string) (proxmox.StorageConfig, obstacle) {
+	storage, isVisible, err := storageNamed(ctx, c.client, name)
+	switch {
+	case err != nil:
+		return storage, unknown("the storages cannot be listed: %v.", err)
+	case !isVisible:
+		return storage, unknown("the storage %s does not exist, or the token lacks Datastore.Audit on it.", name)
+	case c.replicas == nil && runfacts.Storages.Expects(c.client.Facts, name, node):
+	case bool(storage.Disabled), len(storage.Nodes) > 0 && !slices.Contains(storage.Nodes, node):
+		return storage, problem("the storage %s is not enabled. Enable it for the node.", name)
+	case c.replicas != nil:
+		return storage, c.checkActive(ctx, name, node)
+	}
+	return storage, obstacle{}
+}
+
+func (c *Cluster) checkActive(ctx context.Context, name, node string) obstacle {
+	storages, err := c.client.View.Storages(ctx, node)
+	switch i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name }); {
+	case err != nil, i < 0, storages[i].Unprobed:
+		return unknown("the node does not report whether the storage %s is active.", name)
+	case !bool(storages[i].Active):
+		return problem("the storage %s is not active. Check its connection.", name)
+	}
+	return obstacle{}
+}
+
+// checkFile requires an ISO image or snippet. A VM keeps running without it, but does not start.
+func (c *Cluster) checkFile(ctx context.Context, n need, storage proxmox.StorageConfig, node string) obstacle {
+	_, isPlanned := c.client.View.PlannedFile(node, n.name)
+	switch {
+	case c.replicas == nil && (isPlanned || bool(storage.Shared)):
+		return obstacle{}
+	case n.key == SeedKey:
+		return problem("the seed is missing, because it is on the local storage %s. Set seed.storage to a shared storage.", n.storage())
+	case !slices.Contains(c.online, node):
+		return unknown("the node is offline.")
+	}
+	content := "iso"
+	if !guestconfig.IsDrive(n.key) {
+		content = "snippets"
+	}
+	files, err := c.client.View.Files(ctx, node, n.storage(), content)
+	switch {
+	case err != nil:
+		return unknown("the files on %s cannot be listed: %v.", n.storage(), err)
+	case slices.ContainsFunc(files, func(file proxmox.Volume) bool { return file.VolID == n.name }):
+		return obstacle{}
+	case content == "snippets" && !c.seesSnippets(ctx, n.storage()):
+		return unknown("the token needs Datastore.Allocate on the storage to see the snippet %s.", n.name)
+	}
+	return problem("the file %s of %s is missing. Keep it on a shared storage, or remove it from the guest.", n.name, n.key)
+}
+
+func (c *Cluster) seesSnippets(ctx context.Context, storage string) bool {
+	granted, err := c.client.View.Permissions(ctx)
+	return err == nil && granted.Holds("/storage/"+storage, "Datastore.Allocate")
+}
+
+// checkBase requires the template of a linked clone on a replication target: ZFS receives a clone only
+// where its origin is.
+func (c *Cluster) checkBase(ctx context.Context, n need, node string) obstacle {
+	template := codec.Disk{Volume: n.name}.BaseOwner()
+	if template == 0 {
+		return obstacle{}
+	}
+	jobs, err := c.client.View.ReplicationJobs(ctx)
+	listed, isVisible, _ := c.client.View.Guest(ctx, template)
+	switch {
+	case err != nil, !isVisible:
+		return unknown("the replication jobs of the template %d cannot be read.", template)
+	case listed.Node == node, slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == template && job.Target == node }):
+		return obstacle{}
+	}
+	return problem("%s is a linked clone, and its replication fails without the template %d. Use a full clone (linked_clone = false), "+
+		"or first replicate the template to the node.", n.key, template)
+}
+
+// Unreplicable returns why a guest's replication jobs would fail on their targets.
+func (c *Cluster) Unreplicable(ctx context.Context, g Guest) []string {
+	copied := map[string]string{}
+	for _, n := range g.needs() {
+		if n.kind != needsVolume || n.isExcluded {
+			continue
+		}
+		if storage, _, _ := storageNamed(ctx, c.client, n.storage()); proxmox.FeaturesOf(storage.Type).Replicates {
+			copied[n.key] = g.Values[n.key]
+		}
+	}
+	g.Values = copied
+	return c.Check(ctx, g, g.Targets).Problems
+}
+
+// checkBridge requires a bridge. PVE omits those that the token may not use, so only one that is listed on
+// the guest's own node can be proven missing.
+func (c *Cluster) checkBridge(ctx context.Context, g Guest, n need, node string) obstacle {
+	switch has, err := c.hasBridge(ctx, node, n.name); {
+	case err != nil:
+		return unknown("the bridges cannot be listed: %v.", err)
+	case has:
+		return obstacle{}
+	}
+	if isVisible, _ := c.hasBridge(ctx, g.Node, n.name); !isVisible {
+		return unknown("the bridge %s does not exist, or the token lacks SDN.Audit on it.", n.name)
+	}
+	return problem("the bridge %s of %s is missing. Create it on the node, and apply the network configuration.", n.name, n.key)
+}
+
+func (c *Cluster) hasBridge(ctx context.Context, node, name string) (bool, error) {
+	switch {
+	case c.replicas == nil && runfacts.Bridges.Expects(c.client.Facts, name, node):
+		return true, nil
+	case !slices.Contains(c.online, node):
+		return false, errors.New("the node is offline")
+	}
+	bridges, err := c.client.View.Bridges(ctx, node)
+	return slices.ContainsFunc(bridges, func(each proxmox.Interface) bool { return each.Name == name && (each.Active || each.Type == "vnet") }), err
+}
+
+func (c *Cluster) checkMapping(ctx context.Context, n need, node string) obstacle {
+	kind, name, _ := strings.Cut(n.name, "/")
+	mappings, err := c.client.View.List(ctx, proxmox.ObjectPath("/cluster/mapping/"+kind), nil, nil)
+	switch i := slices.IndexFunc(mappings, func(mapping proxmox.Object) bool { return mapping["id"] == name }); {
+	case err != nil:
+		return unknown("the resource mappings cannot be listed: %v.", err)
+	case i < 0:
+		return unknown("the resource mapping %s does not exist, or the token lacks Mapping.Audit on it.", name)
+	case !slices.Contains(strings.FieldsFunc(mappings[i]["map"], func(r rune) bool { return r == ',' || r == '\n' }), "node="+node):
+		return problem("the resource mapping %s of %s has no entry. Add one for the node.", name, n.key)
+	}
+	return obstacle{}
+}
