@@ -115,7 +115,7 @@ func movedError(slot, volid string) error {
 // keepingAdvice explains how to keep the disk that has taken the place of a proxmox_volume.
 func keepingAdvice(slot, volid string) string {
 	return fmt.Sprintf("To keep %s as a disk of the VM, remove the volume attribute from %s, and apply that first.\n\n"+
-		"To keep it as a proxmox_volume, reassign the disk in Proxmox VE to a new, stopped VM inside vmid_range. Import it as adopt:<new volume id> into a "+
+		"To keep it as a proxmox_volume, reassign the disk to a new, stopped VM in Proxmox VE, inside vmid_range. Import it as adopt:<new volume id> into a "+
 		"second proxmox_volume with another address and name, and set the volume attribute of %[2]s to that one.", volid, slot)
 }
 
