@@ -44,7 +44,8 @@ func (i Interface) hasGateway() bool { return i.IPv4.Gateway != "" || i.IPv6.Gat
 func (ip IP) hasOutsideGateway() bool {
 	subnet, _ := netip.ParsePrefix(ip.Address)
 	gateway, err := netip.ParseAddr(ip.Gateway)
-	return err == nil && subnet.IsValid() && !subnet.Contains(gateway) && !(gateway.Is6() && gateway.IsLinkLocalUnicast())
+	isOnEveryLink := gateway.Is6() && gateway.IsLinkLocalUnicast()
+	return err == nil && subnet.IsValid() && !subnet.Contains(gateway) && !isOnEveryLink
 }
 
 // Config renders the network configuration for the system that reads it.

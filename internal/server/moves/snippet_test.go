@@ -39,7 +39,7 @@ func TestAdoptedVMKeepsItsSnippet(t *testing.T) {
 	saved = r.Run(t, seeded("a", "10.0.0.6/24"))
 	wantNoErrors(t, saved.Diagnostics())
 	r.WantSettled(t, seeded("a", "10.0.0.6/24"))
-	if after, _ := settingsOf(t, lab.Hand, 100); !strings.Contains(after["ide2"], "seeds:iso/") || !saved.Planning.Contains("A VM that gets a seed") {
+	if after, _ := settingsOf(t, lab.Hand, 100); !strings.Contains(after["ide2"], "seeds:iso/") || !saved.Planning.Contains("seed.instance_id to the current one") {
 		t.Errorf("after a new address the drive is %s, with %s", after["ide2"], saved.Planning)
 	}
 

@@ -36,7 +36,7 @@ func TestUnknownSeedDataKeepsTheVM(t *testing.T) {
 
 			for _, command := range []string{"a", "b"} {
 				saved := r.Run(t, seeded(command, c.unknown))
-				if saved.Verb == protocol.Replace || !saved.Planning.Contains("may force replacement") || saved.Planning.Contains("A VM that gets a seed") {
+				if saved.Verb == protocol.Replace || !saved.Planning.Contains("may force replacement") || saved.Planning.Contains("seed.instance_id to the current one") {
 					t.Fatalf("unknown data is planned as %s, with %s", saved.Verb, saved.Planning)
 				}
 				if failed := len(saved.Diagnostics().Errors()) > 0; failed != (command == "b") {

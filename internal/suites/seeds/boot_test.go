@@ -47,6 +47,7 @@ func TestBoot(t *testing.T) {
 		{"own", both, ownFiles},
 		{"ipv6", one, automaticIPv6},
 		{"logins", one, changedLogins},
+		{"vendor", one, vendorUsers},
 		{"pinned", one, pinnedInstance},
 		{"secret", one, writeOnlyFiles},
 		{"iso", one, sharedImage},
@@ -195,6 +196,14 @@ func changedLogins(t *testing.T, g *guest) {
 	g.boot(t, facts{"logins": "ops:two"})
 	g.apply(t, o{"seed.user": "ann", "seed.instance_id": nil}, newInstance, userStays)
 	g.boot(t, facts{"logins": "ann:two ops:two", "passwords": "ann:second ops:second"})
+}
+
+// vendorUsers lists users in the vendor data, first without the default one.
+func vendorUsers(t *testing.T, g *guest) {
+	g.apply(t, o{"seed.ssh_keys": []any{g.one}, "seed.vendor_data": "#cloud-config\nusers: [{name: monitor}]\n"}, loginLost)
+	g.boot(t, facts{"logins": ""})
+	g.apply(t, o{"seed.vendor_data": "#cloud-config\nusers: [default, {name: monitor}]\n"}, newInstance)
+	g.boot(t, facts{"logins": "debian:one"})
 }
 
 // pinnedInstance has a constant instance id, and data of its own that overrides the provider's settings.
