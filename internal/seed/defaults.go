@@ -1,6 +1,7 @@
 package seed
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -77,6 +78,16 @@ func WhyNetworkStays(f Files, windows bool) string {
 		return "the seed's data refers to the network file " + networkFile + ", so cloud-init is not told to rewrite that file at each boot"
 	}
 	return ""
+}
+
+var disabledNetwork = regexp.MustCompile(`network\W+(n\W+)?config\W+disabled`) // The n is that of an escaped line break.
+
+// DisablesNetwork reports whether the data writes a file that turns off cloud-init's configuration of
+// the network. That file outlasts the data and the instance.
+func DisablesNetwork(f Files) bool {
+	return slices.ContainsFunc(ownDataOf(f).texts, func(text string) bool {
+		return strings.Contains(text, "cloud.cfg.d") && disabledNetwork.MatchString(text)
+	})
 }
 
 func hasBootEvent(updates *yaml.Node) (found bool) {

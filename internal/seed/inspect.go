@@ -46,6 +46,8 @@ type inspection struct {
 	// texts are all parts, decoded. includes is set if one of them includes data from a URL.
 	texts    []string
 	includes bool
+	// sshKeys are the entries of all lists of public SSH keys.
+	sshKeys []string
 }
 
 // partText is the text of a named part.

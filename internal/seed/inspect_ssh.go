@@ -13,6 +13,11 @@ import (
 // keyOfAccount matches how Kairos, which reads a cloud-config too, refers to an account's keys.
 var keyOfAccount = regexp.MustCompile(`^git(hub|lab):\S+$`)
 
+// KeysIn returns the entries of the lists of public SSH keys in the user data and the vendor data.
+func KeysIn(f Files) []string {
+	return append(inspectUserData(f.UserData).sshKeys, inspectUserData(f.VendorData).sshKeys...)
+}
+
 // publicKeys inspects the public SSH keys below a key of the given name.
 func (in *inspection) publicKeys(name string, keys *yaml.Node) {
 	for _, key := range append([]*yaml.Node{keys}, keys.Content...) {
@@ -25,6 +30,7 @@ func (in *inspection) publicKeys(name string, keys *yaml.Node) {
 			}
 		case keys.Kind == yaml.MappingNode, key.Tag == "!!null", keyOfAccount.MatchString(key.Value):
 		case key.Kind == yaml.ScalarNode:
+			in.sshKeys = append(in.sshKeys, key.Value)
 			// Only this one string is split into lines.
 			in.publicKey(key, key == keys && name == "public-keys")
 		case key != keys && key.Kind == yaml.SequenceNode:

@@ -86,6 +86,9 @@ func CheckLogin(userData string, l Login, named bool) error {
 	if !isForCloudInit(userData) && isForCloudInit(textfile.Decode(userData)) {
 		return whyIgnored(userData)
 	}
+	if l.User == "" && l.Password == "" && SystemOf(userData) == Cloudbase {
+		return nil // It reads the keys from the meta data.
+	}
 	if !isForCloudInit(userData) {
 		return &InputError{
 			Problem: "the user data is not in a cloud-init format, and the system that reads it would ignore this attribute",

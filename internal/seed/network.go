@@ -95,6 +95,9 @@ func (n Network) version1(system System) networkV1 {
 	config := networkV1{Version: 1}
 	for _, each := range n.Interfaces {
 		entry := entryV1{Type: "physical", Name: each.Name, MAC: each.MAC}
+		if system == Ignition {
+			entry.Name = "" // Afterburn renames no interface, and would require the name to match too.
+		}
 		switch {
 		case each.IPv4.Address != "":
 			entry.Subnets = append(entry.Subnets, n.staticSubnet("static", each.IPv4))

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/seed"
 )
 
@@ -18,7 +19,16 @@ import (
 const KeepHostKeys = "To keep the host keys, add ssh_deletekeys: false to the user data."
 
 // Login returns the configured user and keys.
-func (m Model) Login() Login { return Login{User: m.User, Keys: m.SSHKeys} }
+func (m Model) Login() Login {
+	files, _ := m.files() // The attribute's validator reports an error.
+	isUnknown := slices.ContainsFunc([]attr.Value{m.UserData, m.UserDataBase64, m.UserDataWO, m.VendorData, m.VendorDataWO}, attr.Value.IsUnknown)
+	return Login{User: m.User, Keys: m.SSHKeys, dataKeys: seed.KeysIn(files), hidesData: isUnknown || m.hidesSecret()}
+}
+
+// hidesSecret reports whether write-only user data or vendor data is missing, as in a state or with ignore_changes.
+func (m Model) hidesSecret() bool {
+	return isSet(m.UserDataWOVersion) && m.UserDataWO.IsNull() || isSet(m.VendorDataWOVersion) && m.VendorDataWO.IsNull()
+}
 
 // WarnIneffective warns of the parts of the seed at a path that would have no effect in any guest.
 // windows is set if the guest is known to run Windows.
@@ -31,12 +41,27 @@ func (m Model) WarnIneffective(at path.Path, windows bool, diags *diag.Diagnosti
 	if m.Interfaces.IsNull() && isSet(m.DNS) && len(m.resolver().Servers) > 0 {
 		problems = append(problems, `Without interfaces the seed has no network configuration, so dns.servers is ignored. Add an interface, for example with the method "dhcp".`)
 	}
+	if isSet(m.HostName) && seed.SystemOf(files.UserData) == seed.Ignition {
+		problems = append(problems, string(seed.Ignition)+" ignores host_name. Remove it, and write /etc/hostname in the Ignition data.")
+	}
 	if len(problems) > 0 {
 		warn(diags, "Part of the seed's network would not work in the guest", at, "%s", strings.Join(problems, "\n"))
 	}
 	if hasLogin := isSet(m.SSHKeys) || isSet(m.PasswordWOVersion); hasLogin && m.User.IsNull() && seed.VendorDataDropsLogin(files) {
 		warn(diags, "The login does not reach the guest", at,
 			"The list of users in the vendor data does not include default, so there is no account for ssh_keys and password_wo. Add default to that list, or set %s.", at.AtName("user"))
+	}
+	if windows && (isSet(m.User) || isSet(m.PasswordWOVersion)) {
+		warn(diags, "The login does not reach the guest", at,
+			"cloudbase-init reads no vendor data, so Windows ignores user and password_wo. Remove them, and set up the account in the user data.")
+	}
+	if misread := files.EncodingProblems(); len(misread) > 0 {
+		warn(diags, "The guest may misread a file of the seed", at, "%s\n\nThe data is written to the seed unchanged.", strings.Join(misread, "\n"))
+	}
+	if len(files.More) > 0 && m.Extra.Label.IsNull() && !slices.ContainsFunc(m.cloudInitContent(), isSet) {
+		warn(diags, "cloud-init would take the image for a seed", at.AtName("label"),
+			"Without label, the image is also an empty seed with its own instance id, which cloud-init may read in place of the VM's seed or cloud-init drive. "+
+				"Set another label, such as OEMDRV for kickstart, or set label = %q if the image is meant as a seed.", seed.Label)
 	}
 	if m.HasOtherLabel() && slices.ContainsFunc(m.cloudInitContent(), isSet) {
 		warn(diags, "cloud-init would not find the seed", at.AtName("label"),
@@ -62,6 +87,15 @@ type Change struct {
 	Windows  bool
 }
 
+// What the plan of a proxmox_seed_iso tells the plans of VMs, which see only a volume ID.
+var (
+	// SharedSeeds has the plan of each existing image by its UID, also if nothing changes.
+	SharedSeeds runfacts.Map[string, Change]
+	// UploadsSharedSeed is set if the run uploads an image that cloud-init reads, so that an unknown
+	// volume ID may be a seed.
+	UploadsSharedSeed runfacts.Flag
+)
+
 // Warn adds the warnings about the guest's next boot.
 func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	files, err := c.Config.files()
@@ -82,11 +116,17 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 		remedy = "To apply the change, " + boot.Renew + "; the user data then runs again."
 	}
 	stays, isNew := seed.WhyNetworkStays(files, c.Windows), boot.Instance == NewInstance && !readsOnce
+	prior, _ := c.State.files() // They were valid when they were applied.
 	switch {
+	case c.changesNetwork() && (seed.DisablesNetwork(files) || seed.DisablesNetwork(prior)):
+		c.warnNetworkStays(diags, "The network changes for %s, but the seed's data has turned off cloud-init's network configuration with a file in /etc/cloud/cloud.cfg.d. "+
+			"Delete that file in the guest before its next boot, or change the network there.", c.Guest)
 	case stays != "" && c.changesNetwork() && !isNew:
 		c.warnNetworkStays(diags, "The network changes for %s, but %s. %s", c.Guest, stays, remedy)
 	case stays == "" && !readsOnce && c.wasLegacy():
 		c.warnLegacy(isNew, diags)
+	case c.changesNetwork() && !isNew && !readsOnce && seed.WhyNetworkStays(prior, c.Windows) != "":
+		c.warnTwoBoots(diags, "With the seed's former data, %s applies a network only as a new instance. ")
 	}
 }
 
@@ -94,21 +134,39 @@ func (c Change) warnNetworkStays(diags *diag.Diagnostics, format string, values 
 	warn(diags, "The guest may keep its former network configuration", c.At, format, values...)
 }
 
+const postponed = "Changes of the network that were applied earlier, and never reached the guest, arrive too: check that the configured addresses are the ones that it should have."
+
+// warnTwoBoots warns that the guest does not update its network yet. cause is a format for the guest's name.
+func (c Change) warnTwoBoots(diags *diag.Diagnostics, cause string) {
+	warn(diags, "The guest needs two boots to apply the seed's network", c.At, cause+
+		"The first boot with the new seed turns on updates of the network, and the second applies it. Reboot the guest once more yourself: reboot and reboot_required "+
+		`cover only the first boot, and wait_for = "addresses" waits for a new address until the second. `+postponed, c.Guest)
+}
+
+// WarnFormerMACs warns if the seed's network names one of the MAC addresses that the guest loses.
+func (c Change) WarnFormerMACs(macs []string, diags *diag.Diagnostics) {
+	named, _ := networkText(c.Config.NetworkConfig, c.Config.NetworkConfigWO) // The attribute's validator reports an error.
+	for _, each := range c.Config.network().Interfaces {
+		named += " " + each.MAC
+	}
+	for _, mac := range macs {
+		if strings.Contains(strings.ToLower(named), strings.ToLower(mac)) {
+			warn(diags, "The seed names a former MAC address", c.At,
+				"The seed configures the device with the MAC address %s, which changes, so %s would have no network on that device. Put the new address into the seed too.", mac, c.Guest)
+		}
+	}
+}
+
 // warnLegacy tells when the network reaches a guest that has booted with a seed of the legacy format.
 func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
-	const (
-		cause     = "An earlier release built the seed, with which %s applies a network only as a new instance. "
-		postponed = "Changes of the network that were applied earlier, and never reached the guest, arrive too: check that the configured addresses are the ones that it should have."
-	)
+	const cause = "An earlier release built the seed, with which %s applies a network only as a new instance. "
 	switch {
 	case !c.OtherContents && c.OtherMAC:
 		c.warnNetworkStays(diags, cause+"Its device would stay down with the new MAC address. "+
 			"To get a seed that follows the MAC address, change the seed too, for example by setting %s, and boot the guest twice.", c.Guest, c.At.AtName("host_name"))
 	case !c.OtherContents:
 	case !isNew:
-		warn(diags, "The guest needs two boots to apply the seed's network", c.At, cause+
-			"The first boot with the new seed turns on updates of the network, and the second applies it. Reboot the guest once more yourself: reboot and reboot_required "+
-			`cover only the first boot, and wait_for = "addresses" waits for a new address until the second. `+postponed, c.Guest)
+		c.warnTwoBoots(diags, cause)
 	case slices.ContainsFunc(c.Config.networkInputs(), isSet):
 		warn(diags, "The next boot also applies postponed changes of the network", c.At, cause+"It becomes one now. "+postponed, c.Guest)
 	}
@@ -128,9 +186,13 @@ func (m Model) userDataInputs() []attr.Value {
 	return []attr.Value{m.UserData, m.UserDataBase64, m.UserDataWOVersion}
 }
 
+func (m Model) dataInputs() []attr.Value {
+	return append(m.userDataInputs(), m.VendorData, m.VendorDataWOVersion)
+}
+
 // instanceInputs are what a state has of the values that an instance ID is derived from.
 func (m Model) instanceInputs() []attr.Value {
-	return append(m.userDataInputs(), m.VendorData, m.VendorDataWOVersion, m.User, m.SSHKeys, m.PasswordWOVersion)
+	return append(m.dataInputs(), m.User, m.SSHKeys, m.PasswordWOVersion)
 }
 
 func (m Model) networkInputs() []attr.Value {
@@ -151,6 +213,8 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 	if !c.State.isImported() {
 		boot.Before, boot.After = c.State.Login(), c.Config.Login()
 		boot.NewPassword = isSet(c.Config.PasswordWOVersion) && !c.Config.PasswordWOVersion.Equal(c.State.PasswordWOVersion)
+		boot.removesPassword = isSet(c.State.PasswordWOVersion) && c.Config.PasswordWOVersion.IsNull()
+		boot.otherData = !slices.EqualFunc(c.Config.dataInputs(), c.State.dataInputs(), settings.IsSame)
 	}
 	before, after := c.State.InstanceID.ValueString(), c.plannedID(ctx, files)
 	if isSet(c.State.MetaData) {
@@ -177,13 +241,12 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 // state leaves it unknown in more cases, such as beside a write-only value.
 func (c Change) plannedID(ctx context.Context, files seed.Files) string {
 	m := c.Config
-	hidesSecret := isSet(m.UserDataWOVersion) && m.UserDataWO.IsNull() || isSet(m.VendorDataWOVersion) && m.VendorDataWO.IsNull() // By ignore_changes.
 	switch {
 	case isSet(m.MetaData) || isSet(m.MetaDataWOVersion):
 		return seed.InstanceIDIn(files.MetaData)
 	case isSet(m.InstanceID) || !c.Plan.InstanceID.IsUnknown():
 		return c.Plan.InstanceID.ValueString()
-	case hidesSecret || !areKnown(ctx, append(m.instanceInputs(), m.UserDataWO, m.VendorDataWO)...):
+	case m.hidesSecret() || !areKnown(ctx, append(m.instanceInputs(), m.UserDataWO, m.VendorDataWO)...):
 		return ""
 	}
 	return m.instanceID(c.Prior.Scope, files)

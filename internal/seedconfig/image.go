@@ -29,13 +29,20 @@ func (m Model) DigestToKeep(prior Model, digest string) string {
 	return ""
 }
 
+// RepeatsSecrets reports whether a plan has write-only values, and the inputs and the instance ID of the
+// prior state. It is then the same seed, even if such a value has changed without its version, and the
+// digest with it.
+func (m Model) RepeatsSecrets(prior Model) bool {
+	return m.UsesSecrets() && m.SameInputs(prior) && m.InstanceID.Equal(prior.InstanceID)
+}
+
 // Image builds the image.
 func (m Model) Image(c Context) (Image, error) {
 	image, err := m.imageIn(c, false)
 	if err != nil || c.LegacyDigest == "" || c.LegacyDigest == image.Digest || m.Extra.isSet() {
 		return image, err
 	}
-	if legacy, err := m.imageIn(c, true); err != nil || legacy.Digest == c.LegacyDigest {
+	if legacy, err := m.imageIn(c, true); err != nil || c.StaysLegacy || legacy.Digest == c.LegacyDigest {
 		return legacy, err
 	}
 	return image, nil

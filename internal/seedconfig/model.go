@@ -64,6 +64,8 @@ type Context struct {
 	// LegacyDigest is the digest of an earlier image with the same inputs, or "". If the legacy format
 	// gives that digest, the image keeps that format: see [Model.DigestToKeep].
 	LegacyDigest string
+	// StaysLegacy keeps the legacy format even if it gives another digest: see [Model.RepeatsSecrets].
+	StaysLegacy bool
 	// ForTemplate omits [seed.Defaults], which would leave the template's name in its clones.
 	ForTemplate bool
 }

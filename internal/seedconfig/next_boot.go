@@ -2,6 +2,7 @@ package seedconfig
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,8 +23,15 @@ const (
 	NewInstance
 )
 
-// Login has the values of user and ssh_keys. They are nil if nothing is known about them.
-type Login struct{ User, Keys attr.Value }
+// Login is who may log in to a guest.
+type Login struct {
+	// User and Keys are the values of user and ssh_keys. They are nil if nothing is known about them.
+	User, Keys attr.Value
+	// dataKeys are the SSH keys in the user data and the vendor data. hidesData is set if some of that
+	// data is unknown, or write-only and not at hand.
+	dataKeys  []string
+	hidesData bool
+}
 
 // NextBoot is a change of what cloud-init reads in an existing guest: of a VM's seed, of a
 // proxmox_seed_iso, or of Proxmox VE's own drive.
@@ -39,6 +47,9 @@ type NextBoot struct {
 
 	Before, After Login
 	NewPassword   bool
+	// removesPassword is set if the seed no longer has a password, and otherData if its user data or
+	// vendor data changes.
+	removesPassword, otherData bool
 }
 
 // Warn adds the warnings about what cloud-init does, and does not do, with the change.
@@ -63,12 +74,29 @@ func (b NextBoot) Warn(diags *diag.Diagnostics) {
 			warn(diags, "The new login does not reach the guest", b.At,
 				"cloud-init sets up logins once for each instance id, and the id stays the same. So %s does not get %s, and keeps its former login. "+
 					"To deliver the new login, %s; the user data then runs again.", b.Guest, strings.Join(additions, " or "), b.Renew)
+		} else if b.otherData {
+			warn(diags, "The changed data does not run in the guest", b.At,
+				"The instance id stays the same, so %s applies only what runs at each boot, such as bootcmd, and gets no new users, SSH keys, files or packages. "+
+					"To run all of the data again, %s.", b.Guest, b.Renew)
 		}
 	}
+	b.warnOfFormerLogin(diags)
+}
+
+// warnOfFormerLogin warns of the parts of a login that leave the configuration, but not the guest.
+func (b NextBoot) warnOfFormerLogin(diags *diag.Diagnostics) {
 	const guide = `"Revoke a key" in the guide "Cloud-init seeds"`
-	if hasOtherKey(b.Before.Keys, b.After.Keys) {
-		warn(diags, "A removed SSH key stays valid in the guest", b.At,
+	if b.Before.hasKeyBeyond(b.After) {
+		summary := "A removed SSH key stays valid in the guest"
+		if isPartlyUnknown(b.After.Keys) || b.After.hidesData {
+			summary = "An SSH key that an unknown value replaces may stay valid in the guest"
+		}
+		warn(diags, summary, b.At,
 			"cloud-init only adds keys, so the key logs in to %s until you delete it from the user's ~/.ssh/authorized_keys, or replace the VM: see %s.", b.Guest, guide)
+	}
+	if b.removesPassword {
+		warn(diags, "The removed password may stay valid in the guest", b.At,
+			"cloud-init does not delete the password that it has set in %s. Lock it in the guest with passwd -l, or replace the VM.", b.Guest)
 	}
 	if b.changesUser() {
 		warn(diags, "The former user stays in the guest", b.At,
@@ -96,7 +124,11 @@ func (b NextBoot) loginAdditions() []string {
 	if b.changesUser() || settings.IsUnknown(b.After.User) {
 		parts = append(parts, "a new user")
 	}
-	if b.Before.Keys != nil && hasOtherKey(b.After.Keys, b.Before.Keys) || isPartlyUnknown(b.After.Keys) {
+	after := b.After
+	if b.Before.hidesData {
+		after.dataKeys = nil // The guest may have them already.
+	}
+	if b.Before.Keys != nil && after.hasKeyBeyond(b.Before) || isPartlyUnknown(b.After.Keys) {
 		parts = append(parts, "a new SSH key")
 	}
 	if b.NewPassword {
@@ -109,14 +141,16 @@ func isPartlyUnknown(value attr.Value) bool {
 	return !settings.IsNull(value) && !settings.IsFullyKnown(value)
 }
 
-// hasOtherKey reports whether a list of SSH keys is known to have one that another lacks. Comments
-// and options do not count.
-func hasOtherKey(list, other attr.Value) bool {
-	if isPartlyUnknown(list) || isPartlyUnknown(other) {
-		return false
-	}
-	words := strings.Fields(strings.Join(settings.KeyList.Items(other), " "))
-	return slices.ContainsFunc(settings.KeyList.Items(list), func(line string) bool {
-		return !slices.ContainsFunc(strings.Fields(line), func(word string) bool { return strings.HasPrefix(word, "AAAA") && slices.Contains(words, word) })
-	})
+// encodedKey matches a public SSH key without its type, options and comment.
+var encodedKey = regexp.MustCompile(`\bAAAA[A-Za-z0-9+/]+`)
+
+// knownKeys returns the [encodedKey] of each SSH key that is known.
+func (l Login) knownKeys() []string {
+	return encodedKey.FindAllString(strings.Join(slices.Concat(settings.KeyList.Items(l.Keys), l.dataKeys), " "), -1)
+}
+
+// hasKeyBeyond reports whether the login has an SSH key that is not among the known ones of another.
+func (l Login) hasKeyBeyond(other Login) bool {
+	known := other.knownKeys()
+	return slices.ContainsFunc(l.knownKeys(), func(key string) bool { return !slices.Contains(known, key) })
 }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -36,18 +37,31 @@ func (k *Kind) isCloudInitKey(key string) bool {
 	return k.Kind == guestconfig.KindVM && isInput
 }
 
-// SwapsSharedSeed reports whether a CD-ROM drive that has a proxmox_seed_iso may get one with other contents.
+// SwapsSharedSeed reports whether a CD-ROM drive may get a proxmox_seed_iso with contents that it does not have.
 func SwapsSharedSeed(plan, state settings.Document) bool {
-	for slot, drive := range state.CDROMs() {
-		planned := plan.CDROMs()[slot]
-		image := settings.Fields(planned)["volume_id"]
-		before, after := records.SeedDigest(settings.TextOf(settings.Fields(drive)["volume_id"])), records.SeedDigest(settings.TextOf(image))
-		isOpen := settings.IsUnknown(plan.Values["cdrom"]) || settings.IsUnknown(planned) || settings.IsUnknown(image)
-		if before != "" && (isOpen || after != "" && after != before) {
+	for slot := range plan.CDROMs() {
+		if HasUnknownMedium(plan, slot) || GetsKnownSeed(plan, state, slot) {
 			return true
 		}
 	}
-	return false
+	return settings.IsUnknown(plan.Values["cdrom"])
+}
+
+// HasUnknownMedium reports whether a plan does not know what a CD-ROM drive will contain.
+func HasUnknownMedium(plan settings.Document, slot string) bool {
+	drive := plan.CDROMs()[slot]
+	return settings.IsUnknown(plan.Values["cdrom"]) || settings.IsUnknown(drive) || settings.IsUnknown(settings.Fields(drive)["volume_id"])
+}
+
+// GetsKnownSeed reports whether a CD-ROM drive is known to get a seed with contents that it does not have.
+func GetsKnownSeed(plan, state settings.Document, slot string) bool {
+	digest := records.SeedDigest(Medium(plan, slot))
+	return digest != "" && digest != records.SeedDigest(Medium(state, slot)) && !strings.Contains(settings.TextOf(state.Devices()[slot]), digest)
+}
+
+// Medium returns the volume ID in a slot of a document's cdrom, or "".
+func Medium(d settings.Document, slot string) string {
+	return settings.TextOf(settings.Fields(d.CDROMs()[slot])["volume_id"])
 }
 
 // CloudInitChange is the value of one input of cloud-init before and after an update.

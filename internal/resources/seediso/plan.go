@@ -30,9 +30,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	d.planNode(r.Data)
 	d.planImage(ctx)
-	if d.uploads() {
-		d.warn(ctx, req.Private)
-	}
+	d.announce(ctx, req.Private, r.Data)
 	if d.uploads() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		if d.config.Node.IsNull() && r.Data.Client.View.IsRemoved(ctx, d.state.Node.ValueString()) {
 			d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
@@ -103,19 +101,31 @@ func (d *draft) planImage(ctx context.Context) {
 	}
 }
 
-// warn tells what a new image does in its guests.
-func (d *draft) warn(ctx context.Context, private tfbase.PrivateReader) {
+// announce warns of what a new image does in its guests, and tells the plans of those guests.
+func (d *draft) announce(ctx context.Context, private tfbase.PrivateReader, data *tfbase.ProviderData) {
 	config, state := d.config.seed(), d.state.seed()
-	config.WarnIneffective(path.Empty(), false, d.diags)
+	isShared := data != nil && !config.HasOtherLabel()
+	if d.uploads() {
+		config.WarnIneffective(path.Empty(), false, d.diags)
+		if isShared {
+			seedconfig.UploadsSharedSeed.Set(data.Facts)
+		}
+	}
 	if d.creates {
 		return
 	}
 	isCurrent, _ := tfbase.GetPrivate[bool](ctx, private, privateCurrentFormat, d.diags)
 	otherID := !d.plan.InstanceID.IsUnknown() && !d.plan.InstanceID.Equal(state.InstanceID)
-	seedconfig.Change{
+	change := seedconfig.Change{
 		Guest: "a VM that has booted with this seed", Config: config, State: state, Plan: d.plan.Model,
 		CurrentFormat: isCurrent, OtherContents: otherID || !config.SameInputs(state),
-	}.Warn(ctx, d.diags)
+	}
+	if d.uploads() {
+		change.Warn(ctx, d.diags)
+	}
+	if isShared {
+		seedconfig.SharedSeeds.Put(data.Facts, d.state.UID.ValueString(), change)
+	}
 }
 
 // uploads reports whether applying the plan uploads an image.

@@ -126,6 +126,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if plan.VolumeID.IsUnknown() {
 		lost, _ := tfbase.GetPrivate[string](ctx, req.Private, privateLostDigest, &resp.Diagnostics)
 		k.legacyDigest = plan.seed().DigestToKeep(state.seed(), cmp.Or(state.SHA256.ValueString(), lost))
+		wasCurrent, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateCurrentFormat, &resp.Diagnostics)
+		k.staysLegacy = !wasCurrent && plan.seed().RepeatsSecrets(state.seed())
 		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
 		tfbase.SetPrivate(ctx, resp.Private, privateCTime, k.ctime, &resp.Diagnostics)
 	}

@@ -26,7 +26,7 @@ func (k *imageStore) compose(ctx context.Context, from seedconfig.Model, plan *m
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
 	}
-	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString(), NodeResolver: resolver, LegacyDigest: k.legacyDigest})
+	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString(), NodeResolver: resolver, LegacyDigest: k.legacyDigest, StaysLegacy: k.staysLegacy})
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
 	}
@@ -45,6 +45,8 @@ type imageStore struct {
 	// the current format.
 	legacyDigest string
 	isCurrent    bool
+	// staysLegacy is the [seedconfig.Context.StaysLegacy].
+	staysLegacy bool
 }
 
 // replace uploads the configured image and returns the images that are now outdated.

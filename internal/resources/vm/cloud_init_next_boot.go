@@ -9,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 )
@@ -19,15 +18,18 @@ func (d *vmDraft) warnNextBoot(ctx context.Context) {
 	if !d.Changes() || !d.State.Provisioned() || d.RunsReinstall || len(d.Replaces) > 0 {
 		return
 	}
+	d.warnSharedSeedMACs(ctx)
 	boot := seedconfig.NextBoot{Guest: kind.Describe(d.State), At: settings.At("seed"), KeepHostKeys: seedconfig.KeepHostKeys}
 	switch {
 	case isUnknown(d.Plan.Values["seed"]):
 		boot.Instance = seedconfig.MaybeNewInstance
 	case hasSeedImage(d.Plan) && hasSeedImage(d.State):
-		d.seedChange(ctx).Warn(ctx, d.Diags)
+		change := d.seedChange(ctx)
+		change.Warn(ctx, d.Diags)
+		change.WarnFormerMACs(d.formerMACs(), d.Diags)
 		return
 	case hasSeedImage(d.Plan):
-		d.describeFirstSeed(&boot)
+		d.describeFirstSeed(ctx, &boot)
 	case d.insertsOtherSeed():
 		boot.At, boot.Instance = settings.At(vmsettings.CDROMGroup.Name), seedconfig.MaybeNewInstance
 	case driveInState(d.State).slot != "" || !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]):
@@ -53,11 +55,12 @@ func loginIn(fields map[string]attr.Value) seedconfig.Login {
 }
 
 // describeFirstSeed describes the boot of a VM that had no seed.
-func (d *vmDraft) describeFirstSeed(boot *seedconfig.NextBoot) {
+func (d *vmDraft) describeFirstSeed(ctx context.Context, boot *seedconfig.NextBoot) {
 	seed := d.Config.Seed()
 	hasLogin := !settings.IsNull(seed["user"]) || !settings.IsNull(seed["ssh_keys"]) // Otherwise it may be in the user data.
 	if driveInState(d.State).slot != "" && hasLogin {
-		boot.Before, boot.After = loginIn(settings.Fields(d.State.Values[effectiveName])), loginIn(seed)
+		given, _ := seedOf(ctx, d.Config.Values["seed"], d.Diags)
+		boot.Before, boot.After = loginIn(settings.Fields(d.State.Values[effectiveName])), given.Login()
 	}
 	if slices.ContainsFunc([]string{"instance_id", "meta_data", "meta_data_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) }) {
 		boot.Instance = seedconfig.MaybeNewInstance
@@ -68,20 +71,16 @@ func (d *vmDraft) describeFirstSeed(boot *seedconfig.NextBoot) {
 	boot.KeepInstance = "To run nothing again, set seed.instance_id to the current one, which is in the guest's /var/lib/cloud/data/instance-id."
 }
 
-// insertsOtherSeed reports whether a drive gets a proxmox_seed_iso that the VM did not have. That
-// resource announces its own changes.
-func (d *vmDraft) insertsOtherSeed() bool {
-	for _, drive := range d.Plan.CDROMs() {
-		name, isSeed := records.ParseSeed(settings.TextOf(settings.Fields(drive)["volume_id"]))
-		had := slices.ContainsFunc(slices.Collect(maps.Keys(d.State.Devices())), func(slot string) bool {
-			prior, _ := records.ParseSeed(mediumIn(d.Device(slot)))
-			return prior.UID == name.UID || prior.Digest == name.Digest
-		})
-		if isSeed && !name.OtherLabel && !had {
-			return true
+// formerMACs returns the MAC addresses that the update is known to replace.
+func (d *vmDraft) formerMACs() []string {
+	var macs []string
+	for slot, mac := range guestnet.MACs(d.State) {
+		if settings.IsKnown(settings.Fields(d.Plan.Network()[slot])["mac_address"]) && d.changesMAC(slices.Values([]string{slot})) {
+			macs = append(macs, mac)
 		}
 	}
-	return false
+	slices.Sort(macs)
+	return macs
 }
 
 // describeOwnDrive describes the boot of a VM with Proxmox VE's cloud-init drive. Its instance id is a

@@ -36,7 +36,7 @@ func (d *vmDraft) cloudInitChanges(ctx context.Context) []string {
 	if d.Differs("name") && driveInState(d.State).slot != "" {
 		names = append(names, "name")
 	}
-	if d.changesSeed(ctx) || d.changesFallbackMAC() || guests.SwapsSharedSeed(d.Plan, d.State) {
+	if d.changesSeed(ctx) || d.changesFallbackMAC() || d.changesSharedSeed() {
 		names = append(names, "seed")
 	}
 	return names
@@ -88,11 +88,13 @@ func (d *vmDraft) changesFallbackMAC() bool {
 }
 
 // fallbackDevice returns the network device on which cloud-init uses DHCP because the seed configures
-// no network, or "". The guest ties that to the MAC address until its next boot.
+// no network, or "". The guest ties that to the MAC address until its next boot. A shared seed counts
+// as one without a network, since the apply does not know its contents.
 func fallbackDevice(plan, state settings.Document) string {
 	seed, slots := plan.Seed(), guestnet.SortedSlots(state.Addresses())
 	hasNetwork := slices.ContainsFunc([]string{"interfaces", "network_config", "network_config_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) })
-	if !hasSeedImage(plan) || hasNetwork || len(slots) == 0 {
+	hasSeed := hasSeedImage(plan) || len(sharedSeedSlots(plan)) > 0
+	if !hasSeed || hasNetwork || len(slots) == 0 {
 		return ""
 	}
 	return slots[0]
@@ -123,11 +125,11 @@ func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Confi
 	} else if driveLocationOf(before).slot == "" && settings.IsNull(a.Plan.Values[vmsettings.CloudInitGroup.Name]) {
 		changes = guests.CloudInitChanges{}
 	}
-	for slot, drive := range a.Plan.CDROMs() {
-		image := guests.CloudInitChange{
-			Before: records.SeedDigest(mediumIn(before.Wanted(slot))), After: records.SeedDigest(settings.TextOf(settings.Fields(drive)["volume_id"])),
-		}
-		if image.Before != "" && image.After != "" && image.Before != image.After {
+	for _, slot := range sharedSeedSlots(a.Plan) {
+		// A proxmox_seed_iso that is replaced has ejected its former image by now.
+		former := cmp.Or(records.SeedDigest(mediumIn(before.Wanted(slot))), records.SeedDigest(guests.Medium(a.State, slot)))
+		image := a.withFallbackMAC(guests.CloudInitChange{Before: former, After: records.SeedDigest(guests.Medium(a.Plan, slot))})
+		if image.Before != image.After {
 			changes.Keys = maps.Collect(maps.All(changes.Keys)) // It may be nil.
 			changes.Keys[guests.SeedKey] = image
 		}
@@ -142,14 +144,10 @@ func (a *vmApply) seedUpdate() guests.CloudInitChanges {
 	restored := prior != nil && image.Before == "" && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
 		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
 	})
-	if restored {
+	if restored || a.seed.isRepeated {
 		image.Before = image.After
 	}
-	if slot := fallbackDevice(a.Plan, a.State); slot != "" {
-		mac := guestnet.MACs(a.State)[slot]
-		image.Before += strings.ToUpper(mac)
-		image.After += strings.ToUpper(cmp.Or(settings.TextOf(settings.Fields(a.Plan.Network()[slot])["mac_address"]), mac))
-	}
+	image = a.withFallbackMAC(image)
 	if image.Before == image.After {
 		return guests.CloudInitChanges{}
 	}
@@ -161,4 +159,14 @@ func (a *vmApply) seedUpdate() guests.CloudInitChanges {
 		}
 	}
 	return changes
+}
+
+// withFallbackMAC adds the MAC address of the [fallbackDevice] to the digests of a seed.
+func (a *vmApply) withFallbackMAC(image guests.CloudInitChange) guests.CloudInitChange {
+	if slot := fallbackDevice(a.Plan, a.State); slot != "" {
+		mac := guestnet.MACs(a.State)[slot]
+		image.Before += strings.ToUpper(mac)
+		image.After += strings.ToUpper(cmp.Or(settings.TextOf(settings.Fields(a.Plan.Network()[slot])["mac_address"]), mac))
+	}
+	return image
 }

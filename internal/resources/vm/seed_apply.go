@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
@@ -30,6 +31,8 @@ type seedWork struct {
 	saved  seedPrivate
 	// isCurrent is set if the apply has uploaded an image in the current format.
 	isCurrent bool
+	// isRepeated is set if it has uploaded the same seed again: see [seedconfig.Model.RepeatsSecrets].
+	isRepeated bool
 	// stateSlot is the seed's drive in the state, or "".
 	stateSlot string
 	// emptied lists other drives that had one of the VM's seeds.
@@ -93,9 +96,15 @@ func (a *vmApply) buildSeed(ctx context.Context, config *guestconfig.Config, giv
 	if err != nil {
 		return seedconfig.Image{}, err
 	}
+	macs := a.seedMACs(config, given)
+	a.seed.isRepeated = a.seed.wanted.RepeatsSecrets(prior.Model) && a.Plan.Name() == a.State.Name()
+	for slot := range given.Interfaces.Elements() {
+		a.seed.isRepeated = a.seed.isRepeated && strings.EqualFold(macs[slot], guestnet.MACs(a.State)[slot])
+	}
 	return given.Image(seedconfig.Context{
-		Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: a.seedMACs(config, given), NodeResolver: resolver,
+		Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: macs, NodeResolver: resolver,
 		LegacyDigest: given.DigestToKeep(prior.Model, cmp.Or(prior.SHA256.ValueString(), a.seed.saved.LostDigest)),
+		StaysLegacy:  a.seed.isRepeated && !a.seed.saved.CurrentFormat,
 	})
 }
 

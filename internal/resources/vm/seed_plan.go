@@ -3,6 +3,8 @@ package vm
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -86,7 +88,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		d.Config.Values["seed"] = seedValue(ctx, d.Config, given, d.Diags)
 	}
 	isSecretOrPinned := given.UsesSecrets() || pinned
-	keepsContext := c != nil && isSecretOrPinned && !d.Differs("name") && !d.MACsChange()
+	keepsContext := c != nil && isSecretOrPinned && !d.Differs("name")
 	planned, err := seedconfig.Draft{
 		Config: given.Model, State: prior.Model, Exists: prior.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(prior.Storage),
 		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || keepsContext,
@@ -114,12 +116,24 @@ func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	if d.Creates() || !settings.IsKnown(name) || d.mayKeepOwnDrive(given) {
 		return nil
 	}
-	knowsMACs := !d.MACsChange() && !settings.IsNull(d.State.Values["addresses"])
+	knowsMACs := !d.changesSeededDevices(given) && !settings.IsNull(d.State.Values["addresses"])
 	if !given.Interfaces.IsNull() && !knowsMACs {
 		return nil
 	}
 	uid := d.Plan.UID() // The state has none until an adopted VM is marked.
 	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guestnet.MACs(d.State)}
+}
+
+// changesSeededDevices reports whether a network device in the seed's interfaces may be added or removed,
+// or get another MAC address.
+func (d *vmDraft) changesSeededDevices(given seedModel) bool {
+	if !d.MACsChange() {
+		return false
+	}
+	slots, removed := maps.Keys(given.Interfaces.Elements()), guests.Removed("network", d.Applied, d.Config)
+	return d.HasUnknown("network") || d.changesMAC(slots) || slices.ContainsFunc(slices.Collect(slots), func(slot string) bool {
+		return guestnet.MACs(d.State)[slot] == "" || slices.Contains(removed, slot) || settings.IsUnknown(d.Plan.Network()[slot])
+	})
 }
 
 // checkSeed checks the storage for the seed's image, and the interfaces that the seed configures.

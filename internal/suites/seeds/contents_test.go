@@ -51,7 +51,7 @@ func TestOtherSystemsGetTheirFormat(t *testing.T) {
 		onChange                     []string
 	}{
 		talos:     {"on-link: true", "version: 1", "", nil},
-		ignition:  {"gateway: 198.51.100.1", "version: 2", "#cloud-config\n{}\n", []string{networkLost}},
+		ignition:  {"gateway: 198.51.100.1", "eth0", "#cloud-config\n{}\n", []string{networkLost}},
 		cloudbase: {"type: dhcp\n", "slaac", "", []string{networkLost}},
 	} {
 		v := newVM(t)
@@ -73,6 +73,9 @@ func TestIneffectivePartsAreNamed(t *testing.T) {
 	for want, changes := range map[string]o{
 		"Talos ignores dns.domain":  {"seed.user_data": talos, "seed.interfaces": onNet0("10.0.0.11"), "seed.dns": o{"domain": "a.test"}},
 		"outside the subnet":        {"seed.user_data": ignition, "seed.interfaces": onNet0("10.1.0.11")},
+		"ignores host_name":         {"seed.user_data": ignition, "seed.host_name": "www"},
+		"byte order mark":           {"seed.user_data": "\ufeff" + ignition},
+		"Windows ignores user":      {"os_type": "win10", "seed.user": "ops"},
 		"no DHCPv6":                 {"seed.user_data": ignition, "seed.interfaces": o{"net0": o{"ipv4": dhcp, "ipv6": dhcp}}},
 		"reads only version 1":      {"seed.user_data": ignition, "seed.network_config": o{"version": 2}},
 		"not a YAML mapping":        {"seed.user_data": ignition, "seed.interfaces": onNet0("10.0.0.11"), "seed.vendor_data": "#!/bin/sh\ntrue\n"},
@@ -90,7 +93,7 @@ func TestIneffectivePartsAreNamed(t *testing.T) {
 
 func TestAnswerFiles(t *testing.T) {
 	t.Parallel()
-	const kickstart, secret = "\ufefftext\r\n", "<Password>correct-horse</Password>"
+	const kickstart, secret = "text\n", "\ufeff<Password>correct-horse</Password>\r\n"
 	v := newVM(t)
 	image := v.lab.Manage(t, "proxmox_seed_iso")
 	config := o{"storage": "seeds", "label": "OEMDRV", "files": o{"ks.cfg": kickstart, "omitted": nil}}
@@ -110,6 +113,22 @@ func TestAnswerFiles(t *testing.T) {
 	run(t, image, o{"storage": "seeds"})
 	if label, files := v.readImage(t, fmt.Sprint(image.State["volume_id"])); label != "cidata" || files["ks.cfg"] != "" {
 		t.Errorf("the image %s has kept its label or its files", label)
+	}
+}
+
+func TestWarningsOfAnImage(t *testing.T) {
+	t.Parallel()
+	image := newVM(t).lab.Manage(t, "proxmox_seed_iso")
+	for want, config := range map[string]o{
+		"take the image for a seed": {"files": o{"a": ""}},
+		"ks.cfg begins with a byte": {"label": "OEMDRV", "files": o{"ks.cfg": "\ufefftext\n"}},
+		"setup has CRLF":            {"label": "cidata", "files_wo": o{"setup": "#!/bin/sh\r\n"}, "files_wo_version": 1},
+	} {
+		_, diagnostics := image.Plan(t, config.With(t, "storage", "seeds"))
+		diagnostics.Single(t, "WARNING", want)
+	}
+	if plan := run(t, image, o{"storage": "seeds", "user_data": cloudbase, "ssh_keys": []any{keyOne}}); len(plan) > 0 {
+		t.Error(plan)
 	}
 }
 

@@ -102,3 +102,22 @@ func TestReleasedSeedWithANewMAC(t *testing.T) {
 	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}), networkLost, "seed.host_name")
 	wantWarnings(t, v.change(t, o{"seed.host_name": "web"}), secondBoot)
 }
+
+func TestReleasedSeedWithAnUnversionedSecret(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.change(t, o{"seed.user_data_wo": countsRuns, "seed.user_data_wo_version": 1, "seed.interfaces": onNet0("10.0.0.11")})
+	v.adopt(t, seed.Files{UserData: countsRuns, NetworkConfig: releasedNetwork})
+	v.change(t, running)
+	starts := len(v.lab.PowerChanges())
+	for _, changes := range []o{{"seed.user_data_wo": countsRuns + "# Other.\n"}, {`network["net1"]`: device(secondMAC)}, {"seed.storage": "local"}} {
+		wantWarnings(t, v.change(t, changes))
+		if _, files := v.drive(t); files["network-config"] != releasedNetwork || len(v.lab.PowerChanges()) != starts {
+			t.Fatalf("%v changed the format, or restarted the VM", changes)
+		}
+	}
+	wantWarnings(t, v.change(t, o{"seed.instance_id": "two"}), newInstance)
+	if _, files := v.drive(t); files["network-config"] == releasedNetwork {
+		t.Error("a new instance has kept the legacy format")
+	}
+}
